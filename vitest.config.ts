@@ -10,6 +10,8 @@ export default defineConfig(({ mode }) => ({
     exclude: [...defaultExclude, ...(tiers[mode]?.exclude ?? [])],
     testTimeout: 60_000,
     hookTimeout: 60_000,
+    // A busy machine can exceed the default of one second.
+    expect: { poll: { timeout: 20_000 } },
     pool: 'forks',
     // Each process loads the sources once for all its files. A test must restore anything it replaces in a module.
     isolate: false,

@@ -1,6 +1,6 @@
 // The test of a multi-process cluster in `npm test`.
 import { Client } from '@naru/client';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { TestCluster } from './test-cluster.ts';
 
 const cluster = new TestCluster({});
@@ -27,7 +27,7 @@ test('C1, C4, C5: after kill -9 of the leader, every record is read once and in 
   process.kill(pid as number, 'SIGKILL');
   await rest;
   await send(values.slice(1_500));
-  await vi.waitFor(async () => expect(await leader()).not.toBe(killed));
+  await expect.poll(leader).not.toBe(killed);
 
   await using consumer = client.consumer({ autoOffsetReset: 'earliest' });
   consumer.assign([{ topic, partition: 0 }]);

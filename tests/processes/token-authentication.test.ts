@@ -145,11 +145,10 @@ test('all rejected tokens receive the same response; the audit log has the reaso
     await expect(failed).rejects.toThrow(AuthenticationError);
     await expect(failed).rejects.toThrow("expired token. The token was of 'mallory', issuer 'https://");
   }
-  await new Promise((resolve) => setTimeout(resolve, 500));
-  const audit = readFileSync(path('broker/audit.log'), 'utf8');
-  expect(audit).toContain('its token is from issuer \\"https://other.example\\", not from');
-  expect(audit).toContain('the token of \\"mallory\\" expired at');
-  for (const token of tokens) expect(audit).not.toContain(token.split('.')[1]);
+  const audit = () => readFileSync(path('broker/audit.log'), 'utf8');
+  await expect.poll(audit).toContain('its token is from issuer \\"https://other.example\\", not from');
+  await expect.poll(audit).toContain('the token of \\"mallory\\" expired at');
+  for (const token of tokens) expect(audit()).not.toContain(token.split('.')[1]);
 });
 
 describe("in Kafka's protocol", () => {

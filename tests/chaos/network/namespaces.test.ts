@@ -41,19 +41,19 @@ function talk(here: string, there: string): () => number {
   return () => received;
 }
 
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-
 test.skipIf(network === undefined)('a cut silently drops one direction only, until it heals', async () => {
   const net = network as NamespaceNetwork;
   const atBroker = talk(broker, client);
   const atClient = talk(client, broker);
   await expect.poll(() => Math.min(atBroker(), atClient()), { timeout: 10_000, interval: 5 }).toBeGreaterThan(3);
   net.cut(client, broker);
-  // Wait for datagrams that are in flight.
-  await pause(50);
-  const before = { broker: atBroker(), client: atClient() };
-  await expect.poll(atClient, { timeout: 10_000, interval: 5 }).toBeGreaterThan(before.client + 10);
-  expect(atBroker()).toBe(before.broker);
+  // Datagrams that were in flight still arrive, so the count starts again after each of them.
+  let before = { broker: atBroker(), client: atClient() };
+  const oneWayCount = () => {
+    if (atBroker() !== before.broker) before = { broker: atBroker(), client: atClient() };
+    return atClient() - before.client;
+  };
+  await expect.poll(oneWayCount, { timeout: 10_000, interval: 5 }).toBeGreaterThan(50);
   net.heal();
   await expect.poll(atBroker, { timeout: 10_000, interval: 5 }).toBeGreaterThan(before.broker + 10);
 });

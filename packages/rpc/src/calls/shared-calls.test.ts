@@ -1,15 +1,14 @@
-import { setTimeout as delay } from 'node:timers/promises';
-import { createNodeRuntime } from '@naru/runtime/node';
 import { expect, test } from 'vitest';
 import { callCases } from '../contracts/call-cases.ts';
+import { createStepwiseRuntime } from '../contracts/stepwise-runtime.ts';
 import { metadata, metadataRequest, type TransportWorld } from '../contracts/transport-world.ts';
 import { within } from '../contracts/within-world.ts';
 import { brokerMethods } from '../definitions.ts';
 import { RpcError } from '../status.ts';
 
 const make = async (): Promise<TransportWorld> => ({
-  server: createNodeRuntime(),
-  client: createNodeRuntime(),
+  server: createStepwiseRuntime(),
+  client: createStepwiseRuntime(),
   address: { host: '127.0.0.1', port: 0 },
   run: (task) => task(),
   close: async () => {},
@@ -21,18 +20,18 @@ callCases(make);
 test(
   'calls that are open fail when the server closes, and are aborted there',
   within(make, async (pair) => {
-    const reasons: unknown[] = [];
+    const signals: AbortSignal[] = [];
     pair.onCall = (_, { signal }) => {
-      signal.addEventListener('abort', () => reasons.push(signal.reason));
+      signals.push(signal);
       return new Promise(() => {});
     };
     const channel = await pair.start();
     const calls = [1, 2, 3].map(() => channel.call(brokerMethods.metadata, metadataRequest()));
     const results = Promise.allSettled(calls);
-    await delay(50);
+    while (signals.length < 3) await pair.pass(1);
     await pair.server.close();
     for (const result of await results) expect(result).toMatchObject({ reason: { code: 'unavailable' } });
-    expect(reasons).toHaveLength(3);
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, true]);
   }),
 );
 
@@ -73,7 +72,7 @@ test(
   'an idle connection is closed although its shared stream is open, and not while a call runs',
   within(make, async (pair) => {
     const channel = await pair.start({ keepaliveMs: 50, idleMsMax: 150 });
-    pair.onCall = () => delay(600).then(() => metadata('slow'));
+    pair.onCall = () => pair.pass(600).then(() => metadata('slow'));
     expect(await channel.call(brokerMethods.metadata, metadataRequest())).toMatchObject({ clusterId: 'slow' });
     await new Promise<void>((resolve) => channel.onClose(resolve));
   }),

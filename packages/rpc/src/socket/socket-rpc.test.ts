@@ -1,6 +1,6 @@
 import type { Network, Runtime } from '@naru/runtime';
 import { CertificateAuthority } from '@naru/runtime/certificates';
-import { createNodeRuntime } from '@naru/runtime/node';
+import { createStepwiseRuntime } from '../contracts/stepwise-runtime.ts';
 import { transportContract } from '../contracts/transport-contract.ts';
 import type { Transport } from '../create-rpc.ts';
 
@@ -10,7 +10,7 @@ const settings = { ...identity, authorities: authority.certificate, clientCertif
 const options = { tls: () => settings };
 
 function tlsRuntime(): Runtime {
-  const runtime = createNodeRuntime();
+  const runtime = createStepwiseRuntime();
   const network: Network = {
     ...runtime.network,
     listen: (address, onConnection) => runtime.network.listen(address, onConnection, options),
@@ -30,10 +30,10 @@ function contract(name: string, client: Transport, server: Transport, createRunt
   }));
 }
 
-contract('gRPC on sockets', 'built-in', 'built-in', createNodeRuntime);
+contract('gRPC on sockets', 'built-in', 'built-in', createStepwiseRuntime);
 contract('gRPC over TLS', 'built-in', 'built-in', tlsRuntime);
-contract('grpc-js on sockets', 'grpc-js', 'grpc-js', createNodeRuntime);
+contract('grpc-js on sockets', 'grpc-js', 'grpc-js', createStepwiseRuntime);
 contract('grpc-js over TLS', 'grpc-js', 'grpc-js', tlsRuntime);
 // These pairs occur during a rolling upgrade, and between the command line and a coordinator.
-contract('a grpc-js client and a built-in server', 'grpc-js', 'built-in', createNodeRuntime);
-contract('a built-in client and a grpc-js server', 'built-in', 'grpc-js', createNodeRuntime);
+contract('a grpc-js client and a built-in server', 'grpc-js', 'built-in', createStepwiseRuntime);
+contract('a built-in client and a grpc-js server', 'built-in', 'grpc-js', createStepwiseRuntime);

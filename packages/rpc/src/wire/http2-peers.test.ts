@@ -1,8 +1,8 @@
 import { connect, constants, createServer as createHttp2Server, type IncomingHttpHeaders } from 'node:http2';
 import { connect as connectSocket, createServer, type Socket } from 'node:net';
-import { createNodeRuntime } from '@naru/runtime/node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stream, unary } from '../binding.ts';
+import { createStepwiseRuntime } from '../contracts/stepwise-runtime.ts';
 import { metadata, metadataRequest, Recorder } from '../contracts/transport-world.ts';
 import { createRpc } from '../create-rpc.ts';
 import { brokerMethods } from '../definitions.ts';
@@ -10,7 +10,7 @@ import type { broker } from '../messages.ts';
 import type { RpcServer } from '../rpc.ts';
 
 const host = '127.0.0.1';
-const rpc = createRpc(createNodeRuntime());
+const rpc = createRpc(createStepwiseRuntime());
 const emptySettings = Buffer.from('000000040000000000', 'hex');
 
 describe('clients that use HTTP/2 but not gRPC', () => {
