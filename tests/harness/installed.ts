@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { copyFile, mkdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -40,13 +40,14 @@ export async function npmPackages(name: string, packages: readonly string[]): Pr
 /** Builds a native package with the headers of the installed Node, without downloads. Returns the path of that Node. */
 export async function builtAddon(directory: string, name: string): Promise<string> {
   // The project's pinned Node.js cannot be used, because it has no headers.
-  const installed = await run('sh', ['-c', 'PATH=/usr/local/bin:/usr/bin:/bin; command -v node; npm root -g']);
-  const [node = '', modules = ''] = installed.stdout.trim().split('\n');
+  const installed = await run('sh', ['-c', 'PATH=/usr/local/bin:/usr/bin:/bin; command -v node; command -v npm']);
+  const [node = '', npm = ''] = installed.stdout.trim().split('\n');
   const headers = join(dirname(dirname(node)), 'include', 'node', 'node.h');
-  if (node === '' || !existsSync(headers))
+  if (npm === '' || !existsSync(headers))
     throw new Unavailable(`${name} must be built from source, but Node's headers are not installed`);
   if (existsSync(join(directory, 'built'))) return node;
-  const gyp = join(modules, 'npm', 'node_modules', 'node-gyp', 'bin', 'node-gyp.js');
+  // The global prefix is configurable, so it does not necessarily contain npm itself.
+  const gyp = join(dirname(dirname(realpathSync(npm))), 'node_modules', 'node-gyp', 'bin', 'node-gyp.js');
   const argv = [gyp, 'rebuild', `--nodedir=${dirname(dirname(node))}`];
   const cwd = join(directory, 'node_modules', name);
   const { status, stdout, stderr } = await run(node, argv, { cwd, timeoutMs: buildTimeoutMs });
