@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { DeclarationFile, type Origin } from './declaration-file.ts';
-import { bundleName, readManifest, root, sourcesOf } from './manifest.ts';
+import { bundleName, type Manifest, readManifest, root, sourcesOf } from './manifest.ts';
 
 /**
  * Writes the type declarations of a service into `dist`: the exports of its entries, and all types that they refer to,
@@ -13,11 +14,16 @@ import { bundleName, readManifest, root, sourcesOf } from './manifest.ts';
  * rolldown-plugin-dts is not used because every version that supports TypeScript 7 requires Node 22, so `npm install`
  * would print warnings on Node 20.
  */
-export function writeDeclarations(service: string, sources: Readonly<Record<string, string>>, dist: string): void {
+export function writeDeclarations(
+  service: string,
+  sources: Readonly<Record<string, string>>,
+  dist: string,
+  manifest: Manifest,
+): void {
   const emitted = mkdtempSync(join(root, 'node_modules', '.declarations-'));
   try {
     emit(service, emitted);
-    const reach = new Reach(emitted);
+    const reach = new Reach(emitted, Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }));
     const entries = Object.entries(sources).map(([subpath, source]) => {
       return { name: bundleName(subpath), source: join(relative(root, service), source) };
     });
@@ -85,10 +91,13 @@ function emit(service: string, outDir: string): void {
  */
 class Reach {
   readonly #emitted: string;
+  readonly #installed: readonly string[];
   readonly #files = new Map<string, DeclarationFile>();
 
-  constructor(emitted: string) {
+  /** `installed` lists the packages that a user's compiler can resolve. */
+  constructor(emitted: string, installed: readonly string[]) {
     this.#emitted = emitted;
+    this.#installed = installed;
   }
 
   /** Adds everything that the file exports, re-exports included. */
@@ -116,7 +125,10 @@ class Reach {
 
   #follow(from: string, origin: Origin): void {
     const target = sourceOf(origin.specifier, from);
-    if (target === undefined) return;
+    if (target === undefined) {
+      this.#assertInstalled(from, origin.specifier);
+      return;
+    }
     if (origin.name === '*') {
       this.everythingOf(target);
       return;
@@ -125,6 +137,13 @@ class Reach {
     if (home === undefined) throw new Error(`${from}: ${target} does not export ${origin.name}`);
     if (home.name === '*') this.everythingOf(home.source);
     else this.#need(home.source, home.name);
+  }
+
+  #assertInstalled(from: string, specifier: string): void {
+    if (isBuiltin(specifier) || this.#installed.some((name) => `${specifier}/`.startsWith(`${name}/`))) return;
+    throw new Error(
+      `${from}: the published types would import ${specifier}, which users do not install; mark the constructor or property that leads to this file as @internal`,
+    );
   }
 
   /** The file that declares a name which `source` exports. The name `*` means that file as a whole. */

@@ -16,7 +16,7 @@ const manifest = readManifest(service);
 const sources = sourcesOf(manifest);
 rmSync(dist, { recursive: true, force: true });
 await writeBundles({ service, sources, dist, formats: ['es', 'cjs'], manifest });
-writeDeclarations(service, sources, dist);
+writeDeclarations(service, sources, dist, manifest);
 copyFileSync(join(root, 'LICENSE'), join(service, 'LICENSE'));
 publishPages(service);
 publishManifest(service, Object.keys(sources));

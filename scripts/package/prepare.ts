@@ -21,6 +21,6 @@ for (const name of ['client', 'testing']) {
   const entries = libraries.map((library) => [`./${library}`, `../${library}/src/index.ts`]);
   const sources = { ...sourcesOf(readManifest(service)), ...Object.fromEntries(entries) };
   await writeBundles({ service, sources, dist: join(dist, name), formats: ['es', 'cjs'], manifest });
-  writeDeclarations(service, sources, join(dist, name));
+  writeDeclarations(service, sources, join(dist, name), manifest);
 }
 await writeProgram(dist);

@@ -7,7 +7,18 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { bundleName, publishedEntries, readManifest } from '../../scripts/package/manifest.ts';
 import { freePortOffset } from '../harness/ports.ts';
 import { checkInstalledConnect } from './installed-connect.ts';
-import { copyRepository, emptyProject, install, nodes, packNaru, root, run, runOrThrow } from './packed.ts';
+import {
+  copyRepository,
+  emptyProject,
+  install,
+  installFromRepository,
+  nodes,
+  packNaru,
+  pinnedNode,
+  root,
+  run,
+  runOrThrow,
+} from './packed.ts';
 
 let project: string;
 /** Why the package's dependencies are not available. */
@@ -100,6 +111,23 @@ test('the SDK and the test cluster load with require and with import', async ({ 
       'function function function\n',
     );
   }
+});
+
+test('the types of all entries compile in a strict project, library files included', async ({ skip }) => {
+  skip(missing !== undefined, missing);
+  for (const name of ['@opentelemetry/api', '@types/node']) await installFromRepository(project, name);
+  const lines = Object.keys(readManifest(root).exports).map(
+    (path, i) => `export * as e${i} from '${join('naru', path)}';\n`,
+  );
+  const files = ['typed.mts', 'typed.cts'];
+  for (const file of files) await writeFile(join(project, file), lines.join(''));
+  const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+  const options = ['--strict', '--noEmit', '--module', 'nodenext', '--target', 'es2022'];
+  expect(await run(pinnedNode, [compiler, ...options, ...files], project)).toEqual({
+    status: 0,
+    stdout: '',
+    stderr: '',
+  });
 });
 
 test('Connect and the schema registry run and load on Node 20 and on the pinned version', async ({ skip }) => {

@@ -24,6 +24,7 @@ export interface FetchedBatches {
 export class BatchFetcher {
   readonly #cluster: Cluster;
 
+  /** @internal Created by `Client`. */
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
