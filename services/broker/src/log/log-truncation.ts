@@ -27,7 +27,9 @@ export class LogTruncation {
   async truncateData(offset: number): Promise<void> {
     const { bounds, segments, health, producers, checkpoints } = this.#parts;
     const target = Math.min(offset, bounds.logEndOffset, health.damage?.offset ?? offset);
-    const segment = segments.holding(target);
+    // Invalid bytes after the last batch of a segment have the offset at which the next segment starts.
+    const damaged = segments.sealed().find((each) => each.path('.log') === health.damage?.file);
+    const segment = damaged?.nextOffset === target ? damaged : segments.holding(target);
     const plan = await segment.planTruncation(target);
     if (plan.bad !== undefined && health.state.kind !== 'damaged') {
       // The damage is in the part that is to be kept. A log that silently became shorter would still count as complete

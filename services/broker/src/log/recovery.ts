@@ -19,8 +19,9 @@ import { LogStartMark } from './log-start-mark.ts';
 import type { LogDamage } from './log-types.ts';
 import { markLostStart } from './lost-files.ts';
 import { ProducerStateStore, producerSnapshotSuffix } from './producers/producer-state-store.ts';
-import { type BadBatch, discontinuity, hasValidBatchAfter } from './segment/batch-scan.ts';
+import { type BadBatch, hasValidBatchAfter } from './segment/batch-scan.ts';
 import { CompactionMark } from './segment/compaction-mark.ts';
+import { GapCheck } from './segment/gap-check.ts';
 import { findOlderVersion, findWrongEnd } from './segment/sealed-check.ts';
 import { type BatchVisitor, baseOffsetOf, indexSuffix, logSuffix, Segment, segmentName } from './segment/segment.ts';
 import { belongsToSwap, finishSwaps } from './segment/segment-swap.ts';
@@ -290,35 +291,21 @@ class Recovery {
 
   async #scan(i: number): Promise<void> {
     const segment = this.#segments[i] as Segment;
-    if (this.#options.wasCleanShutdown && !this.#mustBuildEpochs && !this.#wasDamaged) {
-      if (await segment.resume(this.#visitorOf(i))) return;
+    const gaps = new GapCheck(segment, this.#segments[i + 1], this.#options.recoveryPoint);
+    const visit: BatchVisitor = (header, batch) => gaps.visit(header) ?? this.#visit(header, batch);
+    const scanAgain = (): Promise<BadBatch | undefined> => {
+      gaps.rewind();
       this.#epochRecovery.forgetFrom(segment.baseOffset);
-    }
-    let bad = await segment.rescan(this.#visitorOf(i));
+      return segment.rescan(visit);
+    };
+    const mayResume = this.#options.wasCleanShutdown && !this.#mustBuildEpochs && !this.#wasDamaged;
+    if (mayResume && (await segment.resume(visit))) return;
+    let bad = await (mayResume ? scanAgain() : segment.rescan(visit));
+    if (bad !== undefined && (await gaps.rejectBatchBefore(bad))) bad = await scanAgain();
     const isEnd = bad !== undefined || this.#segments.findLastIndex((each) => !each.isEmpty) === i;
-    if (isEnd && this.#epochRecovery.rejectLastBatch(segment.nextOffset)) {
-      this.#epochRecovery.forgetFrom(segment.baseOffset);
-      bad = await segment.rescan(this.#visitorOf(i));
-    }
+    if (isEnd && this.#epochRecovery.rejectLastBatch(segment.nextOffset)) bad = await scanAgain();
     if (bad !== undefined) await this.#handleInvalidBatch(i, bad);
     else if (i < this.#segments.length - 1) segment.needsSeal = true;
-  }
-
-  /**
-   * In a compacted log, a base offset that a bit flip has increased looks like a gap, and would make the log appear
-   * longer than the other replicas. The cleaner leaves no gaps in the last segment, and gaps received from a leader are
-   * recorded.
-   */
-  #visitorOf(i: number): BatchVisitor {
-    const { baseOffset, place } = this.#segments[i] as Segment;
-    if (i < this.#segments.length - 1 || !place.mark.isSet) return this.#visit;
-    let expected = baseOffset;
-    return (header, batch) => {
-      const isRecorded = header.baseOffset < place.mark.gapsBelow || header.lastOffset < this.#options.recoveryPoint;
-      const objection = discontinuity(header.baseOffset, expected, isRecorded);
-      expected = header.lastOffset + 1;
-      return objection ?? this.#visit(header, batch);
-    };
   }
 
   readonly #visit = (header: BatchHeader, batch: Uint8Array): string | undefined => {

@@ -1,0 +1,71 @@
+// Row 68: recovery after a crash must not accept a batch of a compacted log at a wrong offset.
+import { readInt64, setBaseOffset, setPartitionLeaderEpoch } from '@naru/record';
+import { expect, test } from 'vitest';
+import { batchesIn } from '../testing/compacted-log.ts';
+import { batch, LogWorld, readAll, smallConfig } from '../testing/log-world.ts';
+import { segmentName } from './segment.ts';
+
+/** Each batch has two records. A segment holds three batches. */
+const baseOffsets = [0, 2, 6, 8, 12, 14, 16, 20, 26];
+const endOffset = 28;
+const batchBytes = batch(2).length;
+
+/** A follower's log that was synced, but has no recovery point yet. */
+async function killedLog(): Promise<LogWorld> {
+  const world = new LogWorld('gaps', { ...smallConfig, 'segment.bytes': 3 * batchBytes });
+  const log = await world.open();
+  for (const offset of baseOffsets) {
+    const bytes = batch(2);
+    setBaseOffset(bytes, 0, offset);
+    setPartitionLeaderEpoch(bytes, 0, 0);
+    log.followerAppender.append(bytes, { fetchOffset: log.logEndOffset });
+  }
+  await world.complete(log.flush());
+  world.node.crash();
+  return world;
+}
+
+function placeOf(world: LogWorld, index: number): { path: string; position: number } {
+  const path = world.path(`${segmentName(baseOffsets[index - (index % 3)] as number)}.log`);
+  return { path, position: (index % 3) * batchBytes };
+}
+
+test.each([...baseOffsets.keys()])('a flipped bit in the base offset of batch %i is never kept', async (index) => {
+  for (let bit = 0; bit < 64; bit++) {
+    const world = await killedLog();
+    const { path, position } = placeOf(world, index);
+    world.node.disk.flipBit(path, 8 * position + bit);
+    const log = await world.open();
+    expect(log.logEndOffset, `bit ${bit}`).toBeLessThanOrEqual(endOffset);
+    if (log.damage?.beyondRecoveryPoint) await world.complete(log.lifecycle.truncateTo(log.damage.offset));
+    else if (log.logEndOffset === endOffset) {
+      // The batch has moved within a gap, which the first read detects.
+      await readAll(world, log).catch(() => {});
+      expect(log.state.kind, `bit ${bit}`).toBe('damaged');
+      continue;
+    }
+    const kept = batchesIn(await readAll(world, log)).map((bytes) => readInt64(bytes, 0));
+    expect(kept, `bit ${bit}`).toEqual(baseOffsets.slice(0, kept.length));
+    // If two batches overlap after a gap, either may be the corrupt one.
+    expect(kept.length, `bit ${bit}`).toBeGreaterThanOrEqual(index - 1);
+  }
+});
+
+test('a torn header does not discard the batch before it', async () => {
+  const world = await killedLog();
+  const { path, position } = placeOf(world, 8);
+  world.node.disk.writeAtRest(path, Buffer.from(world.node.disk.contentOf(path)).fill(0, position, position + 8));
+  const log = await world.open();
+  expect([log.state.kind, log.logEndOffset]).toEqual(['open', 22]);
+});
+
+test('a repair removes invalid bytes after the last batch of a closed segment', async () => {
+  const world = await killedLog();
+  const { path } = placeOf(world, 0);
+  world.node.disk.writeAtRest(path, Buffer.concat([world.node.disk.contentOf(path), Buffer.alloc(100, 1)]));
+  const log = await world.open();
+  expect(log.damage).toMatchObject({ offset: 8, beyondRecoveryPoint: true });
+  await world.complete(log.lifecycle.truncateTo(8));
+  expect([log.state.kind, log.logEndOffset]).toEqual(['open', 8]);
+  expect(world.node.disk.contentOf(path)).toHaveLength(3 * batchBytes);
+});
