@@ -131,6 +131,19 @@ describe('a topic that is created while one of its brokers is down', () => {
     await expectWhole(world, await write(world, 5));
   });
 
+  test('row 66: it survives the loss of its only live replica if nothing could be committed', async () => {
+    const world = await started(4);
+    const { cluster, create } = world;
+    for (const id of [2, 3]) cluster.crashBroker(id);
+    for (const id of [2, 3]) await untilGone(world, id);
+    expect(await create()).toMatchObject({ error: undefined });
+    expect(await errorOfProduce(world)).toBe(errorCodes.NOT_ENOUGH_REPLICAS);
+    cluster.crashBroker(1);
+    cluster.node('b1').disk.replace();
+    for (const id of [1, 2, 3]) await cluster.restartBroker(id);
+    await expectWhole(world, await write(world, 5));
+  });
+
   test('the same holds for added partitions and for manual assignments', async () => {
     const world = await started(5, { 'leader.imbalance.check.interval.seconds': 5 });
     const { cluster, create } = world;

@@ -190,7 +190,11 @@ function isDamaged(candidate: Candidate, brokerId: number): boolean {
   return damageOf(candidate, brokerId) !== undefined;
 }
 
-/** All logs are still empty, so every live replica is in sync. Returns undefined while no replica is alive. */
+/**
+ * All logs are still empty, so every live replica is in sync. If they are too few to commit a record, the offline
+ * replicas remain complete and are eligible, so that the partition survives the loss of one log. Returns undefined
+ * while no replica is alive.
+ */
 function initialState(candidate: Candidate): Decision | undefined {
   const { view, replicas } = candidate;
   const isr = replicas.flatMap((brokerId) => {
@@ -199,7 +203,12 @@ function initialState(candidate: Candidate): Decision | undefined {
   });
   const leader = bestCandidate(candidate, isr);
   if (leader === undefined) return undefined;
-  const state = { leader: leader.brokerId, leaderEpoch: 0, isr, elr: [], controllerEpoch: view.controllerEpoch };
+  const absent = replicas.flatMap((brokerId) => {
+    const brokerEpoch = view.image.directories.get(brokerId)?.since;
+    return brokerEpoch === undefined || view.image.brokers.has(brokerId) ? [] : [{ brokerId, brokerEpoch }];
+  });
+  const elr = isr.length < candidate.minIsr ? absent : [];
+  const state = { leader: leader.brokerId, leaderEpoch: 0, isr, elr, controllerEpoch: view.controllerEpoch };
   return { state, reason: 'initial' };
 }
 
