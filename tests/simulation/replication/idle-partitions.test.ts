@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import type { PartitionState } from '../../../services/broker/src/metadata/partition-state.ts';
 import { LocalReplica } from '../../../services/broker/src/replication/local-replica.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
@@ -28,9 +29,14 @@ async function idleCostOf({ sim }: SimulatedCluster): Promise<IdleCost> {
 /** The cost of an idle cluster with all brokers, after the loss of a broker, and after its return. */
 async function idleCosts(partitions: number): Promise<readonly IdleCost[]> {
   const cluster = await SimulatedCluster.start({ seed: 1, coordinators: 1 });
+  // The ISR of a new partition is complete before the brokers have created its logs.
+  const isReplicating = (topicId: string, partition: number, { leader, isr }: PartitionState): boolean => {
+    const led = cluster.broker(leader).replicas.partitionById(topicId, partition)?.state.leader;
+    return isr.every(({ brokerId }) => brokerId === leader || led?.progressOf(brokerId)?.isFetching);
+  };
   const isInSync = (size: number): boolean =>
-    [...cluster.broker(1).publisher.image.topics.values()].every((topic) =>
-      topic.partitions.every(({ state }) => state?.isr.length === size),
+    [...cluster.broker(1).publisher.image.topics.values()].every(({ id, partitions }) =>
+      partitions.every(({ state }, index) => state?.isr.length === size && isReplicating(id, index, state)),
     );
   const untilInSync = async (size: number): Promise<void> => {
     for (let waitedMs = 0; waitedMs < 60_000 && !isInSync(size); waitedMs += 500) await cluster.sim.runFor(500);
