@@ -125,4 +125,6 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 362, showed: 'the run kept slow disks that expired sessions throughout a drain (liveness)' },
   { seed: 494, showed: 'the run removed a broker that had received a replica after its drain (liveness)' },
   { seed: 592, showed: 'the run lost track of a damaged log that had moved to another data directory (L4)' },
+  { seed: 442, showed: 'a partition that was created with one live replica did not survive its damage (liveness)' },
+  { seed: 810, showed: 'a follower discarded its damaged log while the leader was adding it to the ISR (R2)' },
 ];

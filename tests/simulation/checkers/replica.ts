@@ -93,6 +93,7 @@ export class ReplicaChecker {
     const { flushedOffset } = replica.log;
     this.#checkBounds(broker, replica);
     if (logEndOffset < seen.logEndOffset) this.#truncated(broker, seen, logEndOffset);
+    if (seen.leaderEpoch < 0 && leaderEpoch >= 0) this.#checkReplaced(broker, seen);
     const wasSameLeader = seen.role === 'leader' && seen.leaderEpoch === leaderEpoch;
     if (role === 'leader' && !wasSameLeader) {
       this.#elected(broker, seen);
@@ -124,6 +125,14 @@ export class ReplicaChecker {
     seen.logEndOffset = logEndOffset;
     seen.flushedOffset = flushedOffset;
     seen.durable.set(broker.id, replica.log.config['flush.before.ack'] ? flushedOffset : logEndOffset);
+  }
+
+  /** R4: a leader keeps a follower's position for a whole epoch, so a process has only one log in each epoch. */
+  #checkReplaced(broker: Broker, { replica, truth }: Seen): void {
+    for (const earlier of this.#seen.get(broker.id)?.values() ?? []) {
+      require(earlier.truth !== truth || earlier.leaderEpoch < replica.leaderEpoch, 'R4', () =>
+        `${at(broker, replica)}: replaces a log that was in epoch ${earlier.leaderEpoch}`);
+    }
   }
 
   #checkBounds(broker: Broker, replica: Replica): void {

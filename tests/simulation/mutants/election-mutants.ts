@@ -42,6 +42,14 @@ export const electionMutants: readonly Mutant[] = [
     test: `${broker}replication/core/partition-state-machine.test.ts`,
   },
   {
+    name: 'create-a-partition-without-eligible-replicas',
+    file: `${broker}controller/core/leader-election.ts`,
+    line: 'const elr = isr.length < candidate.minIsr ? absent : [];',
+    wrong: 'const elr = [];',
+    guard: 'row 66: liveness',
+    test: 'tests/simulation/controller/offline-brokers.test.ts',
+  },
+  {
     name: 'delete-records-after-an-unclean-election',
     file: `${broker}replication/core/truncation-rule.ts`,
     line: "if (election.uncleanEpoch > lastEpoch) return 'quarantine';",

@@ -115,6 +115,14 @@ export const lostFileMutants: readonly Mutant[] = [
     ...lostFiles,
   },
   {
+    name: 'keep-the-first-of-two-overlapping-batches',
+    file: `${log}recovery.ts`,
+    line: 'if (bad !== undefined && (await gaps.rejectBatchBefore(bad))) bad = await scanAgain();',
+    wrong: '',
+    ...lostFiles,
+    test: `${log}segment/gap-check.test.ts`,
+  },
+  {
     name: 'believe-the-epoch-of-the-last-batch',
     file: `${log}recovery.ts`,
     line: 'verifiedEnd: epochs.wasVerified ? coveredEnd : 0,',

@@ -169,10 +169,18 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'put-a-damaged-log-aside-while-an-isr-names-it',
-    file: 'services/broker/src/replication/replica-manager.ts',
+    file: 'services/broker/src/replication/replica-target.ts',
     line: 'return isLeaderAlive && recoverTo === undefined && !isNamed;',
     wrong: 'return isLeaderAlive && recoverTo === undefined;',
     guard: 'rows 57, 58: R1, R2',
+    test: 'tests/simulation/storage/damaged-logs.test.ts',
+  },
+  {
+    name: 'discard-a-log-in-the-epoch-of-its-last-fetch',
+    file: 'services/broker/src/replication/hosted-partition.ts',
+    line: 'else if (partition.leaderEpoch >= target.followed.leaderEpoch) await this.#endEpoch(partition);',
+    wrong: '',
+    guard: 'row 57: R2, R4',
     test: 'tests/simulation/storage/damaged-logs.test.ts',
   },
   {

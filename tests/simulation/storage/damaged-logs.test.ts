@@ -123,3 +123,46 @@ describe('a replica whose stored log is damaged (rows 21, 57, 58)', () => {
     expect(joinsAndLeaves.filter((isIn, i) => i > 0 && isIn !== joinsAndLeaves[i - 1])).toEqual([false, true]);
   });
 });
+
+describe('row 57: the position of a discarded log does not admit the new log to the ISR', () => {
+  const logOf = ({ cluster, victim }: Damaged) => cluster.broker(victim).replicas.hosted[0]?.partition?.log;
+
+  /** The victim finds its damage and cannot fetch, so the leader knows only the position of the old log. */
+  async function expectNoEmptyMember(run: Damaged, afterRepair = () => {}): Promise<void> {
+    const { cluster, victim, producer } = run;
+    const leader = cluster.leaderOf(topic, 0) as number;
+    cluster.sim.network.cut(`b${victim}`, `b${leader}`);
+    await cluster.sim.complete(readToDamage(logOf(run) as Partition['log']));
+    await cluster.sim.runUntil(() => logOf(run)?.logEndOffset === 0);
+    afterRepair();
+    await cluster.sim.runFor(1_000);
+    expect(cluster.isrOf(topic, 0)).not.toContain(victim);
+    expect(cluster.leaderOf(topic, 0)).toBe(leader);
+    cluster.sim.network.heal(`b${victim}`, `b${leader}`);
+    await cluster.sim.runUntil(() => cluster.isrOf(topic, 0).length === 3);
+    expect(logOf(run)?.logEndOffset).toBeGreaterThanOrEqual(producer.acked.length);
+  }
+
+  test('after the controller has removed the replica from the ISR', async () => {
+    const run = await damaged(25, 'follower');
+    await run.cluster.sim.complete(run.producer.stop());
+    await expectNoEmptyMember(run);
+  });
+
+  test('while the change that adds the replica to the ISR is in flight', async () => {
+    const run = await damaged(26, 'follower');
+    const { cluster, victim, producer } = run;
+    const { network } = cluster.sim;
+    const leader = cluster.broker(cluster.leaderOf(topic, 0) as number);
+    const inSync = () => leader.replicas.hosted[0]?.partition?.state.leader?.inSync;
+    network.cut(`b${victim}`, `b${leader.id}`);
+    await cluster.sim.runUntil(() => inSync()?.maximal.length === 2);
+    await cluster.sim.complete(producer.stop());
+    network.heal(`b${victim}`, `b${leader.id}`);
+    await cluster.sim.runUntil(() => inSync()?.maximal.length === 3);
+    for (const id of cluster.coordinatorIds) network.cut(`b${leader.id}`, `c${id}`);
+    await expectNoEmptyMember(run, () => {
+      for (const id of cluster.coordinatorIds) network.heal(`b${leader.id}`, `c${id}`);
+    });
+  });
+});

@@ -140,6 +140,7 @@ export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'
       ...(group === undefined || group.protocol === 'classic' ? {} : serverAssigned(random.fork('server-assigned'))),
       ...ambushSettings(weather, random.fork('ambush')),
       ...(transactions === undefined ? {} : transactionSettings(later)),
+      ...(runs === 'all' && scrubbingSeeds.has(seed % 16) ? scrubbingSettings(random.fork('scrubbing')) : {}),
     },
     coordinatorSettings: drawCoordinatorSettings(random, electionTimeoutMs),
     ...delays,
@@ -167,6 +168,14 @@ const transactionSeeds: ReadonlySet<number> = new Set([6, 10, 14, 18, 35, 43, 45
 
 /** Chosen in the same way. */
 const operationSeeds: ReadonlySet<number> = new Set([16, 31, 38, 42, 44, 45, 46, 58]);
+
+/** Chosen in the same way, among the runs of `all`. */
+const scrubbingSeeds: ReadonlySet<number> = new Set([5, 6, 8, 9, 11, 12, 13, 15]);
+
+/** Without the scrubber, a follower rarely finds damage while it is in the ISR, because it does not read its log. */
+function scrubbingSettings(random: SeededRandom): Readonly<Record<string, number>> {
+  return { 'log.scrub.interval.ms': between(1_000, 4_000, random), 'log.scrub.io.max.bytes.per.second': 2 ** 28 };
+}
 
 /** Coordinators with slow disks would be a second fault. */
 function drawLastingFault(random: SeededRandom, coordinatorSyncDelay: Delay): LastingKind | undefined {

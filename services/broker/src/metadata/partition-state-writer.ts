@@ -12,7 +12,7 @@ export interface IsrChange {
   /** `PartitionImage.stateVersion` of the state on which the decision was based. */
   readonly expectedVersion: number;
   readonly state: PartitionState;
-  /** The leader's own incarnation. Without its registration, a leader cannot write (R7). */
+  /** The writer's own incarnation. Without its registration, a broker cannot write (R7). */
   readonly self: Member;
   /** New members of the ISR. Each must still be registered as this incarnation (rows 9, 10; KIP-903). */
   readonly added: readonly Member[];

@@ -1,6 +1,7 @@
 /**
- * The state of a partition, stored by the coordinator in `/brokers/topics/T/partitions/P/state`. Both the leader (ISR
- * changes) and the controller (elections) write it, with a compare-and-set on the version of the znode.
+ * The state of a partition, stored by the coordinator in `/brokers/topics/T/partitions/P/state`. The leader (ISR
+ * changes), the controller (elections) and a damaged follower (a new leader epoch before its repair) write it, with a
+ * compare-and-set on the version of the znode.
  *
  * A member of the ISR is an *incarnation* of a broker: its id and its broker epoch, which is the czxid of its
  * registration. A restarted broker is a new incarnation and is therefore in no ISR, even if no other broker has noticed
@@ -63,7 +64,7 @@ export function effectiveMinIsr(minInsyncReplicas: number, replicationFactor: nu
 }
 
 /**
- * Returns the ELR that results from an ISR change (KIP-966). Both writers of the partition state use it.
+ * Returns the ELR that results from an ISR change (KIP-966). The leader and the controller use it.
  *
  * If the ISR has enough members, the ELR is empty, because replicas outside the ISR will miss acknowledged records.
  * With fewer members, the high watermark does not advance, so replicas that leave the ISR or are in the ELR keep all

@@ -1,7 +1,8 @@
 import { silentLogger } from '@naru/observability';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { topicId } from '../log/testing/log-world.ts';
-import { HostedPartition, type Target } from './hosted-partition.ts';
+import { HostedPartition } from './hosted-partition.ts';
+import type { Target } from './replica-target.ts';
 import { epochOf, ReplicaWorld } from './testing/replica-world.ts';
 
 const identity = { topic: 'topic', topicId, partition: 0 };
@@ -44,6 +45,7 @@ describe('row 20 (KAFKA-9307): a change of role is complete when all its steps a
         startFetching: (_, followed) => events.push(`fetches from ${followed.leader} in ${followed.leaderEpoch}`),
         stopFetching: () => {},
         damageChanged: () => {},
+        endEpoch: async () => {},
         storageFailed: (_, error) => events.push(`failed: ${error.message}`),
         removed: () => events.push('removed'),
       },

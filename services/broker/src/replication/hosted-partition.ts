@@ -2,38 +2,14 @@ import type { Logger } from '@naru/observability';
 import { type Timer, type Timers, unreachable } from '@naru/runtime';
 import type { LogConfig } from '../log/log-config.ts';
 import { StorageError } from '../log/log-errors.ts';
-import type { Member, PartitionState } from '../metadata/partition-state.ts';
+import type { PartitionState } from '../metadata/partition-state.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
 import type { LogIdentity, LogStore } from './log-store.ts';
 import { Partition, type PartitionOptions } from './partition.ts';
+import type { Target } from './replica-target.ts';
 
-/** The delay before retrying a role change that failed because the disk was full, in milliseconds. */
+/** The delay before a role change that could not be completed is retried, in milliseconds. */
 const retryMs = 1_000;
-
-/** The role that this replica should have according to the metadata. */
-export type Target =
-  | {
-      readonly kind: 'leader';
-      readonly self: Member;
-      readonly replicas: readonly number[];
-      readonly state: PartitionState;
-      readonly version: number;
-    }
-  | {
-      readonly kind: 'follower';
-      readonly followed: FollowedLeader;
-      /** Whether the damaged log is no longer needed by any replica. See `ReplicaManager`. */
-      readonly mayRepair: boolean;
-    }
-  /** There is no leader, or this replica must not lead. */
-  | { readonly kind: 'idle' }
-  /** This replica is no longer visible in the metadata, or the broker is stopping. The log stays on disk. */
-  | { readonly kind: 'closed' }
-  /**
-   * The committed assignment no longer includes this replica: the topic was deleted, or the partition was moved to
-   * other brokers.
-   */
-  | { readonly kind: 'deleted' };
 
 /** Implemented by `ReplicaManager`. */
 export interface HostingEvents {
@@ -43,6 +19,8 @@ export interface HostingEvents {
   stopFetching(partition: Partition): void;
   /** The log was found damaged, or was repaired. */
   damageChanged(): void;
+  /** Tries once to start a new leader epoch with the same leader, if `leaderEpoch` is current. Never rejects. */
+  endEpoch(identity: LogIdentity, leaderEpoch: number): Promise<void>;
   /** The disk failed. Its data directory must go offline (row 56). */
   storageFailed(hosted: HostedPartition, error: StorageError): void;
   /** The `closed` or `deleted` target was reached. */
@@ -75,6 +53,8 @@ export class HostedPartition {
   #running: Promise<void> | undefined;
   /** Set from the time a role change fails on a full disk until a role change succeeds. */
   #retry: Timer | undefined;
+  /** Set during an attempt to end the leader epoch, and until the next attempt is due. */
+  #epochEnd: { retry?: Timer } | undefined;
 
   constructor(options: HostingOptions) {
     this.identity = options.identity;
@@ -150,8 +130,9 @@ export class HostedPartition {
       case 'follower': {
         const partition = await this.#open();
         if (isIntact(partition)) this.#follow(partition, target);
-        else if (target.mayRepair) this.#follow(await this.#repair(partition), target);
-        else await this.#becomeIdle();
+        else if (!target.mayRepair) await this.#becomeIdle();
+        else if (partition.leaderEpoch >= target.followed.leaderEpoch) await this.#endEpoch(partition);
+        else this.#follow(await this.#repair(partition), target);
         return;
       }
       default:
@@ -216,6 +197,31 @@ export class HostedPartition {
   }
 
   /**
+   * A log is never discarded in a leader epoch in which it has fetched (row 57):
+   * 1. Broker 3 has caught up, finds its log damaged, and replaces it with an empty log.
+   * 2. The leader adds broker 3 to the ISR because of the position of the old log. That position, or the ISR change,
+   *    can be in flight for any length of time.
+   * 3. The leader fails, and broker 3 is elected with an empty log.
+   *
+   * A new leader epoch invalidates both the position and the ISR change (R4, R5).
+   */
+  async #endEpoch(damaged: Partition): Promise<void> {
+    await this.#becomeIdle();
+    if (this.#epochEnd !== undefined) return;
+    const { events, timers } = this.#options;
+    const attempt: { retry?: Timer } = {};
+    this.#epochEnd = attempt;
+    // Not awaited: a role change must not wait for the coordinators.
+    void events.endEpoch(this.identity, damaged.leaderEpoch).then(() => {
+      if (this.#epochEnd !== attempt) return;
+      attempt.retry = timers.after(retryMs, () => {
+        this.#epochEnd = undefined;
+        this.setTarget({ ...this.#target });
+      });
+    });
+  }
+
+  /**
    * The leader has every acknowledged record, so damage in the unsynced part is simply truncated. A log with any other
    * damage is quarantined for analysis, and all records are fetched again (row 58).
    */
@@ -236,6 +242,8 @@ export class HostedPartition {
 
   async #detach(partition: Partition): Promise<void> {
     this.#options.events.stopFetching(partition);
+    this.#epochEnd?.retry?.cancel();
+    this.#epochEnd = undefined;
     this.#partition = undefined;
     await partition.replica.stop();
   }

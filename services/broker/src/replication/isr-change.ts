@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { unreachable } from '@naru/runtime';
-import type { IsrChangeResult, IsrWriter } from '../metadata/partition-state-writer.ts';
+import type { IsrChange, IsrChangeResult, IsrWriter } from '../metadata/partition-state-writer.ts';
 import type { IsrProposal, ProposalOutcome } from './core/isr-proposals.ts';
 import type { Leadership } from './core/leader-state.ts';
 
@@ -39,6 +39,23 @@ export async function changeIsr(
   } catch (error) {
     logger.warn({ topic, partition, err: error }, 'ISR change with unknown outcome');
     return { kind: 'unknown' };
+  }
+}
+
+/**
+ * Increments the leader epoch of the `current` state and changes nothing else. The metadata shows the outcome. Never
+ * rejects.
+ */
+export async function startNextEpoch(
+  writer: IsrWriter,
+  current: Omit<IsrChange, 'added'>,
+  logger: Logger,
+): Promise<void> {
+  const { topic, partition, state } = current;
+  try {
+    await writer.changeIsr({ ...current, state: { ...state, leaderEpoch: state.leaderEpoch + 1 }, added: [] });
+  } catch (error) {
+    logger.warn({ topic, partition, err: error }, 'could not start a new leader epoch for the repair of a log');
   }
 }
 

@@ -15,19 +15,14 @@ import { addressOf } from '../metadata/endpoint.ts';
 import { cannotFollow, impairmentsOfReplica, isFailedOrRecovering } from '../metadata/impairments.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { BrokerImage, ConfigOverrides, MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
-import {
-  effectiveMinIsr,
-  includesMember,
-  type Member,
-  noLeader,
-  type PartitionState,
-} from '../metadata/partition-state.ts';
+import { effectiveMinIsr, type Member, noLeader } from '../metadata/partition-state.ts';
 import type { IsrWriter } from '../metadata/partition-state-writer.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
 import { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
 import type { Registrations } from './core/leader-state.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
-import { HostedPartition, type HostingEvents, type Target } from './hosted-partition.ts';
+import { HostedPartition, type HostingEvents } from './hosted-partition.ts';
+import { startNextEpoch } from './isr-change.ts';
 import { LeadershipWait } from './leadership-wait.ts';
 import type { LocalReplica } from './local-replica.ts';
 import type { LogIdentity, LogStore } from './log-store.ts';
@@ -35,6 +30,7 @@ import type { Partition, PartitionOptions } from './partition.ts';
 import type { ReplicaSource } from './replica-fetch-server.ts';
 import { type LeaderAddress, ReplicaFetcher, type ReplicaFetcherConfig } from './replica-fetcher.ts';
 import type { Lookup, ReplicaLookup } from './replica-lookup.ts';
+import { targetOf } from './replica-target.ts';
 import type { TruncationGuard } from './truncation-guard.ts';
 
 export interface ReplicaManagerOptions {
@@ -318,45 +314,11 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
 
   #retarget(topic: TopicImage, partition: number): void {
     if (this.#isClosed || this.#self === undefined) return;
-    const target = this.#targetOf(topic, partition, this.#self);
+    const target = targetOf(topic.partitions[partition], this.#self, this.#registrations);
     const hosted = this.#byTopicId.get(topic.id)?.get(partition);
     const isNothing = target === undefined || target.kind === 'closed' || target.kind === 'deleted';
     if (hosted === undefined && isNothing) return;
     (hosted ?? this.#host(topic, partition)).setTarget(target ?? { kind: 'idle' });
-  }
-
-  /** Returns undefined if the controller has not written a state for the partition yet. */
-  #targetOf(topic: TopicImage, partition: number, self: Member): Target | undefined {
-    const image = topic.partitions[partition];
-    if (image === undefined) return { kind: 'closed' };
-    // The partition was reassigned: a committed assignment for this topic id does not include this broker (row 13).
-    if (!image.replicas.includes(self.brokerId)) return { kind: 'deleted' };
-    const { state, stateVersion: version, replicas } = image;
-    if (state === undefined) return undefined;
-    const { leader, leaderEpoch } = state;
-    const isInSync = includesMember(state.isr, self);
-    if (leader === noLeader) return { kind: 'idle' };
-    if (leader !== self.brokerId) {
-      return { kind: 'follower', followed: { leader, leaderEpoch }, mayRepair: this.#mayRepair(state, self) };
-    }
-    // If the elected incarnation has restarted, it has lost its unsynced records. The controller will notice this and
-    // hold a new election (row 10).
-    return isInSync ? { kind: 'leader', self, replicas, state, version } : { kind: 'idle' };
-  }
-
-  /**
-   * Whether this replica may discard its damaged log. There must be a live leader that has all records, that is, the
-   * same incarnation that was elected, with an intact log. In addition, no incarnation of this broker may be in the ISR
-   * or the ELR, because its next incarnation could otherwise be elected on the basis of its disk contents (R7):
-   * 1. Broker 3, which is in the ISR, finds its log damaged and quarantines it. Its new log is empty and intact.
-   * 2. Broker 3 is killed while it is catching up, and restarts with no sign of damage.
-   * 3. All other brokers fail. Broker 3 has a log that looks intact, and is elected with an empty log (rows 57, 58).
-   */
-  #mayRepair({ leader, isr, elr, recoverTo }: PartitionState, self: Member): boolean {
-    const elected = isr.find((member) => member.brokerId === leader);
-    const isLeaderAlive = elected !== undefined && this.#registrations.get(leader) === elected.brokerEpoch;
-    const isNamed = [...isr, ...elr].some((member) => member.brokerId === self.brokerId);
-    return isLeaderAlive && recoverTo === undefined && !isNamed;
   }
 
   #host(topic: TopicImage, partition: number): HostedPartition {
@@ -419,6 +381,13 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       }
     },
     damageChanged: () => this.#options.onDamagedChanged(),
+    endEpoch: async (identity, leaderEpoch) => {
+      const { state, stateVersion = -1 } =
+        this.#image?.topics.get(identity.topic)?.partitions[identity.partition] ?? {};
+      if (this.#self === undefined || state?.leaderEpoch !== leaderEpoch) return;
+      const current = { ...identity, state, expectedVersion: stateVersion, self: this.#self };
+      await startNextEpoch(this.#options.isrWriter, current, this.#options.logger);
+    },
     storageFailed: ({ identity }, error) => this.#options.onStorageFailed(error, identity),
     removed: ({ identity }) => {
       const partitions = this.#byTopicId.get(identity.topicId);
