@@ -8,6 +8,11 @@ const manyPartitions = Number(process.env.NARU_PARTITIONS ?? 150);
 const partitionsPerTopic = 1_000;
 const settleMs = 5_000;
 const idleMs = 10_000;
+/**
+ * The scrubber and the check for lost files at each checkpoint visit idle logs at a fixed rate, which three partitions
+ * do not reach. Only a large cluster runs long enough for them to start.
+ */
+const brokerConfig = { 'log.scrub.enable': false, 'log.flush.offset.checkpoint.interval.ms': 3_600_000 };
 
 interface IdleCost {
   /** Events of the simulation: timers, messages and disk operations. */
@@ -28,7 +33,7 @@ async function idleCostOf({ sim }: SimulatedCluster): Promise<IdleCost> {
 
 /** The cost of an idle cluster with all brokers, after the loss of a broker, and after its return. */
 async function idleCosts(partitions: number): Promise<readonly IdleCost[]> {
-  const cluster = await SimulatedCluster.start({ seed: 1, coordinators: 1 });
+  const cluster = await SimulatedCluster.start({ seed: 1, coordinators: 1, brokerConfig });
   // The ISR of a new partition is complete before the brokers have created its logs.
   const isReplicating = (topicId: string, partition: number, { leader, isr }: PartitionState): boolean => {
     const led = cluster.broker(leader).replicas.partitionById(topicId, partition)?.state.leader;
