@@ -127,4 +127,5 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 592, showed: 'the run lost track of a damaged log that had moved to another data directory (L4)' },
   { seed: 442, showed: 'a partition that was created with one live replica did not survive its damage (liveness)' },
   { seed: 810, showed: 'a follower discarded its damaged log while the leader was adding it to the ISR (R2)' },
+  { seed: 223, showed: 'a leader committed and began its next epoch in one event (the check of R4 was too strict)' },
 ];

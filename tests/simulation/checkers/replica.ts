@@ -15,6 +15,7 @@ interface Seen {
   /** By broker: the durable end of its replica when it was last checked. A disk outlives its process. */
   readonly durable: Map<number, number>;
   role: string;
+  leader: Replica['state']['leader'];
   leaderEpoch: number;
   highWatermark: number;
   lastStableOffset: number;
@@ -77,6 +78,7 @@ export class ReplicaChecker {
       cursor: new LogCursor(),
       durable,
       role: '',
+      leader: undefined,
       leaderEpoch: -1,
       highWatermark: -1,
       lastStableOffset: -1,
@@ -99,7 +101,7 @@ export class ReplicaChecker {
       this.#elected(broker, seen);
       // A leader that is alone in the ISR commits its whole log immediately.
       const { highWatermark: committed } = seen.truth;
-      if (highWatermark > committed) this.#stepped(broker, seen, committed, true);
+      if (highWatermark > committed) this.#stepped(broker, seen, committed, !wasReported(seen, highWatermark));
     }
     if (wasSameLeader) {
       require(highWatermark >= seen.highWatermark, 'R4', () =>
@@ -119,6 +121,7 @@ export class ReplicaChecker {
     require(highWatermark <= seen.truth.highWatermark, 'R4', () =>
       `${at(broker, replica)}: its high watermark is ${highWatermark}, the largest of any leader is ${seen.truth.highWatermark}`);
     seen.role = role;
+    seen.leader = state.leader;
     seen.leaderEpoch = leaderEpoch;
     seen.highWatermark = highWatermark;
     seen.lastStableOffset = replica.lastStableOffset;
@@ -257,6 +260,13 @@ export class ReplicaChecker {
     require(holders >= minInSync, 'R10', () =>
       `${at(broker, replica)}: HW ${highWatermark} with ${holders} holders, its own end is ${own}, others ${JSON.stringify([...seen.durable])}; min.insync.replicas is ${minInSync}`);
   }
+}
+
+/** Whether the previous epoch of the same leader has committed `offset`, in the event in which that epoch ended. */
+function wasReported({ leader }: Seen, offset: number): boolean {
+  if (leader === undefined) return false;
+  const followers = leader.inSync.maximal.filter(({ brokerId }) => brokerId !== leader.leadership.self.brokerId);
+  return followers.every(({ brokerId }) => (leader.progressOf(brokerId)?.replicatedOffset ?? -1) >= offset);
 }
 
 /** Fast path: runs after every event for every replica, and mostly nothing has changed. */
