@@ -1,5 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import type { History, ListedOffset, Read, Send, SendOutcome } from '../workload/history.ts';
+import {
+  type History,
+  type ListedOffset,
+  parseHistory,
+  type Read,
+  type Send,
+  type SendOutcome,
+} from '../workload/history.ts';
 import { checkHistory } from './check-history.ts';
 import { figuresOf } from './figures.ts';
 
@@ -41,6 +48,22 @@ const good = history({ sends, polls: reads, final: reads, ends: [end(1, 15), end
 function rulesOf(one: History): string[] {
   return [...new Set(checkHistory(one).map((violation) => violation.rule))];
 }
+
+test('row 42: a record that was acknowledged without an offset must be in the log once, and in order', () => {
+  const rules = (isIdempotent: boolean, sequences: number[]): string[] => {
+    const lines = [
+      { kind: 'start', acks: 'all', isIdempotent, partitions: 1, readersGoBack: false },
+      ...[0, 1].map((sequence) => ({ kind: 'send', ...send(1, sequence, -1) })),
+      ...sequences.map((sequence, offset) => ({ kind: 'final', ...read(offset, 1, sequence) })),
+    ];
+    return rulesOf(parseHistory(lines.map((line) => JSON.stringify(line)).join('\n')));
+  };
+  expect(rules(true, [0, 1])).toEqual([]);
+  expect(rules(true, [1])).toContain('C1');
+  expect(rules(true, [0, 0, 1])).toContain('C4');
+  expect(rules(true, [1, 0])).toContain('C5');
+  expect(rules(false, [0, 1])).toContain('C1');
+});
 
 describe('valid histories', () => {
   test('acknowledged, polled and read at the end', () => {

@@ -87,5 +87,17 @@ export function parseHistory(text: string): History {
     else if (line.kind === 'committed') committed.push(line);
     else final.push(line);
   }
-  return { acks, isIdempotent, partitions, readersGoBack, sends, polls, ends, committed, final };
+  const located = isIdempotent ? withOffsets(sends, final) : sends;
+  return { acks, isIdempotent, partitions, readersGoBack, sends: located, polls, ends, committed, final };
+}
+
+/**
+ * A retry of a batch that is older than the last five batches of its producer is acknowledged without an offset (row
+ * 42). Such a record is checked at its offset in the final read. If it is missing there, it violates C1.
+ */
+function withOffsets(sends: readonly Send[], final: readonly Read[]): readonly Send[] {
+  const offsets = new Map(final.map((read) => [recordKey(read), read.offset]));
+  return sends.map((send) =>
+    send.outcome === 'acked' && send.offset === -1 ? { ...send, offset: offsets.get(recordKey(send)) ?? -1 } : send,
+  );
 }
