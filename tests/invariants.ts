@@ -18,7 +18,7 @@ export const invariants: Readonly<Record<string, string>> = {
   R1: 'an elected leader has every committed record',
   R2: 'every running member of the ISR and the ELR has every committed record',
   R3: 'a leader counts every replica that the controller could elect',
-  R4: 'the high watermark never decreases, and covers only records that each counted member fetched in this epoch',
+  R4: 'the high watermark never decreases, and covers only records that each counted member fetched in this epoch; a follower does not replace its log within an epoch',
   R5: 'each leader epoch has one leader, and every leader change increments the epoch',
   R6: 'only a registered incarnation that has reached the high watermark and the epoch start joins the ISR',
   R7: 'a restarted broker is a new incarnation outside every ISR, and a recreated topic is a new topic',
