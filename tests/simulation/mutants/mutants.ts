@@ -173,7 +173,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return isLeaderAlive && recoverTo === undefined && !isNamed;',
     wrong: 'return isLeaderAlive && recoverTo === undefined;',
     guard: 'rows 57, 58: R1, R2',
-    test: 'tests/simulation/storage/damaged-logs.test.ts',
+    test: 'services/broker/src/replication/replica-target.test.ts',
   },
   {
     name: 'discard-a-log-in-the-epoch-of-its-last-fetch',

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import type { PartitionImage } from '../metadata/metadata-image.ts';
+import type { PartitionState } from '../metadata/partition-state.ts';
+import { targetOf } from './replica-target.ts';
+
+const leader = { brokerId: 1, brokerEpoch: 10 };
+const self = { brokerId: 2, brokerEpoch: 20 };
+const registrations = new Map([leader, self].map(({ brokerId, brokerEpoch }) => [brokerId, brokerEpoch]));
+
+test.each<[string, boolean, Partial<PartitionState>]>([
+  ['the replica is not a member', true, {}],
+  ['the replica is in the ISR', false, { isr: [leader, self] }],
+  ['the replica is in the ELR', false, { elr: [self] }],
+  ['an earlier incarnation is in the ISR', false, { isr: [leader, { ...self, brokerEpoch: 5 }] }],
+  ['the leader has restarted', false, { isr: [{ ...leader, brokerEpoch: 5 }] }],
+  ['the leader has not truncated its own damage', false, { recoverTo: 7 }],
+])('rows 57, 58: if %s, the permission to discard a damaged log is %s', (_, mayRepair, change) => {
+  const state = { leader: 1, leaderEpoch: 3, isr: [leader], elr: [], controllerEpoch: 1, ...change };
+  const image: PartitionImage = { replicas: [1, 2], adding: [], removing: [], state, stateVersion: 4, stateZxid: 30 };
+  expect(targetOf(image, self, registrations)).toMatchObject({ kind: 'follower', mayRepair });
+});
