@@ -41,14 +41,14 @@ export class PendingRequest {
    * Returns true if every partition of the request now has a different leader, so that waiting is pointless. Requests
    * fresh metadata when a check is due.
    */
-  isReplaced(cluster: LeaderLookup, brokerId: number, partitions: readonly TopicPartition[]): boolean {
+  isReplaced(cluster: LeaderLookup, brokerId: number, partitions: Iterable<TopicPartition>): boolean {
     if (cluster.nowMs() >= this.#nextCheckMs) {
       this.#nextCheckMs = cluster.nowMs() + checkIntervalMs;
       this.#isLate = true;
       cluster.metadata.suspect(brokerId);
     }
     if (!this.#isLate) return false;
-    return partitions.every(({ topic, partition }) => {
+    return [...partitions].every(({ topic, partition }) => {
       const leaderId = cluster.metadata.partition(topic, partition)?.leaderId ?? -1;
       return leaderId >= 0 && leaderId !== brokerId;
     });

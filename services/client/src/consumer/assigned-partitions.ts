@@ -2,6 +2,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { IllegalStateError } from '../errors.ts';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
 import type { CommittedOffset, OffsetToCommit } from './groups/committed-offset.ts';
+import { PartitionActivity } from './partition-activity.ts';
 import { PartitionState } from './partition-state.ts';
 import { followTopic } from './recreated-topics.ts';
 
@@ -28,9 +29,12 @@ export interface AssignedPartitionsParts<K, V> {
 
 /** The partitions assigned to a consumer, with their positions. */
 export class AssignedPartitions<K, V> {
+  readonly activity = new PartitionActivity<PartitionState<K, V>>();
   readonly #cluster: Cluster;
   readonly #parts: AssignedPartitionsParts<K, V>;
   #states = new Map<string, PartitionState<K, V>>();
+  /** The same states by topic and partition number, so that a lookup builds no key. */
+  readonly #byTopic = new Map<string, PartitionState<K, V>[]>();
   /** Paused partitions that a rebalance has revoked. They remain paused if the next assignment contains them. */
   #pausedBefore: ReadonlySet<string> = new Set();
 
@@ -52,7 +56,7 @@ export class AssignedPartitions<K, V> {
   }
 
   find(topic: string, partition: number): PartitionState<K, V> | undefined {
-    return this.#states.get(partitionKey(topic, partition));
+    return this.#byTopic.get(topic)?.[partition];
   }
 
   /**
@@ -85,8 +89,10 @@ export class AssignedPartitions<K, V> {
     for (const { topic, partition } of partitions) {
       if (!Number.isInteger(partition) || partition < 0)
         throw new IllegalStateError(`${partition} is not a partition`, { topic });
+    }
+    for (const { topic, partition } of partitions) {
       const key = partitionKey(topic, partition);
-      next.set(key, this.#states.get(key) ?? this.#added(topic, partition, awaitCommitted));
+      next.set(key, next.get(key) ?? this.#states.get(key) ?? this.#added(topic, partition, awaitCommitted));
       this.#cluster.metadata.track(topic);
     }
     for (const [key, state] of this.#states) {
@@ -94,8 +100,13 @@ export class AssignedPartitions<K, V> {
       state.leave();
       this.#parts.drop(state.topic, state.partition);
     }
-    const topics = new Set([...next.values()].map((state) => state.topic));
-    for (const { topic } of this.#states.values()) if (!topics.has(topic)) this.#cluster.metadata.untrack(topic);
+    this.#byTopic.clear();
+    for (const state of next.values()) {
+      const states = this.#byTopic.get(state.topic) ?? [];
+      states[state.partition] = state;
+      this.#byTopic.set(state.topic, states);
+    }
+    for (const { topic } of this.#states.values()) if (!this.#byTopic.has(topic)) this.#cluster.metadata.untrack(topic);
     this.#states = next;
     this.#cluster.metadata.requestRefresh();
     this.#parts.onChange();
@@ -112,11 +123,23 @@ export class AssignedPartitions<K, V> {
     this.#pausedBefore = new Set();
   }
 
-  /** Marks all delivered records as processed, up to the record that `firstUnprocessed` returns. */
-  markProcessed(firstUnprocessed = this.#parts.firstUnprocessed): void {
-    for (const state of this.#states.values()) {
-      if (state.hasPosition) markUpTo(state, firstUnprocessed(state.topic, state.partition));
-    }
+  /** Marks all delivered records as processed. */
+  markProcessed(): void {
+    for (const state of this.activity.moved) this.#mark(state);
+  }
+
+  /** Same as `markProcessed`, up to the record that `firstUnprocessed` returns, which may have been marked before. */
+  markAllProcessed(firstUnprocessed: AssignedPartitionsParts<K, V>['firstUnprocessed']): void {
+    for (const state of this.#states.values()) this.#mark(state, firstUnprocessed);
+  }
+
+  #mark(state: PartitionState<K, V>, firstUnprocessed = this.#parts.firstUnprocessed): void {
+    if (!state.hasPosition) return;
+    const open = firstUnprocessed(state.topic, state.partition);
+    state.processed = open === undefined ? state.position : Number(open.offset);
+    state.processedEpoch = open === undefined ? state.positionEpoch : open.leaderEpoch;
+    if (open === undefined) this.activity.moved.delete(state);
+    else this.activity.moved.add(state);
   }
 
   /**
@@ -124,10 +147,7 @@ export class AssignedPartitions<K, V> {
    * aborted records, or to the result of the application's `seekToEnd`.
    */
   markSkipped(): void {
-    for (const state of this.#states.values()) {
-      const mayHaveMoved = state.hasSkipped || (state.isTouched && state.hasPosition);
-      if (mayHaveMoved) markUpTo(state, this.#parts.firstUnprocessed(state.topic, state.partition));
-    }
+    for (const state of this.activity.moved) if (state.hasSkipped || state.isTouched) this.#mark(state);
   }
 
   /**
@@ -182,6 +202,7 @@ export class AssignedPartitions<K, V> {
       // Committing an offset declares the records before it processed, so an automatic commit must not commit an
       // earlier offset.
       if (state.committed <= state.processed) continue;
+      this.activity.moved.add(state);
       state.processed = state.committed;
       state.processedEpoch = leaderEpoch ?? -1;
     }
@@ -227,16 +248,12 @@ export class AssignedPartitions<K, V> {
   }
 
   #added(topic: string, partition: number, awaitCommitted: boolean): PartitionState<K, V> {
-    const state = new PartitionState<K, V>(topic, partition);
+    const state = new PartitionState<K, V>(topic, partition, this.activity);
+    this.activity.unfetched.add(state);
     if (awaitCommitted) state.isAwaitingCommitted = true;
     else this.#parts.begin(state);
     followTopic(this.#cluster, state, this.#parts);
     state.isPaused = this.#pausedBefore.has(partitionKey(topic, partition));
     return state;
   }
-}
-
-function markUpTo<K, V>(state: PartitionState<K, V>, open: UnprocessedRecord | undefined): void {
-  state.processed = open === undefined ? state.position : Number(open.offset);
-  state.processedEpoch = open === undefined ? state.positionEpoch : open.leaderEpoch;
 }

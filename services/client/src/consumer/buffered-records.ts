@@ -4,7 +4,8 @@ import type { DeliveryGate } from './delivery-gate.ts';
 import type { PartitionState } from './partition-state.ts';
 
 export interface BufferedRecordsParts<K, V> {
-  readonly partitions: () => Iterable<PartitionState<K, V>>;
+  /** See `PartitionActivity`. */
+  readonly readable: Set<PartitionState<K, V>>;
   readonly gate: DeliveryGate<K, V>;
   /** Called when an asynchronous deserializer has completed a record. */
   readonly onDecoded: () => void;
@@ -13,7 +14,6 @@ export interface BufferedRecordsParts<K, V> {
 /** Returns records that were fetched ahead. Partitions take turns, so that a busy one does not starve the others. */
 export class BufferedRecords<K, V> {
   readonly #parts: BufferedRecordsParts<K, V>;
-  #turn = 0;
   /** True if the last `take` returned early after skipping too many records, so that more records are available. */
   isInterrupted = false;
 
@@ -25,15 +25,15 @@ export class BufferedRecords<K, V> {
    * Returns up to `max` records of up to `partitionsMax` partitions. Throws a partition's error if there is no record.
    */
   take(max: number, partitionsMax: number, budget?: DecodeBudget): ConsumerRecord<K, V>[] {
-    const { gate, partitions } = this.#parts;
+    const { gate, readable } = this.#parts;
     const records: ConsumerRecord<K, V>[] = [];
-    const states = [...partitions()].filter((state) => gate.isOwned(state));
+    const served: PartitionState<K, V>[] = [];
     let failed: PartitionState<K, V> | undefined;
     let readPartitions = 0;
     this.isInterrupted = false;
-    for (let i = 0; i < states.length && records.length < max && readPartitions < partitionsMax; i++) {
-      if (this.isInterrupted) break;
-      const state = states[(this.#turn + i) % states.length] as PartitionState<K, V>;
+    for (const state of readable) {
+      if (records.length >= max || readPartitions >= partitionsMax || this.isInterrupted) break;
+      if (!gate.isOwned(state)) continue;
       const before = records.length;
       if (gate.isOpen(state)) this.#read(state, records, max, budget);
       if (records.length > before) {
@@ -41,8 +41,10 @@ export class BufferedRecords<K, V> {
         state.onTaken(Number(records.at(-1)?.offset) + 1);
       }
       if (state.failure !== undefined && state.decoded.length === 0) failed ??= state;
+      if (state.failure === undefined && state.buffered.length + state.decoded.length === 0) readable.delete(state);
+      else if (records.length > before || this.isInterrupted) served.push(state);
     }
-    this.#turn = (this.#turn + 1) % Math.max(1, states.length);
+    for (const state of served) if (readable.delete(state)) readable.add(state);
     if (records.length > 0 || failed === undefined) return records;
     const { failure } = failed;
     // Errors of the reset policy `none` persist until the application seeks. After all other errors, the partition is
@@ -95,7 +97,10 @@ function decode<K, V>(
     const data = state.buffered[0];
     if (data === undefined) return false;
     const before = into.length;
+    const { remainingBytes } = data;
     const outcome = data.read(into, max - into.length, budget);
+    // A deserializer or its error handler may have discarded the data with a seek.
+    if (state.buffered[0] === data) state.countBuffered((outcome === 'done' ? 0 : data.remainingBytes) - remainingBytes);
     if (outcome instanceof Promise) return outcome;
     if (outcome === 'more') return into.length < max;
     if (outcome !== 'done') state.failAtReadOffset(outcome);

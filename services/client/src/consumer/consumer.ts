@@ -61,7 +61,7 @@ export class Consumer<K = Buffer, V = Buffer> {
     const group = (): ConsumerGroup | undefined => this.#group;
     const fetcher = new Fetcher<K, V>(cluster, config, {
       deserializers: parts.deserializers,
-      partitions: () => this.#partitions.values(),
+      partitions: () => this.#partitions,
       onArrival: () => this.#delivery.polling.wake(),
     });
     this.#partitions = new AssignedPartitions(cluster, {

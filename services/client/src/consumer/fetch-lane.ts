@@ -32,7 +32,7 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
   readonly brokerId: number;
   readonly link: BrokerLink;
   readonly #events: FetchLaneEvents<K, V>;
-  readonly #partitions = new Map<string, PartitionState<K, V>>();
+  readonly #partitions = new Set<PartitionState<K, V>>();
   /** Partitions that were added to the session but not yet sent to the broker. */
   readonly #added = new Set<PartitionState<K, V>>();
   readonly #forgotten = new Map<string, broker.ForgottenPartition>();
@@ -63,25 +63,21 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
     return this.isOpen && this.#open === undefined && this.#partitions.size > 0;
   }
 
-  get partitions(): readonly PartitionState<K, V>[] {
-    return [...this.#partitions.values()];
-  }
-
-  find(topic: string, partition: number): PartitionState<K, V> | undefined {
-    return this.#partitions.get(partitionKey(topic, partition));
+  get partitions(): ReadonlySet<PartitionState<K, V>> {
+    return this.#partitions;
   }
 
   /** Adds a partition, starting at its fetch offset. The next `fetch` or `sendChanges` notifies the broker. */
   add(state: PartitionState<K, V>): void {
-    this.#partitions.set(partitionKey(state.topic, state.partition), state);
+    this.#partitions.add(state);
     this.#added.add(state);
     state.session = this;
   }
 
   /** Called when a response has removed the partition from the session. */
   remove(state: PartitionState<K, V>): void {
-    this.#partitions.delete(partitionKey(state.topic, state.partition));
-    state.session = undefined;
+    this.#partitions.delete(state);
+    state.leaveSession();
   }
 
   /** Removes a partition that is no longer fetched from this broker. The next request notifies the broker. */
@@ -128,7 +124,7 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
 
   #onBroken(error: KafkaError): void {
     this.#open = undefined;
-    for (const state of this.#partitions.values()) state.session = undefined;
+    for (const state of this.#partitions) state.leaveSession();
     this.#partitions.clear();
     this.#added.clear();
     this.#forgotten.clear();

@@ -13,6 +13,7 @@ import {
 } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
+import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { Deserializers } from './consumer-record.ts';
 import { FetchLane, type FetchTerms } from './fetch-lane.ts';
 import { FetchedData, lastBatch } from './fetched-data.ts';
@@ -21,8 +22,7 @@ import { isolationLevelOf, PositionLookup } from './position-lookup.ts';
 
 export interface FetcherParts<K, V> {
   readonly deserializers: Deserializers<K, V>;
-  /** The assigned partitions. */
-  readonly partitions: () => Iterable<PartitionState<K, V>>;
+  readonly partitions: () => AssignedPartitions<K, V>;
   /** Called when records, an error or a position become available to the application. */
   readonly onArrival: () => void;
 }
@@ -106,10 +106,10 @@ export class Fetcher<K, V> {
     let nextMs = this.#resetUnresponsiveLanes(nowMs);
     const byBroker = new Map<number, PartitionState<K, V>[]>();
     const toReset: PartitionState<K, V>[] = [];
-    let bufferedBytes = 0;
-    for (const state of this.#parts.partitions()) {
+    const { unfetched, bufferedBytes } = this.#parts.partitions().activity;
+    for (const state of unfetched) {
       const ownBytes = state.bufferedBytes;
-      bufferedBytes += ownBytes;
+      if (state.session !== undefined) unfetched.delete(state);
       if (state.session !== undefined || state.isInLookup || state.isAwaitingCommitted) continue;
       // The position of a paused partition is still looked up, so that `seekToEnd` does not wait for `resume`.
       if (state.failure !== undefined || (state.isPaused && state.reset === undefined)) continue;
@@ -267,8 +267,8 @@ export class Fetcher<K, V> {
     let hasArrived = false;
     if (!this.#cluster.problems.isEmpty) this.#cluster.problems.clear(`fetch ${lane.brokerId}`);
     for (const result of response.partitions) {
-      const state = lane.find(result.topic, result.partition);
-      if (state === undefined || state.fetchOffset !== result.fetchOffset) continue;
+      const state = this.#parts.partitions().find(result.topic, result.partition);
+      if (state?.session !== lane || state.fetchOffset !== result.fetchOffset) continue;
       if (this.#take(lane, state, result)) hasArrived = true;
     }
     if (hasArrived) this.#parts.onArrival();
@@ -417,7 +417,7 @@ export class Fetcher<K, V> {
   #onBroken(lane: FetchLane<K, V>, error: KafkaError): void {
     if (this.#wakeups.isClosed) return;
     this.#cluster.logger.debug({ err: error, broker: lane.brokerId }, 'fetch stream failed');
-    this.#leaveFollower(lane.brokerId, this.#parts.partitions());
+    this.#leaveFollower(lane.brokerId, this.#parts.partitions().values());
     const describe = (): string => `records cannot be fetched: ${error.message}`;
     this.#cluster.problems.report(`fetch ${lane.brokerId}`, describe);
     this.#cluster.metadata.requestRefresh();

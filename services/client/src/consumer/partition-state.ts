@@ -2,6 +2,7 @@ import type { ResetPolicy } from '../config.ts';
 import type { KafkaError } from '../errors.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { FetchedData } from './fetched-data.ts';
+import type { PartitionActivity } from './partition-activity.ts';
 import { ReadReplica } from './read-replica.ts';
 
 /** The fetch session that contains a partition. */
@@ -80,12 +81,26 @@ export class PartitionState<K, V> {
   failedAttempts = 0;
   /** `fetchOffset` was out of range before, and the metadata has been refreshed since. */
   wasOutOfRange = false;
-  /** Thrown by the next poll. */
-  failure: KafkaError | undefined;
+  /** The size of the buffered batches that have not been opened yet. */
+  bufferedBytes = 0;
+  #failure: KafkaError | undefined;
+  /** Undefined once the partition has been revoked. */
+  #activity: PartitionActivity<PartitionState<K, V>> | undefined;
 
-  constructor(topic: string, partition: number) {
+  constructor(topic: string, partition: number, activity?: PartitionActivity<PartitionState<K, V>>) {
     this.topic = topic;
     this.partition = partition;
+    this.#activity = activity;
+  }
+
+  /** Thrown by the next poll. */
+  get failure(): KafkaError | undefined {
+    return this.#failure;
+  }
+
+  set failure(failure: KafkaError | undefined) {
+    this.#failure = failure;
+    if (failure !== undefined) this.#activity?.readable.add(this);
   }
 
   /** Offset of the next record for the application. Valid only while `hasPosition`. */
@@ -109,10 +124,15 @@ export class PartitionState<K, V> {
     return this.reset === undefined && !this.isAwaitingCommitted;
   }
 
-  get bufferedBytes(): number {
-    let bytes = 0;
-    for (const data of this.buffered) bytes += data.remainingBytes;
-    return bytes;
+  /** `bytes` is negative when batches were decoded or discarded. */
+  countBuffered(bytes: number): void {
+    this.bufferedBytes += bytes;
+    if (this.#activity !== undefined) this.#activity.bufferedBytes += bytes;
+  }
+
+  leaveSession(): void {
+    this.session = undefined;
+    this.#activity?.unfetched.add(this);
   }
 
   /**
@@ -130,17 +150,21 @@ export class PartitionState<K, V> {
     if (offset <= this.readOffset) return;
     this.readOffset = offset;
     this.readEpoch = leaderEpoch;
+    this.#activity?.moved.add(this);
   }
 
   /** Called when the application has become responsible for committing the offsets before `offset`. */
   onTaken(offset: number): void {
     this.skippedFrom = Math.max(this.skippedFrom, offset);
     this.isTouched = true;
+    this.#activity?.moved.add(this);
   }
 
   /** Takes back records that left the buffer but did not reach the application. The position returns to the first. */
   putBack(records: readonly ConsumerRecord<K, V>[]): void {
     this.decoded = [...records, ...this.decoded].sort((a, b) => Number(a.offset - b.offset));
+    this.#activity?.readable.add(this);
+    this.#activity?.moved.add(this);
   }
 
   /** Stops at the record that cannot be decoded. The records before it are still returned. */
@@ -177,6 +201,8 @@ export class PartitionState<K, V> {
   /** Called when a fetch response arrives. */
   fetched(data: FetchedData<K, V>, nextOffset: number, leaderEpoch: number): void {
     this.buffered.push(data);
+    this.countBuffered(data.remainingBytes);
+    this.#activity?.readable.add(this);
     this.fetchOffset = nextOffset;
     this.fetchEpoch = leaderEpoch;
   }
@@ -185,6 +211,8 @@ export class PartitionState<K, V> {
   leave(): void {
     this.isAssigned = false;
     this.#forget();
+    this.#activity?.delete(this);
+    this.#activity = undefined;
   }
 
   /** Continues from the position that the policy determines, once it was looked up. */
@@ -215,6 +243,7 @@ export class PartitionState<K, V> {
   #forget(): void {
     this.generation++;
     this.decoded = [];
+    this.#activity?.moved.add(this);
     this.#forgetFetched();
   }
 
@@ -223,6 +252,7 @@ export class PartitionState<K, V> {
     this.session?.forget(this);
     this.isInLookup = false;
     this.buffered.length = 0;
+    this.countBuffered(-this.bufferedBytes);
     this.failure = undefined;
     this.retryAtMs = 0;
     this.failedAttempts = 0;

@@ -53,7 +53,7 @@ export class RecordDelivery<K, V> {
     });
     this.#gate = gate;
     const onDecoded = (): void => this.polling.wakeSoon();
-    const buffered = new BufferedRecords({ partitions: () => partitions.values(), gate, onDecoded });
+    const buffered = new BufferedRecords({ readable: partitions.activity.readable, gate, onDecoded });
     const name = { clientId: config['client.id'], groupId: config['group.id'] };
     const checkOpen = (): void => lifecycle.checkOpen();
     this.polling = new PollLoop({ cluster, name, partitions, buffered, fetcher, group, checkOpen });
@@ -149,7 +149,7 @@ export class RecordDelivery<K, V> {
     const iterator = this.#iterator;
     if (iterator === undefined && !this.runs.isActive) return;
     // It is unknown whether the loop body has finished the last record.
-    this.#partitions.markProcessed(
+    this.#partitions.markAllProcessed(
       (topic, partition) => iterator?.firstUnprocessed(topic, partition) ?? this.firstUnprocessed(topic, partition),
     );
   }
