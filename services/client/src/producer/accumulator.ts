@@ -208,12 +208,11 @@ export class Accumulator {
   }
 
   /**
-   * Closes and removes the batches that can be sent now, up to `roomBytes` in total. With `isFirst`, the first one is
-   * returned regardless of its size.
+   * Closes and removes batches, up to `roomBytes` in total. With `isFirst`, the first one is returned regardless of its
+   * size. The open batch goes with the batches before it, because it would otherwise need a round trip of its own.
    */
   drain(
     queue: PartitionQueue,
-    nowMs: number,
     roomBytes: number,
     isFirst: boolean,
     batchesMax: number,
@@ -222,10 +221,6 @@ export class Accumulator {
     let room = roomBytes;
     while (queue.batches.length > 0 && drained.length < batchesMax) {
       const batch = queue.batches[0] as ProducerBatch;
-      // The open batch goes with the batches before it, because it would otherwise need a round trip of its own.
-      const isOnly = queue.batches.length === 1 && drained.length === 0;
-      const waits = isOnly && !batch.isClosed && !this.#mustHurry && batch.sizeBytes < this.#settings.batchBytes;
-      if (waits && !batch.hasGrown && nowMs < batch.settings.createdMs + this.#settings.lingerMs) break;
       const isAlone = drained.length > 0 && (batch.mustBeSentAlone || (drained[0] as ProducerBatch).mustBeSentAlone);
       if (isAlone) break;
       const isForced = isFirst && drained.length === 0;

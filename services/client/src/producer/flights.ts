@@ -16,7 +16,7 @@ export interface Flight {
   readonly batches: readonly ProducerBatch[];
   /** Identifies the connection. */
   readonly lane: object;
-  result?: FlightResult;
+  result?: FlightResult | undefined;
 }
 
 /** The requests in flight of one partition, oldest first. A request stays here until its result has been handled. */

@@ -17,6 +17,8 @@ export interface OpenRequest {
   /** The monotonic time by which the response must arrive. A throttle postpones it. */
   deadlineMs: number;
   pending: PendingRequest;
+  /** No batch of the request's partitions that is in flight reaches its delivery timeout before this time. */
+  expiresMs: number;
   readonly parts: readonly RequestPart[];
 }
 

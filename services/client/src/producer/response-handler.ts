@@ -90,7 +90,7 @@ export class ResponseHandler {
     for (let [first] = flights; first?.result !== undefined; [first] = flights) {
       const { error } = first.result;
       const response = first.result.error === undefined ? first.result.response : undefined;
-      const oldest = { ...first, queue };
+      const oldest = first === part ? part : { ...first, queue };
       if (response !== undefined && isSuccess(response.errorCode)) {
         flights.shift();
         this.succeed(oldest, response);

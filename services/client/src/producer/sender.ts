@@ -125,6 +125,8 @@ export class Sender {
     const nowMs = this.#cluster.nowMs();
     let nextMs = this.#checkOpenRequests(nowMs);
     const readyByLeader = new Map<number, PartitionQueue[]>();
+    const lingering: PartitionQueue[] = [];
+    const lingeredLeaders = new Set<number>();
     for (const queue of this.#accumulator.active) {
       this.#expire(queue, nowMs);
       const head = queue.batches[0];
@@ -133,15 +135,31 @@ export class Sender {
       if (!(queue.flights.isEmpty || this.#mayFollow(queue, nowMs)) || !this.#isIdentified(queue)) continue;
       const readyAtMs = this.#accumulator.readyAtMs(queue);
       if (readyAtMs > nowMs) {
-        nextMs = Math.min(nextMs, readyAtMs);
+        if (queue.retryAtMs > 0) nextMs = Math.min(nextMs, readyAtMs);
+        else lingering.push(queue);
         continue;
       }
-      const leaderId = this.#cluster.metadata.partition(queue.topic, queue.partition)?.leaderId ?? -1;
+      const leaderId = this.#leaderOf(queue);
       if (leaderId < 0) this.#onNoLeader(queue);
       else pushTo(readyByLeader, leaderId, queue);
+      if (readyAtMs > 0) lingeredLeaders.add(leaderId);
+    }
+    // When one batch has lingered, the younger batches for its broker share the request, because each would need its
+    // own request a moment later. A full batch does not take them along, so that they can fill up as well.
+    for (const queue of lingeredLeaders.size > 0 ? lingering : []) {
+      const leaderId = this.#leaderOf(queue);
+      if (lingeredLeaders.has(leaderId)) readyByLeader.get(leaderId)?.push(queue);
     }
     for (const [leaderId, queues] of readyByLeader) this.#sendTo(leaderId, queues, nowMs);
+    for (const queue of lingering) {
+      if (queue.batches.length > 0) nextMs = Math.min(nextMs, this.#accumulator.readyAtMs(queue));
+    }
     this.wakeAt(nextMs);
+  }
+
+  /** Returns -1 while the partition has no leader. */
+  #leaderOf({ topic, partition }: PartitionQueue): number {
+    return this.#cluster.metadata.partition(topic, partition)?.leaderId ?? -1;
   }
 
   /**
@@ -182,6 +200,11 @@ export class Sender {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const lane of this.#lanes.values()) {
       for (const request of lane.openRequests) {
+        const checkMs = Math.min(request.deadlineMs, request.pending.nextCheckMs, request.expiresMs);
+        if (nowMs < checkMs && !request.pending.isLate && lane.throttle === undefined) {
+          nextMs = Math.min(nextMs, checkMs);
+          continue;
+        }
         const queues = request.parts.map((part) => part.queue);
         const resumeMs = this.#throttledUntilMs(lane, queues);
         if (resumeMs !== undefined) {
@@ -195,7 +218,8 @@ export class Sender {
           break;
         }
         if (request.pending.isLate) this.#onLateResponse(lane, queues);
-        nextMs = Math.min(nextMs, request.deadlineMs, request.pending.nextCheckMs, this.#expireOpen(request, nowMs));
+        request.expiresMs = this.#expireOpen(request, nowMs);
+        nextMs = Math.min(nextMs, request.deadlineMs, request.pending.nextCheckMs, request.expiresMs);
       }
     }
     return nextMs;
@@ -237,6 +261,7 @@ export class Sender {
   }
 
   #expire(queue: PartitionQueue, nowMs: number): void {
+    if ((queue.batches[0]?.settings.deadlineMs ?? 0) > nowMs) return;
     const expired = this.#accumulator.takeExpired(queue, nowMs);
     for (const batch of expired) {
       const error = this.#lateError(queue, batch, batch.mayBeAppended ? 'indefinite' : 'definite');
@@ -290,13 +315,16 @@ export class Sender {
     const batchesMax = this.#cluster.connections.protocol === 'kafka' ? 1 : Number.POSITIVE_INFINITY;
     let room = bytesMax;
     let at = from;
+    let expiresMs = Number.POSITIVE_INFINITY;
     for (; at < queues.length && room > 0; at++) {
       const queue = queues[at] as PartitionQueue;
-      const batches = this.#accumulator.drain(queue, nowMs, room, parts.length === 0, batchesMax);
+      const batches = this.#accumulator.drain(queue, room, parts.length === 0, batchesMax);
       if (batches.length === 0) break;
       const records = joined(batches);
       room -= records.length;
-      parts.push({ queue, batches, lane });
+      parts.push({ queue, batches, lane, result: undefined });
+      const oldest = (queue.flights.all[0]?.batches ?? batches)[0] as ProducerBatch;
+      expiresMs = Math.min(expiresMs, oldest.settings.deadlineMs);
       const topicId = this.#cluster.metadata.image.topics.get(queue.topic)?.topicId ?? '';
       partitions.push({ topic: queue.topic, topicId, partition: queue.partition, records });
     }
@@ -310,6 +338,7 @@ export class Sender {
       correlationId,
       deadlineMs: nowMs + requestTimeoutMs,
       pending: new PendingRequest(nowMs),
+      expiresMs,
       parts,
     };
     const transactionalId = transactions?.transactionalId ?? '';
@@ -343,8 +372,7 @@ export class Sender {
     this.#cluster.logger.debug({ err: error, broker: lane.brokerId }, 'produce stream failed');
     for (const request of open) for (const part of request.parts) this.#responses.onResult(part, { error });
     for (const queue of this.#accumulator.active) {
-      const leaderId = this.#cluster.metadata.partition(queue.topic, queue.partition)?.leaderId;
-      if (leaderId === lane.brokerId) this.#responses.onFailedAttempt(queue, error);
+      if (this.#leaderOf(queue) === lane.brokerId) this.#responses.onFailedAttempt(queue, error);
     }
     this.#cluster.metadata.requestRefresh();
     this.#onSettled();
