@@ -8,6 +8,9 @@ import { ProducerBatch } from './producer-batch.ts';
 import type { EncodedRecord } from './record-encoder.ts';
 import type { SendCallback } from './send-callback.ts';
 
+/** The least memory that a batch reserves. It limits the number of batches, each of which has objects of its own. */
+const firstBytesMin = 1_024;
+
 /** A serialized record that is to be added to a batch. */
 export interface OutgoingRecord extends EncodedRecord {
   readonly topic: string;
@@ -57,6 +60,7 @@ export class PartitionQueue {
   readonly flights = new Flights();
   /** After a failure, nothing is sent before this monotonic time. */
   retryAtMs = 0;
+  /** The size of the first batch in the last request, which predicts the size of the next batch. */
   lastBatchBytes = 0;
   /** Limits the growth of batches after the broker has rejected one as too large. */
   grownBytesMax = Number.POSITIVE_INFINITY;
@@ -73,7 +77,7 @@ export class PartitionQueue {
 
   /** The open batch, to which records are appended. */
   get open(): ProducerBatch | undefined {
-    const last = this.batches[this.batches.length - 1];
+    const last = this.batches.at(-1);
     return last === undefined || last.isClosed ? undefined : last;
   }
 }
@@ -136,15 +140,29 @@ export class Accumulator {
     return open === undefined || open.hasGrown || !open.hasRoomFor(recordBytes);
   }
 
-  /** Adds the record to the open batch or to a new one. Returns false when there is no memory for a new batch. */
+  /** Adds the record to the open batch or to a new one. Returns false when there is no memory for it. */
   append(queue: PartitionQueue, record: OutgoingRecord): boolean {
     let batch = queue.open;
     if (batch === undefined || !(batch.hasRoomFor(record.bytesMax) || this.#grow(queue, batch, record.bytesMax))) {
       const next = this.#openBatch(queue, record.bytesMax);
       if (next === undefined) return false;
       batch = next;
-    }
+    } else if (!this.#reserve(batch, record.bytesMax)) return false;
     batch.append(record.key, record.value, record.timestampMs, record.headers, record.callback);
+    return true;
+  }
+
+  /**
+   * A batch reserves memory as it fills. If each reserved `batch.size`, the almost empty batches of many partitions
+   * would exhaust `buffer.memory`.
+   */
+  #reserve(batch: ProducerBatch, recordBytes: number): boolean {
+    const neededBytes = batch.uncompressedBytes + recordBytes;
+    if (neededBytes <= batch.reservedBytes) return true;
+    const addedBytes = Math.min(batch.maxBytes, Math.max(neededBytes, 2 * batch.reservedBytes)) - batch.reservedBytes;
+    if (addedBytes > this.#freeBytes) return false;
+    this.#freeBytes -= addedBytes;
+    batch.reservedBytes += addedBytes;
     return true;
   }
 
@@ -166,7 +184,10 @@ export class Accumulator {
     const { batchBytes, bufferBytes, lingerMs, deliveryTimeoutMs } = this.#settings;
     const { compression, compressionLevel, isTransactional, clientId } = this.#settings;
     const largest = Math.max(batchBytes, recordBytes + 64);
-    const reservedBytes = Math.min(largest, bufferBytes);
+    // The successor of a full batch will probably fill up too, and would be copied whenever its buffer grows.
+    const expectedBytes =
+      queue.open === undefined ? Math.max(firstBytesMin, queue.lastBatchBytes, recordBytes + 64) : largest;
+    const reservedBytes = Math.min(expectedBytes, largest, bufferBytes);
     if (reservedBytes > this.#freeBytes) {
       this.#events.onReady();
       return undefined;
@@ -181,7 +202,7 @@ export class Accumulator {
       compression,
       compressionLevel,
       isTransactional,
-      expectedBytes: Math.max(queue.lastBatchBytes, recordBytes + 64),
+      expectedBytes,
       maxBytes: largest,
       reservedBytes,
       createdMs: nowMs,
@@ -211,12 +232,7 @@ export class Accumulator {
    * Closes and removes batches, up to `roomBytes` in total. With `isFirst`, the first one is returned regardless of its
    * size. The open batch goes with the batches before it, because it would otherwise need a round trip of its own.
    */
-  drain(
-    queue: PartitionQueue,
-    roomBytes: number,
-    isFirst: boolean,
-    batchesMax: number,
-  ): ProducerBatch[] {
+  drain(queue: PartitionQueue, roomBytes: number, isFirst: boolean, batchesMax: number): ProducerBatch[] {
     const drained: ProducerBatch[] = [];
     let room = roomBytes;
     while (queue.batches.length > 0 && drained.length < batchesMax) {
@@ -229,7 +245,7 @@ export class Accumulator {
       if (!isForced && batch.sizeBytes > room) break;
       if (!takesNumber(queue, batch, drained[0])) break;
       room -= batch.close().length;
-      queue.lastBatchBytes = batch.uncompressedBytes;
+      if (drained.length === 0) queue.lastBatchBytes = batch.uncompressedBytes;
       drained.push(batch);
       queue.batches.shift();
     }

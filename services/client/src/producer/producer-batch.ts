@@ -13,8 +13,6 @@ import { type Numbering, numberedFrom } from './partition-sequence.ts';
 import { RecordMetadata } from './record-metadata.ts';
 import type { SendCallback } from './send-callback.ts';
 
-/** Initial capacity of a batch, which grows up to `batch.size` as records are appended. */
-const firstCapacityBytes = 1_024;
 /** Extra capacity that the builder needs: the longest varint. */
 const builderSlackBytes = 8;
 
@@ -27,7 +25,7 @@ export interface BatchSettings {
   readonly compression: Compression;
   readonly compressionLevel: number | undefined;
   readonly isTransactional: boolean;
-  /** Size of the partition's last batch, which predicts the size of this one. */
+  /** The initial size of the buffer, which grows as records are appended. */
   readonly expectedBytes: number;
   /** Limit for the uncompressed size, which is what the batch occupies in memory. A single record may exceed it. */
   readonly maxBytes: number;
@@ -74,7 +72,7 @@ export class ProducerBatch {
     this.settings = settings;
     this.maxBytes = settings.maxBytes;
     this.reservedBytes = settings.reservedBytes;
-    const capacityBytes = Math.min(settings.maxBytes, Math.max(firstCapacityBytes, settings.expectedBytes));
+    const capacityBytes = Math.min(settings.maxBytes, settings.expectedBytes);
     this.#builder = new BatchBuilder({
       compression: settings.compression,
       capacityBytes: capacityBytes + builderSlackBytes,
