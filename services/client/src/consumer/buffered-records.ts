@@ -100,7 +100,8 @@ function decode<K, V>(
     const { remainingBytes } = data;
     const outcome = data.read(into, max - into.length, budget);
     // A deserializer or its error handler may have discarded the data with a seek.
-    if (state.buffered[0] === data) state.countBuffered((outcome === 'done' ? 0 : data.remainingBytes) - remainingBytes);
+    if (state.buffered[0] === data)
+      state.countBuffered((outcome === 'done' ? 0 : data.remainingBytes) - remainingBytes);
     if (outcome instanceof Promise) return outcome;
     if (outcome === 'more') return into.length < max;
     if (outcome !== 'done') state.failAtReadOffset(outcome);

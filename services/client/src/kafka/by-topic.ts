@@ -1,6 +1,5 @@
 // The SDK's messages list partitions in a flat array, whereas Kafka's messages nest them in topics.
 import { zeroUuid } from '@naru/kafka-protocol';
-import { groupBy } from '@naru/runtime';
 
 interface OfTopic {
   readonly topic: string;
@@ -17,11 +16,19 @@ export function nested<Item extends OfTopic, Partition>(
   items: readonly Item[],
   convert: (item: Item) => Partition,
 ): NestedTopic<Partition>[] {
-  // A re-created topic may appear with both of its ids.
-  return [...groupBy(items, ({ topic, topicId }) => `${topic} ${topicId}`).values()].map((group) => {
-    const { topic, topicId } = group[0] as Item;
-    return { name: topic, topicId: topicId || zeroUuid, partitions: group.map(convert) };
-  });
+  const topics = new Map<string, NestedTopic<Partition>>();
+  let current: NestedTopic<Partition> | undefined;
+  for (const item of items) {
+    const topicId = item.topicId || zeroUuid;
+    // Neighbours usually belong to one topic. A re-created topic may appear with both of its ids.
+    if (current === undefined || current.name !== item.topic || current.topicId !== topicId) {
+      const key = `${item.topic} ${topicId}`;
+      current = topics.get(key) ?? { name: item.topic, topicId, partitions: [] };
+      topics.set(key, current);
+    }
+    current.partitions.push(convert(item));
+  }
+  return [...topics.values()];
 }
 
 /** Lists partition numbers by topic. Kafka's requests use either pair of field names for such a list. */

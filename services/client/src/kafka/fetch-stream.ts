@@ -4,6 +4,7 @@ import type { Timer } from '@naru/runtime';
 import { errorFromCode } from '../errors-from-wire.ts';
 import { partitionKey } from '../topic-partition.ts';
 import { namesById, nested, versionsFor } from './by-topic.ts';
+import { type FetchPlan, IncrementalFetch, type Positions, withoutSession } from './incremental-fetch.ts';
 import type { Throttle } from './throttles.ts';
 import { TranslatedStream } from './translated-stream.ts';
 
@@ -32,7 +33,10 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
   readonly #session = new Map<string, broker.PartitionFetch>();
   /** The request that is waiting for its response. */
   #wanted: broker.FetchRequest | undefined;
-  #inMainFetch: ReadonlySet<broker.PartitionFetch> | undefined;
+  #inMainFetch: Positions | undefined;
+  readonly #incremental = new IncrementalFetch();
+  /** The offsets that the main fetch last reported for each of its partitions. */
+  readonly #reported = new Map<string, Fetched>();
   #isSideFetchOpen = false;
   readonly #arrived: Results[] = [];
   #throttledWait: Timer | undefined;
@@ -75,12 +79,13 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
   #startFetch(terms: broker.FetchRequest): void {
     const inMainFetch = this.#inMainFetch;
     const isMain = inMainFetch === undefined;
-    const partitions = [...this.#session.values()].filter((one) => !inMainFetch?.has(one));
-    if (isMain) this.#inMainFetch = new Set(partitions);
-    else if (partitions.length > 0) this.#isSideFetchOpen = true;
+    const positions = new Map(this.#session);
+    for (const [key, one] of inMainFetch ?? []) if (positions.get(key) === one) positions.delete(key);
+    if (isMain) this.#inMainFetch = positions;
+    else if (positions.size > 0) this.#isSideFetchOpen = true;
     else return;
     const maxWaitMs = isMain ? terms.maxWaitMs : Math.min(terms.maxWaitMs, sideWaitMs);
-    this.#fetch({ ...terms, maxWaitMs, partitions }).then(
+    this.#fetch({ ...terms, maxWaitMs }, positions, isMain).then(
       (results) => {
         if (isMain) this.#inMainFetch = undefined;
         else this.#isSideFetchOpen = false;
@@ -105,10 +110,20 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
     this.events?.onMessage({ partitions });
   }
 
-  async #fetch({ maxWaitMs, minBytes, maxBytes, isolationLevel, partitions }: broker.FetchRequest): Promise<Results> {
+  async #fetch(terms: broker.FetchRequest, positions: Positions, isMain: boolean): Promise<Results> {
+    const { maxWaitMs, minBytes, maxBytes, isolationLevel } = terms;
     const { requestTimeoutMs } = this.pool.settings;
-    const topics = nested(partitions, (one) => ({ ...one, partitionMaxBytes: one.maxBytes }));
+    const plan = isMain ? this.#incremental.plan(positions) : withoutSession(positions);
+    const partitions = [...positions.values()];
+    // The version and the topic names of the response also depend on the partitions that are not listed.
+    const allTopics = nested(partitions, () => undefined);
+    const topics = nested(plan.listed, ({ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, maxBytes }) => {
+      return { partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes: maxBytes };
+    });
     const request = {
+      sessionId: plan.sessionId,
+      sessionEpoch: plan.sessionEpoch,
+      forgottenTopics: nested(plan.forgotten, (one) => one.partition).map((topic) => ({ ...topic, topic: topic.name })),
       maxWaitMs,
       minBytes,
       maxBytes: Math.min(maxBytes, fetchBytesMax),
@@ -119,20 +134,37 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
     };
     const limits = { timeoutMs: maxWaitMs + requestTimeoutMs };
     const response = await this.pool.use(limits, (connection) =>
-      connection.call(apis.fetch, request, versionsFor(topics)),
+      connection.call(apis.fetch, request, versionsFor(allTopics)),
     );
-    if (response.errorCode !== 0) throw errorFromCode(response.errorCode, '');
-    const names = namesById(topics);
-    const byKey = new Map(partitions.map((one) => [partitionKey(one.topic, one.partition), one]));
+    if (isMain) this.#incremental.onResponse(response);
     const results: Results = new Map();
+    // The broker has lost the session, so the next fetch lists all partitions.
+    if (response.errorCode !== 0 && plan.sessionEpoch > 0) return results;
+    if (response.errorCode !== 0) throw errorFromCode(response.errorCode, '');
+    if (plan.sessionEpoch === 0) this.#reported.clear();
+    const names = namesById(allTopics);
     for (const topic of response.topics) {
       const name = topic.topic || (names.get(topic.topicId) ?? '');
       for (const fetched of topic.partitions) {
-        const asked = byKey.get(partitionKey(name, fetched.partition));
-        if (asked !== undefined) results.set(asked, resultOf(asked, fetched));
+        const key = partitionKey(name, fetched.partition);
+        const asked = positions.get(key);
+        if (asked === undefined) continue;
+        results.set(asked, resultOf(asked, fetched));
+        if (plan.sessionEpoch >= 0) this.#reported.set(key, { ...fetched, records: null });
       }
     }
+    if (plan.sessionEpoch > 0) this.#addUnchanged(plan, results);
     return results;
+  }
+
+  /** The broker omits a partition whose offsets have not changed, but one that was assigned again needs them. */
+  #addUnchanged({ listed, forgotten }: FetchPlan, results: Results): void {
+    for (const { topic, partition } of forgotten) this.#reported.delete(partitionKey(topic, partition));
+    for (const asked of listed) {
+      const last = results.has(asked) ? undefined : this.#reported.get(partitionKey(asked.topic, asked.partition));
+      if (last?.errorCode !== 0) continue;
+      results.set(asked, resultOf(asked, { ...last, divergingEpoch: null, preferredReadReplica: -1 }));
+    }
   }
 }
 
