@@ -148,7 +148,8 @@ export class RecordRunner<K, V> {
   readonly #options: RunOptions<K, V>;
   readonly #handler: RecordHandler<K, V>;
   readonly #parts: RunnerParts<K, V>;
-  readonly #partitions = new Map<string, PartitionWork<K, V>>();
+  /** By topic and partition number, because every poll looks up the partitions that have unprocessed records. */
+  readonly #partitions = new Map<string, Map<number, PartitionWork<K, V>>>();
   readonly #lanes = new Map<string, Lane<K, V>>();
   readonly #ready: Lane<K, V>[] = [];
   readonly #concurrency: number;
@@ -194,7 +195,7 @@ export class RecordRunner<K, V> {
 
   /** The first record of the partition that is not processed. */
   firstUnprocessed(topic: string, partition: number): UnprocessedRecord | undefined {
-    return this.#partitions.get(partitionKey(topic, partition))?.entries[0]?.record;
+    return this.#partitions.get(topic)?.get(partition)?.entries[0]?.record;
   }
 
   /** Queues polled records. Their handlers start when the poll has returned. */
@@ -210,7 +211,7 @@ export class RecordRunner<K, V> {
     const caller = callingEntry.getStore();
     const waits: Promise<unknown>[] = [];
     for (const { topic, partition } of partitions) {
-      const work = this.#partitions.get(partitionKey(topic, partition));
+      const work = this.#partitions.get(topic)?.get(partition);
       work?.stopped.abort();
       for (const [entry, onEnd] of work?.running ?? []) {
         const ended = new Promise<void>((resolve) => onEnd.push(resolve));
@@ -223,7 +224,7 @@ export class RecordRunner<K, V> {
 
   /** Called when the position has moved. Running handlers finish, but their records no longer affect the position. */
   drop(topic: string, partition: number): void {
-    const work = this.#partitions.get(partitionKey(topic, partition));
+    const work = this.#partitions.get(topic)?.get(partition);
     if (work === undefined) return;
     work.stopped.abort();
     work.stopped = new AbortController();
@@ -233,10 +234,11 @@ export class RecordRunner<K, V> {
 
   /** Called when the partition is revoked. Aborts the signal of its running handlers. */
   forget(topic: string, partition: number): void {
-    const key = partitionKey(topic, partition);
+    const ofTopic = this.#partitions.get(topic);
     this.drop(topic, partition);
-    this.#partitions.get(key)?.lost.abort(new Error(`${topic}-${partition} was revoked`));
-    this.#partitions.delete(key);
+    ofTopic?.get(partition)?.lost.abort(new Error(`${topic}-${partition} was revoked`));
+    ofTopic?.delete(partition);
+    if (ofTopic?.size === 0) this.#partitions.delete(topic);
   }
 
   async #dispatch(): Promise<void> {
@@ -260,10 +262,10 @@ export class RecordRunner<K, V> {
   #enqueue(record: ConsumerRecord<K, V>): void {
     const { topic, partition } = record;
     const key = partitionKey(topic, partition);
-    let work = this.#partitions.get(key);
+    let work = this.#partitions.get(topic)?.get(partition);
     if (work === undefined) {
       work = { entries: [], lost: new AbortController(), stopped: new AbortController(), running: new Map() };
-      this.#partitions.set(key, work);
+      this.#partitions.set(topic, (this.#partitions.get(topic) ?? new Map()).set(partition, work));
     }
     const lane = this.#laneOf(this.#options.orderBy === 'key' ? `${key}/${keyText(record.key)}` : key);
     const entry: Entry<K, V> = { record, work, lane, state: 'waiting' };
