@@ -113,6 +113,14 @@ test('a flag overrides a property, which overrides a file', async () => {
   expect(await produce('settings', 'x\n', ...argv, '--compression-codec', '--sync')).toEqual(silent);
 });
 
+test('the producer reads partitioner.rack.aware and client.rack from a file', async () => {
+  await topic('racks');
+  const run = (text: string): ReturnType<typeof produce> =>
+    produce('racks', 'x\n', '--command-config', cluster.file('rack.properties', text));
+  expect((await run('partitioner.rack.aware=true\n')).stderr).toMatch(/needs 'client.rack'/);
+  expect(await run('partitioner.rack.aware=true\nclient.rack=a\n')).toEqual(silent);
+});
+
 test.each([
   [['--topic', 't', '--include', 'u'], /specify --topic or --include/],
   [['--topic', 't', '--partition', '0', '--group', 'g'], /specify --group or --partition/],

@@ -22,7 +22,7 @@ const ofJava = `
   allow.auto.create.topics auto.include.jmx.reporter bootstrap.resolve.timeout.ms buffer.memory.allocation.strategy
   client.dns.lookup compression.lz4.level config.providers.* connections.max.idle.ms default.list.* enable.metrics.push
   internal.* metadata.cluster.check.enable metadata.max.idle.ms metadata.recovery.* metric.reporters metrics.*
-  partitioner.availability.timeout.ms partitioner.rack.aware receive.buffer.bytes security.providers send.buffer.bytes
+  partitioner.availability.timeout.ms receive.buffer.bytes security.providers send.buffer.bytes
   share.* socket.connection.setup.timeout.max.ms
   sasl.kerberos.* sasl.login.* sasl.oauthbearer.allow.* sasl.oauthbearer.assertion.* sasl.oauthbearer.clock.*
   sasl.oauthbearer.expected.* sasl.oauthbearer.iat.* sasl.oauthbearer.jwks.* sasl.oauthbearer.jwt.*

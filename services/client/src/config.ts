@@ -184,6 +184,12 @@ const producerSettings = {
     default: true,
     doc: 'Sends more records without a key to partitions with shorter queues (KIP-794)',
   },
+  'partitioner.rack.aware': {
+    type: 'boolean',
+    default: false,
+    doc: 'Sends records without a key to the partitions whose leader is in client.rack, if there are any (KIP-1123)',
+  },
+  'client.rack': { type: 'string', default: '', doc: 'Rack of the producer, which partitioner.rack.aware requires' },
   'partitioner.class': {
     type: 'string',
     default: 'default',
@@ -368,6 +374,9 @@ export function parseProducerConfig(client: CommonConfigInput, input: ProducerCo
     codecProblem(values['compression.type']),
     idempotenceProblem(values, isExplicit),
     transactionProblem(values),
+    values['partitioner.rack.aware'] && values['client.rack'].trim() === ''
+      ? "'partitioner.rack.aware' needs 'client.rack'; set it to the broker.rack of the nearest brokers"
+      : undefined,
   ]);
   // A transaction often consists of a few records that the application awaits, so lingering would delay its commit.
   const lingerMs = config['transactional.id'] === '' || lingers ? config['linger.ms'] : 0;

@@ -5,7 +5,7 @@ import { roundRobin, StickyChoice, type TopicLoad } from './partitioner.ts';
 function load(waiting: readonly number[], unavailable: readonly number[] = []): TopicLoad {
   return {
     partitionsCount: waiting.length,
-    isAvailable: (partition) => !unavailable.includes(partition),
+    candidates: [...waiting.keys()].filter((partition) => !unavailable.includes(partition)),
     waitingBatches: (partition) => waiting[partition] as number,
   };
 }

@@ -26,7 +26,8 @@ export function roundRobin(): PartitionFunction {
 /** The state of a topic on which the sticky partitioner depends. */
 export interface TopicLoad {
   readonly partitionsCount: number;
-  isAvailable(partition: number): boolean;
+  /** The partitions to choose from. If there are none, any partition is chosen. */
+  readonly candidates: readonly number[];
   /** Number of batches that wait for this partition. */
   waitingBatches(partition: number): number;
 }
@@ -75,19 +76,19 @@ export class StickyChoice {
 }
 
 function drawPartition(load: TopicLoad, random: Random): number {
-  const candidates: number[] = [];
-  let longest = 0;
-  for (let partition = 0; partition < load.partitionsCount; partition++) {
-    if (!load.isAvailable(partition)) continue;
-    candidates.push(partition);
-    longest = Math.max(longest, load.waitingBatches(partition));
-  }
+  const { candidates } = load;
   if (candidates.length === 0) return random.nextInt(load.partitionsCount);
-  const weights = candidates.map((partition) => longest + 1 - load.waitingBatches(partition));
-  let ticket = random.nextInt(weights.reduce((sum, weight) => sum + weight, 0));
-  for (const [i, weight] of weights.entries()) {
-    ticket -= weight;
-    if (ticket < 0) return candidates[i] as number;
+  let longest = 0;
+  let total = 0;
+  for (const partition of candidates) {
+    const waiting = load.waitingBatches(partition);
+    longest = Math.max(longest, waiting);
+    total += waiting;
+  }
+  let ticket = random.nextInt(candidates.length * (longest + 1) - total);
+  for (const partition of candidates) {
+    ticket -= longest + 1 - load.waitingBatches(partition);
+    if (ticket < 0) return partition;
   }
   return candidates[candidates.length - 1] as number;
 }

@@ -12,10 +12,13 @@ interface RouterSettings {
   readonly ignoresKeys: boolean;
   /** Partitions with shorter queues are preferred. */
   readonly isAdaptive: boolean;
+  /** Whether the sticky partitioner prefers the partitions that this broker leads (KIP-1123). */
+  readonly isPreferred: (brokerId: number) => boolean;
 }
 
 /** The partitions of one topic, and the choice among them. */
 export class TopicRoute implements TopicLoad {
+  candidates: readonly number[] = [];
   readonly #accumulator: Accumulator;
   readonly #settings: RouterSettings;
   readonly #sticky: StickyChoice;
@@ -35,13 +38,9 @@ export class TopicRoute implements TopicLoad {
     return this.#queues.length;
   }
 
-  isAvailable(partition: number): boolean {
-    return (this.#info.partitions[partition]?.leaderId ?? -1) >= 0;
-  }
-
   waitingBatches(partition: number): number {
     const batches = this.#queues[partition]?.batches ?? [];
-    const [first] = batches;
+    const first = batches[0];
     if (!this.#settings.isAdaptive || first === undefined) return 0;
     // A backlog consists of grown batches, each of which counts as the batches that it replaces.
     return batches.length * Math.ceil(first.maxBytes / first.settings.maxBytes);
@@ -51,6 +50,8 @@ export class TopicRoute implements TopicLoad {
     this.#info = info;
     this.#queues = info.partitions.map((p) => this.#accumulator.queue(info.name, p.partition));
     this.#available = info.partitions.filter((p) => p.leaderId >= 0).map((p) => p.partition);
+    const preferred = info.partitions.filter((p) => this.#settings.isPreferred(p.leaderId));
+    this.candidates = preferred.length > 0 ? preferred.map((p) => p.partition) : this.#available;
   }
 
   /**
@@ -83,6 +84,11 @@ export class TopicRoute implements TopicLoad {
   }
 }
 
+/** The rack `ZONE` includes the brokers with the rack `ZONE/HOST`, as it does for consumers. */
+function isInRack(brokerRack: string | undefined, clientRack: string): boolean {
+  return brokerRack !== undefined && `${brokerRack}/`.startsWith(`${clientRack}/`);
+}
+
 /** The routes of all topics that this producer has sent to. */
 export class TopicRouter {
   readonly #cluster: Cluster;
@@ -105,6 +111,9 @@ export class TopicRouter {
       partitioner: custom ?? (kind === 'round-robin' ? roundRobin() : undefined),
       ignoresKeys: kind === 'uniform-sticky' || config['partitioner.ignore.keys'],
       isAdaptive: config['partitioner.adaptive.partitioning.enable'],
+      isPreferred: (brokerId) =>
+        config['partitioner.rack.aware'] &&
+        isInRack(cluster.metadata.image.brokers.get(brokerId)?.rack, config['client.rack']),
     };
     this.#switchBytes = config['batch.size'];
     this.#stopListening = cluster.metadata.onRefresh(() => this.#update());
