@@ -8,6 +8,7 @@ import { releases } from './releases.ts';
 test.each([
   { version: '0.1.0', archive: 'proto.tar.gz', folder: '.' },
   { version: '0.2.0', archive: 'contracts.tar.gz', folder: 'proto' },
+  { version: '0.3.0', archive: 'contracts.tar.gz', folder: 'proto' },
 ])('the gRPC contracts are wire-compatible with release $version', async ({ version, archive, folder }) => {
   await using directory = await temporaryDirectory();
   const [current, released] = [join(directory.path, 'current'), join(directory.path, 'released', folder)];
@@ -19,7 +20,7 @@ test.each([
   expect(compared).toMatchObject({ status: 0, stdout: '' });
 });
 
-// Each line of `names.txt` is `bin NAME`, `flag COMMAND --FLAG` or `PAGE NAME`, for a page of docs/reference/.
+// A line of `names.txt` is `bin NAME`, `flag COMMAND --FLAG` or `PAGE[#HEADING] NAME`, for a page of docs/reference/.
 test.each(Object.keys(releases))(
   'every command, flag, setting and metric of release %s still exists',
   async (version) => {
@@ -52,8 +53,10 @@ async function currentNames(kind: string): Promise<readonly string[]> {
     return isListed ? (`${stdout}${stderr}`.match(/--[a-z][a-z-]+/g) ?? []) : [];
   }
   // `npm run check` verifies that these generated pages match the code.
-  const page = await readFile(join(root, 'docs/reference', `${kind}.md`), 'utf8');
-  return page.match(/(?<=^\| `)[\w.]+(?=`)/gm) ?? [];
+  const [name, heading] = kind.split('#');
+  const page = await readFile(join(root, 'docs/reference', `${name}.md`), 'utf8');
+  const text = heading === undefined ? page : page.split('\n## ').find((part) => part.startsWith(`${heading}\n`));
+  return text?.match(/(?<=^\| `)[\w.]+(?=`)/gm) ?? [];
 }
 
 const commandList = runOrThrow(join(root, 'bin/naru'), ['--help'], root);

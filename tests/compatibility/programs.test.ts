@@ -1,9 +1,10 @@
 import { copyFile, glob, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { pack, packNaru, pinnedNode, root, run } from '../package/packed.ts';
+import { pack, packNaru, pinnedNode, root, run, runOrThrow } from '../package/packed.ts';
 import { extract, recorded, type TemporaryDirectory, temporaryDirectory } from './archives.ts';
 import { restoreCluster } from './restored-cluster.ts';
+import { currentRoutes } from './routes.ts';
 
 let directory: TemporaryDirectory;
 /** A project with today's packages in `node_modules`, and the declarations of each release in a folder of its name. */
@@ -19,6 +20,7 @@ beforeAll(async () => {
   await extract(await packNaru(directory.path), join(project, 'node_modules/naru'));
   await extract(recorded('0.1.0/declarations.tar.gz'), join(project, '0.1.0'));
   await extract(recorded('0.2.0/contracts.tar.gz'), join(project, '0.2.0'));
+  await extract(recorded('0.3.0/contracts.tar.gz'), join(project, '0.3.0'));
   await writeFile(join(project, 'package.json'), '{"type":"module"}');
   // Private members would make classes nominal. Only the public members must be compatible.
   for await (const file of glob(join(project, '**/*.d.ts'))) {
@@ -43,6 +45,17 @@ test.each([
       naru: 'dist/client/index.js',
       'naru/streams': 'dist/client/streams.js',
       'naru/opentelemetry': 'dist/client/opentelemetry.js',
+      'naru/testing': 'dist/testing/index.js',
+    },
+  },
+  {
+    version: '0.3.0',
+    // The generic types of Streams are slow to compare, so they are compared only with those of 0.2.0.
+    entries: {
+      naru: 'dist/client/index.js',
+      'naru/opentelemetry': 'dist/client/opentelemetry.js',
+      'naru/connect': 'dist/client/connect.js',
+      'naru/schema-registry': 'dist/client/schema-registry.js',
       'naru/testing': 'dist/testing/index.js',
     },
   },
@@ -102,4 +115,29 @@ test('a program of release 0.2.0 continues with its data; users, ACLs, quotas an
     await response.body?.cancel();
     expect(`${response.status}`, route).toMatch(/^(?:[23]\d\d|503)$/);
   }
+}, 400_000);
+
+test('a program of release 0.3.0 continues with its data; directories, coordinators and routes remain', async () => {
+  const data = join(directory.path, 'data-0.3.0');
+  await extract(recorded('0.3.0/data.tar.gz'), data);
+  const replicas = async () => (await Array.fromAsync(glob('cluster/*/data*/spread-*', { cwd: data }))).sort();
+  const recordedReplicas = await replicas();
+  // The recorded data must not expire as the archive ages.
+  const retention = ['--override', 'log.retention.ms=-1', '--override', 'offsets.retention.minutes=52560000'];
+  await using cluster = await restoreCluster(join(data, 'cluster'), ['--connect', '--schema-registry', ...retention]);
+
+  const program = join(project, 'program.mjs');
+  await copyFile(recorded('0.3.0/program.mjs'), program);
+  const argv = [program, 'check', cluster.bootstrapServers, cluster.registryUrl, cluster.connectUrl];
+  await runOrThrow(pinnedNode, argv, { cwd: data, timeoutMs: 200_000 });
+  expect(await replicas()).toEqual(recordedReplicas);
+
+  // The cluster was created with two coordinators, and the third was added while it ran.
+  const status = ['coordinator', 'status', '--config', 'cluster/coordinator-3/coordinator.properties'];
+  const quorum = await runOrThrow(join(root, 'bin/naru'), status, data);
+  expect(quorum.match(/voter +(?:leader|follower)/g), quorum).toHaveLength(3);
+
+  const released = (await readFile(recorded('0.3.0/routes.txt'), 'utf8')).trimEnd().split('\n');
+  const current = await currentRoutes(cluster);
+  expect(released.filter((route) => !current.includes(route))).toEqual([]);
 }, 400_000);

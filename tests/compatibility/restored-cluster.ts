@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { freePortOffset } from '../harness/ports.ts';
 import { root, runOrThrow } from '../package/packed.ts';
 
@@ -9,6 +9,9 @@ export interface RestoredCluster extends AsyncDisposable {
   readonly bootstrapServers: string;
   /** The HTTP port of the first broker, as a URL. */
   readonly httpAddress: string;
+  /** The URLs of the services, which run only if the flags select them. */
+  readonly registryUrl: string;
+  readonly connectUrl: string;
   /** Runs a command of `bin/` against the cluster and returns its output. Throws if the command fails. */
   tool(name: string, ...argv: string[]): Promise<string>;
 }
@@ -19,7 +22,9 @@ export async function restoreCluster(dataDirectory: string, flags: readonly stri
   const layout = join(dataDirectory, 'cluster.json');
   await writeFile(layout, JSON.stringify({ ...JSON.parse(await readFile(layout, 'utf8')), portOffset }));
   const start = ['cluster', 'start', '--data-dir', dataDirectory, '--port-offset', `${portOffset}`, ...flags];
-  const child = spawn(join(root, 'bin/naru'), start, { stdio: ['ignore', 'pipe', 'pipe'] });
+  // The relative paths of connectors start beside the data directory.
+  const cwd = dirname(dataDirectory);
+  const child = spawn(join(root, 'bin/naru'), start, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
   const exited = once(child, 'exit');
   await new Promise<void>((resolve, reject) => {
     let output = '';
@@ -35,6 +40,8 @@ export async function restoreCluster(dataDirectory: string, flags: readonly stri
   return {
     bootstrapServers,
     httpAddress: `http://127.0.0.1:${9404 + portOffset}`,
+    registryUrl: `http://localhost:${8081 + portOffset}`,
+    connectUrl: `http://localhost:${8083 + portOffset}`,
     tool: (name, ...argv) =>
       runOrThrow(join(root, 'bin', name), ['--bootstrap-server', bootstrapServers, ...argv], root),
     [Symbol.asyncDispose]: async () => {

@@ -2,21 +2,27 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
-import { afterAll, expect, test } from 'vitest';
-import { releases } from '../compatibility/releases.ts';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { type Release, releases } from '../compatibility/releases.ts';
 import type { Settings } from '../harness/node-process.ts';
 import { freePortOffset } from '../harness/ports.ts';
 import { RollingNodes } from './rolling-nodes.ts';
 
-const release = releases['0.2.0'];
+const upgraded = [releases['0.2.0'], releases['0.3.0']];
 const project = join(import.meta.dirname, '../..');
-/** A shallow clone or a source archive does not have the release. */
-const hasRelease = spawnSync('git', ['-C', project, 'cat-file', '-e', `${release.commit}^{commit}`]).status === 0;
+/** A shallow clone or a source archive does not have the releases. */
+const hasReleases = upgraded.every(
+  ({ commit }) => spawnSync('git', ['-C', project, 'cat-file', '-e', `${commit}^{commit}`]).status === 0,
+);
 
-const nodes = new RollingNodes();
-const offset = await freePortOffset(6, 3);
+let nodes: RollingNodes;
+let offset: number;
 const ids = [1, 2, 3];
-afterAll(() => nodes.close());
+beforeEach(async () => {
+  nodes = new RollingNodes();
+  offset = await freePortOffset(6, 3);
+});
+afterEach(() => nodes.close());
 
 const port = (base: number, id: number): number => base + 10 * (id - 1) + offset;
 const coordinator = (id: number): Settings => ({
@@ -38,7 +44,7 @@ const broker = (id: number): Settings => ({
 });
 
 /** Returns the `naru` command of the release. It runs its own sources, with the libraries of this checkout. */
-function checkOutRelease(): string {
+function checkOutRelease(release: Release): string {
   const root = join(nodes.folder, release.version);
   mkdirSync(join(root, 'node_modules'), { recursive: true });
   const archive = join(nodes.folder, 'release.tar');
@@ -64,10 +70,10 @@ function checkOutRelease(): string {
   return join(root, 'bin', 'naru');
 }
 
-test.skipIf(!hasRelease)(
-  `a cluster of release ${release.version} is upgraded under load, and one node is downgraded again`,
-  async () => {
-    const earlier = checkOutRelease();
+test.skipIf(!hasReleases).each(upgraded)(
+  'a cluster of release $version is upgraded under load, and one node is downgraded again',
+  async (release) => {
+    const earlier = checkOutRelease(release);
     const restartHost = (id: number, signal: 'SIGTERM' | 'SIGKILL', command?: string) =>
       Promise.all([
         nodes.restart('coordinator', id, coordinator(id), signal, command),
