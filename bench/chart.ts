@@ -21,7 +21,8 @@ export function chartOf(run: Run): string {
       const label = text(left + length + 6, barY + 12, `${formatValue(amount, unit)}`);
       return `<rect class="${system}" x="${left}" y="${barY}" width="${length}" height="14" rx="2"/>${label}`;
     };
-    return [text(left, y + 12, headline, 'label'), bar('naru', value, y + 19), bar('kafka', kafka, y + 36)];
+    const title = `${headline} (${unit === 'records/s' ? 'more' : 'less'} is better)`;
+    return [text(left, y + 12, title, 'label'), bar('naru', value, y + 19), bar('kafka', kafka, y + 36)];
   });
   const height = top + figures.length * rowHeight + 4;
   const key = (system: string, x: number, name: string): string =>
@@ -33,7 +34,6 @@ export function chartOf(run: Run): string {
     `<rect class="page" width="${width}" height="${height}" rx="6"/>`,
     key('naru', left, 'Naru, synced to disk'),
     key('kafka', left + 190, `${run.kafka}, in the page cache`),
-    text(width - 140, 26, 'Shorter is better'),
     ...rows,
     '</svg>\n',
   ].join('\n');

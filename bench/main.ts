@@ -1,10 +1,11 @@
 /**
- * `npm run bench [-- --only NAME,... | --all] [--scale FACTOR] [--without-kafka] [--json FILE]`: starts its own
- * clusters, prints each figure beside its references, and ends with a summary of the figures that have an aim.
+ * `npm run bench`: starts its own clusters, prints each figure beside its references, and ends with a summary of the
+ * figures that have an aim. bench/README.md describes the benchmarks and the flags.
  */
 import { writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
+import { parseProperties } from '@naru/config';
 import { release } from './kafka/apache-cluster.ts';
 import { limitFigures, type MachineLimits, measureMachine } from './limits/machine.ts';
 import { aimsOf, type Figure, formatTable, type Run } from './report.ts';
@@ -21,7 +22,7 @@ import { benchFailover } from './workloads/failover.ts';
 import { benchGroups } from './workloads/groups.ts';
 import { benchKafka } from './workloads/kafka.ts';
 import { benchLatency } from './workloads/latency.ts';
-import { benchFloor, benchLoad } from './workloads/load.ts';
+import { benchLoad, comparisons, type LoadOptions } from './workloads/load.ts';
 import { benchMetrics } from './workloads/metrics.ts';
 import { benchNodeClients } from './workloads/node-clients.ts';
 import { benchManyPartitions } from './workloads/partitions.ts';
@@ -41,20 +42,34 @@ import { benchCommitRate, benchTransactions } from './workloads/transactions.ts'
 import { benchTransactionsBesideKafka } from './workloads/transactions-beside-kafka.ts';
 import { benchWorkerThreads } from './workloads/worker-threads.ts';
 
-const { values } = parseArgs({
+const { values, tokens } = parseArgs({
+  tokens: true,
   options: {
     json: { type: 'string' },
     only: { type: 'string' },
     all: { type: 'boolean' },
-    /** Skips Kafka in `load` and `partitions`. */
+    systems: { type: 'string' },
+    workloads: { type: 'string' },
+    baseline: { type: 'string' },
+    override: { type: 'string', multiple: true, default: [] },
+    runs: { type: 'string', default: '3' },
+    'warm-up': { type: 'string' },
     'without-kafka': { type: 'boolean' },
-    /** Multiplies the sizes of the comparisons with the floor and with Kafka. Published figures use 1. */
+    'without-consumers': { type: 'boolean' },
     scale: { type: 'string', default: '1' },
-    /** The duration of the `memory` benchmark. Published figures use 10. */
     minutes: { type: 'string', default: '1' },
   },
 });
 const scale = Number(values.scale);
+const loadOptions: LoadOptions = {
+  ...values,
+  scale,
+  runs: Number(values.runs),
+  withKafka: !values['without-kafka'],
+  withConsumers: !values['without-consumers'],
+  overrides: parseProperties(values.override.join('\n')),
+  warmUpSeconds: values['warm-up'] === undefined ? undefined : Number(values['warm-up']),
+};
 const figures: Figure[] = [];
 let limits: MachineLimits | undefined;
 /** Measures the machine's limits before the first benchmark that needs them. */
@@ -65,9 +80,10 @@ const withLimits = (bench: (limits: MachineLimits) => Promise<Figure[]>) => asyn
 };
 
 const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
-  load: () => (values['without-kafka'] ? benchFloor(scale) : benchLoad(scale)),
-  floor: () => benchFloor(scale),
-  'beside-kafka': () => benchLoad(scale),
+  ...Object.fromEntries(
+    Object.entries(comparisons).map(([name, table]) => [name, () => benchLoad(table, loadOptions)]),
+  ),
+  'beside-kafka': () => benchLoad(comparisons.load, loadOptions),
   start: benchStart,
   restart: benchRestart,
   throughput: withLimits(benchThroughput),
@@ -103,10 +119,8 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   memory: () => benchMemory(Number(values.minutes)),
 };
 
-const standard = ['load', 'partitions', 'start', 'node-clients', 'commit-rate'];
-/** These repeat `load`, or a part of it. */
-const repetitions = ['floor', 'beside-kafka'];
-const all = Object.keys(benches).filter((name) => !repetitions.includes(name));
+const standard = values.systems || values.workloads ? ['load'] : ['load', 'start'];
+const all = Object.keys(benches).filter((name) => name !== 'beside-kafka');
 const selected = values.only?.split(',') ?? (values.all ? all : standard);
 
 const unknown = selected.find((name) => !Object.hasOwn(benches, name));
@@ -114,19 +128,26 @@ if (unknown !== undefined) {
   console.error(`unknown benchmark '${unknown}'; available: ${Object.keys(benches).join(', ')}`);
   process.exit(1);
 }
-if (!(scale > 0 && Number.isFinite(scale))) {
-  console.error(`--scale must be a positive number, not '${values.scale}'`);
+for (const flag of ['scale', 'runs', 'warm-up'] as const) {
+  const value = Number(values[flag] ?? 1);
+  if (value > 0 && Number.isFinite(value)) continue;
+  console.error(`--${flag} must be a positive number, not '${values[flag]}'`);
   process.exit(1);
 }
 
+const flags = tokens.flatMap((token) =>
+  token.kind === 'option' && !['json', 'only', 'all'].includes(token.name)
+    ? [token.rawName, token.value ?? []].flat()
+    : [],
+);
 const machine = { cpu: cpus()[0]?.model, cores: cpus().length, memoryBytes: totalmem(), node: process.version };
-const run: Run = { machine, kafka: `Kafka ${release.version}`, scale, figures };
+const run: Run = { machine, kafka: `Kafka ${release.version}`, scale, flags, figures };
 for (const name of selected) {
   const startedAtMs = performance.now();
   // A benchmark that fails must not discard the figures of the others.
   try {
     const measured = (await benches[name]?.()) ?? [];
-    figures.push(...measured);
+    figures.push(...measured.map((figure) => ({ ...figure, benchmark: name })));
     const seconds = Math.round((performance.now() - startedAtMs) / 1_000);
     console.log(`${name} (${seconds} s)\n\n${formatTable(measured, run.kafka)}\n`);
   } catch (error) {

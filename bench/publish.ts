@@ -1,11 +1,11 @@
 /**
- * `node bench/publish.ts FILE...`: rewrites the figures of the performance page and of the README, and the chart, from
- * the files that `npm run bench -- --json FILE` has saved. Of two figures with the same name, the later one counts.
+ * `node bench/publish.ts FILE...`: publishes the files that `npm run bench -- --json FILE` has saved. Each benchmark in
+ * them replaces its section of the performance page, and `load` also replaces the README's figures and the chart.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { chartOf } from './chart.ts';
-import { aimsOf, cellsOf, type Figure, formatValue, type Run } from './report.ts';
+import { cellsOf, footnotesOf, formatValue, type Run } from './report.ts';
 
 const root = join(import.meta.dirname, '..');
 const chartPath = 'docs/images/performance.svg';
@@ -22,34 +22,40 @@ function markdownTable([header = [], ...rows]: readonly (readonly string[])[]): 
   return [line(header), `|${'---|'.repeat(header.length)}`, ...rows.map(line)].join('\n');
 }
 
-function replaceFigures(page: string, blocks: readonly string[]): void {
+/** Replaces what follows `<!-- figures of NAME -->`. A marker that ends in `: TITLE` gives the figures a heading. */
+function replaceFigures(page: string, name: string, blocks: readonly string[]): void {
   const path = join(root, page);
-  const [before, , after] = readFileSync(path, 'utf8').split(/<!-- (?:end of )?figures -->/);
-  if (after === undefined) throw new Error(`${page} has no markers for its figures`);
-  writeFileSync(path, [`${before}<!-- figures -->`, ...blocks, `<!-- end of figures -->${after}`].join('\n\n'));
+  const text = readFileSync(path, 'utf8');
+  const section = new RegExp(`(<!-- figures of ${name}(?:: (.+))? -->)[^]*?(<!-- end of figures -->)`);
+  if (!section.test(text)) console.error(`Skipped ${name}: ${page} has no section for it`);
+  const fill = (_: string, start: string, title: string | undefined, end: string): string =>
+    [start, ...(title === undefined ? [] : [`### ${title}`]), ...blocks, end].join('\n\n');
+  writeFileSync(path, text.replace(section, fill));
 }
 
-function publish(run: Run): void {
+function publish(name: string, run: Run): void {
   const { cores, cpu, memoryBytes, node } = run.machine;
-  const machine = `Measured on ${cores} cores (${cpu}) with ${Math.round(memoryBytes / 2 ** 30)} GiB and Node ${node}.`;
-  const table = (figures: readonly Figure[]): string => markdownTable(cellsOf(figures, run.kafka));
-  const aimed = run.figures.filter((figure) => aimsOf(figure).length > 0);
-  const others = run.figures.filter((figure) => !aimed.includes(figure));
-  const further = others.length === 0 ? [] : ['These figures have no aim:', table(others)];
-  replaceFigures('docs/concepts/performance.md', [machine, table(aimed), ...further]);
+  const command = ['npm run bench -- --only', name, ...run.flags].join(' ').replace(/(--baseline) \S+/, '$1 DIRECTORY');
+  const machine = `${cores} cores (${cpu}) with ${Math.round(memoryBytes / 2 ** 30)} GiB and Node ${node}`;
+  const source = [`Measured by \`${command}\` on ${machine}.`, ...footnotesOf(run.figures)].join('\n');
+  const withoutAims = run.figures.map((figure) => ({ ...figure, aim: undefined }));
+  replaceFigures('docs/concepts/performance.md', name, [source, markdownTable(cellsOf(withoutAims, run.kafka))]);
 
   const headlines = run.figures.flatMap(({ headline, value, kafka = Number.NaN, unit }) =>
-    headline === undefined ? [] : [[headline, formatValue(value, unit), formatValue(kafka, unit)]],
+    headline && Number.isFinite(value + kafka) ? [[headline, formatValue(value, unit), formatValue(kafka, unit)]] : [],
   );
+  if (name !== 'load' || headlines.length === 0) return;
   writeFileSync(join(root, chartPath), chartOf(run));
   const image = `![The figures of the following table as bars](${chartPath})`;
-  replaceFigures('README.md', [image, markdownTable([['Figure', 'Naru', run.kafka], ...headlines]), machine]);
+  replaceFigures('README.md', name, [image, markdownTable([['Figure', 'Naru', run.kafka], ...headlines]), source]);
 }
 
 const runs = process.argv.slice(2).map(readRun);
-if (runs[0] === undefined) {
+if (runs.length === 0) {
   console.error('usage: node bench/publish.ts FILE...');
   process.exit(1);
 }
-const byName = new Map(runs.flatMap(({ figures }) => figures).map((figure) => [figure.name, figure]));
-publish({ ...runs[0], figures: [...byName.values()] });
+for (const run of runs) {
+  for (const [name, figures] of Map.groupBy(run.figures, ({ benchmark }) => String(benchmark)))
+    publish(name, { ...run, figures });
+}

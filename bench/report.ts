@@ -23,8 +23,12 @@ export interface Figure {
   /** The figure must meet all of its aims. */
   readonly aim?: Aim | readonly Aim[] | undefined;
   readonly note?: string | undefined;
-  /** A short label, which puts the figure into the README and its chart. Less must be better for such a figure. */
+  /** A short label, which puts the figure into the README and its chart. */
   readonly headline?: string;
+  /** In a comparison under load, the value of each run by system. The name then has the form `workload: figure`. */
+  readonly runs?: Readonly<Record<string, readonly number[]>>;
+  /** The name for `--only` of the benchmark that has measured the figure. */
+  readonly benchmark?: string;
 }
 
 /** What `npm run bench -- --json FILE` saves. */
@@ -38,6 +42,8 @@ export interface Run {
   /** The name and release of the Kafka that the figures are compared with. */
   readonly kafka: string;
   readonly scale: number;
+  /** The flags that have changed what the benchmarks measure. */
+  readonly flags: readonly string[];
   readonly figures: readonly Figure[];
 }
 
@@ -61,6 +67,7 @@ export function verdictOf(figure: Figure): 'met' | 'missed' | 'undecided' {
 
 /** Returns a header and a row for each figure, without the columns that no figure uses. */
 export function cellsOf(figures: readonly Figure[], kafkaName: string): string[][] {
+  if (figures[0]?.runs !== undefined) return comparisonCellsOf(figures);
   const header = ['Figure', 'Naru', 'Reference', 'Ratio', kafkaName, 'Ratio', 'Aim', 'Result', 'Note'];
   const rows = figures.map((figure) => {
     const { name, value, unit, limit, kafka, note = '' } = figure;
@@ -78,11 +85,36 @@ export function cellsOf(figures: readonly Figure[], kafkaName: string): string[]
   return [header, ...rows].map((row) => row.filter((_, column) => rows.some((cells) => cells[column] !== '')));
 }
 
+/** Each system has a column with the median and the range of its runs, and the first is divided by each other one. */
+function comparisonCellsOf(figures: readonly Figure[]): string[][] {
+  const [first = '', ...others] = Object.keys(figures[0]?.runs ?? {});
+  const cell = (values: readonly number[] = []): string => {
+    const range = ` (${formatNumber(Math.min(...values))}–${formatNumber(Math.max(...values))})`;
+    return values.length === 0 ? '' : formatNumber(median(values)) + (values.length > 1 ? range : '');
+  };
+  const rows = figures.map(({ name, unit, runs = {} }, i) => {
+    const [workload = '', label] = name.split(': ');
+    return [
+      figures[i - 1]?.name.startsWith(`${workload}: `) ? '' : workload,
+      `${label} (${unit})`,
+      cell(runs[first]),
+      ...others.flatMap((other) => [cell(runs[other]), ratio(median(runs[first] ?? []), median(runs[other] ?? []))]),
+    ];
+  });
+  return [['Workload', 'Figure', first, ...others.flatMap((other) => [other, 'Ratio'])], ...rows];
+}
+
+/** The table of a comparison is too wide for notes, so they follow it. */
+export function footnotesOf(figures: readonly Figure[]): string[] {
+  return figures.flatMap(({ runs, note }) => (runs && note) ?? []);
+}
+
 export function formatTable(figures: readonly Figure[], kafkaName = 'Kafka'): string {
   const [header = [], ...rows] = cellsOf(figures, kafkaName);
   const widths = header.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));
   const line = (row: readonly string[]): string => row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join('  ');
-  return [header, widths.map((width) => '-'.repeat(width)), ...rows].map((row) => line(row).trimEnd()).join('\n');
+  const lines = [header, widths.map((width) => '-'.repeat(width)), ...rows].map((row) => line(row).trimEnd());
+  return [...lines, ...footnotesOf(figures)].join('\n');
 }
 
 function formatAim({ value, bound, of }: Aim, { unit, limit }: Figure): string {
@@ -103,6 +135,10 @@ export function formatNumber(value: number): string {
   if (!Number.isFinite(value)) return 'not measured';
   if (value >= 100 || Number.isInteger(value)) return Math.round(value).toLocaleString('en-US');
   return value.toFixed(value >= 10 ? 1 : 2);
+}
+
+export function median(values: readonly number[]): number {
+  return quantile(Float64Array.from(values).sort(), 0.5);
 }
 
 export function quantile(sorted: Float64Array, q: number): number {

@@ -1,17 +1,36 @@
 // What server processes use, read from /proc. On systems without /proc, the results are NaN.
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 
 /** The user and system time of all threads of the processes. The kernel reports hundredths of a second. */
 export function cpuSecondsOf(pids: readonly number[]): number {
+  return sum(pids, (pid) => secondsIn(read(pid, 'stat')));
+}
+
+/** The CPU time of the JIT compilers' threads. It is NaN unless all processes are JVMs. */
+export function compilerSecondsOf(pids: readonly number[]): number {
   return sum(pids, (pid) => {
-    const fields = read(pid, 'stat').split(') ').at(-1)?.split(' ') ?? [];
-    return (Number(fields[11]) + Number(fields[12])) / 100;
+    if (read(pid, 'comm') !== 'java\n') return Number.NaN;
+    return sum(readdirSync(`/proc/${pid}/task`).map(Number), (thread) => {
+      const stat = read(pid, `task/${thread}/stat`);
+      return stat.includes('CompilerThre') ? secondsIn(stat) : 0;
+    });
   });
 }
 
-/** The bytes that the processes have read with system calls, whether from the page cache or from the disk. */
-export function bytesReadBy(pids: readonly number[]): number {
-  return sum(pids, (pid) => Number(/^rchar: (\d+)/m.exec(read(pid, 'io'))?.[1]));
+function secondsIn(stat: string): number {
+  const fields = stat.split(') ').at(-1)?.split(' ') ?? [];
+  return (Number(fields[11]) + Number(fields[12])) / 100;
+}
+
+/** The write requests that the block device of a directory has completed, for all processes. */
+export function deviceWritesOf(directory: string): number {
+  const { dev } = statSync(directory);
+  const [major, minor] = [(dev >> 8) & 0xfff, (dev & 0xff) | ((dev >> 12) & 0xfff00)];
+  try {
+    return Number(readFileSync(`/sys/dev/block/${major}:${minor}/stat`, 'utf8').trim().split(/ +/)[4]);
+  } catch {
+    return Number.NaN;
+  }
 }
 
 export function residentMebibytesOf(pid: number): number {

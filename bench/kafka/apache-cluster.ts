@@ -1,4 +1,4 @@
-import { ApacheKafka } from '../../tests/harness/apache-kafka.ts';
+import { ApacheKafka, type ApacheKafkaOptions } from '../../tests/harness/apache-kafka.ts';
 import { KafkaRelease } from '../../tests/harness/kafka-release.ts';
 
 /** A cluster of either system. */
@@ -7,12 +7,15 @@ export type Cluster = AsyncDisposable & { readonly bootstrapServers: string };
 /** Every benchmark compares Naru with this release. */
 export const release = new KafkaRelease('4.4.0');
 
+/** The CPU time of a thread cannot be read after it has ended. */
+export const keepCompilerThreads = '-XX:-UseDynamicNumberOfCompilerThreads';
+
 /** The heap size and garbage collector of Kafka's start script. */
-const javaOptions = ['-Xms1G', '-Xmx1G', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20'];
+const javaOptions = ['-Xms1G', '-Xmx1G', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20', keepCompilerThreads];
 
 /**
  * Starts three brokers. With its defaults, Kafka acknowledges records once they are in the page cache of the replicas.
  */
-export async function startApacheCluster(): Promise<ApacheKafka> {
-  return ApacheKafka.start({ classPath: await release.classPath(), javaOptions, nodes: 3 });
+export async function startApacheCluster(options: Partial<ApacheKafkaOptions> = {}): Promise<ApacheKafka> {
+  return ApacheKafka.start({ classPath: await release.classPath(), javaOptions, nodes: 3, ...options });
 }

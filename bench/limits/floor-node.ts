@@ -3,14 +3,13 @@
  * follower of the leader at that port. Records are a plain stream of bytes, and an acknowledgement is the number of
  * bytes that are on the disk, as a double.
  */
-import { fdatasync, openSync, writeSync } from 'node:fs';
+import { fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import { crc32c } from '@naru/record';
 
 const host = '127.0.0.1';
 const readBytes = 1 << 20;
-/** Much larger than the bytes in flight, so that no byte is overwritten before it has been forwarded. */
-const ringBytes = 64 << 20;
+const fileBytes = 64 << 20;
 
 function acknowledgementOf(bytes: number): Buffer {
   const message = Buffer.allocUnsafe(8);
@@ -18,37 +17,32 @@ function acknowledgementOf(bytes: number): Buffer {
   return message;
 }
 
-/** Reads into one reused ring, computes a checksum, forwards, appends and syncs. One sync runs at a time. */
-function replica(path: string, forward: (bytes: Uint8Array) => void, onSynced: (bytes: number) => void): OnReadOpts {
-  const file = openSync(path, 'a');
-  const ring = Buffer.allocUnsafeSlow(ringBytes);
-  let [position, written, synced] = [0, 0, 0];
-  let isSyncing = false;
+/**
+ * Reads into a reused buffer, computes a checksum, forwards and writes. It syncs when it has read all that has arrived,
+ * on its own thread. It overwrites a prepared file in a circle, so that the kernel allocates neither pages nor blocks.
+ * `forward` returns false if a socket still refers to the bytes.
+ */
+function replica(path: string, forward: (bytes: Uint8Array) => boolean, onSynced: (bytes: number) => void): OnReadOpts {
+  const file = openSync(path, 'w');
+  let buffer = Buffer.alloc(readBytes, 1);
+  // Larger writes would create larger folios in the page cache, which make a small sync more expensive.
+  for (let size = 0; size < fileBytes + readBytes; ) size += writeSync(file, buffer, 0, 64 << 10);
+  fdatasyncSync(file);
+  let [written, synced] = [0, 0];
   const sync = (): void => {
-    if (isSyncing || synced === written) return;
-    const upTo = written;
-    isSyncing = true;
-    fdatasync(file, (error) => {
-      if (error !== null) throw error;
-      isSyncing = false;
-      synced = upTo;
-      onSynced(synced);
-      sync();
-    });
+    fdatasyncSync(file);
+    synced = written;
+    onSynced(synced);
   };
   return {
-    buffer: () => {
-      if (position + readBytes > ring.length) position = 0;
-      return ring.subarray(position, position + readBytes);
-    },
+    buffer: () => buffer,
     callback: (length, into) => {
       const bytes = into.subarray(0, length);
-      position += length;
       crc32c(bytes);
-      forward(bytes);
-      writeSync(file, bytes);
+      if (!forward(bytes)) buffer = Buffer.allocUnsafeSlow(readBytes);
+      writeSync(file, bytes, 0, length, written % fileBytes);
+      if (written === synced) setImmediate(sync);
       written += length;
-      sync();
       return true;
     },
   };
@@ -67,9 +61,11 @@ function lead(path: string): void {
     acknowledged = everywhere;
     client?.write(acknowledgementOf(acknowledged));
   };
-  const forward = (bytes: Uint8Array): void => {
+  const forward = (bytes: Uint8Array): boolean => {
     for (const follower of followers) follower.write(bytes);
+    return followers.every(({ writableLength }) => writableLength === 0);
   };
+  const onread = replica(path, forward, (bytes) => onSynced(0, bytes));
   const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => {
     if (followers.length < 2) {
       const index = followers.push(socket);
@@ -79,7 +75,7 @@ function lead(path: string): void {
     }
     // An accepted socket can use `onread` only by way of its handle.
     const { _handle: handle } = socket as unknown as { _handle: SocketConstructorOpts['handle'] };
-    const options = { handle, onread: replica(path, forward, (bytes) => onSynced(0, bytes)) };
+    const options = { handle, onread };
     client = new Socket(options);
     client.on('error', () => {}).resume();
   });
@@ -88,7 +84,7 @@ function lead(path: string): void {
 
 function follow(path: string, port: number): void {
   const acknowledge = (bytes: number): void => void socket.write(acknowledgementOf(bytes));
-  const onread = replica(path, () => {}, acknowledge);
+  const onread = replica(path, () => true, acknowledge);
   const socket: Socket = connect({ host, port, noDelay: true, onread }, () => process.send?.(port));
   socket.on('error', () => {});
 }

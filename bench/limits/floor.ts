@@ -1,34 +1,42 @@
 import { type ChildProcess, fork } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { atRate } from '../pace.ts';
+import { emptySample, recordBytes, type Sample, type Workload } from '../load/workloads.ts';
 
-const batchBytes = 128 << 10;
-const maxBytesInFlight = 4 << 20;
+const batch = randomBytes(1 << 20);
+/** The default `buffer.memory` of a producer. */
+const maxBytesInFlight = 32 << 20;
 
 /**
  * The least that a replicated, synced log costs in Node on this machine. A leader and two followers each compute a
- * CRC32C, append and sync, and the leader answers when all three have done so. There is no protocol, no index, no
- * handling of failures and no allocation for records, so it is a limit to compare with and not a design.
+ * CRC32C, write and sync, and the leader answers when all three have done so. There is no protocol, no index, no
+ * handling of failures and no consumer, so it is a limit to compare with and not a design.
  */
 export class Floor implements AsyncDisposable {
+  readonly pid = process.pid;
   readonly #directory = mkdtempSync(join(tmpdir(), 'naru-floor-'));
   readonly #nodes: ChildProcess[] = [];
   #socket: Socket | undefined;
   #sent = 0;
   #acknowledged = 0;
+  #sample = emptySample();
+  #timer: NodeJS.Timeout | undefined;
   #onAcknowledged = (): void => {};
   /** Rejects when a node exits, so that a load does not wait for it forever. */
   readonly #failure = Promise.withResolvers<never>();
 
-  static async start(): Promise<Floor> {
+  /** Starts the nodes and their load. Of the workload, only the rate applies. */
+  static async start({ rate }: Workload): Promise<Floor> {
     const floor = new Floor();
     floor.#failure.promise.catch(() => {});
     try {
       await floor.#connect();
+      if (rate === 0) floor.#produce();
+      else floor.#producePaced(rate);
       return floor;
     } catch (error) {
       await floor[Symbol.asyncDispose]();
@@ -40,35 +48,35 @@ export class Floor implements AsyncDisposable {
     return this.#nodes.map(({ pid }) => pid as number);
   }
 
-  /** Writes at least this many bytes at full speed, in batches of 128 KiB. */
-  async produce(bytes: number): Promise<void> {
-    const batch = Buffer.alloc(batchBytes, 'x');
-    const end = this.#sent + bytes;
-    await this.#until(() => {
-      while (this.#sent < end && this.#sent - this.#acknowledged < maxBytesInFlight) this.#send(batch);
-      return this.#acknowledged >= Math.max(end, this.#sent);
-    });
+  sample(): Promise<Sample> {
+    const sample = { ...this.#sample, consumed: Number.NaN };
+    this.#sample = emptySample();
+    return Promise.race([this.#failure.promise, sample]);
   }
 
-  /** Writes single records at a fixed rate. Returns the milliseconds until each was acknowledged. */
-  async producePaced(records: number, recordBytes: number, perSecond: number): Promise<number[]> {
-    const record = Buffer.alloc(recordBytes, 'x');
-    const start = this.#sent;
-    const [due, latencies]: [number[], number[]] = [[], []];
-    const sending = atRate(records, perSecond, (dueMs) => {
-      due.push(dueMs);
-      this.#send(record);
-    });
-    const acknowledging = this.#until(() => {
-      while (start + (latencies.length + 1) * recordBytes <= this.#acknowledged)
-        latencies.push(performance.now() - (due[latencies.length] as number));
-      return latencies.length === records;
-    });
-    await Promise.all([sending, acknowledging]);
-    return latencies;
+  #produce(): void {
+    this.#onAcknowledged = () => {
+      while (this.#sent - this.#acknowledged < maxBytesInFlight) this.#send(batch);
+    };
+    this.#onAcknowledged();
+  }
+
+  #producePaced(rate: number): void {
+    const startMs = performance.now();
+    const lateMs = (bytes: number): number => performance.now() - startMs - (1_000 * bytes) / recordBytes / rate;
+    this.#timer = setInterval(() => {
+      const due = Math.ceil((lateMs(this.#sent) * rate) / 1_000);
+      if (due > 0) this.#send(batch.subarray(0, due * recordBytes));
+    }, 1);
+    let counted = 0;
+    this.#onAcknowledged = () => {
+      for (; counted + recordBytes <= this.#acknowledged; counted += recordBytes)
+        this.#sample.latencies.push(1_000 * lateMs(counted));
+    };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    clearInterval(this.#timer);
     this.#socket?.destroy();
     await Promise.all(this.#nodes.map((node) => node.kill() && once(node, 'exit')));
     rmSync(this.#directory, { recursive: true, force: true });
@@ -79,7 +87,9 @@ export class Floor implements AsyncDisposable {
     for (const name of ['follower-1', 'follower-2']) await this.#startNode(name, String(port));
     this.#socket = connect({ host: '127.0.0.1', port, noDelay: true });
     this.#socket.on('error', this.#failure.reject).on('data', (data: Buffer) => {
-      this.#acknowledged = data.readDoubleLE(data.length - 8);
+      const bytes = data.readDoubleLE(data.length - 8);
+      this.#sample.acknowledged += (bytes - this.#acknowledged) / recordBytes;
+      this.#acknowledged = bytes;
       this.#onAcknowledged();
     });
     await once(this.#socket, 'connect');
@@ -97,14 +107,5 @@ export class Floor implements AsyncDisposable {
   #send(bytes: Buffer): void {
     this.#sent += bytes.length;
     this.#socket?.write(bytes);
-  }
-
-  /** Calls `step` now and after each acknowledgement, until it returns true. */
-  #until(step: () => boolean): Promise<void> {
-    const finished = new Promise<void>((resolve) => {
-      this.#onAcknowledged = () => step() && resolve();
-      this.#onAcknowledged();
-    });
-    return Promise.race([finished, this.#failure.promise]);
   }
 }

@@ -1,84 +1,195 @@
-// The measurements that are the same for every client and every system. Each begins with a warm-up that is not counted.
-import { quantile } from '../report.ts';
-import { bytesReadBy, costOf } from '../usage.ts';
+// The measurements that are the same for every client and every system.
+import { tmpdir } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Client, type PartitionDescription } from '@naru/client';
+import { run } from '../../tests/harness/processes.ts';
+import { createTopic, partitionsOf } from '../../tests/harness/topics.ts';
+import { median, quantile } from '../report.ts';
+import { type System, until, untilQuiet } from '../systems.ts';
+import { compilerSecondsOf, costOf, cpuSecondsOf, deviceWritesOf, residentMebibytesOf } from '../usage.ts';
+import { type Load, type Sample, type Workload, workloadOf } from './workloads.ts';
 
-/** Every topic of these measurements has this many partitions, each with three replicas. */
-export const partitions = 3;
-export const largeRecordBytes = 1_024;
-export const smallRecordBytes = 100;
+/** The label and the unit of everything that is measured. */
+export const metrics = {
+  rate: ['acknowledged', 'records/s'],
+  consumed: ['consumed', 'records/s'],
+  cpu: ['CPU per record', 'µs'],
+  cpuConsumed: ['CPU per consumed record', 'µs'],
+  compiler: ['JVM compilers', '% of CPU'],
+  loadCompiler: ["the load's JVM compilers", '% of CPU'],
+  p50: ['p50', 'ms'],
+  p99: ['p99', 'ms'],
+  usualP99: ['p99 of the median second', 'ms'],
+  worstP99: ['p99 of the worst second', 'ms'],
+  writes: ['device writes per broker', '/s'],
+  memory: ['memory of a broker', 'MiB'],
+  restart: ['restart until in sync', 's'],
+} as const;
+export type Metric = keyof typeof metrics;
+export type Result = Record<Metric, number>;
 
-/** A client. Its producers use `acks=all` and stay open between calls, so that they stay warm. */
-export interface Load {
-  /** Sends at full speed with `batch.size=131072` and `linger.ms=5`, until all records are acknowledged. */
-  produce(topic: string, records: number, recordBytes: number): Promise<void>;
-  /** Sends at a fixed rate. Returns the milliseconds from the time when each record was due to its acknowledgement. */
-  producePaced(topic: string, records: number, recordBytes: number, perSecond: number): Promise<number[]>;
-  /** Reads from the start of the topic with a new consumer. */
-  consume(topic: string, records: number): Promise<void>;
-}
+/** Ends a measurement early on a fast machine, which bounds the use of the disk. */
+const recordsMax = 1_000_000;
 
-export interface Rate {
-  readonly perSecond: number;
-  /** The CPU time of all servers for one record, in microseconds. */
-  readonly cpuMicros: number;
-}
-
-export interface Latency {
-  readonly p50: number;
-  readonly p99: number;
-}
-
-export async function rateOf(pids: readonly number[], records: number, work: () => Promise<unknown>): Promise<Rate> {
-  const { seconds, cpuSeconds } = await costOf(pids, work);
-  return { perSecond: records / seconds, cpuMicros: (cpuSeconds * 1e6) / records };
-}
-
-export function latencyOf(milliseconds: readonly number[]): Latency {
-  const sorted = Float64Array.from(milliseconds).sort();
-  return { p50: quantile(sorted, 0.5), p99: quantile(sorted, 0.99) };
-}
-
-/** `send` writes that many records at a fixed rate and returns their latencies. */
-export async function measurePaced(
-  pids: readonly number[],
-  records: number,
-  send: (records: number) => Promise<number[]>,
-): Promise<Rate & Latency> {
-  await send(Math.ceil(records / 2));
-  let latencies: number[] = [];
-  const rate = await rateOf(pids, records, async () => {
-    latencies = await send(records);
-  });
-  return { ...rate, ...latencyOf(latencies) };
-}
-
-export interface Bulk {
-  readonly produce: Rate;
-  readonly consume: Rate;
-  /** The share of the consumed bytes that the servers read from files. It shows that the records were old enough. */
-  readonly shareFromFiles: number;
-}
-
-export interface BulkTopics {
-  /** Receives the warm-up, and is consumed after newer records have displaced it from the memory of Naru's brokers. */
-  readonly old: string;
-  readonly oldRecords: number;
-  readonly recent: string;
-  readonly recentRecords: number;
-}
-
-/** Produces and consumes records of 1 KiB at full speed. */
-export async function measureBulk(pids: readonly number[], load: Load, topics: BulkTopics): Promise<Bulk> {
-  const { old, oldRecords, recent, recentRecords } = topics;
-  await load.produce(old, oldRecords, largeRecordBytes);
-  const produce = await rateOf(pids, recentRecords, () => load.produce(recent, recentRecords, largeRecordBytes));
-  const passes = 3;
-  const read = async (): Promise<void> => {
-    for (let pass = 0; pass < passes; pass++) await load.consume(old, oldRecords);
+/** Runs a load for `leadSeconds` without counting, and then measures it. */
+export async function observe(
+  system: Pick<System, 'pids' | 'brokerPids'>,
+  load: Pick<Load, 'pid' | 'sample'>,
+  leadSeconds: number,
+  seconds: number,
+): Promise<Result> {
+  const counters = {
+    seconds: () => performance.now() / 1_000,
+    cpu: () => cpuSecondsOf(system.pids),
+    compiler: () => compilerSecondsOf(system.pids),
+    loadCompiler: () => compilerSecondsOf([load.pid]),
+    writes: () => deviceWritesOf(tmpdir()),
   };
-  await read();
-  const readBefore = bytesReadBy(pids);
-  const consume = await rateOf(pids, passes * oldRecords, read);
-  const shareFromFiles = (bytesReadBy(pids) - readBefore) / (passes * oldRecords * largeRecordBytes);
-  return { produce, consume, shareFromFiles: Math.min(1, shareFromFiles) };
+  type Counts = Record<keyof typeof counters, number>;
+  const read = (): Counts => Object.fromEntries(Object.entries(counters).map(([key, get]) => [key, get()])) as Counts;
+  await delay(1_000 * leadSeconds);
+  await load.sample();
+  const before = read();
+  const samples: Sample[] = [];
+  const total = (key: 'acknowledged' | 'consumed'): number => samples.reduce((sum, sample) => sum + sample[key], 0);
+  while (samples.length < seconds && total('acknowledged') < recordsMax) {
+    await delay(1_000 * Math.min(1, seconds));
+    samples.push(await load.sample());
+  }
+  const after = read();
+  const used = (key: keyof Counts): number => after[key] - before[key];
+  const latency = (part: readonly Sample[], q: number): number =>
+    quantile(Float64Array.from(part.flatMap(({ latencies }) => latencies)).sort(), q) / 1_000;
+  const p99s = samples.map((sample) => latency([sample], 0.99)).filter(Number.isFinite);
+  return {
+    rate: total('acknowledged') / used('seconds'),
+    consumed: total('consumed') / used('seconds'),
+    cpu: (1e6 * used('cpu')) / total('acknowledged'),
+    cpuConsumed: (1e6 * used('cpu')) / total('consumed'),
+    compiler: (100 * used('compiler')) / used('cpu'),
+    loadCompiler: (100 * used('loadCompiler')) / used('cpu'),
+    p50: latency(samples, 0.5),
+    p99: latency(samples, 0.99),
+    usualP99: median(p99s),
+    worstP99: Math.max(...p99s),
+    writes: used('writes') / used('seconds') / system.brokerPids.length,
+    memory: Math.max(...system.brokerPids.map(residentMebibytesOf)),
+    restart: Number.NaN,
+  };
+}
+
+export type Loads = Readonly<Record<Workload['client'], Load | undefined>>;
+
+/** Runs workloads on one cluster, which has one topic at a time. */
+export class Driver implements AsyncDisposable {
+  readonly #system: System;
+  readonly #loads: Loads;
+  readonly #scale: number;
+  readonly #client: Client;
+  #topics = 0;
+  #previous: Workload | undefined;
+
+  constructor(system: System, loads: Loads, scale: number) {
+    this.#system = system;
+    this.#loads = loads;
+    this.#scale = scale;
+    this.#client = new Client({ ...system.clientSettings, logger: false });
+  }
+
+  /**
+   * Repeats a round of small, medium and large requests until two rounds in a row have not lowered the CPU time per
+   * record by 5 %, and the compilers of all JVMs are almost idle. Returns false if the time ran out before that.
+   */
+  async warmUp(clients: readonly Workload['client'][], secondsMax: number): Promise<boolean> {
+    const round = ['single-24', 'paced-24', 'full-24'].flatMap((name) =>
+      clients.map((client): Workload => ({ ...workloadOf(name), client, seconds: 4 / clients.length })),
+    );
+    const costs: number[] = [];
+    for (const endMs = performance.now() + 1_000 * secondsMax; performance.now() < endMs; ) {
+      let [cost, compilers] = [1, 0];
+      for (const workload of round) {
+        await this.#prepareTopic(workload);
+        const { cpu, compiler, loadCompiler } = await this.#run(workload, 0.3);
+        cost *= cpu ** (1 / round.length);
+        compilers += ((compiler || 0) + (loadCompiler || 0)) / round.length;
+      }
+      costs.push(cost);
+      console.error(`  warm-up: ${cost.toFixed(0)} µs per record, JVM compilers ${compilers.toFixed(0)} %`);
+      if (compilers < 10 && Math.min(...costs.slice(-2)) > 0.95 * Math.min(...costs.slice(0, -2))) return true;
+    }
+    return false;
+  }
+
+  async measure(workload: Workload, runs: number): Promise<Result[]> {
+    await this.#prepareTopic(workload);
+    const backlog = Math.ceil(workload.backlog * this.#scale);
+    if (backlog > 0) await this.#fill(workload, 3 * backlog);
+    // The deletion of the previous topic and the creation of this one must not count.
+    await untilQuiet(this.#system, 4_000 * this.#scale, 300);
+    await run('sync', ['-f', tmpdir()]);
+    const results: Result[] = [];
+    // A new workload reaches code that the compilers have not seen, so its first run has a longer lead.
+    while (results.length < runs) results.push(await this.#run({ ...workload, backlog }, results.length ? 1 : 3));
+    return results;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#client.close();
+  }
+
+  get #topic(): string {
+    return `load-${this.#topics}`;
+  }
+
+  /** Creating many partitions is slow, so a topic that has received few records serves the next workload too. */
+  async #prepareTopic(workload: Workload): Promise<void> {
+    const [previous, { partitions, backlog }] = [this.#previous, workload];
+    this.#previous = workload;
+    if (previous?.partitions === partitions && previous.rate > 0 && backlog === 0) return;
+    if (previous !== undefined) await this.#client.admin().deleteTopics([this.#topic]).orThrow();
+    this.#topics++;
+    const configs = { 'min.insync.replicas': '2' };
+    await createTopic(this.#client, { name: this.#topic, partitions, replicationFactor: 3, configs });
+  }
+
+  /** The later records displace the first ones from the memory of Naru's brokers. */
+  #fill({ partitions, client }: Workload, records: number): Promise<void> {
+    return this.#during({ ...workloadOf(`batched-${partitions}`), client }, async (load) => {
+      for (let left = records; left > 0; left -= (await load.sample()).acknowledged) await delay(100);
+    });
+  }
+
+  async #run(workload: Workload, leadSeconds: number): Promise<Result> {
+    const crashes = workload.kind === 'crash';
+    const result = await this.#during(workload, async (load) => {
+      const observed = await observe(this.#system, load, leadSeconds * this.#scale, workload.seconds * this.#scale);
+      if (crashes) process.kill(this.#system.brokerPids[2] as number, 'SIGKILL');
+      return observed;
+    });
+    return crashes ? { ...result, restart: await this.#restart(3) } : result;
+  }
+
+  async #during<T>(workload: Workload, work: (load: Load) => Promise<T>): Promise<T> {
+    const load = this.#loads[workload.client] as Load;
+    try {
+      await load.start(this.#system, this.#topic, workload);
+      return await work(load);
+    } finally {
+      await load.stop();
+    }
+  }
+
+  /** Returns the seconds from the start of a killed broker until it is in every ISR. */
+  async #restart(id: number): Promise<number> {
+    const untilAll = (what: string, holds: (partition: PartitionDescription) => boolean): Promise<void> =>
+      until(what, async () => (await partitionsOf(this.#client, this.#topic)).every(holds));
+    await untilAll('the broker has left every ISR', ({ isr }) => !isr.includes(id));
+    const { seconds } = await costOf([], async () => {
+      await this.#system.startBroker(id);
+      await untilAll('all replicas are in sync', ({ isr }) => isr.length === 3);
+    });
+    await this.#client.admin().electLeaders('preferred');
+    await untilAll('the preferred replicas lead', ({ leader, replicas }) => leader === replicas[0]);
+    return seconds;
+  }
 }

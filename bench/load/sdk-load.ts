@@ -1,58 +1,91 @@
-import { Client, type Producer } from '@naru/client';
-import { atRate } from '../pace.ts';
-import { type Load, partitions } from './measurements.ts';
+import { randomBytes } from 'node:crypto';
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { Client, type Consumer, type Producer, type TopicPartition } from '@naru/client';
+import type { System } from '../systems.ts';
+import { emptySample, type Load, recordBytes, type Sample, type Workload } from './workloads.ts';
 
-/** Generates load with the SDK, which uses gRPC with Naru and Kafka's protocol with Kafka. */
-export class SdkLoad implements Load, AsyncDisposable {
-  readonly #client: Client;
-  readonly #batching: Producer;
-  readonly #immediate: Producer;
+const value = randomBytes(recordBytes);
+
+/** Generates the load of `Load.java` with the SDK, which uses gRPC with Naru and Kafka's protocol with Kafka. */
+export class SdkLoad implements Load {
+  readonly pid = process.pid;
+  readonly #clients: Client[] = [];
+  readonly #loops: Promise<void>[] = [];
+  #sample = emptySample();
+  #isStopped = false;
   #failure: Error | undefined;
 
-  constructor(bootstrapServers: string) {
-    this.#client = new Client({ bootstrapServers });
-    this.#batching = this.#client.producer({ acks: 'all', 'batch.size': 131_072, 'linger.ms': 5 });
-    this.#immediate = this.#client.producer({ acks: 'all', 'linger.ms': 0 });
-  }
-
-  async produce(topic: string, records: number, recordBytes: number): Promise<void> {
-    const record = { topic, value: Buffer.alloc(recordBytes, 'x') };
-    const settled = (error: Error | null): void => {
-      this.#failure ??= error ?? undefined;
+  async start(system: System, topic: string, workload: Workload): Promise<void> {
+    [this.#isStopped, this.#failure] = [false, undefined];
+    const { partitions, settings, backlog, rate, consumers } = workload;
+    const connect = (): Client => {
+      const client = new Client({ ...system.clientSettings, logger: false });
+      this.#clients.push(client);
+      return client;
     };
-    for (let i = 0; i < records; i++) if (!this.#batching.send(record, settled)) await this.#batching.ready();
-    await this.#flush(this.#batching);
+    const producers = Array.from({ length: workload.producers }, () => connect().producer({ ...settings }));
+    // These records open the connections and wait for the leader of every partition.
+    await Promise.all(
+      Array.from({ length: Math.max(partitions, 3 * producers.length) }, (_, i) =>
+        producers[Math.floor(i / 3) % producers.length]?.send({ topic, partition: i % partitions, value }),
+      ),
+    );
+    const all = Array.from({ length: partitions }, (_, partition) => ({ topic, partition }));
+    for (let i = 0; i < Math.min(partitions, consumers); i++) {
+      const share = all.filter(({ partition }) => partition % consumers === i);
+      const consumer = connect().consumer({ 'auto.offset.reset': 'latest' });
+      this.#spawn(this.#consume(consumer, share, (backlog * share.length) / partitions));
+    }
+    this.#spawn(this.#produce(producers, topic, rate));
   }
 
-  async producePaced(topic: string, records: number, recordBytes: number, perSecond: number): Promise<number[]> {
-    const record = { topic, value: Buffer.alloc(recordBytes, 'x') };
-    const latencies: number[] = [];
-    await atRate(records, perSecond, (dueMs) => {
-      this.#immediate.send(record, (error) => {
+  async sample(): Promise<Sample> {
+    if (this.#failure !== undefined) throw this.#failure;
+    const sample = this.#sample;
+    this.#sample = emptySample();
+    return sample;
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#loops.splice(0));
+    await Promise.all(this.#clients.splice(0).map((client) => client.close()));
+  }
+
+  #spawn(loop: Promise<void>): void {
+    const fail = (error: Error): void => {
+      this.#failure ??= error;
+    };
+    this.#loops.push(loop.catch(fail));
+  }
+
+  async #produce(producers: readonly Producer[], topic: string, rate: number): Promise<void> {
+    const startMs = performance.now();
+    for (let i = 0; !this.#isStopped; i++) {
+      const dueMs = startMs + (i * 1_000) / rate;
+      while (rate > 0 && performance.now() < dueMs) await delay(1);
+      const producer = producers[i % producers.length] as Producer;
+      const hasRoom = producer.send({ topic, key: `k${i}`, value }, (error) => {
         this.#failure ??= error ?? undefined;
-        latencies.push(performance.now() - dueMs);
+        this.#sample.acknowledged++;
+        if (rate > 0) this.#sample.latencies.push(1_000 * (performance.now() - dueMs));
       });
-    });
-    await this.#flush(this.#immediate);
-    return latencies;
-  }
-
-  async consume(topic: string, records: number): Promise<void> {
-    await using consumer = this.#client.consumer({ 'auto.offset.reset': 'earliest', 'max.poll.records': 5_000 });
-    consumer.assign(Array.from({ length: partitions }, (_, partition) => ({ topic, partition })));
-    for (let received = 0; received < records; ) {
-      const { length } = await consumer.poll(30_000);
-      if (length === 0) throw new Error(`only ${received} of ${records} records arrived`);
-      received += length;
+      if (!hasRoom) await producer.ready();
+      // The consumers run on the same thread.
+      else if (i % 1_000 === 0) await nextTurn();
     }
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#client.close();
-  }
-
-  async #flush(producer: Producer): Promise<void> {
-    await producer.flush();
-    if (this.#failure !== undefined) throw this.#failure;
+  async #consume(consumer: Consumer, share: TopicPartition[], backlog: number): Promise<void> {
+    consumer.assign(share);
+    for (let left = 0; !this.#isStopped; ) {
+      if (backlog > 0 && left <= 0) {
+        consumer.seekToBeginning(share);
+        left = backlog;
+      }
+      const { length } = await consumer.poll(100);
+      left -= length;
+      this.#sample.consumed += length;
+    }
   }
 }

@@ -1,208 +1,183 @@
-import { rmSync } from 'node:fs';
+// Every comparison under load is a table of systems and workloads.
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { Client } from '@naru/client';
-import { createTopic } from '../../tests/harness/topics.ts';
-import { release } from '../kafka/apache-cluster.ts';
 import { Floor } from '../limits/floor.ts';
 import { JavaLoad } from '../load/java-load.ts';
-import {
-  type Bulk,
-  type BulkTopics,
-  type Latency,
-  largeRecordBytes,
-  latencyOf,
-  measureBulk,
-  measurePaced,
-  partitions,
-  type Rate,
-  rateOf,
-  smallRecordBytes,
-} from '../load/measurements.ts';
+import { Driver, type Loads, type Metric, metrics, observe, type Result } from '../load/measurements.ts';
 import { SdkLoad } from '../load/sdk-load.ts';
-import { atMost, type Figure } from '../report.ts';
-import { ifKafkaIsAvailable, type System, startKafka, startNaru } from '../systems.ts';
-import { residentMebibytesOf } from '../usage.ts';
+import { modelGp3, type Variant, variantOf } from '../load/variants.ts';
+import { type Workload, workloadOf } from '../load/workloads.ts';
+import { type Figure, formatValue, median } from '../report.ts';
+import { ifKafkaIsAvailable, type Settings, startKafka, startNaru } from '../systems.ts';
 
-const slowPerSecond = 1_000;
-const fastPerSecond = 20_000;
+/** The workloads of each system, separated by commas. The first system is compared with the others. */
+type Table = Readonly<Record<string, string>>;
 
-interface FloorResult {
-  readonly produce: Rate;
-  readonly paced: Rate & Latency;
+const on = (systems: string, workloads: string): Table =>
+  Object.fromEntries(systems.split(',').map((system) => [system, workloads]));
+const standard = 'paced-3,full-3,paced-24,full-24,paced-100,many-100,full-100,paced-1000,full-1000';
+const short = 'full-3,full-24,paced-100,full-100';
+
+export const comparisons = {
+  load: { ...on('naru,kafka', standard), 'naru-unsynced': 'full-24,full-100,full-1000' },
+  'more-load': on('naru,kafka', 'single-3,backlog-3,batched-3,batched-24,batched-100,many-full-100,batched-1000'),
+  'sdk-load': on('naru,kafka', standard.replaceAll(/[^,]+/g, 'sdk-$&')),
+  secured: on('naru+tls,kafka+tls', short),
+  synced: on('naru,kafka-synced', short),
+  gp3: on('naru+gp3,kafka-synced+gp3', short),
+  floor: on('naru,floor', 'sdk-single-3,sdk-batched-3'),
+  checkpoint: on('naru', 'checkpoint-100'),
+  crash: on('naru', 'crash-1000'),
+} satisfies Record<string, Table>;
+
+const headlines: Readonly<Record<string, readonly Metric[]>> = {
+  'full-3': ['rate'],
+  'paced-100': ['p50', 'p99'],
+  'full-100': ['rate', 'cpu', 'memory'],
+  'full-1000': ['rate'],
+};
+
+const kafkaSettings: Settings = {
+  'log.initial.task.delay.ms': '100',
+  // The default buffers hold only one or two packets of the loopback interface, and dropped packets stall replication.
+  'socket.send.buffer.bytes': '-1',
+  'socket.receive.buffer.bytes': '-1',
+  'replica.socket.receive.buffer.bytes': '-1',
+};
+
+/** The flags that bench/README.md describes. */
+export interface LoadOptions {
+  readonly scale: number;
+  readonly runs: number;
+  readonly withKafka: boolean;
+  readonly withConsumers: boolean;
+  readonly overrides: Settings;
+  readonly systems?: string | undefined;
+  readonly workloads?: string | undefined;
+  readonly baseline?: string | undefined;
+  readonly warmUpSeconds: number | undefined;
 }
 
-interface SdkResult extends Bulk {
-  readonly paced: Rate & Latency;
-  readonly brokerMebibytes: number;
+interface Column {
+  readonly variant: Variant;
+  readonly workloads: readonly Workload[];
+  readonly results: Map<string, Result[]>;
+  syncMs?: number;
+  warmUpSeconds?: number;
+  isWarm?: boolean;
 }
 
-interface JavaResult extends Bulk {
-  readonly alone: Latency;
-  readonly besideReader: Latency;
-}
-
-/** Puts the same loads from the SDK and from Kafka's Java client on Naru and then on Kafka, beside the floor. */
-export async function benchLoad(scale: number): Promise<Figure[]> {
-  const source = join(import.meta.dirname, '../load/Load.java');
-  const classes = await ifKafkaIsAvailable("Kafka and its Java client's loads", () => release.compile(source));
-  if (classes === undefined) return benchFloor(scale);
-  const classPath = `${classes}:${await release.classPath()}`;
-  const measure = async (start: () => Promise<System>): Promise<{ sdk: SdkResult; java: JavaResult }> => {
-    await using system = await start();
-    // Java's load is first, and begins with many small requests, so that Kafka's JIT compiler has done its work.
-    const java = await measureWithJava(system, classPath, scale);
-    return { java, sdk: await measureWithSdk(system, scale) };
-  };
-  try {
-    const [floor, naru, kafka] = [await measureFloor(scale), await measure(startNaru), await measure(startKafka)];
-    return [...sdkFigures(naru.sdk, floor, kafka.sdk), ...javaFigures(naru.java, kafka.java)];
-  } finally {
-    rmSync(classes, { recursive: true, force: true });
+export async function benchLoad(table: Table, options: LoadOptions): Promise<Figure[]> {
+  let columns = columnsOf(table, options);
+  const isKafka = ({ variant }: Column): boolean => variant.product === 'kafka';
+  const needsJava = columns.some((each) => isKafka(each) || each.workloads.some(({ client }) => client === 'java'));
+  await using java = needsJava ? await ifKafkaIsAvailable('Kafka and its client', JavaLoad.launch) : undefined;
+  if (java === undefined) {
+    const withSdk = ({ name }: Workload): Workload => workloadOf(name.replace(/^(sdk-)?/, 'sdk-'));
+    columns = columns.flatMap((each) => (isKafka(each) ? [] : { ...each, workloads: each.workloads.map(withSdk) }));
   }
+  // Kafka runs first, because its long warm-up also warms the client.
+  for (const column of columns.toSorted((a, b) => Number(isKafka(b)) - Number(isKafka(a)))) {
+    console.error(column.variant.title);
+    await measure(column, { java, sdk: new SdkLoad() }, options).catch(reportFailure);
+  }
+  return figuresOf(columns);
 }
 
-/** Compares Naru with the floor, with the SDK as the load. */
-export async function benchFloor(scale: number): Promise<Figure[]> {
-  const floor = await measureFloor(scale);
-  await using naru = await startNaru();
-  return sdkFigures(await measureWithSdk(naru, scale), floor);
-}
-
-function sizesAt(scale: number): { oldRecords: number; recentRecords: number; slowRecords: number } {
-  const scaled = (records: number): number => Math.ceil(records * scale);
-  return { oldRecords: scaled(120_000), recentRecords: scaled(250_000), slowRecords: scaled(6 * slowPerSecond) };
-}
-
-async function measureFloor(scale: number): Promise<FloorResult> {
-  const { oldRecords, recentRecords, slowRecords } = sizesAt(scale);
-  await using floor = await Floor.start();
-  await floor.produce(oldRecords * largeRecordBytes);
-  const produce = await rateOf(floor.pids, recentRecords, () => floor.produce(recentRecords * largeRecordBytes));
-  const send = (records: number): Promise<number[]> => floor.producePaced(records, smallRecordBytes, slowPerSecond);
-  return { produce, paced: await measurePaced(floor.pids, slowRecords, send) };
-}
-
-async function measureWithSdk(system: System, scale: number): Promise<SdkResult> {
-  const topics: BulkTopics = { old: 'sdk-old', recent: 'sdk-recent', ...sizesAt(scale) };
-  await createTopics(system, [topics.old, topics.recent]);
-  await using load = new SdkLoad(system.bootstrapServers);
-  const bulk = await measureBulk(system.pids, load, topics);
-  const brokerMebibytes = Math.max(...system.brokerPids.map(residentMebibytesOf));
-  const send = (records: number): Promise<number[]> =>
-    load.producePaced(topics.recent, records, smallRecordBytes, slowPerSecond);
-  return { ...bulk, brokerMebibytes, paced: await measurePaced(system.pids, sizesAt(scale).slowRecords, send) };
-}
-
-async function measureWithJava(system: System, classPath: string, scale: number): Promise<JavaResult> {
-  const topics: BulkTopics = { old: 'java-old', recent: 'java-recent', ...sizesAt(scale) };
-  await createTopics(system, [topics.old, topics.recent]);
-  await using load = new JavaLoad(classPath, system.bootstrapServers);
-  const send = (seconds: number): Promise<number[]> =>
-    load.producePaced(topics.recent, Math.ceil(seconds * scale * fastPerSecond), smallRecordBytes, fastPerSecond);
-  await send(10);
-  const bulk = await measureBulk(system.pids, load, topics);
-  // The reader has its own JVM, so that its garbage collections do not pause the producer.
-  await using reader = new JavaLoad(classPath, system.bootstrapServers);
-  const read = (): Promise<void> => reader.consume(topics.old, topics.oldRecords);
-  await read();
-  await read();
-  await send(4);
-  const [alone, besideReader]: [number[][], number[][]] = [[], []];
-  // Taking turns spreads the slow phases of the machine over both figures.
-  for (let turn = 0; turn < 2; turn++) {
-    alone.push(await send(4));
-    let isSending = true;
-    const sending = send(4).finally(() => {
-      isSending = false;
+function columnsOf(table: Table, { systems, workloads, baseline, withKafka }: LoadOptions): Column[] {
+  const names = systems?.split(',') ?? Object.keys(table);
+  const hasBaseline = names.some((name) => name.startsWith('baseline'));
+  if (hasBaseline && baseline === undefined) throw new Error("the system 'baseline' needs --baseline DIRECTORY");
+  if (!hasBaseline && baseline !== undefined) names.push((names[0] as string).replace(/^[^+]+/, 'baseline'));
+  return names
+    .map(variantOf)
+    .filter(({ product }) => withKafka || product !== 'kafka')
+    .map((variant) => {
+      const list = workloads ?? table[variant.name] ?? Object.values(table)[0] ?? '';
+      return { variant, workloads: list.split(',').map(workloadOf), results: new Map() };
     });
-    const keepReading = async (): Promise<void> => {
-      while (isSending) await read();
-    };
-    besideReader.push((await Promise.all([sending, keepReading()]))[0]);
+}
+
+/** A failure leaves its cells empty, and keeps the other figures of a long run. */
+function reportFailure(error: unknown): Result[] {
+  console.error(error);
+  process.exitCode = 1;
+  return [];
+}
+
+async function measure(column: Column, loads: Loads, options: LoadOptions): Promise<void> {
+  const { variant, workloads, results } = column;
+  const { product, isSecure } = variant;
+  using _disk = variant.isOnGp3 ? modelGp3() : undefined;
+  column.syncMs = Number(execFileSync(process.execPath, [join(import.meta.dirname, '../limits/sync.ts')]));
+  if (product === 'floor') return measureFloor(column, options);
+  // By default, the files of a deleted topic would be removed during a later workload.
+  const settings = {
+    'log.segment.delete.delay.ms': '100',
+    ...(product === 'kafka' && kafkaSettings),
+    ...(product === 'naru' && options.overrides),
+    ...variant.settings,
+  };
+  const checkout = product === 'baseline' ? options.baseline : undefined;
+  await using system = await (product === 'kafka' ? startKafka : startNaru)({ settings, isSecure, checkout });
+  await using driver = new Driver(system, loads, options.scale);
+  const startMs = performance.now();
+  const elapsed = (): number => Math.round((performance.now() - startMs) / 1_000);
+  const secondsMax = options.warmUpSeconds ?? (product === 'kafka' ? 240 : 60) * options.scale;
+  column.isWarm = await driver.warmUp([...new Set(workloads.map(({ client }) => client))], secondsMax);
+  column.warmUpSeconds = elapsed();
+  for (const workload of workloads) {
+    const consumers = options.withConsumers ? workload.consumers : 0;
+    const runs = await driver.measure({ ...workload, consumers }, options.runs).catch(reportFailure);
+    results.set(workload.name, runs);
+    const medians = metricsOf(workload).flatMap((metric) => {
+      const value = median(runs.map((run) => run[metric]));
+      return Number.isNaN(value) ? [] : `${metric} ${formatValue(value, metrics[metric][1])}`;
+    });
+    console.error(`  ${workload.name} (at ${elapsed()} s): ${medians.join(', ')}`);
   }
-  return { ...bulk, alone: latencyOf(alone.flat()), besideReader: latencyOf(besideReader.flat()) };
 }
 
-async function createTopics({ bootstrapServers }: System, names: readonly string[]): Promise<void> {
-  await using client = new Client({ bootstrapServers });
-  const configs = { 'min.insync.replicas': '2' };
-  for (const name of names) await createTopic(client, { name, partitions, replicationFactor: 3, configs });
+async function measureFloor({ workloads, results }: Column, { runs, scale }: LoadOptions): Promise<void> {
+  for (const workload of workloads) {
+    await using floor = await Floor.start(workload);
+    const [nodes, measured] = [{ pids: floor.pids, brokerPids: floor.pids }, [] as Result[]];
+    while (measured.length < runs) measured.push(await observe(nodes, floor, 2 * scale, workload.seconds * scale));
+    results.set(workload.name, measured);
+  }
 }
 
-function sdkFigures(naru: SdkResult, floor: FloorResult, kafka?: SdkResult): Figure[] {
-  const beside = (name: string, unit: string, pick: (result: FloorResult) => number): Figure => ({
-    name: `SDK, ${name}`,
-    unit,
-    value: pick(naru),
-    limit: { name: 'floor', value: pick(floor) },
-    kafka: kafka && pick(kafka),
-  });
-  const mebibytes = ({ perSecond }: Rate): number => perSecond / 1_024;
+function metricsOf({ kind, rate }: Workload): Metric[] {
+  if (kind === 'crash') return ['rate', 'memory', 'restart'];
+  if (kind === 'checkpoint') return ['p50', 'p99', 'usualP99', 'worstP99', 'writes', 'memory'];
+  if (kind === 'backlog') return ['consumed', 'cpuConsumed', 'compiler', 'p50', 'p99'];
+  if (rate === 0) return ['rate', 'consumed', 'cpu', 'compiler', 'writes', 'memory'];
+  return ['rate', 'p50', 'p99', 'cpu', 'compiler', 'writes'];
+}
+
+function figuresOf(columns: readonly Column[]): Figure[] {
+  const figure = (name: string, unit: string, pick: (column: Column) => (number | undefined)[]): Figure => {
+    const valuesOf = (column?: Column): number[] => (column ? pick(column).filter(Number.isFinite) : []) as number[];
+    const [value, kafka] = ['naru', 'kafka'].map((system) =>
+      median(valuesOf(columns.find(({ variant }) => variant.name === system))),
+    );
+    const runs = Object.fromEntries(columns.map((column) => [column.variant.title, valuesOf(column)]));
+    return { name, unit, value: value as number, kafka, runs };
+  };
+  const workloads = new Map(columns.flatMap((column) => column.workloads).map((each) => [each.name, each]));
+  const measured = [...workloads.values()].flatMap((workload) =>
+    metricsOf(workload).map((metric): Figure => {
+      const [label, unit] = metrics[metric];
+      const name = `${workload.title}: ${label}`;
+      const row = figure(name, unit, ({ results }) => results.get(workload.name)?.map((run) => run[metric]) ?? []);
+      return headlines[workload.name]?.includes(metric) ? { ...row, headline: name } : row;
+    }),
+  );
+  const cut = columns.filter(({ isWarm }) => isWarm === false).map(({ variant }) => variant.title);
+  const note = cut.length === 0 ? undefined : `The warm-up ended at its time limit for ${cut.join(' and ')}.`;
   return [
-    { ...beside('produce: CPU per KiB', 'µs', (r) => r.produce.cpuMicros), aim: atMost(1.5, 'limit') },
-    beside('produce: throughput', 'MiB/s', (r) => mebibytes(r.produce)),
-    {
-      name: 'SDK, consume from segments: CPU per KiB',
-      value: naru.consume.cpuMicros,
-      unit: 'µs',
-      kafka: kafka?.consume.cpuMicros,
-      note: remarkOnSource(naru),
-    },
-    {
-      name: 'SDK, consume from segments: throughput',
-      value: mebibytes(naru.consume),
-      unit: 'MiB/s',
-      kafka: kafka && mebibytes(kafka.consume),
-    },
-    { ...beside('1,000 records/s: CPU per record', 'µs', (r) => r.paced.cpuMicros), aim: atMost(1.2, 'limit') },
-    beside('1,000 records/s: p50', 'ms', (r) => r.paced.p50),
-    { ...beside('1,000 records/s: p99', 'ms', (r) => r.paced.p99), aim: atMost(2, 'limit') },
-    {
-      name: 'Memory of a broker after load',
-      value: naru.brokerMebibytes,
-      unit: 'MiB',
-      kafka: kafka?.brokerMebibytes,
-      aim: atMost(200),
-      headline: 'Memory of a broker after load',
-    },
+    figure('Before the load: one sync', 'ms', ({ syncMs }) => [syncMs]),
+    { ...figure('Before the load: warm-up', 's', ({ warmUpSeconds }) => [warmUpSeconds]), note },
+    ...measured.filter(({ runs = {} }) => Object.values(runs).flat().length > 0),
   ];
-}
-
-function javaFigures(naru: JavaResult, kafka: JavaResult): Figure[] {
-  const row = (name: string, unit: string, pick: (result: JavaResult) => number): Figure => ({
-    name: `Java client, ${name}`,
-    unit,
-    value: pick(naru),
-    kafka: pick(kafka),
-  });
-  return [
-    {
-      ...row('produce: CPU per KiB', 'µs', (r) => r.produce.cpuMicros),
-      aim: atMost(0.2, 'kafka'),
-      headline: 'CPU per KiB produced',
-    },
-    row('produce: throughput', 'MiB/s', (r) => r.produce.perSecond / 1_024),
-    {
-      ...row('consume from segments: CPU per KiB', 'µs', (r) => r.consume.cpuMicros),
-      aim: atMost(0.5, 'kafka'),
-      note: remarkOnSource(naru),
-      headline: 'CPU per KiB consumed',
-    },
-    row('consume from segments: throughput', 'MiB/s', (r) => r.consume.perSecond / 1_024),
-    row('20,000 records/s: p50', 'ms', (r) => r.alone.p50),
-    {
-      ...row('20,000 records/s: p99', 'ms', (r) => r.alone.p99),
-      aim: atMost(0.25, 'kafka'),
-      headline: 'p99 latency at 20,000 records/s',
-    },
-    {
-      ...row('the same beside a reader of old data: p99', 'ms', (r) => r.besideReader.p99),
-      limit: { name: 'no reader', value: naru.alone.p99 },
-      aim: atMost(2, 'limit'),
-    },
-  ];
-}
-
-function remarkOnSource({ shareFromFiles }: Bulk): string | undefined {
-  return shareFromFiles < 0.95 ? `only ${Math.round(100 * shareFromFiles)} % came from segments` : undefined;
 }

@@ -3,7 +3,7 @@ import { Client, type PartitionDescription } from '@naru/client';
 import { createTopic, partitionsOf } from '../../tests/harness/topics.ts';
 import { waitUntil } from '../../tests/harness/wait.ts';
 import { type Aim, atMost, type Figure } from '../report.ts';
-import { ifKafkaIsAvailable, type System, startKafka, startNaru } from '../systems.ts';
+import { ifKafkaIsAvailable, type System, startKafka, startNaru, until, untilQuiet } from '../systems.ts';
 import { type Cost, costOf, openFilesLimitOf, openFilesOf, residentMebibytesOf } from '../usage.ts';
 
 const topics = Array.from({ length: 10 }, (_, i) => `wide-${i}`);
@@ -53,18 +53,15 @@ export async function benchManyPartitions(scale: number, withKafka: boolean): Pr
       limit: { name: 'first fifth', value: naru.firstCpuMsEach },
     },
     row('a first record in each', 'writeSeconds', 's'),
-    { ...row('idle cluster', 'idlePercent', '% of a core', atMost(5)), headline: `CPU with ${count} idle` },
-    { ...row('memory of a broker', 'mebibytes', 'MiB', atMost(300)), headline: `Memory of a broker with ${count}` },
+    row('idle cluster', 'idlePercent', '% of a core', atMost(5)),
+    row('memory of a broker', 'mebibytes', 'MiB', atMost(300)),
     {
       // A broker's budget for files is a quarter of the limit, and the count also includes its connections.
       ...row('open files of a broker', 'openFiles', 'files', atMost(0.3, 'limit')),
       limit: { name: 'process limit', value: naru.openFilesLimit },
     },
     row('leaders moved after kill -9', 'failoverSeconds', 's', halfOfKafka, atMost(1.8)),
-    {
-      ...row('restart after kill -9, until in sync', 'restartSeconds', 's', halfOfKafka, atMost(8.7)),
-      headline: `Restart after a crash with ${count}`,
-    },
+    row('restart after kill -9, until in sync', 'restartSeconds', 's', halfOfKafka, atMost(8.7)),
     row('orderly stop of a broker', 'stopSeconds', 's', halfOfKafka),
     { ...row('orderly stop of the cluster', 'stopAllSeconds', 's', atMost(8.7)), kafka: undefined },
   ];
@@ -148,22 +145,6 @@ async function measureFailures(system: System, result: Result): Promise<void> {
   if (system.stop === undefined) return;
   await restart();
   result.stopAllSeconds = await secondsOf(system.stop);
-}
-
-/** Waits for a second in which the servers use less than half of a core, but at most for 15 seconds. */
-async function untilQuiet({ pids }: System): Promise<void> {
-  await waitUntil(async () => !((await costOf(pids, () => delay(1_000))).cpuSeconds >= 0.5), 15_000, 0);
-}
-
-/** Requests may fail while leaders change, so an error counts as "not yet". */
-async function until(what: string, condition: () => Promise<boolean>): Promise<void> {
-  let lastError = 'none';
-  const attempt = (): Promise<boolean> =>
-    condition().catch((error: Error) => {
-      lastError = error.message;
-      return false;
-    });
-  if (!(await waitUntil(attempt, timeoutMs, 100))) throw new Error(`timeout until ${what}; last error: ${lastError}`);
 }
 
 async function secondsOf(work: () => Promise<unknown>): Promise<number> {

@@ -1,0 +1,50 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { release } from '../kafka/apache-cluster.ts';
+import type { Settings } from '../systems.ts';
+
+interface Base {
+  readonly title: string;
+  readonly product: 'naru' | 'baseline' | 'kafka' | 'floor';
+  readonly settings?: Settings;
+}
+
+const kafka = `Kafka ${release.version}`;
+const bases: Readonly<Record<string, Base>> = {
+  naru: { title: 'Naru', product: 'naru' },
+  'naru-unsynced': { title: 'Naru without syncs', product: 'naru', settings: { 'flush.before.ack': 'false' } },
+  baseline: { title: 'Baseline', product: 'baseline' },
+  kafka: { title: kafka, product: 'kafka' },
+  'kafka-synced': { title: `${kafka} with syncs`, product: 'kafka', settings: { 'log.flush.interval.messages': '1' } },
+  floor: { title: 'Floor', product: 'floor' },
+};
+
+export interface Variant extends Base {
+  readonly name: string;
+  readonly isSecure: boolean;
+  readonly isOnGp3: boolean;
+}
+
+/** Parses a name such as `naru` or `kafka-synced+tls+gp3`. */
+export function variantOf(name: string): Variant {
+  const [, word = '', tls, gp3] = /^([a-z-]+)(\+tls)?(\+gp3)?$/.exec(name) ?? [];
+  const base = Object.hasOwn(bases, word) ? bases[word] : undefined;
+  if (base === undefined || (tls && base.product === 'floor'))
+    throw new Error(`unknown system '${name}'; use NAME[+tls][+gp3] with ${Object.keys(bases).join(', ')}`);
+  const title = `${base.title}${tls ? ', secured' : ''}${gp3 ? ', gp3' : ''}`;
+  return { ...base, name, title, isSecure: Boolean(tls), isOnGp3: Boolean(gp3) };
+}
+
+/** Until it is disposed of, every new child process has the limits of a gp3 volume. */
+export function modelGp3(): Disposable {
+  using stack = new DisposableStack();
+  const directory = stack.adopt(mkdtempSync(join(tmpdir(), 'naru-gp3-')), (path) => rmSync(path, { recursive: true }));
+  const library = join(directory, 'gp3.so');
+  execFileSync('cc', ['-O2', '-shared', '-fPIC', '-o', library, join(import.meta.dirname, 'gp3.c'), '-ldl']);
+  const { LD_PRELOAD = '' } = process.env;
+  process.env.LD_PRELOAD = `${library} ${LD_PRELOAD}`;
+  stack.defer(() => Object.assign(process.env, { LD_PRELOAD }));
+  return stack.move();
+}
