@@ -16,6 +16,8 @@ export interface Cell {
   readonly name: string;
   readonly workload: Workload;
   readonly fault: Fault;
+  /** The cell is a control that tests the fault: it fails unless acknowledged records are lost. */
+  readonly mustLose: boolean;
 }
 
 export const faults: readonly Fault[] = [
@@ -39,7 +41,10 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'bounce-all-brokers',
     'rolling-restart',
     'power-loss-everything',
+    'power-loss-repeated',
+    'power-loss-total',
   ],
+  control: ['power-loss-total'],
   large: ['kill-leader', 'kill-all-brokers', 'cut-leader', 'stall-all', 'power-loss-all-brokers', 'full-disk-leader'],
   packed: ['kill-leader', 'cut-flapping', 'power-loss-everything'],
   cached: ['kill-leader', 'kill-everything', 'bounce-leader', 'pause-leader', 'cut-leader', 'rolling-restart'],
@@ -52,6 +57,7 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'rolling-restart',
     'cut-clients',
     'power-loss-everything',
+    'power-loss-repeated',
   ],
   'groups-cooperative': ['group-storm', 'members-come-and-go', 'kill-members', 'rolling-restart'],
   transactions: [
@@ -64,6 +70,7 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'bounce-all-brokers',
     'rolling-restart',
     'power-loss-everything',
+    'power-loss-repeated',
     'clock-jump-leader',
     'outage-kill-older',
     'grow-and-shrink',
@@ -84,7 +91,7 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
 };
 
 function cell(workload: Workload, fault: Fault): Cell {
-  return { name: `${workload.name}/${fault.name}`, workload, fault };
+  return { name: `${workload.name}/${fault.name}`, workload, fault, mustLose: workload === workloads.control };
 }
 
 function faultNamed(name: string): Fault {
@@ -103,7 +110,7 @@ export const cells: readonly Cell[] = [
 /** The cells of `--short`: a killed leader, a power loss on all nodes, and rebalances during faults. */
 export const shortCells: readonly string[] = [
   'transactions/kill-leader',
-  'steady/power-loss-everything',
+  'steady/power-loss-total',
   'groups/group-storm',
 ];
 
@@ -115,6 +122,8 @@ export const smokeCells: readonly string[] = [
   'groups/group-storm',
   'steady/outage-kill-older',
   'steady/kill-leader',
+  'many/power-loss-total',
+  'control/power-loss-total',
   'steady/grow-and-shrink',
   'steady/cut-leader',
   'steady/unmount-directory',

@@ -14,9 +14,9 @@ test('there are at least 40 cells with unique names, and the smoke profile conta
   expect(smokeCells.filter((name) => !names.includes(name))).toEqual([]);
 });
 
-test('workloads with flush.before.ack=false have no faults that lose page caches', () => {
+test('only controls combine flush.before.ack=false with a fault that loses page caches', () => {
   const requested = cells.filter((cell) => !cell.workload.flushBeforeAck && cell.fault.losesPageCache);
-  expect(requested).toEqual([]);
+  expect(requested).toEqual(cells.filter((cell) => cell.mustLose));
 });
 
 describe('real processes under faults', () => {

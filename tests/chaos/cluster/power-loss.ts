@@ -1,134 +1,132 @@
 import {
   closeSync,
-  existsSync,
-  linkSync,
-  lstatSync,
+  mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
   readSync,
-  renameSync,
   rmSync,
-  truncateSync,
+  statSync,
   writeFileSync,
   writeSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 
 /** Returns random numbers in [0, 1). */
 export type Dice = () => number;
 
-/**
- * A rename or removal. `kept` is the suffix of a second hard link to the file that was at `path` before, beside the
- * journal; undefined if there was none.
- */
-export type NameChange =
-  | {
-      readonly kind: 'rename';
-      readonly kept: string | undefined;
-      readonly inode: number;
-      readonly from: string;
-      readonly path: string;
-    }
-  | { readonly kind: 'removal'; readonly kept: string | undefined; readonly inode: number; readonly path: string };
-
-/** The shim's record of the syncs and renames of a node's files. */
-export interface SyncJournal {
-  /** The size of the synced part of each file, by inode. */
-  readonly synced: ReadonlyMap<number, number>;
-  /** Renames and removals whose directory has not been synced since, in order. */
-  readonly openChanges: readonly NameChange[];
-}
-
-export function parseJournal(text: string): SyncJournal {
-  const synced = new Map<number, number>();
-  let openChanges: NameChange[] = [];
-  for (const line of text.split('\n')) {
-    const [kind, first, second, ...rest] = line.split(' ');
-    const change = { kept: first === '-' ? undefined : (first as string), inode: Number(second) };
-    if (kind === 'S') synced.set(Number(first), Number(second));
-    else if (kind === 'U') openChanges.push({ kind: 'removal', ...change, path: rest.join(' ') });
-    else if (kind === 'R') {
-      const [from, path] = rest.join(' ').split('\t') as [string, string];
-      openChanges.push({ kind: 'rename', ...change, from, path });
-    } else if (kind === 'D') {
-      const directory = line.slice(2);
-      openChanges = openChanges.filter((one) => dirname(one.path) !== directory);
-    }
-  }
-  return { synced, openChanges };
-}
-
-/** Files that are not data of the node. */
-const notData =
-  /^(?:node\.log|node\.pid|stderr\.txt|shim-.*|(?:broker|coordinator)\.properties|LOCK|LOG|LOG\.old|\.lock)$/;
-
-/** The data that a power loss destroyed. */
-export interface PowerLoss {
-  readonly bytesLost: number;
-  readonly bytesFlipped: number;
-  readonly namesUndone: number;
+/** A data directory, and the directory in which the shim traces it. */
+export interface TracedDisk {
+  readonly data: string;
+  readonly trace: string;
 }
 
 /**
- * Changes the files of a killed node as a power loss would. Each file is truncated to its last synced size plus a
- * random part of what was written later, in which a bit may be flipped. The last renames and removals whose directory
- * was not synced may be undone. Not simulated: files that disappear because their creation was not synced, and
- * overwritten bytes.
+ * The shim writes each event as a line `kind order inode position length`, followed by `length` bytes.
+ * - `synced`: a sync has completed. When it began, the file had the size `position`, or the directory had the entries
+ *   in `bytes`.
+ * - `listed`: the entries of a directory after a rename or removal.
+ * - `replaced`: the bytes that were at `position` before a write or truncation.
+ * - `written`: the bytes of a completed write with O_DSYNC, which makes nothing else durable.
  */
-export function losePower(nodeDirectory: string, journalFile: string, dice: Dice): PowerLoss {
-  const journal = parseJournal(existsSync(journalFile) ? readFileSync(journalFile, 'utf8') : '');
-  // File systems journal renames and removals in order, so only the most recent ones can be lost.
-  const survivors = Math.floor(dice() * (journal.openChanges.length + 1));
-  const undone = journal.openChanges.slice(survivors).toReversed();
-  const namesUndone = undone.filter((change) => undo(change, journalFile)).length;
-  let bytesLost = 0;
-  let bytesFlipped = 0;
-  for (const path of filesBelow(nodeDirectory)) {
-    const { ino, size } = lstatSync(path);
-    const synced = Math.min(size, journal.synced.get(ino) ?? 0);
-    if (size === synced) continue;
-    const kept = synced + Math.floor(dice() * (size - synced + 1));
-    truncateSync(path, kept);
-    bytesLost += size - kept;
-    if (kept > synced && dice() < 0.5) {
-      const from = Math.max(synced, kept - 4_096);
-      flipBit(path, from + Math.floor(dice() * (kept - from)));
-      bytesFlipped++;
-    }
-  }
-  rmSync(journalFile, { force: true });
-  // Everything that is on the disk now has survived, so it counts as synced.
-  const safe = filesBelow(nodeDirectory).map((path) => lstatSync(path));
-  writeFileSync(journalFile, safe.map(({ ino, size }) => `S ${ino} ${size}\n`).join(''));
-  return { bytesLost, bytesFlipped, namesUndone };
+interface TraceEvent {
+  readonly kind: 'synced' | 'listed' | 'replaced' | 'written';
+  /** Orders the events by the start of their operations. */
+  readonly order: number;
+  readonly inode: string;
+  readonly position: number;
+  readonly bytes: Buffer;
 }
 
-function undo(change: NameChange, journalFile: string): boolean {
-  const before = change.kept === undefined ? undefined : `${journalFile}.${change.kept}`;
-  if (before !== undefined && !existsSync(before)) return false;
-  if (change.kind === 'removal') {
-    if (before === undefined || existsSync(change.path) || !existsSync(dirname(change.path))) return false;
-    linkSync(before, change.path);
-    return true;
+const sectorBytes = 512;
+
+/**
+ * Rebuilds the data directory of a killed node from what POSIX guarantees: each file has the contents of its own last
+ * sync, and each directory has the entries of its own last sync. With `dice`, a random part of the rest also survives.
+ * Returns a description of the loss.
+ *
+ * A real file system would hide missing syncs. On ext4, the sync of one file commits the renames of all directories.
+ */
+export function losePower({ data, trace }: TracedDisk, dice?: Dice): string {
+  const events = parseEvents(readFileSync(join(trace, 'events')));
+  const byInode = Map.groupBy(events, ({ inode }) => inode);
+  const lastSyncs = new Map(events.filter(({ kind }) => kind === 'synced').map(({ inode, order }) => [inode, order]));
+  const unsynced = events.filter(({ kind, inode, order }) => kind === 'listed' && order > (lastSyncs.get(inode) ?? -1));
+  // File systems commit renames and removals in order, so only the most recent ones can be lost.
+  const survivors = new Set(unsynced.slice(0, Math.floor((dice?.() ?? 0) * (unsynced.length + 1))));
+  const before = filesBelow(data);
+  let changed = 0;
+  const restore = (directory: string, itsInode: string): void => {
+    const listing = byInode.get(itsInode)?.findLast((event) => event.kind === 'synced' || survivors.has(event));
+    for (const [, type, inode = '', name = ''] of String(listing?.bytes ?? '').matchAll(/(.) (\d+) ([^/]+)\//g)) {
+      const path = join(directory, name);
+      if (type === 'd') {
+        mkdirSync(path);
+        restore(path, inode);
+        continue;
+      }
+      const cached = readFileSync(join(trace, inode));
+      const durable = durableContents(cached, byInode.get(inode) ?? []);
+      const left = dice === undefined ? durable : tear(durable, cached, dice);
+      if (!left.equals(cached)) changed++;
+      writeFileSync(path, left);
+    }
+  };
+  for (const name of readdirSync(data)) rmSync(join(data, name), { recursive: true });
+  restore(data, String(statSync(data, { bigint: true }).ino));
+  rmSync(trace, { recursive: true });
+  const after = new Set(filesBelow(data));
+  return `${changed} of ${before.length} files lost writes, and ${before.filter((path) => !after.has(path)).length} disappeared`;
+}
+
+function parseEvents(file: Buffer): TraceEvent[] {
+  const events: TraceEvent[] = [];
+  for (let at = 0; ; ) {
+    const start = file.indexOf('\n', at) + 1;
+    const [kind, order, inode = '', position, length] = file.toString('latin1', at, start).split(' ');
+    at = start + Number(length);
+    // The kill may have interrupted the last event.
+    if (start === 0 || at > file.length) return events.sort((a, b) => a.order - b.order);
+    const bytes = file.subarray(start, at);
+    events.push({ kind: kind as TraceEvent['kind'], order: Number(order), inode, position: Number(position), bytes });
   }
-  const { inode, from, path } = change;
-  // The directory was removed, or another synced file has taken the name.
-  if (!existsSync(path) || lstatSync(path).ino !== inode || existsSync(from)) return false;
-  renameSync(path, from);
-  if (before !== undefined) linkSync(before, path);
-  return true;
+}
+
+function durableContents(cached: Buffer, events: readonly TraceEvent[]): Buffer {
+  const lastSync = events.findLastIndex(({ kind }) => kind === 'synced');
+  const { replaced = [], written = [] } = Object.groupBy(events.slice(lastSync + 1), ({ kind }) => kind);
+  const synced = Buffer.concat([cached], events[lastSync]?.position ?? 0);
+  for (const { bytes, position } of replaced.toReversed()) bytes.copy(synced, position);
+  const size = written.reduce((end, { bytes, position }) => Math.max(end, position + bytes.length), synced.length);
+  const durable = Buffer.concat([synced], size);
+  for (const { bytes, position } of written) bytes.copy(durable, position);
+  return durable;
+}
+
+/** Adds random overwritten sectors, and either a truncation or the start of the appended bytes, possibly corrupt. */
+function tear(durable: Buffer, cached: Buffer, dice: Dice): Buffer {
+  const tail = cached.subarray(durable.length);
+  const appended = Math.floor(dice() * (tail.length + 1));
+  const torn = Buffer.concat([durable, tail.subarray(0, appended)]);
+  for (let at = 0; at < durable.length; at += sectorBytes) {
+    if (dice() < 0.5) cached.subarray(at, at + sectorBytes).copy(torn, at);
+  }
+  if (appended > 0 && dice() < 0.5) {
+    const at = torn.length - 1 - Math.floor(dice() * Math.min(appended, 4_096));
+    torn.writeUInt8(torn.readUInt8(at) ^ 8, at);
+  }
+  return dice() < 0.5 ? torn.subarray(0, cached.length) : torn;
 }
 
 export function filesBelow(directory: string): string[] {
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
     const path = join(directory, entry.name);
     if (entry.isDirectory()) return filesBelow(path);
-    return entry.isFile() && !notData.test(entry.name) ? [path] : [];
+    return entry.isFile() ? [path] : [];
   });
 }
 
-export function flipBit(path: string, position: number, bit = 3): void {
+export function flipBit(path: string, position: number, bit: number): void {
   const file = openSync(path, 'r+');
   const byte = Buffer.alloc(1);
   readSync(file, byte, 0, 1, position);

@@ -1,24 +1,31 @@
 /*
- * Preloaded into a node's process. It delays or fails syncs, skews the wall clock, and journals which data was
+ * Preloaded into a node's process. It delays or fails syncs, skews the wall clock, and traces which data was
  * synced, so that a power loss can be simulated on the files after a kill.
  *
  * NARU_CHAOS_CONTROL  a file of three 32-bit numbers: 1 = every sync fails with EIO; additional milliseconds of a sync;
  *                     milliseconds that the wall clock is ahead. The monotonic clock is not changed
- * NARU_CHAOS_JOURNAL  lines "S inode size" (the file is synced up to this size), "R number inode from TAB to" (a
- *                     rename; a file that was at `to` before is kept as JOURNAL.number), "U number inode path" (a
- *                     removal; the file is kept in the same way), "D path" (a directory was synced)
+ * NARU_CHAOS_DATA     the directory whose files are traced
+ * NARU_CHAOS_TRACE    a directory for the file `events` (see power-loss.ts) and for a hard link to every traced file
  */
 #define _GNU_SOURCE
+#undef _FORTIFY_SOURCE
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -29,13 +36,93 @@ struct control {
 };
 
 static struct control *control;
-static int journal = -1;
-static int undo_count;
-static char journal_path[4096];
+static char data[PATH_MAX];
+static int trace = -1, events = -1;
+/* Makes a change and its event one step, so that the events have the order of the changes in all threads. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static long long next_order;
+
+struct event {
+  const char *kind;
+  long long order, inode, position;
+  size_t length;
+  char *bytes;
+};
+
+#define PATH_OF(name, fd) char name[32]; snprintf(name, sizeof name, "/proc/self/fd/%d", fd)
+
+static void emit(struct event event) {
+  char head[128];
+  size_t length = sprintf(head, "%s %lld %lld %lld %zu\n", event.kind, event.order, event.inode, event.position, event.length);
+  struct iovec parts[] = {{head, length}, {event.bytes, event.length}};
+  if (pwritev2(events, parts, 2, -1, 0) != (ssize_t)(length + event.length)) abort();
+  free(event.bytes);
+}
+
+static int is_traced(int fd) {
+  struct stat file;
+  if (events < 0 || fstat(fd, &file) != 0 || !(S_ISREG(file.st_mode) || S_ISDIR(file.st_mode))) return 0;
+  char path[PATH_MAX] = "";
+  PATH_OF(link, fd);
+  size_t end = strlen(data);
+  return readlink(link, path, sizeof path - 1) > 0 && strncmp(path, data, end) == 0 && (!path[end] || path[end] == '/');
+}
+
+/* Keeps an inode alive, so that a removal can be undone and no other file gets its number. */
+static struct stat keep(int fd) {
+  struct stat file;
+  char name[32];
+  if (fstat(fd, &file) != 0) abort();
+  sprintf(name, "%lld", (long long)file.st_ino);
+  PATH_OF(link, fd);
+  if (linkat(AT_FDCWD, link, trace, name, AT_SYMLINK_FOLLOW) == 0 || errno == EEXIST) return file;
+  /* A directory or a removed file cannot be linked, so it stays open instead. */
+  if (mknodat(trace, name, S_IFREG | 0644, 0) != 0 || openat(AT_FDCWD, link, O_PATH | O_CLOEXEC) < 0) abort();
+  return file;
+}
+
+/* The size of a file or the entries of a directory. With `is_deep`, everything below it is emitted as well. */
+static struct event state_of(const char *kind, int fd, int is_deep) {
+  struct stat file = keep(fd);
+  struct event event = {kind, next_order++, file.st_ino, file.st_size, 0, NULL};
+  if (!S_ISDIR(file.st_mode)) return event;
+  DIR *directory = fdopendir(openat(fd, ".", O_RDONLY | O_CLOEXEC));
+  if (directory == NULL) abort();
+  FILE *list = open_memstream(&event.bytes, &event.length);
+  for (struct dirent *entry; (entry = readdir(directory)) != NULL;) {
+    if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0) continue;
+    int child = openat(fd, entry->d_name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (child < 0) continue;
+    file = keep(child);
+    if (S_ISREG(file.st_mode) || S_ISDIR(file.st_mode)) {
+      fprintf(list, "%c %lld %s/", S_ISDIR(file.st_mode) ? 'd' : 'f', (long long)file.st_ino, entry->d_name);
+      if (is_deep) emit(state_of(kind, child, 1));
+    }
+    close(child);
+  }
+  closedir(directory);
+  fclose(list);
+  return event;
+}
+
+/* The part of a range that exists in the file. */
+static struct event range_of(const char *kind, int fd, off_t from, off_t length) {
+  struct stat file = keep(fd);
+  struct event event = {kind, next_order++, file.st_ino, from, 0, NULL};
+  if (length > file.st_size - from) length = file.st_size - from;
+  if (length <= 0) return event;
+  /* The node's descriptor may be write-only. */
+  PATH_OF(link, fd);
+  int reader = openat(AT_FDCWD, link, O_RDONLY | O_CLOEXEC);
+  event.bytes = malloc(event.length = length);
+  if (pread(reader, event.bytes, length, from) != length) abort();
+  close(reader);
+  return event;
+}
 
 __attribute__((constructor)) static void set_up(void) {
   const char *control_path = getenv("NARU_CHAOS_CONTROL");
-  const char *path = getenv("NARU_CHAOS_JOURNAL");
+  const char *trace_path = getenv("NARU_CHAOS_TRACE");
   if (control_path != NULL) {
     int fd = open(control_path, O_RDONLY | O_CLOEXEC);
     if (fd >= 0) {
@@ -44,94 +131,120 @@ __attribute__((constructor)) static void set_up(void) {
       close(fd);
     }
   }
-  if (path != NULL) {
-    snprintf(journal_path, sizeof journal_path, "%s", path);
-    journal = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-  }
+  if (trace_path == NULL) return;
+  mkdir(trace_path, 0755);
+  trace = open(trace_path, O_PATH | O_CLOEXEC);
+  events = openat(trace, "events", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+  if (events < 0 || realpath(getenv("NARU_CHAOS_DATA"), data) == NULL) abort();
+  next_order = lseek(events, 0, SEEK_END);
+  /* Whatever exists when the machine is switched on is on its disk. */
+  if (next_order == 0) emit(state_of("synced", open(data, O_PATH | O_CLOEXEC), 1));
 }
 
-static void note(const char *line, int length) {
-  if (journal >= 0 && length > 0 && write(journal, line, (size_t)length) < 0) abort();
-}
-
-static int sync_through(int fd, int (*real)(int)) {
-  struct stat before;
-  /* The size is read before the sync, which does not cover data that is appended while it runs. */
-  int known = fstat(fd, &before) == 0;
-  if (control != NULL && control->delay_ms > 0) {
-    struct timespec wait = {control->delay_ms / 1000, (control->delay_ms % 1000) * 1000000L};
-    nanosleep(&wait, NULL);
-  }
-  if (control != NULL && control->fails) {
-    errno = EIO;
-    return -1;
-  }
-  int result = real(fd);
-  int saved = errno;
-  if (result == 0 && known) {
-    char line[4200];
-    if (S_ISDIR(before.st_mode)) {
-      char link[64], path[4096];
-      snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-      ssize_t length = readlink(link, path, sizeof path - 1);
-      if (length > 0) note(line, snprintf(line, sizeof line, "D %.*s\n", (int)length, path));
-    } else if (S_ISREG(before.st_mode)) {
-      note(line, snprintf(line, sizeof line, "S %llu %lld\n", (unsigned long long)before.st_ino, (long long)before.st_size));
+/* Delays or fails a sync. Its event counts only if the sync succeeds before the process is killed. */
+static int finish_sync(int result, struct event event) {
+  if (result == 0 && control != NULL) {
+    int delay_ms = control->delay_ms;
+    if (delay_ms > 0) nanosleep(&(struct timespec){delay_ms / 1000, delay_ms % 1000 * 1000000L}, NULL);
+    if (control->fails) {
+      errno = EIO;
+      result = -1;
     }
   }
-  errno = saved;
-  return result;
-}
-
-int fsync(int fd) {
-  static int (*real)(int);
-  if (real == NULL) real = (int (*)(int))dlsym(RTLD_NEXT, "fsync");
-  return sync_through(fd, real);
-}
-
-int fdatasync(int fd) {
-  static int (*real)(int);
-  if (real == NULL) real = (int (*)(int))dlsym(RTLD_NEXT, "fdatasync");
-  return sync_through(fd, real);
-}
-
-/* Creates a second hard link to a file before it is removed or replaced. Returns its number, or "-" without a file. */
-static const char *keep(const char *path, char *kept, size_t size) {
-  int number = __atomic_add_fetch(&undo_count, 1, __ATOMIC_SEQ_CST);
-  snprintf(kept, size, "%s.%d-%d", journal_path, (int)getpid(), number);
-  return link(path, kept) == 0 ? strrchr(kept, '.') + 1 : "-";
-}
-
-int rename(const char *from, const char *to) {
-  static int (*real)(const char *, const char *);
-  if (real == NULL) real = (int (*)(const char *, const char *))dlsym(RTLD_NEXT, "rename");
-  struct stat moved;
-  char kept[4200], source[4096], target[4096], line[9000];
-  if (journal < 0 || stat(from, &moved) != 0 || !S_ISREG(moved.st_mode)) return real(from, to);
-  if (realpath(from, source) == NULL) return real(from, to);
-  const char *number = keep(to, kept, sizeof kept);
-  int result = real(from, to);
-  int saved = errno;
-  if (result == 0 && realpath(to, target) != NULL) {
-    note(line, snprintf(line, sizeof line, "R %s %llu %s\t%s\n", number, (unsigned long long)moved.st_ino, source, target));
+  if (result != 0 || event.kind == NULL) {
+    free(event.bytes);
+    return result;
   }
-  errno = saved;
+  pthread_mutex_lock(&lock);
+  emit(event);
+  pthread_mutex_unlock(&lock);
+  return 0;
+}
+
+static int sync_through(int fd, long call) {
+  struct event event = {0};
+  /* The state is read first, because a sync does not cover changes that are made while it runs. */
+  if (is_traced(fd)) {
+    pthread_mutex_lock(&lock);
+    event = state_of("synced", fd, 0);
+    pthread_mutex_unlock(&lock);
+  }
+  return finish_sync(syscall(call, fd), event);
+}
+
+int fsync(int fd) { return sync_through(fd, SYS_fsync); }
+int fdatasync(int fd) { return sync_through(fd, SYS_fdatasync); }
+
+/* A position of -1 is the current position of the descriptor. */
+static ssize_t write_through(int fd, const struct iovec *parts, int count, off_t position) {
+  int flags = fcntl(fd, F_GETFL);
+  struct event event = {0};
+  ssize_t written;
+  if (is_traced(fd)) {
+    pthread_mutex_lock(&lock);
+    off_t from = flags & O_APPEND ? keep(fd).st_size : position < 0 ? lseek(fd, 0, SEEK_CUR) : position;
+    off_t length = 0;
+    for (int i = 0; i < count; i++) length += parts[i].iov_len;
+    emit(range_of("replaced", fd, from, length));
+    written = pwritev2(fd, parts, count, position, 0);
+    if (written > 0 && flags & O_DSYNC) event = range_of("written", fd, from, written);
+    pthread_mutex_unlock(&lock);
+  } else {
+    written = pwritev2(fd, parts, count, position, 0);
+  }
+  return written > 0 && flags & O_DSYNC && finish_sync(0, event) != 0 ? -1 : written;
+}
+
+ssize_t writev(int fd, const struct iovec *parts, int count) { return write_through(fd, parts, count, -1); }
+ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t at) { return write_through(fd, parts, count, at); }
+ssize_t write(int fd, const void *bytes, size_t length) { return pwrite(fd, bytes, length, -1); }
+ssize_t pwrite(int fd, const void *bytes, size_t length, off_t at) {
+  return write_through(fd, &(struct iovec){(void *)bytes, length}, 1, at);
+}
+
+int ftruncate(int fd, off_t size) {
+  if (!is_traced(fd)) return syscall(SYS_ftruncate, fd, size);
+  pthread_mutex_lock(&lock);
+  emit(range_of("replaced", fd, size, INT64_MAX));
+  int result = syscall(SYS_ftruncate, fd, size);
+  pthread_mutex_unlock(&lock);
   return result;
 }
 
-int unlink(const char *path) {
-  static int (*real)(const char *);
-  if (real == NULL) real = (int (*)(const char *))dlsym(RTLD_NEXT, "unlink");
-  struct stat gone;
-  char kept[4200], target[4096], line[9000];
-  if (journal < 0 || lstat(path, &gone) != 0 || !S_ISREG(gone.st_mode) || realpath(path, target) == NULL) return real(path);
-  const char *number = keep(path, kept, sizeof kept);
-  int result = real(path);
-  int saved = errno;
-  if (result == 0) note(line, snprintf(line, sizeof line, "U %s %llu %s\n", number, (unsigned long long)gone.st_ino, target));
-  errno = saved;
+int open(const char *path, int flags, ...) {
+  va_list rest;
+  va_start(rest, flags);
+  mode_t mode = flags & (O_CREAT | O_TMPFILE) ? va_arg(rest, mode_t) : 0;
+  va_end(rest);
+  if (events < 0 || !(flags & O_TRUNC)) return openat(AT_FDCWD, path, flags, mode);
+  int fd = openat(AT_FDCWD, path, flags & ~O_TRUNC, mode);
+  if (fd >= 0) ftruncate(fd, 0);
+  return fd;
+}
+
+#ifdef __GLIBC__
+#define ALIAS_64(name) extern __typeof__(name##64) name##64 __attribute__((alias(#name)))
+ALIAS_64(pwrite);
+ALIAS_64(pwritev);
+ALIAS_64(ftruncate);
+ALIAS_64(open);
+#endif
+
+/* Renames `from` to `path`, or removes `path`. */
+static int change_name(const char *from, const char *path) {
+  pthread_mutex_lock(&lock);
+  int result = from == NULL ? unlinkat(AT_FDCWD, path, 0) : renameat(AT_FDCWD, from, AT_FDCWD, path);
+  if (result == 0 && events >= 0) {
+    int parent = openat(AT_FDCWD, dirname(strdupa(path)), O_PATH | O_CLOEXEC);
+    if (is_traced(parent)) emit(state_of("listed", parent, 0));
+    close(parent);
+  }
+  pthread_mutex_unlock(&lock);
   return result;
 }
+
+int rename(const char *from, const char *to) { return change_name(from, to); }
+int unlink(const char *path) { return change_name(NULL, path); }
 
 static int64_t ahead_ns(void) {
   return control == NULL ? 0 : (int64_t)control->clock_ahead_ms * 1000000;

@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { closeSync, existsSync, openSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { lastLine } from '../../harness/processes.ts';
+import type { TracedDisk } from './power-loss.ts';
 
 /**
  * The path of the library to preload. It is undefined if this host cannot use the library, and `refused` gives the
@@ -19,7 +20,9 @@ export function compileShim(directory: string): Shim {
     return { library: undefined, refused: `it requires Linux, this is ${process.platform}` };
   const source = fileURLToPath(new URL('./preload-shim.c', import.meta.url));
   const library = join(directory, 'preload-shim.so');
-  const compiled = spawnSync('cc', ['-shared', '-fPIC', '-O1', '-o', library, source, '-ldl'], { encoding: 'utf8' });
+  const compiled = spawnSync('cc', ['-shared', '-fPIC', '-O1', '-o', library, source, '-ldl', '-pthread'], {
+    encoding: 'utf8',
+  });
   if (compiled.error !== undefined) return { library: undefined, refused: `no C compiler: ${compiled.error.message}` };
   if (compiled.status !== 0)
     return { library: undefined, refused: `it does not compile: ${lastLine(compiled.stderr)}` };
@@ -35,14 +38,18 @@ export function compileShim(directory: string): Shim {
  * effect immediately.
  */
 export class ShimControl {
-  readonly journalFile: string;
+  readonly disk: TracedDisk;
+  readonly #isTraced: boolean;
   readonly #controlFile: string;
   readonly #library: string;
 
-  constructor(library: string, nodeDirectory: string) {
+  /** Only a traced node can lose power. */
+  constructor(library: string, nodeDirectory: string, isTraced = false) {
     this.#library = library;
     this.#controlFile = join(nodeDirectory, 'shim-control');
-    this.journalFile = join(nodeDirectory, 'shim-journal');
+    this.disk = { data: join(nodeDirectory, 'data'), trace: join(nodeDirectory, 'shim-trace') };
+    this.#isTraced = isTraced;
+    if (isTraced) mkdirSync(this.disk.data, { recursive: true });
     this.reset();
   }
 
@@ -50,7 +57,9 @@ export class ShimControl {
     return {
       LD_PRELOAD: this.#library,
       NARU_CHAOS_CONTROL: this.#controlFile,
-      NARU_CHAOS_JOURNAL: this.journalFile,
+      // Operations through io_uring would bypass the shim.
+      UV_USE_IO_URING: '0',
+      ...(this.#isTraced && { NARU_CHAOS_DATA: this.disk.data, NARU_CHAOS_TRACE: this.disk.trace }),
     };
   }
 

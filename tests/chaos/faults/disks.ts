@@ -1,16 +1,20 @@
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brokerNames, coordinatorNames, nodeNames } from '../cluster/chaos-cluster.ts';
-import { filesBelow, flipBit, losePower } from '../cluster/power-loss.ts';
+import { type Dice, filesBelow, flipBit, losePower } from '../cluster/power-loss.ts';
 import type { Endpoint } from '../network/network.ts';
+import { copiesOf, segmentPath } from './copies.ts';
 import { type Fault, type FaultContext, holdWithoutExit, resumeMs, type Targets } from './fault.ts';
 
 type Choice = (targets: Targets) => readonly Endpoint[];
 
-/**
- * The nodes lose power simultaneously, and their files lose all unsynced data. The nodes restart in the middle of the
- * fault.
- */
+/** The nodes lose power simultaneously. Without `dice`, none of their unsynced writes survive. */
+async function cutPower(context: FaultContext, victims: readonly Endpoint[], dice?: Dice): Promise<void> {
+  await Promise.all(victims.map((victim) => context.cluster.node(victim).kill()));
+  for (const victim of victims) context.note(`${victim}: ${losePower(context.shim(victim).disk, dice)}`);
+}
+
+/** The nodes restart in the middle of the fault. */
 function powerLoss(name: string, doc: string, isSurvivable: boolean, choose: Choice): Fault {
   return {
     name: `power-loss-${name}`,
@@ -20,19 +24,43 @@ function powerLoss(name: string, doc: string, isSurvivable: boolean, choose: Cho
     losesPageCache: true,
     run: async (context) => {
       const victims = choose(context);
-      await Promise.all(victims.map((victim) => context.cluster.node(victim).kill()));
-      for (const victim of victims) {
-        const node = context.cluster.node(victim);
-        const lost = losePower(node.directory, context.shim(victim).journalFile, context.dice);
-        context.note(
-          `${victim}: ${lost.bytesLost} bytes lost, ${lost.bytesFlipped} flipped, ${lost.namesUndone} renames and removals undone`,
-        );
-      }
+      await cutPower(context, victims, context.dice);
       await context.sleep(context.faultMs / 3);
       await context.cluster.startNodes(victims);
       await context.sleep(context.faultMs / 2);
     },
   };
+}
+
+/** Each step runs after a restart and decides when the power fails again. */
+function totalPowerLoss(
+  name: string,
+  doc: string,
+  steps: readonly ((context: FaultContext) => Promise<void>)[],
+): Fault {
+  return {
+    name: `power-loss-${name}`,
+    doc: `all six nodes lose power and all unsynced writes, ${doc}`,
+    isSurvivable: false,
+    needs: ['shim'],
+    losesPageCache: true,
+    run: async (context) => {
+      for (const step of [...steps, underLoad]) {
+        await cutPower(context, nodeNames);
+        await context.cluster.startNodes(nodeNames);
+        await step(context);
+      }
+    },
+  };
+}
+
+function duringRecovery(context: FaultContext): Promise<void> {
+  return context.sleep(context.dice() * 300);
+}
+
+async function underLoad(context: FaultContext): Promise<void> {
+  await context.awaitProgress();
+  await context.sleep((context.dice() * context.faultMs) / 3);
 }
 
 function syncs(
@@ -97,9 +125,9 @@ function fullDisk(name: string, choose: Choice): Fault {
   };
 }
 
-/** The largest file below a node's directory that matches the pattern. */
+/** The largest file in a node's data directory that matches the pattern. */
 function largest(directory: string, pattern: RegExp): string {
-  const files = filesBelow(directory).filter((path) => pattern.test(path));
+  const files = filesBelow(join(directory, 'data')).filter((path) => pattern.test(path));
   const [first] = files.sort((a, b) => statSync(b).size - statSync(a).size);
   if (first === undefined) throw new Error(`no file matches ${pattern} below ${directory}`);
   return first;
@@ -112,8 +140,9 @@ function short(path: string): string {
 function flip(context: FaultContext, path: string): string {
   const { size } = statSync(path);
   const at = Math.floor(context.dice() * size * 0.8);
-  flipBit(path, at, Math.floor(context.dice() * 8));
-  return `${short(path)}: bit flipped at ${at} of ${size}`;
+  const copies = segmentPath.test(path) ? copiesOf(path, at) : [{ path, at }];
+  for (const copy of copies) flipBit(copy.path, copy.at, Math.floor(context.dice() * 8));
+  return copies.map((copy) => `${short(copy.path)}: bit flipped at ${copy.at}`).join(', ');
 }
 
 const leader: Choice = (targets) => [targets.leader];
@@ -124,6 +153,12 @@ const failing = { fails: true, delayMs: 0 };
 
 export const diskFaults: readonly Fault[] = [
   powerLoss('everything', 'all six nodes', false, () => nodeNames),
+  totalPowerLoss('total', 'once', []),
+  totalPowerLoss('repeated', 'three times under load and once just after a restart', [
+    underLoad,
+    duringRecovery,
+    underLoad,
+  ]),
   powerLoss('all-brokers', 'all brokers', false, () => brokerNames),
   powerLoss('all-coordinators', 'all coordinators', false, () => coordinatorNames),
   powerLoss('leader', 'the leader', true, leader),
@@ -152,19 +187,19 @@ export const diskFaults: readonly Fault[] = [
     'log-of-follower',
     'a bit flips in the middle of a log of a follower (row 57)',
     follower,
-    (context, directory) => flip(context, largest(directory, /\.log$/)),
+    (context, directory) => flip(context, largest(directory, segmentPath)),
   ),
   damage(
     'log-of-leader',
     'a bit flips in the middle of a log of the leader (rows 21, 57)',
     leader,
-    (context, directory) => flip(context, largest(directory, /\.log$/)),
+    (context, directory) => flip(context, largest(directory, segmentPath)),
   ),
   damage('cut-log-of-follower', 'a log of a follower is truncated to half its size', follower, (_, directory) => {
-    const path = largest(directory, /\.log$/);
-    const { size } = statSync(path);
-    truncateSync(path, Math.floor(size / 2));
-    return `${short(path)}: ${size} bytes truncated to ${Math.floor(size / 2)}`;
+    const path = largest(directory, segmentPath);
+    const copies = copiesOf(path, Math.floor(statSync(path).size / 2));
+    for (const copy of copies) truncateSync(copy.path, copy.at);
+    return copies.map((copy) => `${short(copy.path)}: truncated to ${copy.at} bytes`).join(', ');
   }),
   damage(
     'checkpoints-of-follower',
@@ -196,7 +231,7 @@ function emptied(_: FaultContext, directory: string): string {
 
 /** A flipped bit usually makes a file unreadable, whereas a changed digit does not. */
 function damageNumbers(context: FaultContext, directory: string): string {
-  const paths = filesBelow(directory).filter((path) => /(?:checkpoint|partition\.metadata)$/.test(path));
+  const paths = filesBelow(join(directory, 'data')).filter((path) => /(?:checkpoint|partition\.metadata)$/.test(path));
   const damaged = paths
     .filter((path) => statSync(path).size > 0)
     .map((path) => (context.dice() < 0.3 ? flip(context, path) : changeDigit(context, path)));

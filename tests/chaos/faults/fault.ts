@@ -38,6 +38,8 @@ export interface FaultContext extends Targets {
   /** Fills the file system of a node's data. Only for faults that need `mount`. */
   fillDisk(name: Endpoint): void;
   freeDisk(name: Endpoint): void;
+  /** Waits for new acknowledgements, and for new commits if the workload has transactions or a group. */
+  awaitProgress(): Promise<void>;
   /** Adds a line to the report. */
   note(text: string): void;
   sleep(ms: number): Promise<void>;

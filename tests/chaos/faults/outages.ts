@@ -3,6 +3,7 @@ import { basename, join } from 'node:path';
 import { waitUntil } from '../../harness/wait.ts';
 import { brokerCount, brokerNames, coordinatorNames } from '../cluster/chaos-cluster.ts';
 import { flipBit } from '../cluster/power-loss.ts';
+import { copiesOf } from './copies.ts';
 import type { Fault, FaultContext } from './fault.ts';
 
 /** Damage to the data directory of one broker. */
@@ -29,7 +30,10 @@ const damages: readonly Damage[] = [
     name: 'cut',
     doc: `its logs lose their last ${cutBytes} bytes`,
     apply: (_, data) => {
-      for (const path of lastSegments(data)) truncateSync(path, Math.max(0, statSync(path).size - cutBytes));
+      for (const segment of lastSegments(data)) {
+        for (const { path, at } of copiesOf(segment, Math.max(0, statSync(segment).size - cutBytes)))
+          truncateSync(path, at);
+      }
     },
   },
   {
@@ -38,7 +42,8 @@ const damages: readonly Damage[] = [
     apply: (context, data) => {
       for (const [index, path] of lastSegments(data).entries()) {
         const { size } = statSync(path);
-        flipBit(path, index % 2 === 0 ? size - 2 : Math.floor(context.dice() * size), Math.floor(context.dice() * 8));
+        const position = index % 2 === 0 ? size - 2 : Math.floor(context.dice() * size);
+        for (const copy of copiesOf(path, position)) flipBit(copy.path, copy.at, Math.floor(context.dice() * 8));
       }
     },
   },
@@ -109,7 +114,7 @@ export const outageFaults: readonly Fault[] = damages.flatMap((damage) => [
 ]);
 
 function partitionDirectories(data: string): string[] {
-  const names = readdirSync(data).filter((name) => /-\d+$/.test(name));
+  const names = readdirSync(data).filter((name) => /-\d+$/.test(name) && statSync(join(data, name)).isDirectory());
   if (names.length === 0) throw new Error(`no partition directory in ${data}`);
   return names.sort().map((name) => join(data, name));
 }

@@ -6,7 +6,7 @@ import { waitUntil } from '../../harness/wait.ts';
 import type { Mutant } from '../../simulation/mutants/mutant.ts';
 import type { Cell } from '../cells.ts';
 import { checkGroups, checkNoRebalance, groupFiguresOf } from '../checker/check-groups.ts';
-import { checkHistory } from '../checker/check-history.ts';
+import { checkHistory, judgeFinalRead } from '../checker/check-history.ts';
 import { checkAckedOnDisks, checkLogs, type ReplicaLog } from '../checker/check-logs.ts';
 import { checkStreams, streamsFiguresOf } from '../checker/check-streams.ts';
 import {
@@ -67,7 +67,7 @@ const fullIsrTimeoutMs = 60_000;
 const unseenTimeoutMs = 30_000;
 const finalReadTimeoutMs = 60_000;
 const ackedMin = 100;
-const firstAcksTimeoutMs = 30_000;
+const progressTimeoutMs = 30_000;
 /** More than any workload writes in a run. */
 const diskBytes = 192 * 1_048_576;
 
@@ -141,7 +141,8 @@ export class CellRun {
     const endMs = monotonicMs();
     await this.close();
     const history = this.#readHistory();
-    this.#judge(history, window);
+    if (cell.mustLose) this.#judgeControl(history);
+    else this.#judge(history, window);
     const since = (atMs: number) => atMs - window.startMs;
     const result: CellResult = {
       cell: cell.name,
@@ -189,7 +190,7 @@ export class CellRun {
     if (shim !== undefined && cell.fault.needs.includes('shim')) {
       for (const name of nodeNames) {
         mkdirSync(join(directory, name), { recursive: true });
-        this.#shims.set(name, new ShimControl(shim, join(directory, name)));
+        this.#shims.set(name, new ShimControl(shim, join(directory, name), cell.fault.losesPageCache));
       }
     }
     const { members, hasTransactions, hasStreams } = cell.workload;
@@ -246,15 +247,17 @@ export class CellRun {
       groupId: cell.workload.members > 0 ? groupId : undefined,
     };
     await this.#traffic.request({ command: 'start', options });
-    await this.#awaitFirstAcks(this.#traffic);
+    // Some clients take longer to start than others.
+    await this.#awaitMore('acked');
     return this.#traffic;
   }
 
-  /** Some clients take longer to start than others. */
-  async #awaitFirstAcks(traffic: Agent): Promise<void> {
-    const deadline = monotonicMs() + firstAcksTimeoutMs;
-    while ((await traffic.request({ command: 'acked' })) === 0) {
-      if (monotonicMs() > deadline) throw new Error(`nothing was acknowledged within ${firstAcksTimeoutMs} ms`);
+  async #awaitMore(command: 'acked' | 'committed'): Promise<void> {
+    const deadline = monotonicMs() + progressTimeoutMs;
+    const count = async () => (await this.#traffic?.request({ command })) ?? 0;
+    const before = await count();
+    while ((await count()) <= before) {
+      if (monotonicMs() > deadline) throw new Error(`no record was ${command} within ${progressTimeoutMs} ms`);
       await delay(50);
     }
   }
@@ -328,6 +331,11 @@ export class CellRun {
       },
       note: (text) => this.#note(text),
       sleep: delay,
+      awaitProgress: async () => {
+        await this.#awaitMore('acked');
+        if (members !== undefined) await this.#awaitMore('committed');
+        await this.#transactions?.awaitCommits(monotonicMs());
+      },
     };
     try {
       await cell.fault.run(context);
@@ -391,7 +399,10 @@ export class CellRun {
   }
 
   async #finalRead(traffic: Agent): Promise<void> {
-    this.#unseen = await traffic.request({ command: 'catch-up', timeoutMs: unseenTimeoutMs });
+    // Consumers cannot catch up with records that are lost.
+    if (!this.#options.cell.mustLose) {
+      this.#unseen = await traffic.request({ command: 'catch-up', timeoutMs: unseenTimeoutMs });
+    }
     if (this.#unseen > 0)
       this.#violate('C11', `${this.#unseen} acknowledged offsets were not polled within ${unseenTimeoutMs} ms`);
     if (this.#members !== undefined) {
@@ -453,6 +464,11 @@ export class CellRun {
     if (fault.isOrderly && workload.acks === 'all' && figures.failed + figures.unknown > 0) {
       this.#violate('liveness', `${figures.failed + figures.unknown} writes failed during graceful restarts`);
     }
+  }
+
+  #judgeControl(history: History): void {
+    if (judgeFinalRead(history).lost.length > 0) return;
+    this.#violate('vacuous', 'no acknowledged record was lost, so this fault would not reveal a missing sync');
   }
 
   #judgeGroup(history: History, window: { readonly fromMs: number; readonly toMs: number }): void {

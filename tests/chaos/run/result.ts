@@ -72,14 +72,17 @@ export function summaryLine(result: CellResult): string {
   return `${verdict} ${cell.padEnd(44)} ${counts} unseen ${unseen} ${times}${groupCounts}${transactionCounts}${streamsCounts} (${network})${rules.length > 0 ? ` ${rules.join(' ')}` : ''}`;
 }
 
-/** The summary of all runs. With acks=1 (`single/`) acknowledged records may be lost, so those are not counted. */
+/** The summary of all runs. The expected losses of acks=1 (`single/`) and of the control are not counted. */
 export function totalLines(results: readonly CellResult[], skipped: number): string[] {
   const failed = results.filter((result) => result.violations.length > 0);
   const verdict = failed.length === 0 ? 'none failed' : `${failed.length} FAILED`;
   const head = `${results.length} runs of ${new Set(results.map((result) => result.cell)).size} cells, ${verdict}, ${skipped} cells skipped`;
   if (results.length === 0) return [`${head}: nothing was tested`];
   const sum = (pick: (figures: Figures) => number) => results.reduce((total, { figures }) => total + pick(figures), 0);
-  const lost = results.reduce((total, { cell, figures }) => total + (cell.startsWith('single/') ? 0 : figures.lost), 0);
+  const lost = results.reduce(
+    (total, { cell, figures }) => total + (/^(single|control)\//.test(cell) ? 0 : figures.lost),
+    0,
+  );
   const unseen = results.reduce((total, result) => total + result.unseen, 0);
   return [
     head,

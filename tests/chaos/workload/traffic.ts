@@ -42,7 +42,8 @@ export type TrafficRequest =
    * committed.
    */
   | { readonly id: number; readonly command: 'group-catch-up'; readonly timeoutMs: number }
-  | { readonly id: number; readonly command: 'acked' };
+  /** Responds with the number of records that were acknowledged, or that the group has committed. */
+  | { readonly id: number; readonly command: 'acked' | 'committed' };
 
 const tickMs = 10;
 /** Largest number of sends of one producer in flight, so that a slow cluster is not flooded. */
@@ -94,6 +95,12 @@ class Traffic {
 
   get acked(): number {
     return this.#acked;
+  }
+
+  async committed(): Promise<number> {
+    const admin = this.#client.admin({ 'default.api.timeout.ms': 30_000 });
+    const offsets = await admin.listGroupOffsets(this.#options.groupId ?? '');
+    return offsets.reduce((sum, { offset }) => sum + Number(offset ?? 0n), 0);
   }
 
   start(): void {
@@ -294,6 +301,8 @@ async function handle(request: TrafficRequest): Promise<number> {
       return traffic.groupCatchUp(request.timeoutMs);
     case 'final-read':
       return traffic.finalRead(request.timeoutMs);
+    case 'committed':
+      return traffic.committed();
     case 'acked':
       return traffic.acked;
   }

@@ -7,6 +7,8 @@ export interface Workload {
   readonly library: ClientLibrary;
   readonly doc: string;
   readonly partitions: number;
+  /** Records have keys, each of which belongs to one partition. Only for Naru's SDK. */
+  readonly isKeyed: boolean;
   readonly acks: 'all' | '1';
   readonly idempotence: boolean;
   readonly flushBeforeAck: boolean;
@@ -43,6 +45,7 @@ const steady: Workload = {
   library: 'naru',
   doc: 'acks=all, 3 partitions, replication factor 3, min.insync.replicas 2, 600 records/s',
   partitions: 3,
+  isKeyed: false,
   acks: 'all',
   idempotence: true,
   flushBeforeAck: true,
@@ -59,9 +62,24 @@ const steady: Workload = {
   segmentBytes: 1_024 * mebibyte,
 };
 
+const many: Workload = {
+  ...steady,
+  name: 'many',
+  doc: 'acks=all, keyed records on 50 partitions',
+  partitions: 50,
+  isKeyed: true,
+  recordsPerSecond: 1_000,
+};
+
 export const workloads = {
   steady,
-  many: { ...steady, name: 'many', doc: 'acks=all over 50 partitions', partitions: 50, recordsPerSecond: 1_000 },
+  many,
+  control: {
+    ...many,
+    name: 'control',
+    doc: 'as many, but with flush.before.ack=false: acknowledged records must be lost',
+    flushBeforeAck: false,
+  },
   large: {
     ...steady,
     name: 'large',

@@ -25,7 +25,7 @@ export class NaruClient implements TestedClient {
   }
 
   async producer(): Promise<TestedProducer> {
-    const { topic, acks, idempotence, compression } = this.#options;
+    const { acks, idempotence, compression } = this.#options;
     const producer = this.#client.producer({
       acks,
       'enable.idempotence': idempotence,
@@ -34,7 +34,7 @@ export class NaruClient implements TestedClient {
       'delivery.timeout.ms': deliveryTimeoutMs,
       'max.block.ms': 10_000,
     });
-    return { send: (...args) => send(producer, topic, ...args), close: () => producer.close({ timeoutMs: 0 }) };
+    return { send: (...args) => send(producer, this.#options, ...args), close: () => producer.close({ timeoutMs: 0 }) };
   }
 
   async read(reader: number, onRecord: OnRecord, signal: AbortSignal): Promise<void> {
@@ -64,8 +64,15 @@ export class NaruClient implements TestedClient {
   }
 }
 
-function send(producer: Producer, topic: string, partition: number, value: string, done: OnSent): void {
-  producer.send({ topic, partition, value }, (error: KafkaError | null, metadata) => {
+function send(
+  producer: Producer,
+  { topic, isKeyed }: TestedClientOptions,
+  partition: number,
+  value: string,
+  done: OnSent,
+): void {
+  const key = isKeyed ? `key-${partition}` : null;
+  producer.send({ topic, partition, key, value }, (error: KafkaError | null, metadata) => {
     if (error === null) done('acked', Number(metadata?.offset), undefined);
     else done(error.outcome === 'definite' ? 'failed' : 'unknown', -1, `${error.name}: ${error.message}`);
   });

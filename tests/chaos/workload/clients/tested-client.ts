@@ -4,6 +4,7 @@ export interface TestedClientOptions {
   readonly servers: string;
   readonly topic: string;
   readonly partitions: number;
+  readonly isKeyed: boolean;
   readonly acks: 'all' | '1';
   readonly idempotence: boolean;
   readonly compression: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd';
