@@ -117,7 +117,7 @@ test('the producer reads partitioner.rack.aware and client.rack from a file', as
   await topic('racks');
   const run = (text: string): ReturnType<typeof produce> =>
     produce('racks', 'x\n', '--command-config', cluster.file('rack.properties', text));
-  expect((await run('partitioner.rack.aware=true\n')).stderr).toMatch(/needs 'client.rack'/);
+  expect((await run('partitioner.rack.aware=true\n')).stderr).toMatch(/no effect without 'client.rack'/);
   expect(await run('partitioner.rack.aware=true\nclient.rack=a\n')).toEqual(silent);
 });
 

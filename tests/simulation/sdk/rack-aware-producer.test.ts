@@ -1,5 +1,5 @@
 // Rack-aware partitioning (KIP-1123). Broker 2 is in the producer's rack, and leads the partitions 1 and 3.
-import { Client, ConfigError, type ProducerConfigInput } from '@naru/client';
+import { Client, type ProducerConfigInput } from '@naru/client';
 import { describe, expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { sdkProtocols } from './sdk-stage.ts';
@@ -39,6 +39,7 @@ describe.each(sdkProtocols)('a producer with partitioner.rack.aware, on the %s p
     [{}, [1, 3], all],
     [{ clientRack: 'a' }, [0], all],
     [{ clientRack: 'c' }, all, all],
+    [{ clientRack: '' }, all, all],
     [{ partitionerAdaptivePartitioningEnable: false }, [1, 3], all],
     [{ partitionerIgnoreKeys: true }, [1, 3], [1, 3]],
     [{ partitionerClass: 'round-robin' }, all, all],
@@ -65,8 +66,4 @@ describe.each(sdkProtocols)('a producer with partitioner.rack.aware, on the %s p
     await cluster.sim.complete(client.admin().electLeaders('preferred'));
     expect(await afterChange()).toEqual([1, 3]);
   });
-
-  test.each(['', ' '])('rejects the rack %j', (clientRack) =>
-    expect(start({ clientRack })).rejects.toThrow(ConfigError),
-  );
 });

@@ -84,6 +84,9 @@ export class TopicRoute implements TopicLoad {
   }
 }
 
+const missingRack =
+  "'partitioner.rack.aware' has no effect without 'client.rack'; set it to the broker.rack of the nearest brokers";
+
 /** The rack `ZONE` includes the brokers with the rack `ZONE/HOST`, as it does for consumers. */
 function isInRack(brokerRack: string | undefined, clientRack: string): boolean {
   return brokerRack !== undefined && `${brokerRack}/`.startsWith(`${clientRack}/`);
@@ -107,13 +110,14 @@ export class TopicRouter {
     this.#cluster = cluster;
     this.#accumulator = accumulator;
     const kind = config['partitioner.class'];
+    const rack = config['partitioner.rack.aware'] ? config['client.rack'].trim() : undefined;
+    // Kafka rejects this combination, but earlier releases of the SDK accepted it.
+    if (rack === '') cluster.logger.warn({}, missingRack);
     this.#settings = {
       partitioner: custom ?? (kind === 'round-robin' ? roundRobin() : undefined),
       ignoresKeys: kind === 'uniform-sticky' || config['partitioner.ignore.keys'],
       isAdaptive: config['partitioner.adaptive.partitioning.enable'],
-      isPreferred: (brokerId) =>
-        config['partitioner.rack.aware'] &&
-        isInRack(cluster.metadata.image.brokers.get(brokerId)?.rack, config['client.rack']),
+      isPreferred: (brokerId) => !!rack && isInRack(cluster.metadata.image.brokers.get(brokerId)?.rack, rack),
     };
     this.#switchBytes = config['batch.size'];
     this.#stopListening = cluster.metadata.onRefresh(() => this.#update());
