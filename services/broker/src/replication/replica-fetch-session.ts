@@ -366,14 +366,12 @@ function responseWith(
   const { highWatermark, logStartOffset } = followed.partition;
   followed.sentHighWatermark = highWatermark;
   followed.sentLogStartOffset = logStartOffset;
-  const { removedBelow } = followed.partition.log;
-  return {
-    ...responseTo(position, errorCodes.NONE),
-    highWatermark,
-    logStartOffset,
-    removedBelow,
-    records: records as Uint8Array[],
-  };
+  const response = responseTo(position, errorCodes.NONE);
+  response.highWatermark = highWatermark;
+  response.logStartOffset = logStartOffset;
+  response.removedBelow = followed.partition.log.removedBelow;
+  response.records = records as Uint8Array[];
+  return response;
 }
 
 function responseTo({ topicId, partition, leaderEpoch, fetchOffset }: Position, errorCode: number): PartitionResponse {

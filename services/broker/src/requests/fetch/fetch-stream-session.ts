@@ -49,8 +49,8 @@ const readBytesMax = 64 * diskReadBytesMin;
 const followerCheckIntervalMs = 250;
 
 /**
- * The fetch session of a gRPC stream. Sessions of Kafka's protocol (KIP-227) are in
- * `requests/kafka/fetch/fetch-sessions.ts`.
+ * The fetch session of a gRPC stream. Fetches of Kafka's protocol use it through
+ * `requests/kafka/fetch/session-reader.ts`.
  *
  * The session lives as long as its stream and stores the partitions that the client reads, so that the cost of a poll
  * depends only on the changes. A consumer of 1,000 partitions names a partition only when its position has moved.
@@ -462,7 +462,8 @@ export class FetchStreamSession implements Expiring {
       this.#remove(entry);
       entry.partition.traffic.bytesOut.add(sizeBytes);
       entry.partition.traffic.messagesOut.add(nextOffset - entry.requested.fetchOffset);
-      const result = { ...emptyResult(entry.requested, entry.partition), records: records as Uint8Array[] };
+      const result = emptyResult(entry.requested, entry.partition);
+      result.records = records as Uint8Array[];
       // KafkaJS requires this order to find overlapping transactions.
       if (aborted !== undefined) {
         result.abortedTransactions = aborted.map(abortedOf).sort((a, b) => a.firstOffset - b.firstOffset);

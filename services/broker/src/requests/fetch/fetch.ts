@@ -1,10 +1,7 @@
-import type { broker } from '@naru/rpc';
+import type { Deadlines } from '@naru/runtime';
 import type { Caller } from '../../security/caller.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
 import { FetchStreamSession, type FetchStreamSessionOptions } from './fetch-stream-session.ts';
-
-/** A fetch in Kafka's protocol. The fetch session (KIP-227) has already determined the partitions. */
-export type SingleFetch = Omit<broker.FetchRequest, 'wantData' | 'forgotten'>;
 
 /**
  * Fetch: returns complete batches from the requested offset up to the high watermark (C9). `FetchStreamSession`
@@ -21,26 +18,11 @@ export class FetchHandler {
     this.#options = options;
   }
 
-  open(caller: Caller, send: FetchStreamSessionOptions['send'], share?: ResponseShare): FetchStreamSession {
-    return new FetchStreamSession({ ...this.#options, caller, send, share });
+  get deadlines(): Deadlines {
+    return this.#options.deadlines;
   }
 
-  /** Calls `done` once, with a response for every partition in any order. The returned function cancels the request. */
-  handle(
-    request: SingleFetch,
-    caller: Caller,
-    done: (results: broker.PartitionFetched[]) => void,
-    share?: ResponseShare,
-  ): () => void {
-    const session = this.open(
-      caller,
-      (results) => {
-        session.close();
-        done(results);
-      },
-      share,
-    );
-    session.handle({ ...request, wantData: true, forgotten: [] });
-    return () => session.close();
+  open(caller: Caller, send: FetchStreamSessionOptions['send'], share?: ResponseShare): FetchStreamSession {
+    return new FetchStreamSession({ ...this.#options, caller, send, share });
   }
 }

@@ -17,6 +17,8 @@ const idMax = 0x7fffffff;
 
 /** A partition in a session: the client's position, and the offsets in the last response. */
 export interface SessionPartition {
+  /** Unique within a session. */
+  readonly key: string;
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
@@ -52,6 +54,9 @@ interface SessionRequest {
 export interface FetchPlan {
   readonly kind: 'fetch';
   readonly partitions: readonly SessionPartition[];
+  /** The partitions that an incremental request has added or changed, and those that it has removed. */
+  readonly changed: readonly SessionPartition[];
+  readonly forgotten: readonly SessionPartition[];
   readonly session: KafkaFetchSession | undefined;
   /** The response contains only partitions that have changed. */
   readonly isIncremental: boolean;
@@ -82,17 +87,14 @@ export class KafkaFetchSession {
    */
   update(partition: SessionPartition, status: PartitionStatus): boolean {
     const isChanged =
-      status.errorCode !== errorCodes.NONE ||
-      status.hasRecords ||
-      status.isDiverging ||
-      status.isRedirected === true ||
+      endsRead(status) ||
       status.highWatermark !== partition.highWatermark ||
       status.logStartOffset !== partition.logStartOffset;
     // After an error, the next successful response must contain the partition.
     const isFailed = status.errorCode !== errorCodes.NONE;
     partition.highWatermark = isFailed ? -1 : status.highWatermark;
     partition.logStartOffset = isFailed ? -1 : status.logStartOffset;
-    const key = keyOf(partition);
+    const { key } = partition;
     if (status.hasRecords && this.partitions.get(key) === partition) {
       this.partitions.delete(key);
       this.partitions.set(key, partition);
@@ -108,6 +110,11 @@ export interface PartitionStatus {
   readonly isRedirected?: boolean;
   readonly highWatermark: number;
   readonly logStartOffset: number;
+}
+
+/** Whether the result is more than a report of offsets. `FetchStreamSession` removes such a partition. */
+export function endsRead({ errorCode, hasRecords, isDiverging, isRedirected = false }: PartitionStatus): boolean {
+  return errorCode !== errorCodes.NONE || hasRecords || isDiverging || isRedirected;
 }
 
 /**
@@ -140,7 +147,7 @@ export class KafkaFetchSessions {
       this.#remove(sessionId);
       const partitions = partitionsOf(request.topics);
       const session = sessionEpoch === initialEpoch ? this.#open(partitions, usesTopicIds) : undefined;
-      return { kind: 'fetch', partitions, session, isIncremental: false };
+      return { kind: 'fetch', partitions, changed: [], forgotten: [], session, isIncremental: false };
     }
     const session = this.#sessions.get(sessionId);
     if (session === undefined) {
@@ -151,8 +158,9 @@ export class KafkaFetchSessions {
     if (session.epoch !== sessionEpoch) {
       return { kind: 'refused', errorCode: errorCodes.INVALID_FETCH_SESSION_EPOCH };
     }
-    this.#update(session, request);
-    return { kind: 'fetch', partitions: [...session.partitions.values()], session, isIncremental: true };
+    const { changed, forgotten } = this.#update(session, request);
+    const partitions = [...session.partitions.values()];
+    return { kind: 'fetch', partitions, changed, forgotten, session, isIncremental: true };
   }
 
   #open(partitions: readonly SessionPartition[], usesTopicIds: boolean): KafkaFetchSession | undefined {
@@ -162,7 +170,7 @@ export class KafkaFetchSessions {
     do id = 1 + this.#randomInt(idMax);
     while (this.#sessions.has(id));
     const session = new KafkaFetchSession(id, usesTopicIds, this.#nowMs());
-    for (const partition of partitions) session.partitions.set(keyOf(partition), partition);
+    for (const partition of partitions) session.partitions.set(partition.key, partition);
     this.#partitionsCount += session.partitions.size;
     this.#sessions.set(id, session);
     return session;
@@ -179,18 +187,29 @@ export class KafkaFetchSessions {
     return true;
   }
 
-  #update(session: KafkaFetchSession, { topics, forgottenTopics }: SessionRequest): void {
+  #update(
+    session: KafkaFetchSession,
+    { topics, forgottenTopics }: SessionRequest,
+  ): Pick<FetchPlan, 'changed' | 'forgotten'> {
     const before = session.partitions.size;
+    const changed: SessionPartition[] = [];
+    const forgotten: SessionPartition[] = [];
     for (const requested of partitionsOf(topics)) {
-      const known = session.partitions.get(keyOf(requested));
-      if (known === undefined) session.partitions.set(keyOf(requested), requested);
+      const known = session.partitions.get(requested.key);
+      changed.push(known ?? requested);
+      if (known === undefined) session.partitions.set(requested.key, requested);
       else {
         const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, partitionMaxBytes } = requested;
         Object.assign(known, { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, partitionMaxBytes });
       }
     }
     for (const { topic, topicId, partitions } of forgottenTopics) {
-      for (const partition of partitions) session.partitions.delete(keyOf({ topic, topicId, partition }));
+      for (const partition of partitions) {
+        const known = session.partitions.get(keyOf({ topic, topicId, partition }));
+        if (known === undefined) continue;
+        session.partitions.delete(known.key);
+        forgotten.push(known);
+      }
     }
     this.#partitionsCount += session.partitions.size - before;
     session.epoch = session.epoch === idMax ? 1 : session.epoch + 1;
@@ -200,6 +219,7 @@ export class KafkaFetchSessions {
     // The session has exceeded the limit for all sessions. This request is still served, but the next request fails
     // with FETCH_SESSION_ID_NOT_FOUND.
     if (this.#partitionsCount > partitionsMax) this.#remove(session.id);
+    return { changed, forgotten };
   }
 
   #remove(id: number): void {
@@ -223,6 +243,7 @@ function keyOf({ topic, topicId, partition }: Pick<SessionPartition, 'topic' | '
 function partitionsOf(topics: readonly RequestedTopic[]): SessionPartition[] {
   return topics.flatMap(({ topic, topicId, partitions }) =>
     partitions.map(({ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes }) => ({
+      key: keyOf({ topic, topicId, partition }),
       topic,
       topicId,
       partition,

@@ -1,11 +1,18 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
-import type { SingleFetch } from '../../fetch/fetch.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { fetchNeeds } from '../../fetch/fetch-stream-session.ts';
 import { type KafkaApi, type KafkaCall, kafkaApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
 import { type LeaderHint, nodeEndpointsOf } from '../wire-values.ts';
-import { type FetchPlan, KafkaFetchSessions, type PartitionStatus } from './fetch-sessions.ts';
+import {
+  endsRead,
+  type FetchPlan,
+  KafkaFetchSessions,
+  type PartitionStatus,
+  type SessionPartition,
+} from './fetch-sessions.ts';
+import { SessionReader } from './session-reader.ts';
 
 type Response = ResponseOf<typeof apis.fetch>;
 type Call = KafkaCall<RequestOf<typeof apis.fetch>, Response>;
@@ -53,48 +60,72 @@ class KafkaFetch {
   readonly #deps: KafkaDependencies;
   readonly #call: Call;
   readonly #plan: FetchPlan;
-  /** For each partition of the plan, the error code with which it was rejected before it reached the handler. */
-  readonly #earlyErrors: number[] = [];
+  readonly #image: MetadataImage;
+  readonly #reader: SessionReader;
+  /** The partitions that the reader does not have yet. */
+  readonly #added: readonly SessionPartition[];
+  /** Until the reader responds, it has only the partitions that were rejected before they reached the reader. */
+  readonly #results = new Map<SessionPartition, PartitionResult>();
 
   constructor(deps: KafkaDependencies, call: Call, plan: FetchPlan) {
     this.#deps = deps;
     this.#call = call;
     this.#plan = plan;
+    this.#image = deps.admin.publisher.image;
+    const { caller, share, request } = call;
+    const { session, changed } = plan;
+    // Any client can name a session, so a reader must not pass the permissions of one client to another.
+    const client = [caller.principal, caller.host, caller.listener, share];
+    const conditions = [...client, this.#image, request.isolationLevel, request.rackId, this.#isReplica];
+    const kept = session && SessionReader.of(session, request.sessionEpoch, conditions);
+    this.#reader = kept ?? new SessionReader(deps.fetch, call, session, conditions);
+    this.#added =
+      kept === undefined
+        ? plan.partitions
+        : [...new Set([...kept.served, ...changed])].filter((each) => session?.partitions.get(each.key) === each);
   }
 
-  run(): (() => void) | undefined {
-    const { request, caller, respond, share } = this.#call;
+  run(): () => void {
+    const { request, caller, respond } = this.#call;
     const { quotas } = this.#deps;
     const quotaBytesMax = quotas.isActive ? quotas.fetch.windowOf(caller) : Number.POSITIVE_INFINITY;
     const maxBytes = Math.min(request.maxBytes, quotaBytesMax);
-    const requested = this.#requested();
-    const isRefused = requested.length < this.#plan.partitions.length;
-    const fetch: SingleFetch = {
+    const partitions = this.#requested();
+    const fetch: broker.FetchRequest = {
       // As in Kafka, errors and the response to a fetch without partitions are returned immediately.
-      maxWaitMs: isRefused || requested.length === 0 ? 0 : request.maxWaitMs,
+      maxWaitMs: this.#results.size > 0 || this.#plan.partitions.length === 0 ? 0 : request.maxWaitMs,
       minBytes: Math.min(request.minBytes, maxBytes),
       maxBytes,
       isolationLevel: request.isolationLevel,
-      partitions: requested,
+      wantData: true,
+      forgotten: this.#plan.forgotten.map((each) => ({ topic: this.#nameOf(each) ?? '', partition: each.partition })),
+      partitions,
     };
-    const done = (results: broker.PartitionFetched[]): void =>
-      respond({ kind: 'response', response: this.#response(results), borrowed: results.flatMap((one) => one.records) });
-    return this.#deps.fetch.handle(fetch, caller, done, share);
+    return this.#reader.fetch(fetch, (results) =>
+      respond({ kind: 'response', response: this.#response(results), borrowed: results.flatMap((one) => one.records) }),
+    );
+  }
+
+  /**
+   * Followers fetch through the inter-broker listener. A client that claims to be a replica must not be able to join
+   * the ISR (CVE-2018-1288).
+   */
+  get #isReplica(): boolean {
+    const { request } = this.#call;
+    return (request.replicaState?.replicaId ?? request.replicaId) >= 0;
   }
 
   #requested(): broker.PartitionFetch[] {
-    const { request } = this.#call;
     const requested: broker.PartitionFetch[] = [];
-    // Followers fetch through the inter-broker listener. A client that claims to be a replica must not be able to join
-    // the ISR (CVE-2018-1288).
-    const replicaId = request.replicaState?.replicaId ?? request.replicaId;
-    const replicaError = replicaId >= 0 ? errorCodes.CLUSTER_AUTHORIZATION_FAILED : errorCodes.NONE;
-    for (const { topic, topicId, partitionMaxBytes, ...position } of this.#plan.partitions) {
-      const name = this.#nameOf(topic, topicId);
-      const code = name === undefined ? errorCodes.UNKNOWN_TOPIC_ID : replicaError;
-      this.#earlyErrors.push(code);
-      if (name === undefined || code !== errorCodes.NONE) continue;
-      const { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch } = position;
+    for (const added of this.#added) {
+      const { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch } = added;
+      const name = this.#nameOf(added);
+      if (name === undefined || this.#isReplica) {
+        const error = name === undefined ? 'UNKNOWN_TOPIC_ID' : 'CLUSTER_AUTHORIZATION_FAILED';
+        this.#results.set(added, refused(partition, errorCodes[error]));
+        continue;
+      }
+      this.#reader.name(name, added);
       requested.push({
         topic: name,
         topicId: '',
@@ -102,35 +133,38 @@ class KafkaFetch {
         fetchOffset,
         currentLeaderEpoch,
         lastFetchedEpoch,
-        maxBytes: partitionMaxBytes,
-        clientRack: request.rackId,
+        maxBytes: added.partitionMaxBytes,
+        clientRack: this.#call.request.rackId,
       });
     }
     return requested;
   }
 
-  #nameOf(name: string, topicId: string): string | undefined {
-    return this.#call.version >= topicIdVersion ? this.#deps.admin.publisher.image.topicNames.get(topicId) : name;
+  #nameOf({ topic, topicId }: SessionPartition): string | undefined {
+    return this.#call.version >= topicIdVersion ? this.#image.topicNames.get(topicId) : topic;
   }
 
   #response(fetched: readonly broker.PartitionFetched[]): Response {
     const { session, isIncremental, partitions } = this.#plan;
-    const { isolationLevel } = this.#call.request;
+    const results = this.#results;
+    for (const one of fetched) {
+      const requested = this.#reader.find(one.topic, one.partition) as SessionPartition;
+      results.set(requested, resultOf(one, this.#call.request.isolationLevel));
+    }
     const topics = new Map<string, { topic: string; topicId: string; partitions: PartitionResult[] }>();
     const hints: LeaderHint[] = [];
-    const byName = new Map(fetched.map((one) => [`${one.topic}\n${one.partition}`, one]));
-    for (const [i, requested] of partitions.entries()) {
-      const earlyError = this.#earlyErrors[i] as number;
-      const name = this.#nameOf(requested.topic, requested.topicId);
-      const one = earlyError === errorCodes.NONE ? byName.get(`${name}\n${requested.partition}`) : undefined;
-      const result = one === undefined ? refused(requested.partition, earlyError) : resultOf(one, isolationLevel);
-      const isNews = session?.update(requested, statusOf(result)) ?? true;
+    for (const requested of isIncremental ? results.keys() : partitions) {
+      const result = results.get(requested);
+      // A partition that the request repeats has one result, for its last position.
+      if (result === undefined) continue;
+      const status = statusOf(result);
+      if (endsRead(status)) this.#reader.served.push(requested);
+      const isNews = session?.update(requested, status) ?? true;
       if (isIncremental && !isNews) continue;
       if (result.currentLeader) hints.push(result.currentLeader as LeaderHint);
       const { topic, topicId } = requested;
-      const key = `${topic}\n${topicId}`;
-      const group = topics.get(key) ?? { topic, topicId, partitions: [] };
-      topics.set(key, group);
+      const group = topics.get(topic || topicId) ?? { topic, topicId, partitions: [] };
+      topics.set(topic || topicId, group);
       group.partitions.push(result);
     }
     return {
