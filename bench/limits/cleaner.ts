@@ -34,6 +34,7 @@ async function openManager(name: string): Promise<LogManager> {
     brokerId: 1,
     clusterId: 'bench',
     defaultConfig: config,
+    journalBytes: 0,
     tailBytesMax: 0,
     checkpointIntervalMs: 1e9,
     retentionIntervalMs: 1e9,

@@ -104,8 +104,8 @@ test.skipIf(!hasReleases).each(upgraded)(
       [1, 'SIGTERM'],
       [2, 'SIGKILL'],
       [3, 'SIGTERM'],
-      [1, 'SIGKILL', earlier],
-      [1, 'SIGTERM'],
+      [1, 'SIGTERM', earlier],
+      [1, 'SIGKILL'],
     ] as const;
     for (const [id, signal, command] of steps) {
       await Promise.race([writing, restartHost(id, signal, command)]);
@@ -122,4 +122,30 @@ test.skipIf(!hasReleases).each(upgraded)(
     expect(read.toSorted()).toEqual(acknowledged.toSorted());
   },
   400_000,
+);
+
+test.skipIf(!hasReleases)(
+  'earlier releases refuse a data directory whose journal a crash has left',
+  async () => {
+    const members = `1@localhost:${port(2888, 1)}:${port(2181, 1)}`;
+    const settings = { ...broker(1), 'coordinator.connect': `localhost:${port(2181, 1)}`, 'min.insync.replicas': 1 };
+    await nodes.restart('coordinator', 1, { ...coordinator(1), members });
+    await nodes.restart('broker', 1, settings);
+    await using client = new Client({ bootstrapServers: `localhost:${port(9092, 1)}` });
+    await client
+      .admin()
+      .createTopics([{ name: 't', partitions: 1, replicationFactor: 1 }])
+      .orThrow();
+    const producer = client.producer();
+    for (const value of 'abc') await producer.send({ topic: 't', value });
+    await nodes.kill('broker', 1);
+    for (const release of Object.values(releases).filter(({ dataFormat }) => dataFormat < 3)) {
+      const started = nodes.restart('broker', 1, settings, 'SIGKILL', checkOutRelease(release));
+      await expect(started, release.version).rejects.toThrow('journal-format-03/partition.metadata');
+      await nodes.kill('broker', 1);
+    }
+    await nodes.restart('broker', 1, settings);
+    expect((await producer.send({ topic: 't', value: 'd' })).offset).toBe(3n);
+  },
+  200_000,
 );

@@ -114,7 +114,7 @@ export const outageFaults: readonly Fault[] = damages.flatMap((damage) => [
 ]);
 
 function partitionDirectories(data: string): string[] {
-  const names = readdirSync(data).filter((name) => /-\d+$/.test(name) && statSync(join(data, name)).isDirectory());
+  const names = readdirSync(data).filter((name) => /-(0|[1-9]\d*)$/.test(name));
   if (names.length === 0) throw new Error(`no partition directory in ${data}`);
   return names.sort().map((name) => join(data, name));
 }

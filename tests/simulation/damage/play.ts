@@ -154,13 +154,14 @@ async function runIntoOutage(machines: Machines, past: Past, situation: Situatio
   machines.start(hosts);
   await electPreferred(machines);
   if (role === 'coordinator') await leadQuorum(machines);
-  if (outage === 'lagging') {
+  if (outage === 'lagging' || outage === 'powerless') {
     machines.kill([hostOf(situation, 3)]);
     if (role === 'broker') await machines.until('broker 3 has left the ISR', () => machines.areInSync([1, 2]));
   }
   await writeLastChanges(machines, ledger);
   if (outage === 'stopped') await machines.stopAll();
   else machines.kill(outage === 'alone' ? [victim] : hosts);
+  if (outage === 'powerless') for (const host of hosts) machines.node(host).losePower({ unsynced: 'lost' });
   const backups = { older: past.saved.disks.get(victim) as DiskImage, oldest: past.oldest.get(victim) as DiskImage };
   return { saved: machines.save(), ledger, backups };
 }

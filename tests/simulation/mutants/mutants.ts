@@ -3,6 +3,7 @@ import { coordinatorMutants } from './coordinator-mutants.ts';
 import { directoryMutants } from './directory-mutants.ts';
 import { electionMutants } from './election-mutants.ts';
 import { handoverMutants } from './handover-mutants.ts';
+import { journalMutants } from './journal-mutants.ts';
 import { lostFileMutants } from './lost-file-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { readMutants } from './read-mutants.ts';
@@ -390,6 +391,7 @@ export const mutants: readonly Mutant[] = [
   ...requestMutants,
   ...scrubMutants,
   ...directoryMutants,
+  ...journalMutants,
   ...resourceMutants,
   ...electionMutants,
 ];

@@ -5,7 +5,10 @@ import { readAll, replicaBytes, SequentialProducer } from '../workload.ts';
 const topic = 'events';
 
 async function started(seed: number) {
-  const cluster = await SimulatedCluster.start({ seed, brokerConfig: { 'replica.lag.time.max.ms': 2_000 } });
+  const cluster = await SimulatedCluster.start({
+    seed,
+    brokerConfig: { 'replica.lag.time.max.ms': 2_000, 'log.journal.bytes': 262_144 },
+  });
   await cluster.createTopic(topic, 1, 3, { 'min.insync.replicas': '2' });
   const producer = new SequentialProducer(cluster, topic, 0);
   producer.start();
@@ -25,13 +28,13 @@ async function expectSafe({ cluster, producer }: Awaited<ReturnType<typeof start
 }
 
 describe('a disk that fails (row 56)', () => {
-  test.each(['leader', 'follower'])(
-    'after a failed sync the %s acknowledges nothing more and leaves the ISR until it restarts',
-    async (whose) => {
+  test.each(['.log', '.journal'].flatMap((file) => ['leader', 'follower'].map((whose) => [file, whose])))(
+    'after a failed sync of a %s file the %s acknowledges nothing more and leaves the ISR until it restarts',
+    async (file, whose) => {
       const run = await started(56);
       const { cluster, leader } = run;
       const victim = whose === 'leader' ? leader : (cluster.brokerIds.find((id) => id !== leader) as number);
-      cluster.node(`b${victim}`).disk.failSyncs(`${topic}-0`);
+      cluster.node(`b${victim}`).disk.failSyncs(file);
       await cluster.sim.runUntil(() => cluster.failures.length > 0);
       expect(cluster.failures[0]).toMatchObject({ name: 'StorageError', code: 'failed' });
       await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) !== victim || whose === 'follower');

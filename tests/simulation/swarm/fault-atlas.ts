@@ -35,7 +35,7 @@ export class FaultAtlas {
   /** A path outside the partition directories affects all topics. */
   mayDamage(world: World, path: string): boolean {
     if (this.isUnmounted) return false;
-    const topic = /^\/data2?\/([^/]+)-\d+(\/|$)/.exec(path)?.[1];
+    const topic = /^\/data2?\/([^/]+)-(0|[1-9]\d*)(\/|$)/.exec(path)?.[1];
     return (topic === undefined ? world.control.topics : [topic]).every(
       (name) => world.topicParameters(name).minInSync >= 2,
     );

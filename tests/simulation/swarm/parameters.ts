@@ -137,6 +137,7 @@ export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'
       'session.timeout.ms': sessionTimeoutMs,
       'replica.handover.timeout.ms': between(1_000, 5_000, random.fork('handover')),
       ...drawBrokerSettings(random),
+      'log.journal.bytes': pick(journalSizes, new SeededRandom(`journal ${seed}`)),
       ...(group === undefined || group.protocol === 'classic' ? {} : serverAssigned(random.fork('server-assigned'))),
       ...ambushSettings(weather, random.fork('ambush')),
       ...(transactions === undefined ? {} : transactionSettings(later)),
@@ -159,6 +160,9 @@ export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'
     lastingFault: drawLastingFault(random.fork('lasting fault'), delays.coordinatorSyncDelay),
   };
 }
+
+/** No journal, a journal that is often full, and journals that are reused at different rates. */
+const journalSizes = [0, 16_384, 65_536, 262_144, 262_144, 1_048_576, 1_048_576, 4_194_304];
 
 /** None of these seeds has a known result. All other seeds must keep their existing runs. */
 const accessSeeds: ReadonlySet<number> = new Set([15, 20, 23, 28, 29]);

@@ -78,8 +78,9 @@ export class ReopeningFile implements DiskFile, Holder {
   }
 
   writeAt(position: number, bytes: Uint8Array): void {
-    const copy = Buffer.from(bytes);
-    this.#change(copy.length, (handle) => handle.writeAt(position, copy));
+    // Without a descriptor, the write is repeated after the caller has reused its buffer.
+    const kept = this.#handle === undefined ? Buffer.from(bytes) : bytes;
+    this.#change(kept.length, (handle) => handle.writeAt(position, kept));
   }
 
   truncate(size: number): void {

@@ -68,6 +68,7 @@ export class LogCleanup {
       return false;
     }
     if (!(await this.#recordRemovals(below))) return false;
+    await this.#parts.endLease();
     const transactions = await aborted.takeFrom(old);
     const segment = await cleaned.takePlaceOf(old);
     segments.replace(old, segment, delayMs);

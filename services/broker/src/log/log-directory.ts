@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { assert, type Disk, type DiskLock, type Random, randomUuid } from '@naru/runtime';
+import { assert, type DiskLock, randomUuid } from '@naru/runtime';
 import type { CleanerCheckpoint } from './compaction/cleaner.ts';
 import { Waves } from './concurrently.ts';
 import { ExpectedLogs } from './expected-logs.ts';
@@ -17,6 +17,8 @@ import {
 import { LogManifest } from './files/log-manifest.ts';
 import { classifyName, deletedName, partitionDirectoryName, strayName } from './files/partition-directory.ts';
 import { hasTopicIdMark } from './files/topic-identity.ts';
+import { Journal, type JournalOptions } from './journal/journal.ts';
+import { journalDirectoryIn } from './journal/journal-file.ts';
 import { StorageError } from './log-errors.ts';
 import type { LogCheckpoints, PartitionLog } from './partition-log.ts';
 
@@ -25,11 +27,8 @@ export const highWatermarkFile = 'replication-offset-checkpoint';
 export const logStartFile = 'log-start-offset-checkpoint';
 export const cleanerFile = 'cleaner-offset-checkpoint';
 
-export interface LogDirectoryOptions {
-  readonly disk: Disk;
-  readonly random: Random;
+export interface LogDirectoryOptions extends JournalOptions {
   readonly logger: Logger;
-  readonly path: string;
   readonly brokerId: number;
   readonly clusterId: string;
 }
@@ -37,8 +36,8 @@ export interface LogDirectoryOptions {
 type Entry = readonly [topic: string, partition: number, offset: number];
 
 /**
- * One data directory (an entry of `log.dirs`): its identity, its lock, its checkpoint files and its partition
- * directories.
+ * One data directory (an entry of `log.dirs`): its identity, its lock, its journal, its checkpoint files and its
+ * partition directories.
  */
 export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   readonly path: string;
@@ -47,6 +46,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   readonly cleanShutdown: { readonly brokerEpoch: number } | undefined;
   readonly logs = new Set<PartitionLog>();
   readonly expected: ExpectedLogs;
+  readonly journal: Journal;
   /** The logs that are being created here, or are switching to this directory, by `keyOf`. */
   readonly arriving = new Set<string>();
   readonly creations = new Waves();
@@ -91,6 +91,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     this.#lock = opened.lock;
     this.#start = opened.manifest.start;
     this.expected = new ExpectedLogs(opened.manifest);
+    this.journal = new Journal(options);
     this.#recoveryPointFile = new OffsetCheckpoint(options.disk, `${options.path}/${recoveryPointFile}`);
     this.#highWatermarkFile = new OffsetCheckpoint(options.disk, `${options.path}/${highWatermarkFile}`);
     this.#logStartFile = new OffsetCheckpoint(options.disk, `${options.path}/${logStartFile}`);
@@ -115,7 +116,8 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
       if (found !== undefined) assertOwn(path, found, brokerId, clusterId);
       const marker = await takeCleanShutdown(disk, path);
       // A marker file from an earlier shutdown does not show that the last shutdown was clean (row 59).
-      const clean = marker?.start === undefined || marker.start === manifest.found?.start ? marker : undefined;
+      const isLatest = marker?.start === undefined || marker.start === manifest.found?.start;
+      const clean = isLatest && (await disk.stat(journalDirectoryIn(path))) === undefined ? marker : undefined;
       const identity = found ?? { brokerId, clusterId, directoryId: randomUuid(options.random) };
       if (found === undefined) await LogDirectory.#claim(options, identity, owner);
       const directoryId = await confirmDirectoryId(disk, path, identity, logger);
@@ -320,6 +322,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   /** Called after all logs of the directory were closed. `clean` is given only if all of them were flushed. */
   async close(clean: { readonly brokerEpoch: number } | undefined): Promise<void> {
     try {
+      await this.journal.close();
       if (clean !== undefined)
         await writeCleanShutdown(this.#options.disk, this.path, { ...clean, start: this.#start });
     } finally {

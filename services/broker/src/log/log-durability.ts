@@ -1,5 +1,7 @@
 import { assert } from '@naru/runtime';
 import { ignoreFullDisk } from './files/checkpoint-file.ts';
+import type { JournalLease } from './journal/journal-lease.ts';
+import type { JournalLink } from './journal/journal-link.ts';
 import type { LogParts } from './log-parts.ts';
 import type { RecoveryOptions } from './recovery.ts';
 import { ignoreShortage } from './shortage.ts';
@@ -7,9 +9,11 @@ import { ignoreShortage } from './shortage.ts';
 /** Makes the files of a log durable in a safe order: when it is opened, at every sync, and when it is closed. */
 export class LogDurability {
   readonly #parts: LogParts;
+  readonly #journal: JournalLink;
 
-  constructor(parts: LogParts) {
+  constructor(parts: LogParts, journal: JournalLink) {
     this.#parts = parts;
+    this.#journal = journal;
   }
 
   /**
@@ -20,7 +24,10 @@ export class LogDurability {
     const { bounds, health, compactionMark, segments, leaderEpochs, aborted, producers } = this.#parts;
     health.assertReadable();
     const target = bounds.logEndOffset;
+    const { active } = segments;
+    let lease: JournalLease | undefined;
     try {
+      lease = this.#journal.beforeSync();
       if (compactionMark.isDirty) await compactionMark.persist();
       await segments.sync();
     } catch (error) {
@@ -36,8 +43,10 @@ export class LogDurability {
       // again.
       throw health.appendFailed(error);
     }
-    assert(target <= bounds.logEndOffset && target >= bounds.flushedOffset, 'flushed ≤ log end (L3)');
-    bounds.flushedOffset = target;
+    assert(target <= bounds.logEndOffset && target >= bounds.syncedOffset, 'flushed ≤ log end (L3)');
+    bounds.syncedOffset = target;
+    bounds.flushedOffset = Math.max(bounds.flushedOffset, target);
+    if (lease !== undefined) lease.namedSegment = active;
   }
 
   /**
@@ -47,9 +56,11 @@ export class LogDurability {
   async afterRecovery({ recoveryPoint, wasCleanShutdown }: RecoveryOptions): Promise<void> {
     const { bounds, segments, logStartMark, compactionMark, health, aborted } = this.#parts;
     bounds.flushedOffset = Math.min(recoveryPoint, bounds.logEndOffset);
+    bounds.syncedOffset = bounds.flushedOffset;
     for (const segment of segments.snapshot()) {
       if (segment.nextOffset > recoveryPoint && !wasCleanShutdown) await segment.rewriteFrom(recoveryPoint);
     }
+    await this.#journal.endLease();
     if (health.state.kind === 'open') {
       // The marker file was lost or is out of date, or the records were deleted by a release that has no marker files.
       const { logStartOffset } = bounds;

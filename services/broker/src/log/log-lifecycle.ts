@@ -97,8 +97,8 @@ export class LogLifecycle {
     const dataDirectory = this.#directoryOf(log);
     this.#registry.remove(log);
     // A failed log cannot be flushed, but its directory can still be renamed.
-    if (as === 'deleted') await log.abandon();
-    else await succeeds(() => log.close());
+    if (as === 'stray') await succeeds(() => log.flush().then(() => log.close()));
+    await log.discard();
     const name = partitionDirectoryName(log.topic, log.partition);
     // The entries belong to the missing log if this is the directory of an earlier topic with the same name.
     if (dataDirectory.expected.missing.has(name)) return dataDirectory.rename(name, as);

@@ -4,11 +4,13 @@ import { ignoreFullDisk } from './files/checkpoint-file.ts';
 import {
   classifyName,
   incomingMarkFile,
+  type PartitionName,
   partitionDirectoryName,
   partitionMetadataFile,
   readTopicId,
 } from './files/partition-directory.ts';
 import { findTopicId } from './files/topic-identity.ts';
+import { replayJournal } from './journal/journal-replay.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
@@ -16,8 +18,8 @@ import { logSuffix, segmentName } from './segment/segment.ts';
 import { ignoreShortage } from './shortage.ts';
 
 /**
- * Opens all logs of a data directory at startup. Completes interrupted deletions, removes interrupted creations, and
- * quarantines partition directories that have no usable topic id (rows 18, 58).
+ * Opens all logs of a data directory at startup. Replays the journal, completes interrupted deletions, removes
+ * interrupted creations, and quarantines partition directories that have no usable topic id (rows 18, 58).
  */
 export async function loadLogs(
   directory: LogDirectory,
@@ -41,6 +43,16 @@ export async function loadLogs(
     if (files.includes(incomingMarkFile)) directory.incoming.add(name);
     topicIds.set(name, await findTopicId(disk, path, files, listed, options.logger));
   });
+  const targets = [...listings].map(([name, files]) => {
+    const { topic, partition } = classifyName(name) as PartitionName;
+    return {
+      directory: `${directory.path}/${name}`,
+      files,
+      recoveryPoint: directory.recoveryPointOf(topic, partition),
+    };
+  });
+  if (directory.cleanShutdown === undefined)
+    await replayJournal({ disk, logger: options.logger }, directory.path, targets);
   for (const name of names) {
     const kind = classifyName(name);
     if (kind.kind === 'deleted') await finishDeletion(disk, directory, name, names);
@@ -60,6 +72,7 @@ export async function loadLogs(
     const files = listings.get(partitionDirectoryName(wanted.topic, wanted.partition));
     await registry.open(directory, wanted, { isNew: false, files });
   });
+  await directory.journal.start();
   await ignoreShortage(directory.correctLogStarts());
   await directory.expected.compare(directory.logs, [...unidentified, ...directory.namesWithRecords]);
 }

@@ -26,6 +26,8 @@ export interface LogManagerOptions {
   readonly defaultConfig: LogConfig;
   /** The memory in which all logs together cache their newest batches, in bytes. */
   readonly tailBytesMax: number;
+  /** `log.journal.bytes`. */
+  readonly journalBytes: number;
   /**
    * The interval at which logs are flushed and recovery points are written, in milliseconds
    * (`log.flush.offset.checkpoint.interval.ms`).

@@ -1,4 +1,4 @@
-import { assert, isDiskError, type Timer } from '@naru/runtime';
+import { assert, isDiskError, sleep, type Timer } from '@naru/runtime';
 import { type CleanerCounts, LogCleaner } from './compaction/cleaner.ts';
 import { forEachConcurrently } from './concurrently.ts';
 import { DataDirectories } from './directories/data-directories.ts';
@@ -20,6 +20,8 @@ import { ignoreShortage, isShortage } from './shortage.ts';
 const earlyCheckpointDelayMs = 1_000;
 /** The number of idle logs whose files one checkpoint checks. Such logs take turns. */
 const idleChecksMax = 500;
+/** The pause between the syncs of a checkpoint, which leaves the device to the syncs that producers wait for. */
+const flushPauseMsMax = 50;
 const producerIdExpirationDefaultMs = 86_400_000;
 
 const noIntactPart: IntactPart = { endOffset: 0, leaderEpoch: -1, beyondRecoveryPoint: false };
@@ -262,7 +264,19 @@ export class LogManager {
   }
 
   async #checkpoint(directory: LogDirectory): Promise<void> {
+    await directory.journal.around(() => this.#checkAndFlush(directory));
+    if (this.#isClosed) return;
+    await this.#report(async () => {
+      await directory.checkpointRecoveryPoints();
+      await directory.checkpointHighWatermarks(this.#options.highWatermarkOf);
+      await this.#startup.saveSet(directory);
+    });
+  }
+
+  async #checkAndFlush(directory: LogDirectory): Promise<void> {
+    const { runtime, checkpointIntervalMs } = this.#options;
     const logs = [...directory.logs];
+    const pauseMs = Math.min(flushPauseMsMax, checkpointIntervalMs / 4 / logs.length);
     const next = this.#nextIdleChecks.get(directory) ?? 0;
     const first = next < logs.length ? next : 0;
     this.#nextIdleChecks.set(directory, first + idleChecksMax);
@@ -271,13 +285,10 @@ export class LogManager {
       if (!hasTurn && log.isIdle) continue;
       await log.lifecycle.releaseIdle().catch(() => {});
       await log.lifecycle.checkFiles().catch(() => {});
-      if (log.state.kind === 'open' && log.flushedOffset < log.logEndOffset) await log.flush().catch(() => {});
+      if (log.state.kind !== 'open' || log.isSynced) continue;
+      await log.flush().catch(() => {});
+      if (i < logs.length - 1) await sleep(runtime.timers, pauseMs);
     }
-    await this.#report(async () => {
-      await directory.checkpointRecoveryPoints();
-      await directory.checkpointHighWatermarks(this.#options.highWatermarkOf);
-      await this.#startup.saveSet(directory);
-    });
   }
 
   async applyRetention(logs: Iterable<PartitionLog> = this.#registry.logs): Promise<void> {
@@ -296,12 +307,13 @@ export class LogManager {
   }
 
   /**
-   * Flushes and closes all logs. A directory gets the clean shutdown marker only if all its logs were flushed and none
-   * is damaged or failed (rows 59, 60).
+   * Flushes and closes all logs, and removes the journals. A directory gets the clean shutdown marker only if all its
+   * logs were flushed and none is damaged or failed (rows 59, 60).
    */
   async close(brokerEpoch: number): Promise<void> {
     await this.#stop();
     await forEachConcurrently(this.directories.online, async (directory) => {
+      const isDrained = await succeeds(() => directory.journal.drain());
       const isFlushed = await succeeds(async () => {
         await forEachConcurrently(directory.logs, (log) => log.flush());
         await directory.checkpointRecoveryPoints();
@@ -313,7 +325,8 @@ export class LogManager {
         if (!(await succeeds(() => log.close()))) isClosed = false;
       });
       if (this.directories.at(directory.path) === undefined) return;
-      await directory.close(isFlushed && isIntact && isClosed ? { brokerEpoch } : undefined);
+      const isEmpty = isDrained && (await succeeds(() => directory.journal.remove()));
+      await directory.close(isEmpty && isFlushed && isIntact && isClosed ? { brokerEpoch } : undefined);
     });
   }
 
@@ -321,6 +334,7 @@ export class LogManager {
   async abandon(): Promise<void> {
     await this.#stop();
     for (const directory of this.directories.online) {
+      directory.journal.stop();
       for (const log of directory.logs) await log.abandon().catch(() => {});
       await directory.close(undefined);
     }

@@ -19,6 +19,8 @@ export interface LogParts {
   readonly aborted: AbortedTransactions;
   readonly compactionMark: CompactionMark;
   readonly logStartMark: LogStartMark;
+  /** Must precede every change of a segment's existing bytes. See `JournalLink.endLease`. */
+  readonly endLease: () => Promise<void>;
   /** Called when a disk operation has failed permanently. Returns the error to throw. */
   readonly fail: (cause: unknown) => Error;
 }

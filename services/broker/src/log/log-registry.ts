@@ -1,5 +1,6 @@
 import { MovableDirectory } from './directories/movable-directory.ts';
 import { incomingMarkFile, type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
+import type { Journal } from './journal/journal.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import { TailBudget } from './log-tail.ts';
@@ -12,8 +13,8 @@ type LogRegistryOptions = Pick<
 
 /** The open logs of a broker. A log is in all of `#logs`, `#dataDirectoryOf` and `LogDirectory.logs`, or in none. */
 export class LogRegistry {
+  readonly onCheckpointDue: () => void;
   readonly #options: LogRegistryOptions;
-  readonly #onCheckpointDue: () => void;
   readonly #tailBudget: TailBudget;
   /** Keyed by `keyOf`. */
   readonly #logs = new Map<string, PartitionLog>();
@@ -26,10 +27,11 @@ export class LogRegistry {
     logStartMoved: async (log, offset) => this.dataDirectoryOf(log)?.logStartMoved(log, offset),
     marksChanged: async (log) => this.dataDirectoryOf(log)?.marksChanged(log),
   };
+  readonly #journalOf = (log: PartitionLog): Journal | undefined => this.dataDirectoryOf(log)?.journal;
 
   constructor(options: LogRegistryOptions, onCheckpointDue: () => void) {
     this.#options = options;
-    this.#onCheckpointDue = onCheckpointDue;
+    this.onCheckpointDue = onCheckpointDue;
     this.#tailBudget = new TailBudget(options.tailBytesMax);
   }
 
@@ -84,7 +86,8 @@ export class LogRegistry {
         wasCleanShutdown: dataDirectory.cleanShutdown !== undefined && !options.files?.includes(incomingMarkFile),
         tailBudget: this.#tailBudget,
         checkpoints: several === undefined ? dataDirectory : this.#checkpoints,
-        onCheckpointDue: this.#onCheckpointDue,
+        journalOf: this.#journalOf,
+        onCheckpointDue: this.onCheckpointDue,
         onFailure: (error) => isOpen && onFailure(log, error),
         onDamage: (damage) => isOpen && onDamage?.(log, damage),
       },

@@ -40,12 +40,14 @@ export class LogTruncation {
     }
     // The batch at the truncation point starts below the log start offset, so no readable record is left (L3).
     if (plan.offset < bounds.logStartOffset) return this.truncateFully(bounds.logStartOffset);
+    await this.#parts.endLease();
     await checkpoints.recoveryPointLowered(plan.offset);
     await producers.removeAbove(plan.offset);
     await this.#parts.aborted.removeFrom(segment);
     bounds.truncations++;
     bounds.logEndOffset = plan.offset;
     bounds.flushedOffset = Math.min(bounds.flushedOffset, plan.offset);
+    bounds.syncedOffset = Math.min(bounds.syncedOffset, plan.offset);
     this.#parts.tail.truncateTo(plan.offset);
     this.#parts.leaderEpochs.truncateFromEnd(plan.offset);
     await segments.removeAfter(segment);
@@ -58,7 +60,8 @@ export class LogTruncation {
   }
 
   async truncateFully(offset: number): Promise<void> {
-    const { bounds, segments, leaderEpochs, producers, checkpoints } = this.#parts;
+    const { bounds, segments, leaderEpochs, producers, checkpoints, endLease } = this.#parts;
+    await endLease();
     await checkpoints.recoveryPointLowered(Math.min(offset, bounds.logStartOffset));
     // The new log start offset is saved before the files are removed. Segments below it that reappear after a crash
     // then count as deleted, and a log without files does not start above it.
@@ -68,6 +71,7 @@ export class LogTruncation {
     bounds.logStartOffset = offset;
     bounds.logEndOffset = offset;
     bounds.flushedOffset = offset;
+    bounds.syncedOffset = offset;
     leaderEpochs.clear();
     await producers.clear();
     await this.#parts.aborted.removeFrom(segments.snapshot()[0] as Segment);

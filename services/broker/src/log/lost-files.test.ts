@@ -90,7 +90,9 @@ async function usedLog(isCompacted: boolean, how: Stop) {
 
 async function copyOf({ world: { config }, files }: { world: LogWorld; files: Files }): Promise<LogWorld> {
   const world = new LogWorld('copy', config);
-  await world.complete(world.node.runtime.disk.makeDirectory(`${dataDirectory}/topic-0`));
+  for (const directory of new Set([...files.keys()].map((path) => path.slice(0, path.lastIndexOf('/'))))) {
+    await world.complete(world.node.runtime.disk.makeDirectory(directory));
+  }
   for (const [path, content] of files) world.node.disk.writeAtRest(path, content);
   return world;
 }

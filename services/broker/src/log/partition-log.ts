@@ -3,6 +3,8 @@ import { currentPath } from './directories/movable-directory.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
 import { FollowerAppender } from './follower-appender.ts';
 import { GroupCommit } from './group-commit.ts';
+import type { Journal } from './journal/journal.ts';
+import { JournalLink } from './journal/journal-link.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
 import type { LogBounds } from './log-bounds.ts';
 import type { LogConfig } from './log-config.ts';
@@ -34,6 +36,8 @@ export interface PartitionLogOptions extends RecoveryOptions {
   readonly config: LogConfig;
   readonly tailBudget: TailBudget;
   readonly checkpoints: LogCheckpoints;
+  /** Returns the journal of the data directory that the log is in. */
+  readonly journalOf?: (log: PartitionLog) => Journal | undefined;
   /** Called when a segment was rolled, or when a follower has learned that its log is compacted. */
   readonly onCheckpointDue?: () => void;
   /** Called once, when a write or sync has failed permanently (row 56). */
@@ -62,8 +66,8 @@ export interface LogCheckpoints {
  * The log of one partition: segments of record batches, with the newest batches also cached in memory. This class
  * appends and reads. `lifecycle` rolls, truncates and deletes segments, and `LogBounds` describes the offsets.
  *
- * Appends are synchronous and write to the page cache. `flush` makes them durable, with one sync for all waiting
- * callers. There is one writer, and reads can run at any time. A truncation must be awaited before the next append.
+ * Appends are synchronous and write to the page cache. `commit` and `flush` make them durable. There is one writer, and
+ * reads can run at any time. A truncation must be awaited before the next append.
  */
 export class PartitionLog {
   readonly topic: string;
@@ -91,6 +95,7 @@ export class PartitionLog {
   readonly #bounds: LogBounds;
   readonly #reader: LogReader;
   readonly #durability: LogDurability;
+  readonly #journal: JournalLink;
 
   private constructor(options: PartitionLogOptions, recovered: RecoveredLog) {
     this.#options = options;
@@ -120,7 +125,7 @@ export class PartitionLog {
       health,
     });
     const { logStartOffset, logEndOffset } = recovered;
-    this.#bounds = { logStartOffset, logEndOffset, flushedOffset: 0, truncations: 0 };
+    this.#bounds = { logStartOffset, logEndOffset, flushedOffset: 0, syncedOffset: 0, truncations: 0 };
     this.#tail = new LogTail(options.tailBudget);
     this.#commit = new GroupCommit(() => this.#durability.sync());
     const parts: LogParts = {
@@ -133,9 +138,13 @@ export class PartitionLog {
       producers: this.#producers,
       compactionMark: recovered.compactionMark,
       logStartMark: recovered.logStartMark,
+      endLease: () => this.#journal.endLease(),
       fail: (cause) => this.#fail(cause),
     };
-    this.#durability = new LogDurability(parts);
+    const commit = this.#commit;
+    const journal = (): Journal | undefined => options.journalOf?.(this);
+    this.#journal = new JournalLink(parts, { disk, directory, commit, journal }, recovered.leaseMarks);
+    this.#durability = new LogDurability(parts, this.#journal);
     this.#reader = new LogReader({ ...parts, logger: options.logger });
     this.committed = new CommittedReader({
       bounds: this.#bounds,
@@ -144,7 +153,6 @@ export class PartitionLog {
       undecided: this.producers.transactions,
     });
     const config = (): LogConfig => this.#config;
-    const commit = this.#commit;
     this.followerAppender = new FollowerAppender(parts, {
       directory,
       config,
@@ -235,7 +243,7 @@ export class PartitionLog {
    * failed or closed.
    */
   get recoveryPoint(): number | undefined {
-    return this.state.kind === 'open' && !this.lifecycle.isTruncating ? this.#bounds.flushedOffset : undefined;
+    return this.state.kind === 'open' && !this.lifecycle.isTruncating ? this.#bounds.syncedOffset : undefined;
   }
 
   /** The leader epoch of the last batch or the last assigned epoch, or -1 if there is neither. */
@@ -252,9 +260,14 @@ export class PartitionLog {
     return this.#segments.sizeBytes;
   }
 
-  /** Whether all records are durable and no segment file is open. The next use opens the file by name. */
+  /** Whether all records are durable without the journal. */
+  get isSynced(): boolean {
+    return this.#bounds.syncedOffset === this.#bounds.logEndOffset;
+  }
+
+  /** Whether the log is synced and no segment file is open. The next use opens the file by name. */
   get isIdle(): boolean {
-    return this.#bounds.flushedOffset === this.#bounds.logEndOffset && !this.#segments.hasOpenFile;
+    return this.isSynced && !this.#segments.hasOpenFile;
   }
 
   get segmentsCount(): number {
@@ -329,16 +342,27 @@ export class PartitionLog {
   }
 
   /**
-   * Resolves when all earlier appends are durable. Rejects with `StorageError`. Once the log has failed, every call
-   * rejects.
+   * Advances `flushedOffset` in the cheapest way, which is usually a sync of the journal that all logs share. The
+   * caller repeats the call until the offset is high enough. Rejects with `StorageError`.
+   */
+  commit(): Promise<void> {
+    return this.#journal.commit();
+  }
+
+  /**
+   * Resolves when all earlier appends are durable in the log's own files. Rejects with `StorageError`. Once the log has
+   * failed, every call rejects.
    */
   flush(): Promise<void> {
     return this.#commit.flush();
   }
 
-  /** Runs `work` while no sync, truncation or deletion of segments is in progress. */
+  /** Runs `work` while no sync, truncation or deletion of segments is in progress, and the log needs no journal. */
   betweenSyncs<Result>(work: () => Promise<Result>): Promise<Result> {
-    return this.#commit.exclusive(work);
+    return this.#commit.exclusive(async () => {
+      await this.#journal.endLease().catch((error: unknown) => Promise.reject(this.#fail(error)));
+      return work();
+    });
   }
 
   /** Reads synchronously from memory. Returns undefined if the caller must use `read` instead. */
@@ -383,12 +407,18 @@ export class PartitionLog {
         await this.flush();
         await this.#commit.exclusive(() => this.#durability.beforeCleanStop());
       }
+      if (this.isSynced) await this.#journal.leave();
     } finally {
       await this.abandon();
     }
   }
 
-  /** Closes the files without a flush, because the topic was deleted or the disk failed. */
+  /** Like `abandon`, but also gives up the records in the journal, because the log is deleted or quarantined. */
+  async discard(): Promise<void> {
+    await Promise.all([this.#journal.release(), this.abandon()]);
+  }
+
+  /** Closes the files without a flush. The next start recovers the log as after a crash. */
   async abandon(): Promise<void> {
     this.#health.closed();
     this.#tail.clear();
@@ -418,6 +448,7 @@ export class PartitionLog {
     assert(active.nextOffset === nextOffset, `the segment ends at ${active.nextOffset}, not ${nextOffset} (L1)`);
     this.#bounds.logEndOffset = nextOffset;
     this.#aborted.add(this.producers.appended(records, this.#options.clock.wallMs()));
+    this.#journal.appended(records, this.#config['flush.before.ack']);
   }
 
   #fail(cause: unknown): Error {

@@ -11,6 +11,7 @@ import {
   writeDamageMark,
 } from './files/damage-mark.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
+import { isLeaseMark } from './journal/journal-lease.ts';
 import { LeaderEpochs, leaderEpochFile } from './leader-epochs.ts';
 import { isLeftover } from './leftover-files.ts';
 import type { LogConfig } from './log-config.ts';
@@ -65,6 +66,8 @@ export interface RecoveredLog {
   readonly compactionMark: CompactionMark;
   readonly logStartMark: LogStartMark;
   readonly abortMark: AbortMark;
+  /** The marker files of journal leases that a crash has interrupted. */
+  readonly leaseMarks: readonly string[];
   readonly logStartOffset: number;
   /** The offset after the last valid batch. For a damaged log, this is the offset of the damage. */
   readonly logEndOffset: number;
@@ -138,7 +141,7 @@ async function recoverSegments(
   });
   const logStartMark = LogStartMark.among(names, disk, directory);
   const abortMark = AbortMark.among(names, disk, directory);
-  const marks = { compactionMark, logStartMark, abortMark };
+  const marks = { compactionMark, logStartMark, abortMark, leaseMarks: names.filter(isLeaseMark) };
   const startSources = {
     marked: logStartMark.offset,
     checkpointed: options.logStartOffset,
@@ -199,7 +202,10 @@ interface RecoveryInput extends RecoveryOptions {
   readonly isLogStartMarked: boolean;
 }
 
-type RecoveredSegments = Omit<RecoveredLog, 'producers' | 'compactionMark' | 'logStartMark' | 'abortMark'>;
+type RecoveredSegments = Omit<
+  RecoveredLog,
+  'producers' | 'compactionMark' | 'logStartMark' | 'abortMark' | 'leaseMarks'
+>;
 
 class Recovery {
   readonly #options: RecoveryInput;

@@ -32,7 +32,7 @@ export class LogSync {
     const { log } = this.#options;
     if (this.#isRunning || log.state.kind !== 'open') return;
     this.#isRunning = true;
-    log.flush().then(this.#done, this.#failed);
+    log.commit().then(this.#done, this.#failed);
   };
 
   readonly #done = (): void => {

@@ -133,7 +133,7 @@ describe('a follower sends the changes to its leader', () => {
     await follower.respond({ partition: 1, fetchOffset: 0, records: [records(0)] });
     await follower.run(100);
     follower.takeRequests();
-    (follower.partitions[1] as Partition).log.flush = () => new Promise(() => {});
+    (follower.partitions[1] as Partition).log.commit = () => new Promise(() => {});
     await follower.respond({ partition: 1, fetchOffset: 1, records: [records(1)] });
     expect(follower.takeRequests()).toEqual([]);
     await follower.run(200);

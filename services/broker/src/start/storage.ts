@@ -59,6 +59,7 @@ export async function openStorage(
     clusterId,
     defaultConfig: config.topicDefaults,
     tailBytesMax: config['log.memory.bytes'],
+    journalBytes: config['log.journal.bytes'],
     checkpointIntervalMs: config['log.flush.offset.checkpoint.interval.ms'],
     retentionIntervalMs: config['log.retention.check.interval.ms'],
     get producerIdExpirationMs() {

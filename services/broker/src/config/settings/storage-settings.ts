@@ -36,6 +36,12 @@ export const storageSettings = {
     min: 0,
     doc: 'Memory for the newest batches of the partitions that the broker leads, in bytes. Followers and consumers that keep up read from it.',
   },
+  'log.journal.bytes': {
+    type: 'long',
+    default: 256 * mebibyte,
+    min: 0,
+    doc: 'Maximum size of the journal of each data directory, in bytes. The journal makes the small appends of all partitions durable with one sync. It takes at least 8 KiB and otherwise at most 1/32 of the disk. With 0, there is no journal, and each log syncs its own files.',
+  },
   'log.flush.offset.checkpoint.interval.ms': {
     type: 'long',
     default: 60_000,

@@ -87,14 +87,21 @@ export class DirectoryStartup {
   }
 
   async #open(path: string): Promise<LogDirectory> {
-    const {
-      runtime: { disk, random },
+    const { options, directories, registry } = this.#parts;
+    const { runtime, logger, brokerId, clusterId, journalBytes } = options;
+    const directory = await LogDirectory.open({
+      disk: runtime.disk,
+      random: runtime.random,
+      clock: runtime.clock,
       logger,
+      path,
       brokerId,
       clusterId,
-    } = this.#parts.options;
-    const directory = await LogDirectory.open({ disk, random, logger, path, brokerId, clusterId });
-    this.#parts.directories.add(directory);
+      journalBytes,
+      onCheckpointDue: registry.onCheckpointDue,
+      onFailure: (error) => directories.at(path) && directories.failed(error),
+    });
+    directories.add(directory);
     return directory;
   }
 

@@ -4,6 +4,8 @@ import { readIfExists } from './checkpoint-file.ts';
 export const partitionMetadataFile = 'partition.metadata';
 /** Marks the target of a move between data directories until the original is gone. */
 export const incomingMarkFile = 'incoming';
+/** See `createJournalDirectory`. No partition has this name, because partition numbers have no leading zero. */
+export const journalDirectoryName = 'journal-format-03';
 
 /**
  * The suffix of deleted partitions. A directory is renamed before it is removed, so that a crash cannot leave half a
@@ -39,7 +41,7 @@ export function classifyName(name: string): DirectoryKind {
   if (/\.[0-9a-f]{32}-stray$/.test(name)) return { kind: 'stray' };
   if (/\.[0-9a-f]{32}-future$/.test(name)) return { kind: 'future' };
   const match = /^([a-zA-Z0-9._-]{1,249})-(\d{1,10})$/.exec(name);
-  if (match === null) return { kind: 'other' };
+  if (match === null || name === journalDirectoryName) return { kind: 'other' };
   return { kind: 'partition', topic: match[1] as string, partition: Number(match[2]) };
 }
 

@@ -57,6 +57,7 @@ export class CompactionMark {
   #unsynced: DiskFile | undefined;
   /** `required`: the records of the log do not count as durable until the content is written. */
   #change: 'none' | 'optional' | 'required' = 'none';
+  #isWriting = false;
 
   private constructor(disk: Disk, directory: string, content: Content) {
     this.#disk = disk;
@@ -180,6 +181,11 @@ export class CompactionMark {
     return this.#change !== 'none';
   }
 
+  /** Whether the file is current. Unlike `isUnsaved`, it accounts for a write that is in progress. */
+  get isDurable(): boolean {
+    return !this.isUnsaved && !this.#isWriting;
+  }
+
   /** Makes the content durable. Throws `DiskError`; with code `full` only if an offset was raised. */
   save(): Promise<void> {
     return this.#change === 'required' ? this.#write() : ignoreFullDisk(this.#write());
@@ -189,12 +195,15 @@ export class CompactionMark {
     const change = this.#change;
     if (change === 'none') return;
     this.#change = 'none';
+    this.#isWriting = true;
     try {
       await this.#disk.replaceFile(pathIn(this.#directory), encodeCheckedJson(this.#content));
     } catch (error) {
       if (change === 'required') this.#change = change;
       else this.#noteOptionalChange();
       throw error;
+    } finally {
+      this.#isWriting = false;
     }
   }
 

@@ -88,9 +88,19 @@ export class SegmentList {
     this.#isDirectoryDirty = false;
   }
 
-  /** Makes all batches and file names durable. Older segments come first, so that there is never a gap on disk. */
-  async sync(): Promise<void> {
+  /** Called when another file of the directory was created or removed. The next sync makes that durable. */
+  namesChanged(): void {
+    this.#isDirectoryDirty = true;
+  }
+
+  /** Older segments come first, so that there is never a gap on disk. */
+  async syncBatches(): Promise<void> {
     for (const segment of this.#unsynced()) await segment.sync();
+  }
+
+  /** Makes all batches and file names durable. */
+  async sync(): Promise<void> {
+    await this.syncBatches();
     if (!this.#isDirectoryDirty) return;
     this.#isDirectoryDirty = false;
     await this.#syncDirectory();

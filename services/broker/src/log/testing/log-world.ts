@@ -38,6 +38,7 @@ export class LogWorld {
   directories = [dataDirectory];
   /** Memory for the newest batches: decides which reads are served from memory. */
   tailBytes = 1_000;
+  journalBytes = 131_072;
   cleaner: CleanerSettings = {
     backoffMs: 1_000_000,
     dedupeBufferBytes: 1_000_000,
@@ -84,6 +85,7 @@ export class LogWorld {
       clusterId: 'cluster',
       defaultConfig: this.config,
       tailBytesMax: this.tailBytes,
+      journalBytes: this.journalBytes,
       checkpointIntervalMs: 1_000_000,
       retentionIntervalMs: 1_000_000,
       cleaner: this.cleaner,

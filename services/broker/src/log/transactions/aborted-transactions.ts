@@ -93,6 +93,11 @@ export class AbortedTransactions {
     this.#unwritten.add(active);
   }
 
+  /** Whether records can count as durable without `persist`. */
+  get isDurable(): boolean {
+    return !this.#options.abortMark.isDirty;
+  }
+
   /**
    * Called before records count as durable. Writes the `AbortMark`, and the indexes of closed segments if the disk has
    * space. Throws `DiskError`.

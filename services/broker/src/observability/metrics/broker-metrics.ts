@@ -2,6 +2,7 @@ import type { Metrics } from '@naru/observability';
 import type { RequestBudget } from '../../listeners/limits/request-budget.ts';
 import type { ListenerSet } from '../../listeners/listener-set.ts';
 import type { CleanerCounts } from '../../log/compaction/cleaner.ts';
+import type { DataDirectories } from '../../log/directories/data-directories.ts';
 import type { HostedPartition } from '../../replication/hosted-partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { DataDisks } from '../data-disks.ts';
@@ -63,10 +64,10 @@ export function registerReplicaMetrics(metrics: Metrics, { replicas, publisher }
 
 /** Metrics of the write path to the disk. */
 export function registerDiskMetrics(metrics: Metrics, disk: DataDisks, replicas: ReplicaManager): void {
-  metrics.distribution('naru_disk_sync_seconds', 'Duration of a sync of a log file', 1_000, disk.syncMs);
+  metrics.distribution('naru_disk_sync_seconds', 'Duration of a sync of a log file or a journal', 1_000, disk.syncMs);
   metrics.distribution(
     'kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs',
-    'Duration of a sync of a log file, ms',
+    'Duration of a sync of a log file or a journal, ms',
     1,
     disk.syncMs,
   );
@@ -86,6 +87,34 @@ export function registerDiskMetrics(metrics: Metrics, disk: DataDisks, replicas:
       return total;
     },
   );
+}
+
+export function registerJournalMetrics(metrics: Metrics, directories: DataDirectories): void {
+  metrics.table({
+    labelNames: ['directory'],
+    rows: () => directories.online,
+    labelsOf: ({ path }) => [path],
+    columns: [
+      {
+        name: 'naru_journal_used_bytes',
+        kind: 'gauge',
+        help: 'Bytes of the journal that a restart after a crash would replay',
+        read: ({ journal }) => journal.usedBytes,
+      },
+      {
+        name: 'naru_journal_written_bytes_total',
+        kind: 'counter',
+        help: 'Bytes written to the journal',
+        read: ({ journal }) => journal.counts.writtenBytes,
+      },
+      {
+        name: 'naru_journal_overflows_total',
+        kind: 'counter',
+        help: 'Writes for which the journal had no space, so that each log synced its own segment',
+        read: ({ journal }) => journal.counts.overflows,
+      },
+    ],
+  });
 }
 
 /** Connections, and the memory of their requests. */

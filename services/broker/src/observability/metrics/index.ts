@@ -16,6 +16,7 @@ import {
   registerCleanerMetrics,
   registerConnectionMetrics,
   registerDiskMetrics,
+  registerJournalMetrics,
   registerReplicaMetrics,
 } from './broker-metrics.ts';
 import { registerClusterMetrics } from './cluster-metrics.ts';
@@ -63,6 +64,7 @@ export function registerMetrics(context: BrokerContext, parts: MeasuredParts): v
   registerReplicaMetrics(metrics, sources);
   registerDiskMetrics(metrics, parts.disk, replicas);
   registerDirectoryMetrics(metrics, parts.disk, parts.logs);
+  registerJournalMetrics(metrics, parts.logs.directories);
   registerCleanerMetrics(metrics, parts.logs.cleanerCounts);
   registerConnectionMetrics(metrics, parts.listeners, parts.front.budget);
   registerQuotaMetrics(metrics, parts.front.quotas);

@@ -1,0 +1,104 @@
+import type { Disk, DiskFile, Random } from '@naru/runtime';
+import { journalDirectoryName, partitionMetadataFile } from '../files/partition-directory.ts';
+import { blockBytes, type FrameBuilder, generationBytes } from './journal-format.ts';
+
+/** The largest step in which a file grows ahead of its frames. */
+const zeros = new Uint8Array(262_144);
+
+export function journalDirectoryIn(dataDirectory: string): string {
+  return `${dataDirectory}/${journalDirectoryName}`;
+}
+
+export function journalPathsIn(dataDirectory: string): readonly string[] {
+  return ['0', '1'].map((name) => `${journalDirectoryIn(dataDirectory)}/${name}.journal`);
+}
+
+/**
+ * Creates the directory of the journal unless it exists. Releases without a journal take it for a partition, and refuse
+ * the data directory because they cannot read its `partition.metadata`, which is a directory. A version number would
+ * not stop them: they rebuild a `meta.properties` or a manifest that they do not understand.
+ */
+export async function createJournalDirectory(disk: Disk, dataDirectory: string): Promise<void> {
+  const directory = journalDirectoryIn(dataDirectory);
+  if ((await disk.stat(`${directory}/${partitionMetadataFile}`)) !== undefined) return;
+  // Fails if the data directory has disappeared, which the next call would create again.
+  await disk.list(dataDirectory);
+  await disk.makeDirectory(directory);
+  await disk.makeDirectory(`${directory}/${partitionMetadataFile}`);
+}
+
+/**
+ * One use of a journal file, from its start. Files are overwritten, because the sync of a file that has grown must also
+ * write the file system's own metadata. All methods throw `DiskError`.
+ */
+export class JournalFile {
+  readonly path: string;
+  readonly #file: DiskFile;
+  readonly #generation: Uint8Array;
+  readonly #capacityBytes: number;
+  #usedBytes = 0;
+  #syncedBytes = 0;
+
+  private constructor(path: string, file: DiskFile, generation: Uint8Array, capacityBytes: number) {
+    this.path = path;
+    this.#file = file;
+    this.#generation = generation;
+    this.#capacityBytes = capacityBytes;
+  }
+
+  /** Creates the file, or durably discards its frames. */
+  static async empty(
+    { disk, random }: { readonly disk: Disk; readonly random: Random },
+    path: string,
+    capacityBytes: number,
+  ): Promise<JournalFile> {
+    const file = await disk.open(path, { create: true });
+    try {
+      if (file.size > capacityBytes) file.truncate(capacityBytes);
+      if (file.size > 0) {
+        file.writeAt(0, zeros.subarray(0, Math.min(blockBytes, file.size)));
+        await file.sync();
+      }
+      await disk.syncDirectory(path.slice(0, path.lastIndexOf('/')));
+      return new JournalFile(path, file, random.nextBytes(generationBytes), capacityBytes);
+    } catch (error) {
+      await file.close().catch(() => {});
+      throw error;
+    }
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  get usedShare(): number {
+    return this.#usedBytes / this.#capacityBytes;
+  }
+
+  get isDirty(): boolean {
+    return this.#syncedBytes < this.#usedBytes;
+  }
+
+  hasRoomFor(frame: FrameBuilder): boolean {
+    return this.#usedBytes + frame.sizeBytes <= this.#capacityBytes;
+  }
+
+  write(frame: FrameBuilder): void {
+    const file = this.#file;
+    const end = this.#usedBytes + frame.sizeBytes;
+    while (file.size < end) file.append([zeros.subarray(0, Math.min(end, this.#capacityBytes - file.size))]);
+    file.writeAt(this.#usedBytes, frame.encode(this.#generation, this.#syncedBytes));
+    this.#usedBytes = end;
+  }
+
+  async sync(): Promise<void> {
+    const usedBytes = this.#usedBytes;
+    await this.#file.sync();
+    this.#syncedBytes = usedBytes;
+  }
+
+  /** An error is irrelevant, because nothing depends on writes that were not synced. */
+  close(): Promise<void> {
+    return this.#file.close().catch(() => {});
+  }
+}

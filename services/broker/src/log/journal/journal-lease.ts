@@ -1,0 +1,83 @@
+import type { GroupCommit } from '../group-commit.ts';
+import { StorageError } from '../log-errors.ts';
+import type { LogParts } from '../log-parts.ts';
+import type { Segment } from '../segment/segment.ts';
+import { leaseIdBytes } from './journal-format.ts';
+
+const markSuffix = '.journalid';
+const markPattern = new RegExp(`^[0-9a-f]{${2 * leaseIdBytes}}\\${markSuffix}$`);
+
+/** The name of the marker file, in the partition directory, without which the entries of a lease are not replayed. */
+export function leaseMarkOf(leaseId: Buffer): string {
+  return leaseId.toString('hex') + markSuffix;
+}
+
+export function isLeaseMark(name: string): boolean {
+  return markPattern.test(name);
+}
+
+/**
+ * A period in which one log uses the journal. During a lease, the log only appends to its segments or deletes whole
+ * segments, so every entry of the lease stays true, and entries can be replayed in any order and any number of times.
+ * Every other change of the segments ends the lease first (`JournalLink.endLease`).
+ */
+export class JournalLease {
+  readonly id: Buffer;
+  /** `ending`: the journal no longer makes batches durable. `ended`: the log no longer needs its entries. */
+  state: 'active' | 'ending' | 'ended' = 'active';
+  /** The size of the entries since the last sync of the segments began. */
+  unsyncedBytes = 0;
+  /** The segment that was active during the last sync. Its name and the marker file are durable. */
+  namedSegment: Segment | undefined;
+  readonly #parts: LogParts;
+  readonly #commit: GroupCommit;
+  /** The journal has all batches from this offset to the log end. */
+  #startOffset: number;
+
+  constructor(id: Buffer, parts: LogParts, commit: GroupCommit) {
+    this.id = id;
+    this.#parts = parts;
+    this.#commit = commit;
+    this.#startOffset = parts.bounds.logEndOffset;
+  }
+
+  get endOffset(): number {
+    return this.#parts.bounds.logEndOffset;
+  }
+
+  /** Whether a sync of the journal makes the whole log durable. The journal has only batches, and no other files. */
+  get coversLog(): boolean {
+    const { bounds, segments, leaderEpochs, compactionMark, aborted } = this.#parts;
+    if (this.state !== 'active' || this.#startOffset > bounds.flushedOffset) return false;
+    if (this.namedSegment !== segments.active) return false;
+    return !leaderEpochs.isDirty && compactionMark.isDurable && aborted.isDurable;
+  }
+
+  /** Called when batches were appended that the journal does not have. */
+  bypassed(): void {
+    this.#startOffset = this.endOffset;
+  }
+
+  /** Called after a sync of the journal that began while the lease covered the log up to `offset`. */
+  committed(offset: number): void {
+    const { bounds, health } = this.#parts;
+    if (this.state !== 'active' || health.state.kind === 'failed') return;
+    bounds.flushedOffset = Math.max(bounds.flushedOffset, offset);
+  }
+
+  /** Whether the log depends on its entries below `offset`. */
+  needsEntriesBelow(offset: number): boolean {
+    return this.state !== 'ended' && this.#parts.bounds.syncedOffset < offset;
+  }
+
+  /** Syncs the segments. Rejects only if the log still needs its entries. */
+  async writeBack(): Promise<void> {
+    try {
+      await this.#commit.flush();
+    } catch (error) {
+      // A full disk fails only the steps after the sync of the segments, and a log that has lost a file is replaced.
+      const isIrrelevant = error instanceof StorageError && (error.code === 'full' || error.code === 'damaged');
+      if (!isIrrelevant && this.state !== 'ended') throw error;
+    }
+  }
+}

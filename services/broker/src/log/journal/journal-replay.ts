@@ -1,0 +1,144 @@
+import type { Logger } from '@naru/observability';
+import { batchHeaderBytes, readInt64 } from '@naru/record';
+import { type Disk, type DiskFile, isDiskError, joinBytes, releaseBytes } from '@naru/runtime';
+import { logSuffix, segmentName } from '../segment/segment.ts';
+import { journalPathsIn } from './journal-file.ts';
+import { blockBytes, decodeFrame, frameBytesMax, generationOf, type JournalEntry } from './journal-format.ts';
+import { isLeaseMark, leaseMarkOf } from './journal-lease.ts';
+
+/** The part of a file that is in memory at a time. Its entries for one segment share a write. */
+const windowBytes = 8 * frameBytesMax;
+
+/** A partition directory as startup has found it. */
+export interface ReplayTarget {
+  readonly directory: string;
+  readonly files: readonly string[];
+  readonly recoveryPoint: number;
+}
+
+/**
+ * Writes the entries of the journal into the segments again, before the logs are recovered. Recovery checks and syncs
+ * these bytes like all others after the recovery point.
+ *
+ * A journal that is missing, outdated, truncated or corrupt has fewer entries, but no wrong ones. A log may then end
+ * early, which elections tolerate (row 66), or have a hole, which recovery reports (row 57). Throws `DiskError`.
+ */
+export async function replayJournal(
+  { disk, logger }: { readonly disk: Disk; readonly logger: Logger },
+  dataDirectory: string,
+  targets: readonly ReplayTarget[],
+): Promise<void> {
+  // An operator's copy of a partition directory has the same marker file as the original.
+  const writers = new Map<string, SegmentWriter[]>();
+  for (const target of targets) {
+    for (const mark of target.files.filter(isLeaseMark)) {
+      writers.set(mark, [...(writers.get(mark) ?? []), new SegmentWriter(disk, target)]);
+    }
+  }
+  if (writers.size === 0) return;
+  const paths = journalPathsIn(dataDirectory);
+  for (const file of paths) {
+    const reason = await readJournal(disk, file, (entries) => {
+      for (const { leaseId, bytes } of entries) if (bytes.length === 0) writers.delete(leaseMarkOf(leaseId));
+    });
+    if (reason === undefined) continue;
+    logger.error({ file, reason }, 'the journal is damaged; after a power failure, logs may lack their last records');
+  }
+  const all = [...writers.values()].flat();
+  try {
+    for (const file of paths) {
+      await readJournal(disk, file, (entries) => {
+        for (const entry of entries) for (const each of writers.get(leaseMarkOf(entry.leaseId)) ?? []) each.add(entry);
+        for (const each of all) each.write();
+      });
+    }
+  } finally {
+    await Promise.all(all.map((each) => each.close()));
+  }
+  const bytes = all.reduce((sum, each) => sum + each.writtenBytes, 0);
+  logger.info({ path: dataDirectory, logs: all.length, bytes }, 'replayed the journal');
+}
+
+/** Visits the entries of all intact frames. Returns a description of the damage, if there is evidence of any. */
+async function readJournal(
+  disk: Disk,
+  path: string,
+  visit: (entries: readonly JournalEntry[]) => void,
+): Promise<string | undefined> {
+  if ((await disk.stat(path)) === undefined) return 'the file is missing';
+  const file = await disk.open(path);
+  try {
+    const generation = generationOf(await file.read(0, blockBytes));
+    if (generation === undefined) return undefined;
+    const buffer = Buffer.allocUnsafeSlow(Math.min(windowBytes, file.size));
+    let [intactBytes, syncedBytes] = [0, 0];
+    for (let start = 0, isLast = false; !isLast; ) {
+      const read = await file.read(start, buffer.length, buffer);
+      const window = Buffer.from(read.buffer, read.byteOffset, read.length);
+      isLast = window.length < windowBytes;
+      const entries: JournalEntry[] = [];
+      let at = 0;
+      while (at < window.length - (isLast ? 0 : frameBytesMax)) {
+        const frame = decodeFrame(window, at, generation);
+        if (frame !== undefined) {
+          if (start + at === intactBytes) intactBytes += frame.sizeBytes;
+          syncedBytes = frame.syncedBytes;
+          for (const entry of frame.entries) entries.push(entry);
+        }
+        at += frame?.sizeBytes ?? blockBytes;
+      }
+      visit(entries);
+      start += at;
+    }
+    // A power failure can tear only frames that were not synced.
+    return intactBytes < syncedBytes ? `the synced frame at position ${intactBytes} is corrupt` : undefined;
+  } finally {
+    await file.close();
+  }
+}
+
+/** Joins the adjacent entries of one log, and writes them to its segments. */
+class SegmentWriter {
+  writtenBytes = 0;
+  readonly #disk: Disk;
+  readonly #target: ReplayTarget;
+  readonly #files = new Map<number, DiskFile>();
+  #chunks: Uint8Array[] = [];
+  #baseOffset = -1;
+  #end = 0;
+
+  constructor(disk: Disk, target: ReplayTarget) {
+    this.#disk = disk;
+    this.#target = target;
+  }
+
+  add({ baseOffset, position, bytes }: JournalEntry): void {
+    if (bytes.length < batchHeaderBytes || readInt64(bytes, 0) < this.#target.recoveryPoint) return;
+    if (baseOffset !== this.#baseOffset || position !== this.#end) this.write();
+    this.#chunks.push(bytes);
+    this.#baseOffset = baseOffset;
+    this.#end = position + bytes.length;
+  }
+
+  write(): void {
+    if (this.#chunks.length === 0) return;
+    const bytes = joinBytes(this.#chunks);
+    this.#chunks = [];
+    const path = `${this.#target.directory}/${segmentName(this.#baseOffset)}${logSuffix}`;
+    try {
+      const file = this.#files.get(this.#baseOffset) ?? this.#disk.openNow(path);
+      this.#files.set(this.#baseOffset, file);
+      file.writeAt(this.#end - bytes.length, bytes);
+      this.writtenBytes += bytes.length;
+    } catch (error) {
+      // Retention has deleted the segment, or it was too new to have a durable record. Recovery detects any other loss.
+      if (!isDiskError(error, 'not-found')) throw error;
+    } finally {
+      releaseBytes(bytes);
+    }
+  }
+
+  async close(): Promise<void> {
+    for (const file of this.#files.values()) await file.close();
+  }
+}

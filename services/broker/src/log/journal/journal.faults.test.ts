@@ -1,0 +1,72 @@
+import { sleep } from '@naru/runtime';
+import { SeededRandom } from '@naru/runtime/simulated';
+import { expect, test } from 'vitest';
+import { LogManager } from '../log-manager.ts';
+import type { PartitionLog } from '../partition-log.ts';
+import { append, commit, JournalWorld } from '../testing/journal-world.ts';
+import { batch, readAll } from '../testing/log-world.ts';
+
+/** What one log must contain: the first `committed` batches, and nothing but `batches`. Each has one record. */
+interface Model {
+  readonly topic: string;
+  batches: Buffer[];
+  committed: number;
+}
+
+async function changeLog(world: JournalWorld, log: PartitionLog, model: Model, random: SeededRandom): Promise<void> {
+  const { timers } = world.node.runtime;
+  await log.assignEpoch(log.latestEpoch + 1, log.logEndOffset);
+  for (;;) {
+    if (random.chance(0.03)) {
+      const offset = Math.max(0, log.logEndOffset - random.nextInt(6));
+      model.committed = Math.min(model.committed, offset);
+      await log.lifecycle.truncateTo(offset);
+      model.batches.length = offset;
+      await log.assignEpoch(log.latestEpoch + 1, offset);
+    }
+    if (random.chance(0.03)) await log.assignEpoch(log.latestEpoch + 1, log.logEndOffset, { mayDefer: true });
+    if (random.chance(0.02) && model.batches.length > 0) log.lifecycle.rollWhenOld(Number.MAX_SAFE_INTEGER);
+    model.batches.push(append(log, batch(1, { valueBytes: random.chance(0.03) ? 33_000 : random.nextInt(300) })));
+    if (random.chance(0.5)) await commit(log);
+    else await Promise.race([log.commit(), sleep(timers, random.nextFloat())]);
+    model.committed = log.flushedOffset;
+  }
+}
+
+test.each(Array.from({ length: 20 }, (_, seed) => seed))(
+  'rows 76, 77: concurrent logs keep their committed batches and regain no truncated batch (seed %i)',
+  async (seed) => {
+    const random = new SeededRandom(`journal ${seed}`);
+    const world = new JournalWorld(seed);
+    world.journalBytes = 16_384 << (seed % 5);
+    const models = [...'abc'].map((topic): Model => ({ topic, batches: [], committed: 0 }));
+    let replayedCount = 0;
+    for (let run = 0; run < 8; run++) {
+      await world.start();
+      const logs: PartitionLog[] = [];
+      for (const model of models) {
+        const log = await world.log(model.topic, model.topic.repeat(22));
+        expect(log.logEndOffset).toBeGreaterThanOrEqual(model.committed);
+        expect(log.damage?.beyondRecoveryPoint ?? log.damage === undefined).toBe(true);
+        if (log.damage !== undefined) await world.complete(log.lifecycle.truncateTo(log.logEndOffset));
+        model.batches = model.batches.slice(0, log.logEndOffset);
+        expect((await readAll(world, log)).equals(Buffer.concat(model.batches))).toBe(true);
+        logs.push(log);
+      }
+      for (const [i, log] of logs.entries()) void changeLog(world, log, models[i] as Model, random);
+      await world.simulation.runFor(30 * random.nextFloat());
+      if (random.chance(0.5)) void world.manager.checkpoint();
+      await world.simulation.runFor(30 * random.nextFloat());
+      replayedCount += logs.filter((log) => log.flushedOffset > (log.recoveryPoint ?? Infinity)).length;
+      if (random.chance(0.3)) {
+        world.node.crash();
+        world.node.restart();
+        void LogManager.open(world.managerOptions());
+        await world.simulation.runFor(10 * random.nextFloat());
+      }
+      world.node.losePower({ unsynced: random.chance(0.5) ? 'lost' : 'random' });
+    }
+    expect(world.failures).toEqual([]);
+    expect(replayedCount).toBeGreaterThan(0);
+  },
+);

@@ -1,0 +1,47 @@
+import type { Mutant } from './mutant.ts';
+
+const log = 'services/broker/src/log/';
+
+type Rule = readonly [name: string, file: string, line: string, wrong: string];
+
+const durability: readonly Rule[] = [
+  ["skip-the-replay","log-loader.ts","if (directory.cleanShutdown === undefined)","if (false)"],
+  ["commit-before-the-journal-is-synced","journal/journal.ts","await synced;","synced.catch(() => {});"],
+  ["commit-appends-from-during-the-sync","journal/journal.ts","for (const [lease, offset] of this.#targets) lease.committed(offset);","for (const [lease, offset] of this.#targets) lease.committed(lease.endOffset);"],
+  ["commit-a-frame-that-was-not-written","journal/journal.ts","for (const lease of this.#joined) lease.bypassed();",""],
+  ["commit-beyond-a-bypassed-append","journal/journal-lease.ts","if (this.state !== 'active' || this.#startOffset > bounds.flushedOffset) return false;","if (this.state !== 'active' || false) return false;"],
+  ["commit-in-a-segment-without-a-name","journal/journal-lease.ts","if (this.namedSegment !== segments.active) return false;",""],
+  ["commit-without-the-leader-epoch","journal/journal-lease.ts","return !leaderEpochs.isDirty && compactionMark.isDurable && aborted.isDurable;","return true && compactionMark.isDurable && aborted.isDurable;"],
+  ["commit-without-the-compaction-mark","journal/journal-lease.ts","return !leaderEpochs.isDirty && compactionMark.isDurable && aborted.isDurable;","return !leaderEpochs.isDirty && true && aborted.isDurable;"],
+  ["commit-without-the-abort-mark","journal/journal-lease.ts","return !leaderEpochs.isDirty && compactionMark.isDurable && aborted.isDurable;","return !leaderEpochs.isDirty && compactionMark.isDurable && true;"],
+  ["begin-a-lease-without-a-durable-mark","journal/journal-link.ts","segments.namesChanged();",""],
+  ["end-a-lease-without-a-sync","journal/journal-link.ts","await segments.syncBatches();",""],
+  ["reuse-a-journal-file-without-write-back","journal/write-back.ts","if (!lease.needsEntriesBelow(endOffset)) return;","return;"],
+  ["reuse-a-journal-file-after-a-failed-sync","journal/write-back.ts","if (this.#failure !== undefined) throw this.#failure;",""],
+  ["remove-a-journal-that-is-needed","log-manager.ts","const isEmpty = isDrained && (await succeeds(() => directory.journal.remove()));","const isEmpty = (await succeeds(() => directory.journal.remove()));"],
+  ["keep-a-journal-after-a-clean-shutdown","log-manager.ts","const isEmpty = isDrained && (await succeeds(() => directory.journal.remove()));","const isEmpty = isDrained && (await succeeds(() => directory.journal.close()));"],
+  ["trust-a-clean-shutdown-beside-a-journal","log-directory.ts","const clean = isLatest && (await disk.stat(journalDirectoryIn(path))) === undefined ? marker : undefined;","const clean = isLatest && true ? marker : undefined;"],
+  ["checkpoint-a-journaled-offset","partition-log.ts","return this.state.kind === 'open' && !this.lifecycle.isTruncating ? this.#bounds.syncedOffset : undefined;","return this.state.kind === 'open' && !this.lifecycle.isTruncating ? this.#bounds.flushedOffset : undefined;"],
+  ["move-a-log-during-its-lease","partition-log.ts","await this.#journal.endLease().catch((error: unknown) => Promise.reject(this.#fail(error)));","await Promise.resolve().catch((error: unknown) => Promise.reject(this.#fail(error)));"],
+  ["let-the-journal-grow","journal/journal-space.ts","const totalBytes = Math.min(journalBytes, diskShareMax * (await disk.totalBytes(path)));","const totalBytes = Math.min(2 ** 30, diskShareMax * (await disk.totalBytes(path)));"],
+];
+
+const replay: readonly Rule[] = [
+  ["truncate-during-a-lease","log-truncation.ts","await this.#parts.endLease();",""],
+  ["empty-a-log-during-its-lease","log-truncation.ts","await endLease();",""],
+  ["compact-during-a-lease","log-cleanup.ts","await this.#parts.endLease();",""],
+  ["delete-a-log-during-its-lease","log-lifecycle.ts","await log.discard();","await log.abandon();"],
+  ["keep-a-lease-after-a-crash","log-durability.ts","await this.#journal.endLease();",""],
+  ["keep-the-mark-of-an-ended-lease","journal/journal-link.ts","await this.leave();","await this.release();"],
+  ["replay-a-revoked-lease","journal/journal-replay.ts","for (const { leaseId, bytes } of entries) if (bytes.length === 0) writers.delete(leaseMarkOf(leaseId));","for (const { leaseId, bytes } of entries) if (false) writers.delete(leaseMarkOf(leaseId));"],
+  ["keep-the-frames-of-an-earlier-run","journal/journal-file.ts","if (file.size > 0) {","if (false) {"],
+  ["replay-a-corrupt-frame","journal/journal-format.ts","if (checksum !== bytes.readUInt32BE(at + frameLayout.checksum)) return undefined;","if (false) return undefined;"],
+];
+
+function mutantsOf(rules: readonly Rule[], guard: string): Mutant[] {
+  const test = `${log}journal/journal.test.ts`;
+  return rules.map(([name, file, line, wrong]) => ({ name, file: log + file, line, wrong, guard, test }));
+}
+
+/** Wrong rules of the journal. */
+export const journalMutants: readonly Mutant[] = [...mutantsOf(durability, 'row 76'), ...mutantsOf(replay, 'row 77')];
