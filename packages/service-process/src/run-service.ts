@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { setFlagsFromString } from 'node:v8';
 import {
   ConfigError,
   type ConfigInput,
@@ -18,6 +17,7 @@ import { createLogger, type Logger, type LogLevel, type LogThreshold, Metrics, t
 import { type Address, formatAddress, type Runtime, type Timer } from '@naru/runtime';
 import { createNodeRuntime, ignoreNodeDirectory } from '@naru/runtime/node';
 import { parseArguments, type ServiceArguments } from './arguments.ts';
+import { limitHeapGrowth } from './heap-growth.ts';
 import { LogOutput } from './log-output.ts';
 import { budgetOpenFiles } from './open-files.ts';
 import { PidFile } from './pid-file.ts';
@@ -112,15 +112,14 @@ export async function runService<Config>(
       ...(service.remarksOn?.(config) ?? []),
       ...remarksOnJava(process.env, { readsJaas: options.readsEnvironment && 'parseWithEnvironment' in service }),
     ];
-    // By default, V8 lets garbage grow to three times the live heap, and that memory stays resident. Node does not
-    // accept this option in NODE_OPTIONS.
-    setFlagsFromString('--heap-growing-percent=25');
+    const heapGrowth = limitHeapGrowth(runtime.timers);
     const metrics = new Metrics();
     const load = measureProcess(metrics, runtime);
     try {
       return await runProcess(service, runtime, config, { remarks, isSupervised, streams, metrics, load });
     } finally {
       load.stop();
+      heapGrowth.cancel();
     }
   } catch (error) {
     reportFailure(service.name, { isSupervised, streams }, linesOf(error));

@@ -1,0 +1,23 @@
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import type { Timer, Timers } from '@naru/runtime';
+
+const intervalMs = 5_000;
+const smallHeapBytesMax = 80 * 1_048_576;
+
+/**
+ * Limits the garbage that V8 accumulates between full collections, which by default is three times the live heap and
+ * stays resident. V8 accepts the limit only as a percentage. The percentage that suits a large heap would make a busy
+ * process with a small heap run a full collection every second. Node does not accept this option in NODE_OPTIONS.
+ */
+export function limitHeapGrowth(timers: Timers): Timer {
+  let timer: Timer | undefined;
+  let percent = 0;
+  const adjust = (): void => {
+    const wanted = getHeapStatistics().used_heap_size < smallHeapBytesMax ? 100 : 25;
+    if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
+    percent = wanted;
+    timer = timers.after(intervalMs, adjust);
+  };
+  adjust();
+  return { cancel: () => timer?.cancel() };
+}
