@@ -47,6 +47,8 @@ export class MessageReader extends BinaryReader {
   #depth = 0;
   #messagesLeft = nestedMessagesMax;
   #varintsLeft = varintsMax;
+  /** Lists of partitions repeat their topic. A reused string costs no memory, and maps need not hash it again. */
+  #lastString = '';
 
   constructor() {
     super(nothing);
@@ -131,6 +133,10 @@ export class MessageReader extends BinaryReader {
     const bytes = this.#bytes;
     const from = this.pos;
     if (length <= shortStringBytes && from + length <= bytes.length) {
+      if (isAt(bytes, from, length, this.#lastString)) {
+        this.pos = from + length;
+        return this.#lastString;
+      }
       let text = '';
       let index = from;
       const end = from + length;
@@ -141,12 +147,19 @@ export class MessageReader extends BinaryReader {
       }
       if (index === end) {
         this.pos = end;
+        this.#lastString = text;
         return text;
       }
     }
     this.pos = start;
     return super.string(strict);
   }
+}
+
+function isAt(bytes: Uint8Array, from: number, length: number, ascii: string): boolean {
+  if (length !== ascii.length) return false;
+  for (let index = 0; index < length; index += 1) if (bytes[from + index] !== ascii.charCodeAt(index)) return false;
+  return true;
 }
 
 const asciiCharacters = Array.from({ length: 128 }, (_, code) => String.fromCharCode(code));

@@ -1,5 +1,5 @@
 import { batchLayout, readInt32, readInt64 } from '@naru/record';
-import { Fifo, joinBytes, releaseBytes, retainAll, retainBytes } from '@naru/runtime';
+import { Fifo, joinBytes, releaseBytes, retainAll, retainBytes, takeBytes } from '@naru/runtime';
 import type { FetchedBatches } from './log-types.ts';
 
 /**
@@ -41,7 +41,7 @@ export class TailBudget {
   readonly #bytesMax: number;
   #usedBytes = 0;
   readonly #queue = new Fifo<TailEntry>();
-  #slab = noBytes;
+  #slab: Uint8Array = noBytes;
   #slabUsed = 0;
 
   constructor(bytesMax: number) {
@@ -54,7 +54,8 @@ export class TailBudget {
 
   copyOf(bytes: Uint8Array): Uint8Array {
     if (this.#slabUsed + bytes.length > this.#slab.length) {
-      this.#slab = new Uint8Array(slabBytes);
+      releaseBytes(this.#slab);
+      this.#slab = takeBytes(slabBytes);
       this.#slabUsed = 0;
     }
     const copy = this.#slab.subarray(this.#slabUsed, this.#slabUsed + bytes.length);
@@ -129,7 +130,7 @@ export class LogTail {
     for (let i = first; i < this.#entries.length; i++) {
       const entry = this.#entries.at(i);
       const room = maxBytes - sizeBytes;
-      const isWhole = i !== first && entry.nextOffset <= upTo && entry.bytes.length <= room;
+      const isWhole = entry.baseOffset >= offset && entry.nextOffset <= upTo && entry.bytes.length <= room;
       const part = isWhole
         ? { bytes: entry.bytes, nextOffset: entry.nextOffset, firstOffset: entry.baseOffset }
         : batchesBetween(entry.bytes, offset, upTo, room, records.length === 0);

@@ -131,12 +131,12 @@ export class ReplicaFetchSession implements Expiring {
   /**
    * Partitions that may have new records or may have lost their leadership, ordered from least to most recently served.
    */
-  readonly #ready = new Set<FollowedPartition>();
+  #ready = new Set<FollowedPartition>();
   /**
    * Partitions whose high watermark or log start offset may differ from the value last sent. Such a change alone does
    * not trigger a response, unless consumers read the partition from the follower.
    */
-  readonly #moved = new Set<FollowedPartition>();
+  #moved = new Set<FollowedPartition>();
   /** Consumers of the follower are waiting for a high watermark in `#moved`. */
   #isHighWatermarkDue = false;
   /** The positions that were rejected since the last response. */
@@ -188,7 +188,7 @@ export class ReplicaFetchSession implements Expiring {
   }
 
   #updatePosition(asked: replication.ReplicaPartitionFetch, { replicaId: brokerId, brokerEpoch }: Request): void {
-    const position = { ...asked, brokerId, brokerEpoch };
+    const position = positionOf(asked, brokerId, brokerEpoch);
     const partition = this.#options.partitionById(asked.topicId, asked.partition);
     if (partition === undefined) {
       this.#rejections.push(responseTo(position, codeOf['unknown-topic-id']));
@@ -305,6 +305,8 @@ export class ReplicaFetchSession implements Expiring {
       if (now !== undefined) read.set(followed, { position, records: now.records });
       else fromDisk.push(this.#readDisk(followed, limit, read));
     }
+    // A long-lived set would grow and shrink in the old generation of the heap.
+    if (this.#ready.size === 0) this.#ready = new Set();
     if (fromDisk.length === 0) this.#send(read);
     else void Promise.all(fromDisk).then(() => this.#send(read));
   }
@@ -342,7 +344,7 @@ export class ReplicaFetchSession implements Expiring {
       const isLeader = followed.partition.checkLeader(followed.position.leaderEpoch) === 'leader';
       if (isLeader && followed.hasUnsentOffsets) responses.push(responseWith(followed, followed.position, noRecords));
     }
-    this.#moved.clear();
+    this.#moved = new Set();
     this.#isHighWatermarkDue = false;
     responses.push(...this.#rejections);
     this.#rejections = [];
@@ -357,6 +359,23 @@ export class ReplicaFetchSession implements Expiring {
 }
 
 const noRecords: readonly Uint8Array[] = [];
+
+/** Names every field, because a spread that adds fields takes V8's slow path. */
+function positionOf(asked: replication.ReplicaPartitionFetch, brokerId: number, brokerEpoch: number): Position {
+  return {
+    topicId: asked.topicId,
+    partition: asked.partition,
+    leaderEpoch: asked.leaderEpoch,
+    fetchOffset: asked.fetchOffset,
+    flushedOffset: asked.flushedOffset,
+    lastFetchedEpoch: asked.lastFetchedEpoch,
+    logStartOffset: asked.logStartOffset,
+    maxBytes: asked.maxBytes,
+    hasConsumers: asked.hasConsumers,
+    brokerId,
+    brokerEpoch,
+  } satisfies Record<keyof Position, unknown>;
+}
 
 function responseWith(
   followed: FollowedPartition,

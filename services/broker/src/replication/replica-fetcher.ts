@@ -79,7 +79,7 @@ export class ReplicaFetcher {
   readonly #assignments = new Map<Partition, Assignment>();
   readonly #byTopicId = new Map<string, Map<number, Assignment>>();
   /** Assignments whose state must be sent to the leader. */
-  readonly #changed = new Set<Assignment>();
+  #changed = new Set<Assignment>();
   /** Partitions in the leader's session that this broker no longer follows. */
   #forgotten: replication.ReplicaPartition[] = [];
   readonly #backingOff = new Set<Assignment>();
@@ -217,7 +217,7 @@ export class ReplicaFetcher {
       else if (assignment.isInSession) forgotten.push(nameOf(assignment));
       assignment.isInSession = isWanted;
     }
-    this.#changed.clear();
+    this.#changed = new Set();
     this.#forgotten = [];
     if (this.#isWaiting && partitions.length === 0 && forgotten.length === 0) return;
     stream.send({

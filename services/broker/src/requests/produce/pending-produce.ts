@@ -56,7 +56,7 @@ export class PendingProduce implements Expiring {
   /** Called after each append. */
   addWork(work: LaterWork): void {
     const busyMs = work.busyMs + (this.#work?.busyMs ?? 0);
-    this.#work = this.#work === undefined ? work : { ...work, busyMs };
+    this.#work = this.#work === undefined ? work : { fromMs: work.fromMs, endMs: work.endMs, busyMs };
   }
 
   /** The response waits until `result` is acknowledged by the replicas. */
