@@ -9,19 +9,22 @@
  */
 export class GroupCommit {
   readonly #sync: () => Promise<void>;
+  readonly #pause: (() => Promise<void> | undefined) | undefined;
   /** Settles after the last queued round or exclusive operation. Never rejects. */
   #last: Promise<void> = Promise.resolve();
   /** The round that new `flush` calls can still join. Cleared when that round starts. */
   #waiting: Promise<void> | undefined;
 
-  /** `sync` must make all earlier appends durable. */
-  constructor(sync: () => Promise<void>) {
+  /** `sync` must make all earlier appends durable. `pause` can delay a round, which further calls then still join. */
+  constructor(sync: () => Promise<void>, pause?: () => Promise<void> | undefined) {
     this.#sync = sync;
+    this.#pause = pause;
   }
 
   flush(): Promise<void> {
     if (this.#waiting !== undefined) return this.#waiting;
-    const round = this.#last.then(() => {
+    const ready = this.#pause === undefined ? this.#last : this.#last.then(this.#pause);
+    const round = ready.then(() => {
       this.#waiting = undefined;
       return this.#sync();
     });

@@ -93,6 +93,7 @@ export class DirectoryStartup {
       disk: runtime.disk,
       random: runtime.random,
       clock: runtime.clock,
+      timers: runtime.timers,
       logger,
       path,
       brokerId,

@@ -2,7 +2,7 @@ import type { Clock } from '@naru/runtime';
 
 const bytesPerBusyLog = 8_192;
 const thresholdBytesMin = 16_384;
-const thresholdBytesMax = 262_144;
+const thresholdBytesMax = 98_304;
 /** A log counts as busy for one or two of these periods after a commit. */
 const periodMs = 1_000;
 

@@ -259,6 +259,23 @@ describe.each(['.journal', '.journalid'])(
 );
 
 describe('a journal', () => {
+  test.each([
+    ['a', 10],
+    ['abcd', 6],
+  ])('makes ten appends to the logs %j, 1 ms apart, durable in %i rounds', async (names, rounds) => {
+    const { world, journal, disk } = await started();
+    const logs: PartitionLog[] = [];
+    for (const letter of names) logs.push(await world.leasedLog(letter));
+    disk.times = { ...disk.times, sync: disk.times.operation };
+    for (let i = 0; i < 10; i++) {
+      for (const log of logs) append(log);
+      for (const log of logs) void commit(log);
+      await world.simulation.runFor(1.01);
+    }
+    await world.complete(Promise.all(logs.map(commit)));
+    expect(journal.counts.writtenBytes / blockBytes).toBe(rounds);
+  });
+
   test('leaves no file after a clean shutdown', async () => {
     const { world, log, disk } = await started();
     await world.write(log);

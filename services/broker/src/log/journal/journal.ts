@@ -1,4 +1,4 @@
-import type { Clock } from '@naru/runtime';
+import { type Clock, sleep, type Timers } from '@naru/runtime';
 import { GroupCommit } from '../group-commit.ts';
 import { BypassRule } from './bypass-rule.ts';
 import { FrameBuilder, leaseIdBytes } from './journal-format.ts';
@@ -9,12 +9,19 @@ import { JournalSpace, type JournalSpaceOptions } from './journal-space.ts';
  * The average amount of journaled data after which a log is written back early. The sync of a segment delays the
  * journal's next sync for as long as the device needs for its data.
  */
-const unsyncedBytesMean = 1_048_576;
+const unsyncedBytesMean = 262_144;
+/**
+ * After a round with this many logs, the next round starts no earlier than `busyIntervalMs` after it. On a fast disk,
+ * every request would otherwise get a sync of its own. A client that waits for single writes is not delayed.
+ */
+const busyLogsMin = 4;
+const busyIntervalMs = 2;
 
 const noBytes = new Uint8Array(0);
 
 export interface JournalOptions extends JournalSpaceOptions {
   readonly clock: Clock;
+  readonly timers: Timers;
   /** Called once, when a write or sync has failed permanently (row 56). */
   readonly onFailure: (error: unknown) => void;
 }
@@ -37,13 +44,17 @@ export class Journal {
   readonly counts: JournalCounts = { writtenBytes: 0, overflows: 0 };
   readonly #options: JournalOptions;
   readonly #space: JournalSpace;
-  readonly #rounds = new GroupCommit(() => this.#round());
+  readonly #rounds = new GroupCommit(
+    () => this.#round(),
+    () => this.#pause(),
+  );
   readonly #frame = new FrameBuilder();
   /** The logs that have entries in `#frame`, or wait for the next round. */
-  readonly #joined = new Set<JournalLease>();
+  #joined = new Set<JournalLease>();
   /** The offsets that the round in progress makes durable. */
-  readonly #targets = new Map<JournalLease, number>();
+  #targets = new Map<JournalLease, number>();
   #running: Promise<void> = Promise.resolve();
+  #notBeforeMs = 0;
   #isReclaiming = false;
   #isWritingBack = false;
   #state: 'stopped' | 'running' | 'failed' = 'stopped';
@@ -124,10 +135,17 @@ export class Journal {
     if (this.#state === 'running') this.#state = 'stopped';
   }
 
+  #pause(): Promise<void> | undefined {
+    const pauseMs = this.#notBeforeMs - this.#options.clock.monotonicMs();
+    return pauseMs > 0 ? sleep(this.#options.timers, pauseMs) : undefined;
+  }
+
   #round(): Promise<void> {
     this.#writeFrame();
     for (const lease of this.#joined) if (lease.coversLog) this.#targets.set(lease, lease.endOffset);
-    this.#joined.clear();
+    // A long-lived collection that is cleared would allocate its new table in the old generation of the heap.
+    this.#joined = new Set();
+    if (this.#targets.size >= busyLogsMin) this.#notBeforeMs = this.#options.clock.monotonicMs() + busyIntervalMs;
     this.#running = this.#sync();
     return this.#running;
   }
@@ -143,7 +161,7 @@ export class Journal {
     } catch (error) {
       this.#fail(error);
     } finally {
-      this.#targets.clear();
+      this.#targets = new Map();
     }
   }
 
