@@ -76,6 +76,16 @@ describe('row 20 (KAFKA-9307): a change of role is complete when all its steps a
     expect(events).toEqual(['fetches from 2 in 8']);
   });
 
+  test.each([1, 2, 3, 4, 5])('a target that arrives %i microtasks after the previous one is reached', async (count) => {
+    hosted.setTarget(follower(1));
+    await settle();
+    hosted.setTarget(follower(2));
+    for (let i = 0; i < count; i++) await null;
+    hosted.setTarget(follower(3));
+    await settle();
+    expect(hosted.partition?.state.following?.leaderEpoch).toBe(3);
+  });
+
   test('a repeated or an older target changes nothing', async () => {
     hosted.setTarget(follower(6));
     await settle();

@@ -79,6 +79,8 @@ export class HostedPartition {
     this.#target = target;
     this.#running ??= this.#run().finally(() => {
       this.#running = undefined;
+      // A target that arrived after the last check of the loop has not started another loop.
+      if (this.#reached !== this.#target) this.setTarget(this.#target);
     });
   }
 
@@ -102,8 +104,9 @@ export class HostedPartition {
         this.#retry = undefined;
       } catch (error) {
         this.#failed(error);
+      } finally {
+        this.#reached = target;
       }
-      this.#reached = target;
     }
   }
 
