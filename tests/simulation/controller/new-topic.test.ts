@@ -113,7 +113,7 @@ describe('records for a new topic that arrive before its leader is ready', () =>
     await create();
     await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) === leader);
     const later = await Producer.of(cluster, leader);
-    later.send('in time', 1);
+    later.send('in time', -1);
     await cluster.sim.runUntil(() => later.answers.length === 1);
     expect(await values()).toEqual(['in time']);
   });

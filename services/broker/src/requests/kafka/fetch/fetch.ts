@@ -154,9 +154,9 @@ class KafkaFetch {
     const topics = new Map<string, { topic: string; topicId: string; partitions: PartitionResult[] }>();
     const hints: LeaderHint[] = [];
     for (const requested of isIncremental ? results.keys() : partitions) {
-      const result = results.get(requested);
-      // A partition that the request repeats has one result, for its last position.
-      if (result === undefined) continue;
+      // A partition that the request repeats has the result of its last position.
+      const last = this.#reader.find(this.#nameOf(requested) ?? '', requested.partition) ?? requested;
+      const result = results.get(requested) ?? results.get(last) ?? refused(requested.partition, errorCodes.NONE);
       const status = statusOf(result);
       if (endsRead(status)) this.#reader.served.push(requested);
       const isNews = session?.update(requested, status) ?? true;
