@@ -13,7 +13,7 @@ const syncMsMax = 3_000;
 
 interface RunningSync {
   readonly startedMs: number;
-  /** How much the file has grown since its previous sync. */
+  /** How much the file has grown, or was overwritten, since its previous sync. */
   readonly bytes: number;
 }
 
@@ -173,6 +173,7 @@ class WatchedFile implements DiskFile {
   readonly #watcher: FileWatcher;
   readonly #file: DiskFile;
   #syncedSize: number;
+  #overwrittenBytes = 0;
 
   constructor(watcher: FileWatcher, file: DiskFile) {
     this.#watcher = watcher;
@@ -194,6 +195,7 @@ class WatchedFile implements DiskFile {
 
   writeAt(position: number, bytes: Uint8Array): void {
     this.#watcher.write(() => this.#file.writeAt(position, bytes));
+    this.#overwrittenBytes += bytes.length;
   }
 
   read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
@@ -209,7 +211,8 @@ class WatchedFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    const bytes = Math.max(0, this.size - this.#syncedSize);
+    const bytes = Math.max(this.#overwrittenBytes, this.size - this.#syncedSize);
+    this.#overwrittenBytes = 0;
     this.#syncedSize = this.size;
     return this.#watcher.sync(this.#file.sync(), bytes);
   }

@@ -1,6 +1,8 @@
-import type { Disk } from '@naru/runtime';
+import { Distribution } from '@naru/observability';
+import type { Clock, Disk, DiskFile } from '@naru/runtime';
 import { expect, test } from 'vitest';
-import { DirectoryGuard } from './directory-guard.ts';
+import { WatchedDisk } from '../../observability/watched-disk.ts';
+import { DirectoryGuard, slowDiskBytesPerMs } from './directory-guard.ts';
 
 test('a hung disk leaves a thread to other directories, and its queued calls never run after the failure', async () => {
   const blocked: (() => void)[] = [];
@@ -13,4 +15,15 @@ test('a hung disk leaves a thread to other directories, and its queued calls nev
   for (const resolve of blocked) resolve();
   await new Promise<void>((resolve) => void guard.release(async () => resolve()));
   expect(blocked).toHaveLength(3);
+});
+
+test('the sync of an overwritten file gets time for its bytes, like that of a file that has grown', async () => {
+  const file: Partial<DiskFile> = { size: 0, writeAt: () => {}, sync: () => new Promise(() => {}) };
+  const guard = new DirectoryGuard({ openNow: () => file } as unknown as Disk, '/a');
+  const watched = new WatchedDisk(guard, { monotonicMs: () => 0 } as Clock, '/a', new Distribution());
+  const journal = watched.disk.openNow('/a/journal');
+  journal.writeAt(0, new Uint8Array(10 * slowDiskBytesPerMs));
+  void journal.sync();
+  guard.tick(25);
+  expect([guard.stalledMs, watched.oldestSync?.bytes]).toEqual([15, 10 * slowDiskBytesPerMs]);
 });

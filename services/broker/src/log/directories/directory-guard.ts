@@ -196,6 +196,7 @@ class GuardedFile implements DiskFile {
   readonly #guard: DirectoryGuard;
   readonly #file: DiskFile;
   #syncedSize = 0;
+  #overwrittenBytes = 0;
 
   constructor(guard: DirectoryGuard, file: DiskFile) {
     this.#guard = guard;
@@ -221,6 +222,7 @@ class GuardedFile implements DiskFile {
 
   writeAt(position: number, bytes: Uint8Array): void {
     this.#online.writeAt(position, bytes);
+    this.#overwrittenBytes += bytes.length;
   }
 
   read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
@@ -236,7 +238,8 @@ class GuardedFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    const bytes = Math.max(0, this.size - this.#syncedSize);
+    const bytes = Math.max(this.#overwrittenBytes, this.size - this.#syncedSize);
+    this.#overwrittenBytes = 0;
     this.#syncedSize = this.size;
     return this.#guard.run(() => this.#file.sync(), bytes / slowDiskBytesPerMs);
   }

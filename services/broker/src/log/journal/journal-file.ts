@@ -3,7 +3,9 @@ import { journalDirectoryName, partitionMetadataFile } from '../files/partition-
 import { blockBytes, type FrameBuilder, generationBytes } from './journal-format.ts';
 
 /** The largest step in which a file grows ahead of its frames. */
-const zeros = new Uint8Array(262_144);
+const growthBytesMax = 262_144;
+/** Larger writes would create larger units in the page cache, which some file systems write back as a whole. */
+const zeros = new Uint8Array(32_768);
 
 export function journalDirectoryIn(dataDirectory: string): string {
   return `${dataDirectory}/${journalDirectoryName}`;
@@ -86,7 +88,8 @@ export class JournalFile {
   write(frame: FrameBuilder): void {
     const file = this.#file;
     const end = this.#usedBytes + frame.sizeBytes;
-    while (file.size < end) file.append([zeros.subarray(0, Math.min(end, this.#capacityBytes - file.size))]);
+    const size = end <= file.size ? end : Math.min(this.#capacityBytes, end + Math.min(growthBytesMax, file.size));
+    while (file.size < size) file.append([zeros.subarray(0, size - file.size)]);
     file.writeAt(this.#usedBytes, frame.encode(this.#generation, this.#syncedBytes));
     this.#usedBytes = end;
   }

@@ -47,9 +47,9 @@ export async function replayJournal(
   const all = [...writers.values()].flat();
   try {
     for (const file of paths) {
-      await readJournal(disk, file, (entries) => {
+      await readJournal(disk, file, async (entries) => {
         for (const entry of entries) for (const each of writers.get(leaseMarkOf(entry.leaseId)) ?? []) each.add(entry);
-        for (const each of all) each.write();
+        await Promise.all(all.map((each) => each.drain()));
       });
     }
   } finally {
@@ -63,7 +63,7 @@ export async function replayJournal(
 async function readJournal(
   disk: Disk,
   path: string,
-  visit: (entries: readonly JournalEntry[]) => void,
+  visit: (entries: readonly JournalEntry[]) => Promise<void> | void,
 ): Promise<string | undefined> {
   if ((await disk.stat(path)) === undefined) return 'the file is missing';
   const file = await disk.open(path);
@@ -87,7 +87,7 @@ async function readJournal(
         }
         at += frame?.sizeBytes ?? blockBytes;
       }
-      visit(entries);
+      await visit(entries);
       start += at;
     }
     // A power failure can tear only frames that were not synced.
@@ -114,13 +114,20 @@ class SegmentWriter {
 
   add({ baseOffset, position, bytes }: JournalEntry): void {
     if (bytes.length < batchHeaderBytes || readInt64(bytes, 0) < this.#target.recoveryPoint) return;
-    if (baseOffset !== this.#baseOffset || position !== this.#end) this.write();
+    if (baseOffset !== this.#baseOffset || position !== this.#end) this.#write();
     this.#chunks.push(bytes);
     this.#baseOffset = baseOffset;
     this.#end = position + bytes.length;
   }
 
-  write(): void {
+  /** A write that finds no free descriptor stays in memory. An empty read waits until the file has one. */
+  async drain(): Promise<void> {
+    if (this.#chunks.length === 0) return;
+    this.#write();
+    await this.#files.get(this.#baseOffset)?.read(0, 0);
+  }
+
+  #write(): void {
     if (this.#chunks.length === 0) return;
     const bytes = joinBytes(this.#chunks);
     this.#chunks = [];
