@@ -141,7 +141,8 @@ test.skipIf(!hasReleases)(
     await nodes.kill('broker', 1);
     for (const release of Object.values(releases).filter(({ dataFormat }) => dataFormat < 3)) {
       const started = nodes.restart('broker', 1, settings, 'SIGKILL', checkOutRelease(release));
-      await expect(started, release.version).rejects.toThrow('journal-format-03/partition.metadata');
+      const outcome = await started.then(() => 'it has started', String);
+      expect(outcome, release.version).toContain('journal-format-03/partition.metadata');
       await nodes.kill('broker', 1);
     }
     await nodes.restart('broker', 1, settings);

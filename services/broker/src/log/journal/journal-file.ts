@@ -16,17 +16,22 @@ export function journalPathsIn(dataDirectory: string): readonly string[] {
 }
 
 /**
- * Creates the directory of the journal unless it exists. Releases without a journal take it for a partition, and refuse
- * the data directory because they cannot read its `partition.metadata`, which is a directory. A version number would
- * not stop them: they rebuild a `meta.properties` or a manifest that they do not understand.
+ * These empty directories make releases without a journal refuse the data directory. They take the journal for a
+ * partition. Releases up to 0.2.0 fail to read its `partition.metadata`, and 0.3.0 fails to restore that file from the
+ * topic id. A version number would not stop 0.3.0, which rebuilds the files that it does not understand.
  */
+const obstacles = [partitionMetadataFile, 'needs-naru-0-4-or-more.topicid'];
+
+/** Creates the directory of the journal unless it exists. */
 export async function createJournalDirectory(disk: Disk, dataDirectory: string): Promise<void> {
   const directory = journalDirectoryIn(dataDirectory);
-  if ((await disk.stat(`${directory}/${partitionMetadataFile}`)) !== undefined) return;
-  // Fails if the data directory has disappeared, which the next call would create again.
-  await disk.list(dataDirectory);
-  await disk.makeDirectory(directory);
-  await disk.makeDirectory(`${directory}/${partitionMetadataFile}`);
+  if ((await disk.stat(directory)) === undefined) {
+    // Fails if the data directory has disappeared, which the next call would create again.
+    await disk.list(dataDirectory);
+    await disk.makeDirectory(directory);
+  }
+  const names = await disk.list(directory);
+  for (const name of obstacles) if (!names.includes(name)) await disk.makeDirectory(`${directory}/${name}`);
 }
 
 /**
