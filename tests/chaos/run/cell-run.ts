@@ -332,6 +332,8 @@ export class CellRun {
       note: (text) => this.#note(text),
       sleep: delay,
       awaitProgress: async () => {
+        // An idempotent producer stops when it notices that acknowledged records are lost.
+        if (cell.mustLose) return;
         await this.#awaitMore('acked');
         if (members !== undefined) await this.#awaitMore('committed');
         await this.#transactions?.awaitCommits(monotonicMs());
