@@ -123,7 +123,7 @@ async function measure(column: Column, loads: Loads, options: LoadOptions): Prom
   await using driver = new Driver(system, loads, options.scale);
   const startMs = performance.now();
   const elapsed = (): number => Math.round((performance.now() - startMs) / 1_000);
-  const secondsMax = options.warmUpSeconds ?? (product === 'kafka' ? 240 : 60) * options.scale;
+  const secondsMax = options.warmUpSeconds ?? (product === 'kafka' ? 480 : 120) * options.scale;
   column.isWarm = await driver.warmUp([...new Set(workloads.map(({ client }) => client))], secondsMax);
   column.warmUpSeconds = elapsed();
   for (const workload of workloads) {
