@@ -121,7 +121,7 @@ describe('requests and responses contain only the changes', () => {
     // Partition 3 was sent, but no new position has acknowledged it yet. Partition 7 reports the position after its
     // records.
     leader.request([{ partition: 7, fetchOffset: 1 }]);
-    await leader.run();
+    await leader.world.simulation.runUntil(() => leader.partitions[7]?.highWatermark === 1);
     expect(leader.responses).toHaveLength(2);
     leader.request([{ partition: 3, fetchOffset: 2 }], { wantData: false });
     leader.append(3);
