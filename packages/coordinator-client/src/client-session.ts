@@ -77,6 +77,7 @@ class ClientSession implements CoordinatorSession {
   #lastZxid: Zxid = 0;
   /** The term of the last leader that served this session. */
   #lastTerm = 0;
+  readonly #witnessedZxid: Zxid | undefined;
   #pinger: Pinger | undefined;
   #onClosed: (() => void) | undefined;
 
@@ -91,6 +92,7 @@ class ClientSession implements CoordinatorSession {
     this.#servers.follow(this.#known.addresses);
     // Coordinators of earlier releases ignore the generation, but reject a zxid that they have not reached.
     this.#lastZxid = this.#known.generation;
+    this.#witnessedZxid = options.witnessedZxid;
   }
 
   get id(): string {
@@ -228,6 +230,7 @@ class ClientSession implements CoordinatorSession {
       timeoutMs: this.#timeoutMs,
       lastZxid: this.#lastZxid,
       lastTerm: this.#lastTerm,
+      witnessedZxid: this.#witnessedZxid,
       generation: this.#known.generation || undefined,
       unreachableLeaderId: this.#servers.unreachableLeaderId,
     };

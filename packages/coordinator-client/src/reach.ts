@@ -23,6 +23,11 @@ export class CoordinatorReach {
       return `no coordinator serves this node: ${details}; retrying`;
     if (attempts.some(([, { kind }]) => kind === 'other-leader'))
       return `cannot reach the leader of the coordinators: ${details}; retrying`;
+    const runningCount = attempts.filter(([, { kind }]) => kind === 'no-leader').length;
+    if (runningCount > attempts.length / 2 && runningCount < attempts.length) {
+      const fix = "start it, wait for recovery.wait.max.ms, or run 'naru coordinator elect'";
+      return `the coordinators have no leader, and may be waiting for a missing one (${fix}): ${details}; retrying`;
+    }
     return `the coordinators have no leader, which requires a running majority: ${details}; retrying`;
   }
 

@@ -114,6 +114,8 @@ export interface SessionOptions {
   readonly reach?: CoordinatorReach;
   /** What earlier sessions have learned about the quorum. This session keeps it up to date. */
   readonly known?: KnownQuorum;
+  /** The last change that earlier sessions have seen. A majority that lacks it keeps waiting for missing nodes. */
+  readonly witnessedZxid?: Zxid;
   /** The gRPC implementation. The default is the built-in transport, which short-lived tools load faster. */
   readonly transport?: Transport;
 }

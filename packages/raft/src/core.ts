@@ -23,6 +23,7 @@ export interface CoreOptions {
   readonly random: () => number;
   readonly limits: RaftLimits;
   readonly start?: Sender | undefined;
+  readonly trustsVoters?: (() => boolean) | undefined;
 }
 
 /**

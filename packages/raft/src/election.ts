@@ -131,9 +131,19 @@ function recordVote(core: RaftCore, from: NodeId, granted: boolean, voter: Sende
     if (core.standing !== 'confirmed') core.shortenElectionTimeout();
   }
   if (result !== 'won') return;
+  if (restsOnOwnVoters(core) && core.options.trustsVoters?.() === false) return;
   if ([...core.supporters.values()].every(({ standing }) => standing === 'confirmed')) core.forcedTicks = 0;
   if (core.role === 'pre-candidate') campaign(core, 'vote');
   else becomeLeader(core);
+}
+
+/**
+ * A recovery quorum of an outdated list of voters contains an intact node that knows of the change, and that node
+ * rejects the candidate. There is no such node if the list has one voter, or if all supporters have empty logs.
+ */
+function restsOnOwnVoters({ log, supporters, standing, forcedTicks }: RaftCore): boolean {
+  if (standing === 'confirmed' || forcedTicks > 0) return false;
+  return supporters.size === 1 || (log.lastIndex === 0 && supporters.size < log.configuration.voters.length);
 }
 
 /** A recovery quorum tolerates one voter that has lost data, but not two. */

@@ -32,6 +32,11 @@ export interface RaftOptions {
   };
   /** Identifies this incarnation of the node. If absent, the node trusts its disk, as in the Raft paper. */
   readonly start?: Sender;
+  /**
+   * Whether the list of voters may decide an election that the votes cannot verify: that of a restarted sole voter, and
+   * the first election of a cluster while voters are missing. The default is true.
+   */
+  readonly trustsVoters?: (() => boolean) | undefined;
   /** A follower campaigns after one to two times this many ticks without a message from the leader. */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;

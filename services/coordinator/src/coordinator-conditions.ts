@@ -3,6 +3,7 @@ import { Conditions, type ConditionsOptions, type ConditionTable, Distribution }
 import { recoveryQuorum } from '@naru/raft';
 import type { Clock, Disk, StoreFactory } from '@naru/runtime';
 import type { ReplicatedLog, UnreachablePeer } from './quorum/state-machine.ts';
+import type { VoterCheck } from './voter-check.ts';
 
 /** Problems that block a coordinator or that it tolerates. */
 const coordinatorConditions = {
@@ -37,8 +38,10 @@ export class CoordinatorHealth {
     this.#clock = options.clock;
   }
 
-  watchQuorum(log: ReplicatedLog): void {
-    this.conditions.watch('no-leader', { trouble: () => withoutLeader(log) });
+  /** Returns the function that explains why there is no leader. `waitMsMax` is `recovery.wait.max.ms`. */
+  watchQuorum(log: ReplicatedLog, voters: VoterCheck, waitMsMax: number): () => string | undefined {
+    const trouble = (): string | undefined => withoutLeader(log, voters, waitMsMax);
+    this.conditions.watch('no-leader', { trouble });
     this.conditions.watch('log-damaged', {
       trouble: () =>
         log.status().standing === 'damaged'
@@ -51,6 +54,7 @@ export class CoordinatorHealth {
         return unreachable.length === 0 ? undefined : `cannot reach ${peersText(unreachable)}`;
       },
     });
+    return trouble;
   }
 
   watchDisk(disk: Disk, directory: string): void {
@@ -103,7 +107,7 @@ export class CoordinatorHealth {
   }
 }
 
-function withoutLeader(log: ReplicatedLog): string | undefined {
+function withoutLeader(log: ReplicatedLog, check: VoterCheck, waitMsMax: number): string | undefined {
   const { leader, members, nodeId, standing } = log.status();
   if (leader !== 0) return undefined;
   const voters = members.filter(({ voter }) => voter);
@@ -115,11 +119,13 @@ function withoutLeader(log: ReplicatedLog): string | undefined {
   const running = voters.filter(({ id }) => !unreachable.some((peer) => peer.id === id)).length;
   const needed = recoveryQuorum(voters.length);
   const override = "run 'naru coordinator elect --config FILE', which loses changes that no running coordinator holds";
+  if (running >= majority && check.objection !== undefined) return check.objection;
   if (running >= majority && running < needed) {
+    const end = `the wait ends after ${waitMsMax} ms, unless a broker has seen a change that the majority lacks; `;
     return (
       `the coordinators have no leader, and brokers wait: cannot reach ${peersText(unreachable)}; ` +
       `after a restart ${needed} of ${voters.length} must run, because a restarted coordinator may have lost changes; ` +
-      `start the missing coordinator or, if it is lost, ${override}`
+      `${waitMsMax < 0 ? '' : end}start the missing coordinator or, if it is lost, ${override}`
     );
   }
   if (running >= needed && standing === 'damaged') {

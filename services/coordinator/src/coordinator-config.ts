@@ -9,6 +9,8 @@ import {
 } from '@naru/config';
 import type { QuorumMember } from './quorum/state-machine.ts';
 
+export const recoveryWaitMsDefault = 30_000;
+
 const portMax = 65_535;
 const mebibyte = 1_048_576;
 
@@ -116,9 +118,9 @@ export const coordinatorConfigDefinition = defineConfig({
   },
   'recovery.wait.max.ms': {
     type: 'int',
-    default: -1,
+    default: recoveryWaitMsDefault,
     min: -1,
-    doc: 'How long an election after a restart waits for missing coordinators before a simple majority decides, in milliseconds. -1 means no limit. With a limit, one damaged or outdated data directory can cause the loss of committed changes.',
+    doc: 'How long an election after a restart waits for missing coordinators before a simple majority decides, in milliseconds. -1 means no limit. A coordinator that stays away for longer counts as faulty, so an outdated data directory on another coordinator can then lose committed changes that no running broker has seen.',
   },
   'snapshot.threshold.entries': {
     type: 'int',

@@ -12,7 +12,7 @@ import { version } from '@naru/observability/version';
 import { createRpcWith, type RpcServer, type coordinator as wire, withReflection } from '@naru/rpc';
 import { type Address, type DiskLock, formatAddress, type Runtime } from '@naru/runtime';
 import { CoordinatorHealth } from './coordinator-conditions.ts';
-import { type CoordinatorConfig, initialMembers } from './coordinator-config.ts';
+import { type CoordinatorConfig, initialMembers, recoveryWaitMsDefault } from './coordinator-config.ts';
 import { registerDiskMetrics, registerMetrics } from './coordinator-metrics.ts';
 import { openChangePolicy } from './http-changes.ts';
 import { type ClientServices, coordinatorService, relayService, statusOf } from './listeners/coordinator-service.ts';
@@ -29,6 +29,7 @@ import { promoteWhenCaughtUp } from './self-promotion.ts';
 import { generationOf, treeIdOf } from './tree/identity.ts';
 import type { Tree } from './tree/tree.ts';
 import { TreeMachine } from './tree/tree-machine.ts';
+import { VoterCheck } from './voter-check.ts';
 
 /**
  * The largest multi (`bytesPerWriteMax`) plus room for its encoding. Larger requests are rejected before they are
@@ -102,11 +103,13 @@ export async function createCoordinator(
     });
     const quorum = await openQuorum(runtime, { config, security }, tree, logger, late);
     late.quorum = quorum;
-    health.watchQuorum(quorum);
+    const voters = checkVoters({ config, security }, quorum, tree, logger);
+    late.voters = voters;
+    const trouble = health.watchQuorum(quorum, voters, config['recovery.wait.max.ms']);
     registerMetrics(metrics, quorum, tree);
     const wantsToVote = (): boolean => !config.join && (quorum.hasJoinedLater || generationOf(tree.tree) > 0);
-    opened.push(quorum, promoteWhenCaughtUp(security.runtime, quorum, wantsToVote, logger));
-    const services = sessionServices(runtime, { config, security }, quorum, tree, logger);
+    opened.push(quorum, voters, promoteWhenCaughtUp(security.runtime, quorum, wantsToVote, logger));
+    const services = { ...sessionServices(runtime, { config, security }, quorum, tree, logger), trouble };
     late.services = services;
     opened.push({ close: async () => services.recovery.close() });
     const server = await serveClients(runtime, { config, security }, services);
@@ -141,6 +144,7 @@ export async function createCoordinator(
 /** Components that the HTTP port and the peer port use, but that are created after these ports have opened. */
 interface LateParts {
   quorum?: ReplicatedLog;
+  voters?: VoterCheck;
   services?: SessionServices;
   hasStarted: boolean;
 }
@@ -229,11 +233,25 @@ function openQuorum(
       listening: security.listening,
       refusePeer: security.refusePeer,
       lineage: { generation: () => generationOf(machine.tree), treeId: () => treeIdOf(machine.tree) },
+      trustsVoters: () => late.voters !== undefined && late.voters.objection === undefined,
       peerServices: [relayService(() => late.services)],
     },
     machine,
     logger,
   );
+}
+
+function checkVoters({ config, security }: Secured, quorum: Quorum, machine: TreeMachine, logger: Logger): VoterCheck {
+  const waitMs = config['recovery.wait.max.ms'];
+  return new VoterCheck({
+    runtime: security.runtime,
+    quorum,
+    configured: initialMembers(config),
+    // The missing node may never have been a voter, so this wait always has a limit.
+    waitMsMax: waitMs < 0 ? recoveryWaitMsDefault : waitMs,
+    generation: () => generationOf(machine.tree),
+    logger,
+  });
 }
 
 /** Serves and expires sessions only while this node is the leader and has applied all entries of earlier leaders. */
@@ -273,6 +291,7 @@ function sessionServices(
     roles: security.roles,
     recovery,
     relays,
+    configuredIds: initialMembers(config).map(({ id }) => id),
   };
 }
 

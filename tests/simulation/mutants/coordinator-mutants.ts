@@ -87,7 +87,7 @@ export const coordinatorMutants: readonly Mutant[] = [
   {
     name: 'elect-although-a-client-has-seen-more',
     file: `${coordinator}listeners/recovery-election.ts`,
-    line: 'if (lastTerm > logEnd.term || lastZxid > logEnd.index) this.#isBehind = true;',
+    line: 'if (lastTerm > logEnd.term || Math.max(lastZxid, witnessedZxid) > logEnd.index) this.#isBehind = true;',
     wrong: 'if (false) {}',
     guard: 'row 70: Z3, Z9',
     test: tests.recovery,

@@ -142,6 +142,7 @@ async function printStatus(client: QuorumClient): Promise<void> {
     const role = node === undefined ? 'no response' : `${node.role}, term ${node.term}, zxid ${node.appliedZxid}`;
     client.report(`coordinator ${id}  ${clientAddress}  ${voter ? 'voter    ' : 'non-voter'}  ${role}`);
   }
+  for (const { nodeId, trouble } of running) if (trouble) client.report(`coordinator ${nodeId}: ${trouble}`);
   if (leader === undefined) throw new CommandError(`none of ${client.addresses.join(', ')} is the leader`);
 }
 

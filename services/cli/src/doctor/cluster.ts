@@ -35,7 +35,9 @@ export async function examineCluster(connection: Connection): Promise<Examinatio
       severity: 'error',
       what: `no broker responds at ${servers.join(', ')}: ${error.message}`,
       why: 'clients cannot start.',
-      remedy: 'check the address and port, that the brokers are running, and that no firewall blocks the connection.',
+      remedy:
+        'check the address and port, that the brokers are running, and that no firewall blocks the connection. ' +
+        "A broker that has just started serves nothing while the coordinators have no leader: 'naru coordinator status' names the cause, and 'naru coordinator elect' ends their wait for a lost coordinator.",
     };
     const ports = servers.filter((server) => URL.canParse(`tcp://${server}`));
     const presented = await presentedFindings(

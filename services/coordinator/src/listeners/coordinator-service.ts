@@ -15,6 +15,10 @@ import type { SessionRelays } from './session-relay.ts';
 import { type SessionServices, SessionStream } from './session-stream.ts';
 
 export interface ClientServices extends SessionServices {
+  /** The ids in the setting `members`. */
+  readonly configuredIds?: readonly number[];
+  /** The text of the condition `no-leader`. */
+  readonly trouble?: () => string | undefined;
   readonly recovery: RecoveryElection;
   readonly relays: SessionRelays;
 }
@@ -70,7 +74,10 @@ function allow(refusal: string | undefined): void {
   if (refusal !== undefined) throw new RpcError('permission-denied', refusal);
 }
 
-export function statusOf({ log, machine }: SessionServices, version: string): wire.StatusResponse {
+export function statusOf(
+  { log, machine, configuredIds, trouble }: ClientServices,
+  version: string,
+): wire.StatusResponse {
   const status = log.status();
   return {
     nodeId: status.nodeId,
@@ -88,6 +95,8 @@ export function statusOf({ log, machine }: SessionServices, version: string): wi
     isChanging: status.isChanging,
     isUnconfirmed: status.standing !== 'confirmed',
     treeId: treeIdOf(machine.tree),
+    configuredIds: configuredIds?.join(),
+    trouble: trouble?.(),
     version,
   };
 }

@@ -22,6 +22,9 @@ const checkIntervalMs = 500;
  * zxid that it has seen. If the clients of all sessions report positions within this node's log, no client has made or
  * seen a change that the log lacks. Brokers that keep running therefore allow a majority of the coordinators to recover
  * without an operator.
+ *
+ * Otherwise a majority continues after it has been together for `recovery.wait.max.ms`. Restarted brokers are witnesses
+ * for that decision: they report the last change that they have saved, and a log that lacks it keeps waiting.
  */
 export class RecoveryElection {
   readonly #runtime: Runtime;
@@ -34,6 +37,8 @@ export class RecoveryElection {
   #isBehind = false;
   /** Set while there is no leader. */
   #timer: Timer | undefined;
+  /** The monotonic time since which a majority has been reachable and has had no leader. */
+  #majoritySinceMs: number | undefined;
   #isClosed = false;
 
   /** `waitMsMax` is `recovery.wait.max.ms`. */
@@ -47,11 +52,11 @@ export class RecoveryElection {
   }
 
   /** Called for every Connect of a client. */
-  noteClient({ sessionId, password, lastTerm, lastZxid }: wire.Connect): void {
+  noteClient({ sessionId, password, lastTerm, lastZxid, witnessedZxid = 0 }: wire.Connect): void {
     if (this.#timer === undefined) return;
     const { logEnd } = this.#log.status();
     const session = this.#machine.tree.sessions.get(sessionId);
-    if (lastTerm > logEnd.term || lastZxid > logEnd.index) this.#isBehind = true;
+    if (lastTerm > logEnd.term || Math.max(lastZxid, witnessedZxid) > logEnd.index) this.#isBehind = true;
     // A client of an earlier release reports no term, and an index alone does not identify an entry.
     else if (lastTerm > 0 && session !== undefined && Buffer.compare(session.password, password) === 0) {
       this.#reportedMs.set(sessionId, this.#runtime.clock.monotonicMs());
@@ -70,6 +75,7 @@ export class RecoveryElection {
     }
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#majoritySinceMs = undefined;
     this.#reportedMs.clear();
     this.#isBehind = false;
   }
@@ -88,10 +94,13 @@ export class RecoveryElection {
     const { members, standing, logEnd } = this.#log.status();
     const voters = members.filter(({ voter }) => voter);
     const missing = this.#log.unreachablePeers().filter((peer) => voters.some(({ id }) => id === peer.id));
-    if (this.#isBehind || missing.length >= voters.length / 2) return undefined;
+    const nowMs = this.#runtime.clock.monotonicMs();
+    this.#majoritySinceMs = missing.length < voters.length / 2 ? (this.#majoritySinceMs ?? nowMs) : undefined;
+    // A sole voter waits only for `VoterCheck`.
+    if (this.#isBehind || this.#majoritySinceMs === undefined || voters.length === 1) return undefined;
     if (waitedMs >= reportsWaitMs && this.#haveAllReported(voters.length))
       return 'no client has seen a change that this log lacks';
-    const isOverdue = this.#waitMsMax >= 0 && waitedMs >= this.#waitMsMax;
+    const isOverdue = this.#waitMsMax >= 0 && nowMs - this.#majoritySinceMs >= this.#waitMsMax;
     return isOverdue && standing !== 'damaged' && logEnd.index > 0 ? 'recovery.wait.max.ms has passed' : undefined;
   }
 

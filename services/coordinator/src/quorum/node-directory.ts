@@ -68,6 +68,12 @@ export class NodeDirectory {
     this.#meta = found;
   }
 
+  /** Records that the cluster started with other voters than the settings of this node suggested. */
+  setBootstrapVoters(bootstrapVoters: readonly NodeId[]): Promise<void> {
+    this.#meta = { ...this.#meta, bootstrapVoters };
+    return this.#write(this.state);
+  }
+
   async markJoined(): Promise<void> {
     if (this.state !== 'joined') await this.#write('joined');
   }

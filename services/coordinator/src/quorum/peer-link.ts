@@ -30,6 +30,7 @@ export interface PeerLinkOptions {
   readonly address: Address;
   /** Address on which this node listens, for peers that do not know it yet. */
   readonly ownAddress: string;
+  readonly hasFreePort?: true | undefined;
   readonly logger: Logger;
   readonly events: PeerLinkEvents;
 }
@@ -87,10 +88,10 @@ export class PeerLink {
   }
 
   #envelope(message: quorum.RaftMessage): quorum.RaftEnvelope {
-    const { clusterId, ownAddress } = this.#options;
+    const { clusterId, ownAddress, hasFreePort } = this.#options;
     const fromAddress = this.#introduced ? '' : ownAddress;
     this.#introduced = true;
-    return { clusterId, message, fromAddress, ...this.#options.events.generation?.() };
+    return { clusterId, message, fromAddress, hasFreePort, ...this.#options.events.generation?.() };
   }
 
   /** The peer has sent a message, so it is reachable: reconnects without waiting for the next attempt. */

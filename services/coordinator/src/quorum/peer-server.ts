@@ -16,7 +16,7 @@ export interface PeerServerOptions {
   readonly refusePeer: RefusePeer;
   readonly fence?: GenerationFence | undefined;
   /** Called for the first message of a stream. `address` is where the sender listens. */
-  onPeer(node: NodeId, address: string): void;
+  onPeer(node: NodeId, address: string, hasFreePort: boolean): void;
   onMessage(message: Message): void;
   onSnapshot(snapshot: ReceivedSnapshot): void;
   /** The stream from a peer has ended. */
@@ -45,7 +45,7 @@ export function peerService(options: PeerServerOptions): ServiceBinding {
         }
         if (peer === 0 && envelopeProblem(options, envelope) === undefined) {
           peer = from;
-          options.onPeer(peer, envelope.fromAddress);
+          options.onPeer(peer, envelope.fromAddress, envelope.hasFreePort ?? false);
         }
         receive(options, incoming, receiver, envelope);
       },
@@ -77,7 +77,8 @@ function deliver(
   const verdict = options.fence?.judge(envelope);
   if (verdict === 'ignore') return undefined;
   if (verdict === 'foreign') {
-    return new RpcError('permission-denied', `the peer was restored from another cluster, ${envelope.treeId}`);
+    const origin = envelope.generation ? 'was restored from' : 'has the state of';
+    return new RpcError('permission-denied', `the peer ${origin} another cluster, ${envelope.treeId || 'a new one'}`);
   }
   const wire = envelope.message as quorum.RaftMessage;
   if (wire.kind === quorum.RaftMessage_Kind.KIND_SNAPSHOT) {

@@ -73,7 +73,8 @@ export class Peers {
       logger,
       refusePeer,
       fence: this.#fence,
-      onPeer: (peer, from) => this.#linkUnknownPeer(peer, from),
+      onPeer: (peer, from, hasFreePort) =>
+        hasFreePort ? this.#followPort(peer, from) : this.#linkUnknownPeer(peer, from),
       onLost: (peer) => this.#onPeerLost(peer),
       onMessage: (message) => this.#receive(message),
       onSnapshot: (received) => receiveSnapshot(received),
@@ -139,6 +140,17 @@ export class Peers {
     if (!known && !this.#closed && this.#links.size < membersMax) this.#link(peer, address);
   }
 
+  /** A coordinator that started as a single node listens on another port after each start. */
+  #followPort(peer: NodeId, text: string): void {
+    const link = this.#links.get(peer);
+    const port = parseAddress(text)?.port;
+    if (link === undefined) this.#linkUnknownPeer(peer, text);
+    else if (port !== undefined && port !== link.address.port && !this.#closed) {
+      void link.close();
+      this.#link(peer, formatAddress({ ...link.address, port }));
+    }
+  }
+
   #ownAddress(): string {
     const { nodeId, listenAddress, membership } = this.#options;
     const { peerAddress } = membership.addressesOf(this.#raft.configuration, nodeId);
@@ -157,10 +169,15 @@ export class Peers {
       onDropped: (node: NodeId) => this.#raft.reportUnreachable(node),
       onSnapshotSent: (node: NodeId, delivered: boolean) => guard(() => this.#raft.reportSnapshot(node, delivered)),
       readSnapshot,
-      generation: () => this.#fence?.stamp(),
+      generation: () =>
+        this.#fence?.stamp(this.#raft.role === 'leader' && this.#raft.commitIndex >= this.#raft.termStart),
     };
-    const ownAddress = this.#ownAddress();
-    this.#links.set(peer, new PeerLink({ runtime, rpc, clusterId, peer, address, ownAddress, logger, events }));
+    const hasFreePort = this.#options.listenAddress?.port === 0 || undefined;
+    const ownAddress = this.#ownAddress().replace(/:0$/, `:${this.#server?.address.port}`);
+    this.#links.set(
+      peer,
+      new PeerLink({ runtime, rpc, clusterId, peer, address, ownAddress, hasFreePort, logger, events }),
+    );
   }
 
   /**

@@ -64,6 +64,8 @@ export interface QuorumOptions {
   readonly listening?: NetworkListenOptions;
   readonly refusePeer?: RefusePeer;
   readonly lineage?: Lineage;
+  /** See `RaftOptions`. */
+  readonly trustsVoters?: () => boolean;
   /** Additional services of the peer port. */
   readonly peerServices?: readonly ServiceBinding[];
 }
@@ -120,6 +122,7 @@ export class Quorum implements ReplicatedLog {
     try {
       const quorum = new Quorum(runtime, options, machine, logger, opened);
       await quorum.#peers.start();
+      quorum.#driver.schedule();
       quorum.#scheduleTick();
       return quorum;
     } catch (error) {
@@ -152,6 +155,7 @@ export class Quorum implements ReplicatedLog {
         incarnation: 1 + Math.floor(runtime.random.nextFloat() * 2 ** 48),
         standing: opened.directory.state === 'damaged' ? 'damaged' : 'unconfirmed',
       },
+      trustsVoters: options.trustsVoters,
       electionTicks,
       heartbeatTicks: 2,
       random: () => runtime.random.nextFloat(),
@@ -245,6 +249,15 @@ export class Quorum implements ReplicatedLog {
   /** This node was added to a running quorum instead of being one of its initial voters. */
   get hasJoinedLater(): boolean {
     return !this.#directory.bootstrapVoters.includes(this.#options.nodeId);
+  }
+
+  get hasStartedAlone(): boolean {
+    return this.#directory.bootstrapVoters.length === 1 && !this.hasJoinedLater;
+  }
+
+  /** Called while the log is empty, before this node is added to the running quorum of `voters`. */
+  prepareToJoin(voters: readonly NodeId[]): Promise<void> {
+    return this.#directory.setBootstrapVoters(voters);
   }
 
   logState(): Pick<RaftStatus, 'vote' | 'lastIndex'> {

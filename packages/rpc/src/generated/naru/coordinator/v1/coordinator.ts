@@ -83,7 +83,14 @@ export interface Connect {
     | string
     | undefined;
   /** The newest generation that this client has seen. A node of an older generation rejects the session. */
-  generation?: number | undefined;
+  generation?:
+    | number
+    | undefined;
+  /**
+   * The last change that the client has seen in earlier sessions. A coordinator whose log lacks it does not stop waiting
+   * for missing coordinators.
+   */
+  witnessedZxid?: number | undefined;
 }
 
 export interface Ping {
@@ -369,7 +376,15 @@ export interface StatusResponse {
    */
   isUnconfirmed: boolean;
   /** The id in /cluster/id, which the brokers' directories also hold. Absent before the first broker has started. */
-  treeId?: string | undefined;
+  treeId?:
+    | string
+    | undefined;
+  /** The ids in this node's setting `members`, separated by commas. */
+  configuredIds?:
+    | string
+    | undefined;
+  /** Why this node has no leader, and what ends the wait. */
+  trouble?: string | undefined;
 }
 
 export interface Member {
@@ -533,6 +548,7 @@ function createBaseConnect(): Connect {
     unreachableLeaderId: 0,
     relayedSubject: undefined,
     generation: undefined,
+    witnessedZxid: undefined,
   };
 }
 
@@ -561,6 +577,9 @@ export const Connect: MessageFns<Connect> = {
     }
     if (message.generation !== undefined) {
       writer.uint32(64).int64(message.generation);
+    }
+    if (message.witnessedZxid !== undefined) {
+      writer.uint32(72).int64(message.witnessedZxid);
     }
     return writer;
   },
@@ -640,6 +659,14 @@ export const Connect: MessageFns<Connect> = {
             }
 
             message.generation = longToNumber(reader.int64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.witnessedZxid = longToNumber(reader.int64());
             continue;
           }
         }
@@ -2759,6 +2786,8 @@ function createBaseStatusResponse(): StatusResponse {
     isChanging: false,
     isUnconfirmed: false,
     treeId: undefined,
+    configuredIds: undefined,
+    trouble: undefined,
   };
 }
 
@@ -2811,6 +2840,12 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     }
     if (message.treeId !== undefined) {
       writer.uint32(130).string(message.treeId);
+    }
+    if (message.configuredIds !== undefined) {
+      writer.uint32(138).string(message.configuredIds);
+    }
+    if (message.trouble !== undefined) {
+      writer.uint32(146).string(message.trouble);
     }
     return writer;
   },
@@ -2954,6 +2989,22 @@ export const StatusResponse: MessageFns<StatusResponse> = {
             }
 
             message.treeId = reader.string();
+            continue;
+          }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.configuredIds = reader.string();
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.trouble = reader.string();
             continue;
           }
         }

@@ -25,8 +25,15 @@ export interface RaftEnvelope {
    */
   fromAddress: string;
   /** Set if the sender's state descends from a restore: the zxid of that restore, and the content of /cluster/id. */
-  generation?: number | undefined;
-  treeId?: string | undefined;
+  generation?:
+    | number
+    | undefined;
+  /** The id of the sender's cluster. It is empty if the sender leads a cluster that has no id yet. */
+  treeId?:
+    | string
+    | undefined;
+  /** The operating system chose the port in `from_address`, so the settings of other nodes cannot name it. */
+  hasFreePort?: boolean | undefined;
 }
 
 export interface RaftEnvelopeAck {
@@ -147,7 +154,14 @@ export interface SnapshotPart {
 }
 
 function createBaseRaftEnvelope(): RaftEnvelope {
-  return { clusterId: "", message: undefined, fromAddress: "", generation: undefined, treeId: undefined };
+  return {
+    clusterId: "",
+    message: undefined,
+    fromAddress: "",
+    generation: undefined,
+    treeId: undefined,
+    hasFreePort: undefined,
+  };
 }
 
 export const RaftEnvelope: MessageFns<RaftEnvelope> = {
@@ -166,6 +180,9 @@ export const RaftEnvelope: MessageFns<RaftEnvelope> = {
     }
     if (message.treeId !== undefined) {
       writer.uint32(42).string(message.treeId);
+    }
+    if (message.hasFreePort !== undefined) {
+      writer.uint32(48).bool(message.hasFreePort);
     }
     return writer;
   },
@@ -221,6 +238,14 @@ export const RaftEnvelope: MessageFns<RaftEnvelope> = {
             }
 
             message.treeId = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.hasFreePort = reader.bool();
             continue;
           }
         }
