@@ -39,6 +39,11 @@ async function openManager(name: string): Promise<LogManager> {
     checkpointIntervalMs: 1e9,
     retentionIntervalMs: 1e9,
     cleaner: { backoffMs: 1e9, dedupeBufferBytes: 128 * mebibyte, ioBytesPerSecondMax: Number.MAX_SAFE_INTEGER },
+    gate: () => ({
+      agreedMs: Date.now,
+      applyRetention: async () => {},
+      compactionOf: () => ({ nowMs: Date.now(), isFullyReplicated: true }),
+    }),
     highWatermarkOf: (log) => log.logEndOffset,
     onFailure: (_, error) => console.error(error),
   });

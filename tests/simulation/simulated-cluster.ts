@@ -32,6 +32,8 @@ export class SimulatedCluster {
   readonly #coordinatorNodes = new Map<number, SimulatedNode>();
   readonly #coordinators = new Map<number, Coordinator>();
   readonly failures: Error[] = [];
+  /** What the brokers have told the operator, also while they were starting. */
+  readonly notices: string[] = [];
 
   private constructor(options: ClusterOptions) {
     this.#options = options;
@@ -184,6 +186,18 @@ export class SimulatedCluster {
     return this.leaderOf(topic, partition) as number;
   }
 
+  logOf(brokerId: number, topic: string) {
+    const found = this.broker(brokerId).replicas.find(topic, '', 0);
+    return found.kind === 'partition' ? found.partition.log : undefined;
+  }
+
+  /** Returns the message of the condition. */
+  async untilCondition(brokerId: number, name: string): Promise<string | undefined> {
+    const message = () => this.broker(brokerId).conditions.find((each) => each.name === name)?.text;
+    await this.sim.runUntil(() => message() !== undefined, 30_000);
+    return message();
+  }
+
   isrOf(topic: string, partition: number): readonly number[] {
     const newest = this.brokers.map((b) => b.publisher.image).sort((a, b) => b.zxid - a.zxid)[0];
     const state = newest?.topics.get(topic)?.partitions[partition]?.state;
@@ -240,7 +254,10 @@ export class SimulatedCluster {
     const runtime: Runtime = this.node(`b${id}`).runtime;
     const { openFilesMax } = this.#options;
     const budgeted = openFilesMax === undefined ? runtime : withDescriptorBudget(runtime, openFilesMax);
-    const broker = await createBroker(budgeted, config, { logger: this.#logger(`b${id}`) });
+    const broker = await createBroker(budgeted, config, {
+      logger: this.#logger(`b${id}`),
+      onNotice: ({ line }) => this.notices.push(line),
+    });
     if (this.node(`b${id}`).runtime !== runtime) return;
     broker.onFailure((error) => this.failures.push(error));
     this.#brokers.set(id, broker);

@@ -86,7 +86,7 @@ groups:
           runbook: docs/operations/alerts.md#narunodedown
 
       - alert: NaruNodeBlocked
-        expr: naru_condition{condition=~"coordinators-unreachable|not-registered|disk-full|disk-hangs"} == 1
+        expr: naru_condition{condition=~"coordinators-unreachable|not-registered|metadata-outdated|disk-full|disk-hangs"} == 1
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -98,7 +98,7 @@ groups:
         # Cluster-wide conditions and certificates have their own alerts.
         expr: >-
           naru_condition{
-            condition!~"coordinators-unreachable|not-registered|disk-full|disk-hangs",
+            condition!~"coordinators-unreachable|not-registered|metadata-outdated|disk-full|disk-hangs",
             condition!~"no-leader|controller-missing|partitions-without-leader|under-min-isr",
             condition!~"certificate-expiring|certificate-expired"
           } == 1

@@ -15,12 +15,12 @@ import { DynamicConfig } from './config/dynamic-config.ts';
 import type { ConsoleParts } from './console/console-parts.ts';
 import type { Controller } from './controller/controller.ts';
 import type { GroupCoordinator } from './groups/coordinator/group-coordinator.ts';
+import type { DataDisks } from './log/directories/data-disks.ts';
 import { type Endpoint, formatEndpointUri } from './metadata/endpoint.ts';
 import type { MetadataPublisher } from './metadata/metadata-publisher.ts';
 import type { Member } from './metadata/partition-state.ts';
 import { ProducerIds } from './metadata/producer-ids.ts';
 import { BrokerHealth } from './observability/broker-conditions.ts';
-import type { DataDisks } from './observability/data-disks.ts';
 import { registerBrokerState, registerMetrics } from './observability/metrics/index.ts';
 import { RequestMetrics } from './observability/traffic/request-metrics.ts';
 import type { MaintenanceMode } from './operations/maintenance.ts';
@@ -38,10 +38,11 @@ import { prepareActivity } from './start/history.ts';
 import { reportImpairments } from './start/impairments.ts';
 import { bindPorts } from './start/listeners.ts';
 import { prepareMaintenance, serveRestartCheck } from './start/operations.ts';
-import { replicate, reportDamaged } from './start/replication.ts';
+import { limitReplicaWait } from './start/replica-wait.ts';
+import { replicate } from './start/replication.ts';
 import { createHandlers, serve } from './start/requests.ts';
 import { RunningParts } from './start/running-parts.ts';
-import { deleteRemovedLogs, openStorage, watchDisks } from './start/storage.ts';
+import { openStorage, watchDisks } from './start/storage.ts';
 import { openListenerTls } from './start/tls.ts';
 import { coordinateTransactions } from './start/transactions.ts';
 import type { TransactionCoordinator } from './transactions/coordinator/transaction-coordinator.ts';
@@ -103,7 +104,8 @@ export async function createBroker(
   const parts = new RunningParts();
   const health = new BrokerHealth({ clock, timers, logger, metrics, onNotice });
   parts.started('conditions', () => health.conditions.close());
-  const disk = watchDisks({ runtime, config, health, parts });
+  const late = {};
+  const disk = watchDisks({ runtime, config, health, parts, late });
   const watched = { ...runtime, disk: disk.disk };
   const context: BrokerContext = {
     runtime: watched,
@@ -118,7 +120,7 @@ export async function createBroker(
     health,
     failure: new Failure(),
     parts,
-    late: {},
+    late,
   };
   try {
     return await start(context, disk, logThreshold);
@@ -151,7 +153,8 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const cluster = prepareMembership(context, { sessions, clusterId, endpoints, logs });
   const replication = replicate(context, cluster, logs, rpc);
   reportImpairments(context, cluster, { disk, logs, replicas: replication.replicas, rpc });
-  const control = prepareController(context, cluster, rpc);
+  limitReplicaWait(context, cluster);
+  const control = prepareController(context, cluster, replication.peers);
   const groups = coordinateGroups(context, cluster, replication, control);
   const producerIds = new ProducerIds(brokerId, () => cluster.membership.session, context.runtime.clock);
   const parts = { cluster, replication, control, rpc, producerIds, groups };
@@ -161,7 +164,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const handlers = createHandlers(context, serving);
 
   await joinCluster(context, cluster, control);
-  deleteRemovedLogs(context, logs, cluster.publisher, () => reportDamaged(context, cluster, logs));
+  replication.gate.removeUnassigned();
   const front = serve(context, serving, handlers, listeners);
   registerMetrics(context, { ...serving, logs, disk, listeners, front });
   const maintenance = prepareMaintenance(context, cluster, handlers.admin, http);

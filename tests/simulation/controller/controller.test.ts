@@ -208,7 +208,7 @@ describe('the controller', () => {
     const image = await cluster.settle(allLed);
     expect(image.topics.get('t')?.id).not.toBe(old);
     expect(image.deletedTopicIds.get(old)?.name).toBe('t');
-    expect(image.topics.get('t')?.partitions.map((partition) => partition.state?.leaderEpoch)).toEqual([0, 0, 0]);
+    expect(image.topics.get('t')?.partitions.map((partition) => partition.state?.leaderEpoch)).toEqual([101, 101, 101]);
   });
 
   it('adds partitions, never removes them, and validates altered configs', async () => {

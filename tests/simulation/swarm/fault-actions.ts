@@ -327,6 +327,8 @@ export const actions: Readonly<Record<Exclude<FaultKind, AmbushKind | OperationK
   },
   'failing-read': ({ world, random, report, happened }) => {
     const host = pick(world.serverHosts, random);
+    // Faults that add up would be a bad sector, which only one node may have. The damage sweep covers it.
+    world.node(host).disk.stopFailingReads();
     world.node(host).disk.failReads('', 1 + random.nextInt(3), happened);
     report(host);
     // The host may not read anything more.

@@ -35,6 +35,8 @@ export class SimulatedDisk {
   readonly #random: SeededRandom;
   readonly #syncFaults: Fault[] = [];
   readonly #readFaults: Fault[] = [];
+  /** @internal Keyed by the content of a file, so that a new file with the same name is readable. */
+  readonly badSectors = new Map<object, { readonly position: number; readonly effect: 'fails' | 'hangs' }>();
   readonly #volumes = new Map<string, SimulatedVolume>();
   /** Can be changed at any time to simulate a slow disk. */
   times: DiskTimes;
@@ -77,6 +79,11 @@ export class SimulatedDisk {
   /** The next `count` reads of paths that contain `path` fail with an input/output error. Each calls `onFailure`. */
   failReads(path = '', count = 1, onFailure = () => {}): void {
     this.#readFaults.push({ path, left: count, onFailure });
+  }
+
+  /** Every asynchronous read that includes this byte of the file fails or hangs. */
+  spoilSector(path: string, position: number, effect: 'fails' | 'hangs'): void {
+    this.badSectors.set(this.tree.fileAt(path), { position, effect });
   }
 
   /** Cancels all remaining read failures. */

@@ -268,6 +268,11 @@ class SimulatedFile implements DiskFile {
     await this.#process.wait(this.#disk.operationMs());
     this.#disk.checkReadable(this.path);
     const bytes = this.#content.cached.read(position, length);
+    const bad = this.#disk.badSectors.get(this.#content);
+    if (bad !== undefined && bad.position >= position && bad.position < position + bytes.length) {
+      if (bad.effect === 'fails') throw inputOutputError('read', this.path);
+      await new Promise(() => {});
+    }
     into?.set(bytes);
     return into?.subarray(0, bytes.length) ?? bytes;
   }

@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { controllerMethods, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
+import { controllerMethods, type RpcChannel, RpcError } from '@naru/rpc';
 import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { type AdminDependencies, forwardingError } from '../requests/admin/admin-dependencies.ts';
@@ -24,8 +24,7 @@ function beforeUpgrade() {
   } as unknown as RpcChannel;
   const logger = { info: () => {} } as unknown as Logger;
   const forwarder = new ControllerForwarder({
-    rpc: { connect: async () => channel } as unknown as Rpc,
-    interBrokerListener: 'PLAINTEXT',
+    peers: { routeTo: async () => channel, relayFor: () => undefined },
     publisher,
     controller: { term: undefined } as unknown as ForwarderOptions['controller'],
     timers,

@@ -1,8 +1,6 @@
 import type { Logger } from '@naru/observability';
-import { type Rpc, type RpcChannel, RpcError, type UnaryMethod } from '@naru/rpc';
+import { type RpcChannel, RpcError, type UnaryMethod } from '@naru/rpc';
 import { type Clock, sleep, type Timers } from '@naru/runtime';
-import { addressOf } from '../metadata/endpoint.ts';
-import type { BrokerImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Controller } from './controller.ts';
 
@@ -10,9 +8,11 @@ const retryMinMs = 20;
 const retryMaxMs = 200;
 
 export interface ForwarderOptions {
-  readonly rpc: Rpc;
-  /** The name of the inter-broker listener. */
-  readonly interBrokerListener: string;
+  /** Implemented by `PeerChannels`. */
+  readonly peers: {
+    routeTo(brokerId: number): Promise<Pick<RpcChannel, 'call'>>;
+    relayFor(brokerId: number): number | undefined;
+  };
   readonly publisher: MetadataPublisher;
   /** The controller of this broker. While it is active, requests are handled locally. */
   readonly controller: Controller;
@@ -42,11 +42,10 @@ export type Forwarded<Response> =
 
 /**
  * Sends a request to the controller, and retries after a controller change until a response arrives or the request
- * times out. Keeps one connection, to the most recently used controller.
+ * times out.
  */
 export class ControllerForwarder {
   readonly #options: ForwarderOptions;
-  #connection: { readonly broker: BrokerImage; readonly channel: Promise<RpcChannel> } | undefined;
   #closed = false;
 
   constructor(options: ForwarderOptions) {
@@ -88,14 +87,8 @@ export class ControllerForwarder {
     return call.answer(this.#options.controller, request);
   }
 
-  async close(): Promise<void> {
+  close(): void {
     this.#closed = true;
-    const connection = this.#connection;
-    this.#connection = undefined;
-    await connection?.channel.then(
-      (channel) => channel.close(),
-      () => {},
-    );
   }
 
   async #attempt<Request, Response>(
@@ -103,13 +96,14 @@ export class ControllerForwarder {
     request: Request,
     timeoutMs: number,
   ): Promise<Attempt<Response>> {
-    const { controller, publisher, logger } = this.#options;
+    const { controller, publisher, peers, logger } = this.#options;
     if (controller.term !== undefined) return this.#handleLocally(call.answer(controller, request), timeoutMs);
     const broker = publisher.image.brokers.get(publisher.image.controllerId);
     if (broker === undefined) return { kind: 'not-sent' };
-    let channel: RpcChannel;
+    const isDirect = peers.relayFor(broker.id) === undefined;
+    let channel: Pick<RpcChannel, 'call'>;
     try {
-      channel = await this.#connect(broker);
+      channel = await peers.routeTo(broker.id);
     } catch (error) {
       logger.info({ err: error, controller: broker.id }, 'could not connect to the controller');
       return { kind: 'not-sent' };
@@ -119,6 +113,7 @@ export class ControllerForwarder {
     const unsubscribe = publisher.subscribe((image) => {
       const isController = image.controllerId === broker.id && image.brokers.get(broker.id)?.epoch === broker.epoch;
       if (!isController) successor.abort(new Error(`broker ${broker.id} is no longer the controller`));
+      if (isDirect && peers.relayFor(broker.id) !== undefined) successor.abort(new Error('the link has failed'));
     });
     try {
       const response = await channel.call(call.method, request, { timeoutMs, signal: successor.signal });
@@ -149,29 +144,6 @@ export class ControllerForwarder {
     } finally {
       patience.abort();
     }
-  }
-
-  #connect(broker: BrokerImage): Promise<RpcChannel> {
-    const current = this.#connection;
-    if (current !== undefined && current.broker.id === broker.id && current.broker.epoch === broker.epoch)
-      return current.channel;
-    void current?.channel.then(
-      (channel) => channel.close(),
-      () => {},
-    );
-    const { interBrokerListener } = this.#options;
-    const address = addressOf(broker, interBrokerListener);
-    if (address === undefined) {
-      return Promise.reject(new RpcError('unavailable', `broker ${broker.id} has no listener ${interBrokerListener}`));
-    }
-    const channel = this.#options.rpc.connect(address);
-    const connection = { broker, channel };
-    this.#connection = connection;
-    const forget = (): void => {
-      if (this.#connection === connection) this.#connection = undefined;
-    };
-    channel.then((open) => open.onClose(forget), forget);
-    return channel;
   }
 }
 

@@ -28,6 +28,8 @@ export const logStartFile = 'log-start-offset-checkpoint';
 export const cleanerFile = 'cleaner-offset-checkpoint';
 
 export interface LogDirectoryOptions extends JournalOptions {
+  /** Whether another data directory expects this partition, which an operator may have moved here. */
+  readonly isListedElsewhere?: (name: string) => boolean;
   readonly logger: Logger;
   readonly brokerId: number;
   readonly clusterId: string;
@@ -141,7 +143,9 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     owner: DirectoryIdentity | undefined,
   ): Promise<void> {
     const { disk, path, logger } = options;
-    const partitions = (await disk.list(path)).filter((name) => classifyName(name).kind === 'partition');
+    const partitions = (await disk.list(path)).filter(
+      (name) => classifyName(name).kind === 'partition' && !options.isListedElsewhere?.(name),
+    );
     if (partitions.length > 0 && (owner !== undefined || !(await hasTopicIdMark(disk, path, partitions)))) {
       throw new StorageError('foreign-directory', `${path} contains ${partitions[0]} but no meta.properties`);
     }

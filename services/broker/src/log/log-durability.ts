@@ -64,7 +64,7 @@ export class LogDurability {
     if (health.state.kind === 'open') {
       // The marker file was lost or is out of date, or the records were deleted by a release that has no marker files.
       const { logStartOffset } = bounds;
-      if (logStartOffset > (logStartMark.offset ?? 0)) await ignoreFullDisk(logStartMark.move(logStartOffset));
+      if (logStartOffset !== (logStartMark.offset ?? 0)) await ignoreFullDisk(logStartMark.move(logStartOffset));
       compactionMark.fitTo(segments.snapshot(), bounds.logEndOffset);
       await ignoreFullDisk(this.#parts.leaderEpochs.restoreChecksum());
     }

@@ -1,3 +1,5 @@
+import { DiskError } from '@naru/runtime';
+
 export type StorageErrorCode =
   /** The disk failed. The log and its data directory accept no writes until the broker restarts (row 56, ATC '20). */
   | 'failed'
@@ -25,5 +27,12 @@ export class StorageError extends Error {
   constructor(code: StorageErrorCode, message: string, options?: ErrorOptions) {
     super(message, options);
     this.code = code;
+  }
+}
+
+/** The reads of one file keep failing, or hang while its disk responds. This is damage to one log (row 82). */
+export class UnreadableError extends DiskError {
+  constructor(path: string, message: string) {
+    super('io', path, message);
   }
 }

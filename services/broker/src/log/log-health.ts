@@ -2,7 +2,7 @@ import type { Logger } from '@naru/observability';
 import { type Disk, isDiskError } from '@naru/runtime';
 import { currentPath } from './directories/movable-directory.ts';
 import { removeDamageMark, writeDamageMark } from './files/damage-mark.ts';
-import { StorageError } from './log-errors.ts';
+import { StorageError, UnreadableError } from './log-errors.ts';
 import type { LogDamage, LogState } from './log-types.ts';
 import { baseOffsetOf } from './segment/segment.ts';
 
@@ -76,7 +76,7 @@ export class LogHealth {
 
   /**
    * Returns the error to throw. An error that does not come from the disk is returned unchanged, because it is either a
-   * bug or already typed. A missing file counts as damage to this log, not as a disk failure (row 68).
+   * bug or already typed. A missing or unreadable file is damage to this log, not a disk failure (rows 68, 82).
    */
   failed(cause: unknown): Error {
     if (!isDiskError(cause)) return cause as Error;
@@ -84,7 +84,7 @@ export class LogHealth {
     if (this.#state.kind === 'closed') return this.#closedError();
     const { logger, onFailure } = this.#options;
     const directory = this.#directory;
-    if (cause.code === 'not-found') {
+    if (cause.code === 'not-found' || cause instanceof UnreadableError) {
       const offset = baseOffsetOf(cause.path.slice(directory.length + 1)) ?? 0;
       this.noteDamage({ offset, file: cause.path, position: 0, reason: cause.message });
       return new StorageError('damaged', cause.message, { cause });

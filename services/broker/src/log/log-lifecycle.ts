@@ -1,5 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { type Disk, DiskError } from '@naru/runtime';
+import { writeDamageMark } from './files/damage-mark.ts';
 import { partitionDirectoryName } from './files/partition-directory.ts';
 import { correctTopicId, rewriteTopicId, writeNewTopicId } from './files/topic-identity.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -82,6 +83,22 @@ export class LogLifecycle {
     await dataDirectory.expected.remove(partitionDirectoryName(log.topic, log.partition));
     await correctTopicId(this.#disk, directory, said, wanted.topicId);
     return this.#registry.open(dataDirectory, wanted, { isNew: false });
+  }
+
+  /** The damage marker stays until recovery has found the log intact, so a crash at any point leaves it damaged. */
+  async reopen(log: PartitionLog, change: (directory: string) => Promise<void>): Promise<PartitionLog> {
+    const dataDirectory = this.#directoryOf(log);
+    await assertFreeSpace(this.#disk, dataDirectory.path);
+    await log.flush();
+    // This ends the lease. A replay would otherwise write to the positions of the old files.
+    await log.betweenSyncs(async () => log.damage && writeDamageMark(this.#disk, log.directory, log.damage));
+    this.#registry.remove(log);
+    await log.abandon();
+    await change(log.directory);
+    // The log is no longer registered, so even a shortage cannot be retried.
+    return this.#registry
+      .open(dataDirectory, log, { isNew: false })
+      .catch((error: Error) => Promise.reject(error.cause ?? error));
   }
 
   async quarantine(log: PartitionLog): Promise<void> {

@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import type { Runtime } from '@naru/runtime';
-import type { CleanerSettings } from './compaction/cleaner.ts';
+import type { CleanerSettings, CompactionPermit } from './compaction/cleaner.ts';
 import type { DirectoryGuard } from './directories/directory-guard.ts';
 import type { LogConfig } from './log-config.ts';
 import type { StorageError } from './log-errors.ts';
@@ -41,13 +41,23 @@ export interface LogManagerOptions {
   readonly producerIdExpirationMs?: number;
   /** Settings of the log cleaner. Without them, compacted logs are never cleaned. */
   readonly cleaner?: CleanerSettings;
-  /** Returns the high watermark of a log, or undefined if it is unknown. Retention deletes nothing above it. */
+  /** Returns the high watermark of a log, or undefined if it is unknown. The cleaner stays below it. */
   readonly highWatermarkOf: (log: PartitionLog) => number | undefined;
-  /** Whether all replicas of a log are in the ISR. By default, a log is assumed to be the only replica. */
-  readonly isFullyReplicated?: (log: PartitionLog) => boolean;
+  /** Returns undefined while the broker starts. Nothing expires and nothing is compacted until then. */
+  readonly gate: () => CleanupGate | undefined;
   /** Called when the last usable data directory, or a log in it, has failed. The broker must stop (row 56). */
   readonly onFailure: (log: PartitionLog | undefined, error: StorageError) => void;
   readonly onDamage?: (log: PartitionLog, damage: LogDamage) => void;
+}
+
+/** Decides what the periodic tasks remove. Implemented by `StartGate`. */
+export interface CleanupGate {
+  /** The time that a second clock has reached, in milliseconds. */
+  agreedMs(): number;
+  /** Throws `StorageError`. */
+  applyRetention(log: PartitionLog): Promise<void>;
+  /** Undefined if the log must not be compacted now. */
+  compactionOf(log: PartitionLog): CompactionPermit | undefined;
 }
 
 export interface SeveralDirectories {

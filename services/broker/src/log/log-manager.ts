@@ -70,7 +70,7 @@ export class LogManager {
     this.#lifecycle = new LogLifecycle(registry, options.runtime.disk, options.logger);
     this.#startup = new DirectoryStartup({ options, registry, directories, lifecycle: this.#lifecycle });
     this.mover = new LogMover(options, registry, directories, (of, work) => this.#change(of, work));
-    const { runtime, logger, highWatermarkOf, isFullyReplicated = () => true, cleaner: settings } = options;
+    const { runtime, logger, highWatermarkOf, gate, cleaner: settings } = options;
     this.#cleaner =
       settings &&
       new LogCleaner({
@@ -78,7 +78,7 @@ export class LogManager {
         logger,
         settings,
         highWatermarkOf,
-        isFullyReplicated,
+        permitOf: (log) => gate()?.compactionOf(log),
         logs: () => this.#registry.logs,
         checkpointOf: (log) => this.#registry.dataDirectoryOf(log),
       });
@@ -221,10 +221,7 @@ export class LogManager {
     );
   }
 
-  /**
-   * Call this only after the deletion of the topic id or of this replica has been committed (row 58). The directory is
-   * renamed before it is removed.
-   */
+  /** The directory is renamed before it is removed. */
   async delete(topicId: string, partition: number): Promise<void> {
     try {
       await this.#delete(topicId, partition);
@@ -256,6 +253,20 @@ export class LogManager {
       if (log !== undefined) await this.mover.cancel(log);
       if (log !== undefined && this.get(topicId, partition) === log) await this.#lifecycle.quarantine(log);
     });
+  }
+
+  /** Changes the files of a damaged log while it is closed, and then verifies the whole log. */
+  reopen(log: PartitionLog, change: (directory: string) => Promise<void>): Promise<PartitionLog> {
+    return this.#change(log, async () => {
+      await this.mover.cancel(log);
+      return this.#lifecycle.reopen(log, change);
+    });
+  }
+
+  /** The offset that the log has reached, even if its end is lost. */
+  knownEndOf(log: PartitionLog): number {
+    const recoveryPoint = this.#registry.dataDirectoryOf(log)?.recoveryPointOf(log.topic, log.partition) ?? 0;
+    return Math.max(recoveryPoint, log.logEndOffset);
   }
 
   /** Flushes all logs and writes recovery points and high watermarks. Failures are reported through `onFailure`. */
@@ -292,12 +303,12 @@ export class LogManager {
   }
 
   async applyRetention(logs: Iterable<PartitionLog> = this.#registry.logs): Promise<void> {
-    const { producerIdExpirationMs = producerIdExpirationDefaultMs, runtime } = this.#options;
+    const { producerIdExpirationMs = producerIdExpirationDefaultMs } = this.#options;
+    const gate = this.#options.gate();
+    if (gate === undefined) return;
     for (const log of [...logs]) {
-      log.producers.expire(runtime.clock.wallMs(), producerIdExpirationMs);
-      const highWatermark = this.#options.highWatermarkOf(log);
-      if (highWatermark === undefined) continue;
-      await this.#report(() => log.lifecycle.applyRetention(runtime.clock.wallMs(), highWatermark));
+      log.producers.expire(gate.agreedMs(), producerIdExpirationMs);
+      await this.#report(() => gate.applyRetention(log));
     }
   }
 

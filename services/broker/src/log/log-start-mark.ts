@@ -30,6 +30,10 @@ export class LogStartMark {
     return new LogStartMark(disk, directory, offsets);
   }
 
+  get offsets(): readonly number[] {
+    return this.#offsets;
+  }
+
   /** Undefined when no record was ever deleted, or when an earlier release without markers wrote the directory. */
   get offset(): number | undefined {
     return this.#offsets.length === 0 ? undefined : Math.max(...this.#offsets);

@@ -13,8 +13,8 @@ export interface LogStartSources {
 }
 
 /**
- * Determines the log start offset without relying on any single number stored inside a file (row 64). The marker file
- * is authoritative.
+ * Determines the log start offset without relying on any single number stored inside a file (row 64). A confirmed
+ * marker file is authoritative.
  *
  * If there is no marker file, an earlier release may have written the directory. Its checkpoint has no checksum, so the
  * value is used only if the epoch checkpoint confirms it and it lies in the first segment, as it does after every
@@ -33,4 +33,22 @@ export function logStartOf(sources: LogStartSources): number {
   if (marked !== undefined) return marked;
   const isOnlySource = firstEpochStart === undefined && sources.hasChecksum && baseOffsets.length > 0;
   return isConfirmed || (isOnlySource && isInFirstSegment) ? checkpointed : first;
+}
+
+/**
+ * Selects the marker file that applies. A marker that would remove records needs a second source, because it may belong
+ * to a deleted topic (row 78). A deletion that was interrupted before it wrote that source was never reported as
+ * complete. `firstUsed` is the base offset of the first segment with batches.
+ */
+export function confirmedMarker(
+  markers: readonly number[],
+  { checkpointed, firstEpochStart, baseOffsets }: LogStartSources,
+  firstUsed: number | undefined,
+): number | undefined {
+  const isConfirmed = (offset: number): boolean => {
+    if (offset <= Math.max(checkpointed, firstUsed ?? baseOffsets.at(-1) ?? offset)) return true;
+    // Without an epoch checkpoint, nothing contradicts the marker of a log that has records.
+    return firstEpochStart === undefined ? firstUsed !== undefined : offset <= firstEpochStart;
+  };
+  return markers.filter(isConfirmed).sort((a, b) => b - a)[0];
 }

@@ -1,7 +1,7 @@
 import { batchesOf, setPartitionLeaderEpoch, validateBatch } from '@naru/record';
 import { describe, expect, test } from 'vitest';
 import type { StorageError } from './log-errors.ts';
-import { batch, LogWorld, readAll, smallConfig } from './testing/log-world.ts';
+import { applyRetention, batch, LogWorld, readAll, smallConfig } from './testing/log-world.ts';
 
 describe('append', () => {
   test('a leader sets offsets and its epoch in place and changes no other byte', async () => {
@@ -296,10 +296,10 @@ describe('retention', () => {
   test('by size: the oldest segments are deleted while the rest is as large as the limit, none above the high watermark', async () => {
     const { world, log } = await filled('size', 60);
     log.updateConfig({ ...log.config, 'retention.bytes': 4_000 });
-    const early = await world.complete(log.lifecycle.applyRetention(0, 30));
+    const early = await world.complete(applyRetention(log, 0, 30));
     expect(log.logStartOffset).toBeLessThanOrEqual(30);
     expect(early).toBeGreaterThan(0);
-    await world.complete(log.lifecycle.applyRetention(0, log.logEndOffset));
+    await world.complete(applyRetention(log, 0, log.logEndOffset));
     expect(log.sizeBytes).toBeGreaterThanOrEqual(4_000);
     expect(log.sizeBytes).toBeLessThan(6_500);
     await world.simulation.runFor(100);
@@ -318,18 +318,18 @@ describe('retention', () => {
     world.node.disk.flipBit(path, 8 * (world.node.disk.contentOf(path).length - 12 + 5));
     log = await world.open();
     log.updateConfig({ ...log.config, 'retention.ms': 1_000 });
-    expect(await world.complete(log.lifecycle.applyRetention(100_500, log.logEndOffset))).toBe(0);
+    expect(await world.complete(applyRetention(log, 100_500, log.logEndOffset))).toBe(0);
     expect(log.logStartOffset).toBe(0);
-    expect(await world.complete(log.lifecycle.applyRetention(101_001, log.logEndOffset))).toBeGreaterThan(2);
+    expect(await world.complete(applyRetention(log, 101_001, log.logEndOffset))).toBeGreaterThan(2);
   });
 
   test('by time: all expired segments are deleted, even the last one, and offsets continue', async () => {
     const { world, log } = await filled('age', 30);
     log.updateConfig({ ...log.config, 'retention.ms': 1_000 });
-    await world.complete(log.lifecycle.applyRetention(1_500, log.logEndOffset));
+    await world.complete(applyRetention(log, 1_500, log.logEndOffset));
     expect(log.logStartOffset).toBe(0);
     const end = log.logEndOffset;
-    await world.complete(log.lifecycle.applyRetention(2_500, end));
+    await world.complete(applyRetention(log, 2_500, end));
     expect([log.logStartOffset, log.logEndOffset]).toEqual([end, end]);
     expect(log.appendAsLeader(batch(1), 0, 0).baseOffset).toBe(end);
     await world.complete(log.flush());

@@ -15,11 +15,13 @@ import { isLeaseMark } from './journal/journal-lease.ts';
 import { LeaderEpochs, leaderEpochFile } from './leader-epochs.ts';
 import { isLeftover } from './leftover-files.ts';
 import type { LogConfig } from './log-config.ts';
-import { logStartOf } from './log-start.ts';
+import { UnreadableError } from './log-errors.ts';
+import { confirmedMarker, type LogStartSources, logStartOf } from './log-start.ts';
 import { LogStartMark } from './log-start-mark.ts';
 import type { LogDamage } from './log-types.ts';
 import { markLostStart } from './lost-files.ts';
 import { ProducerStateStore, producerSnapshotSuffix } from './producers/producer-state-store.ts';
+import { type FlawFacts, judgeFlaw } from './recovery-verdict.ts';
 import { type BadBatch, hasValidBatchAfter } from './segment/batch-scan.ts';
 import { CompactionMark } from './segment/compaction-mark.ts';
 import { GapCheck } from './segment/gap-check.ts';
@@ -150,6 +152,7 @@ async function recoverSegments(
     baseOffsets: baseOffsetsIn(names),
   };
   const lostStart = await markLostStart(options, startSources, listed !== undefined || epochs.entries.length > 0);
+  const marked = await markedStartOf(options, logStartMark, startSources);
   const input: RecoveryInput = {
     ...options,
     producers,
@@ -157,8 +160,8 @@ async function recoverSegments(
     // A cleaned segment was synced before it replaced others.
     damageMark: isSwapDamaged || lostStart !== undefined ? 'synced-part' : damageMark,
     markedDamage: lostStart ?? (damageMark === 'none' ? undefined : await readMarkedDamage(disk, directory)),
-    isLogStartMarked: logStartMark.offset !== undefined,
-    startsAt: lostStart?.offset ?? logStartOf(startSources),
+    isLogStartMarked: marked !== undefined,
+    startsAt: lostStart?.offset ?? logStartOf({ ...startSources, marked }),
   };
   const segments = await findSegments(
     input,
@@ -179,6 +182,22 @@ async function recoverSegments(
   const rebuilt = await new Recovery(input, remaining, epochs, true).run();
   assert(rebuilt !== 'epochs-disagree', 'rebuilt epochs match the batches');
   return { ...rebuilt, ...marks };
+}
+
+async function markedStartOf(
+  { disk, directory, logger }: RecoveryOptions,
+  mark: LogStartMark,
+  sources: LogStartSources,
+): Promise<number | undefined> {
+  if ((mark.offset ?? 0) <= sources.checkpointed) return mark.offset;
+  let firstUsed: number | undefined;
+  for (const base of sources.baseOffsets) {
+    firstUsed ??= (await disk.stat(`${directory}/${segmentName(base)}${logSuffix}`))?.size ? base : undefined;
+  }
+  const used = confirmedMarker(mark.offsets, sources, firstUsed);
+  if (used !== mark.offset)
+    logger.warn({ directory, said: mark.offset, used }, 'ignored a log start marker that no other file confirms');
+  return used;
 }
 
 /** The options, together with the information found in the partition directory. */
@@ -234,7 +253,12 @@ class Recovery {
     for (let i = 0; i < this.#segments.length && this.#damage === undefined; i++) {
       const segment = this.#segments[i] as Segment;
       if (segment.baseOffset !== logEndOffset) {
-        await this.#handleGap(i, logEndOffset);
+        const reason = `offsets ${logEndOffset} to ${segment.baseOffset} are missing`;
+        await this.#handleFlaw(i - 1, {
+          offset: logEndOffset,
+          position: this.#segments[i - 1]?.sizeBytes ?? 0,
+          reason,
+        });
         break;
       }
       if (this.#mustScan(i)) await this.#scan(i);
@@ -257,7 +281,9 @@ class Recovery {
     const logStartOffset = this.#logStart(logEndOffset);
     const agrees =
       this.#mustBuildEpochs ||
-      (await this.#epochRecovery.checkpointAgrees(this.#segments, logStartOffset, logEndOffset));
+      (await this.#epochRecovery
+        .checkpointAgrees(this.#segments, logStartOffset, logEndOffset)
+        .catch(falseIfUnreadable));
     if (!agrees) return 'epochs-disagree';
     this.#epochRecovery.reconcile(logStartOffset, logEndOffset);
     return {
@@ -305,12 +331,12 @@ class Recovery {
       return segment.rescan(visit);
     };
     const mayResume = this.#options.wasCleanShutdown && !this.#mustBuildEpochs && !this.#wasDamaged;
-    if (mayResume && (await segment.resume(visit))) return;
+    if (mayResume && (await segment.resume(visit).catch(falseIfUnreadable))) return;
     let bad = await (mayResume ? scanAgain() : segment.rescan(visit));
     if (bad !== undefined && (await gaps.rejectBatchBefore(bad))) bad = await scanAgain();
     const isEnd = bad !== undefined || this.#segments.findLastIndex((each) => !each.isEmpty) === i;
     if (isEnd && this.#epochRecovery.rejectLastBatch(segment.nextOffset)) bad = await scanAgain();
-    if (bad !== undefined) await this.#handleInvalidBatch(i, bad);
+    if (bad !== undefined) await this.#handleFlaw(i, bad);
     else if (i < this.#segments.length - 1) segment.needsSeal = true;
   }
 
@@ -320,55 +346,31 @@ class Recovery {
     return this.#epochRecovery.visit(header);
   };
 
-  /** Row 57: decides whether invalid bytes are a torn tail or damage. */
-  async #handleInvalidBatch(i: number, bad: BadBatch): Promise<void> {
+  /** Handles invalid bytes in segment `i`, or missing offsets after it. */
+  async #handleFlaw(i: number, flaw: BadBatch): Promise<void> {
     const segment = this.#segments[i] as Segment;
-    const { recoveryPoint, wasCleanShutdown, logger } = this.#options;
-    if (wasCleanShutdown) {
-      this.#setDamage(segment, bad, `${bad.reason}, although the log was closed cleanly`);
+    const { offset, position, reason } = flaw;
+    const { kind, because } = judgeFlaw(await this.#factsOf(i, flaw));
+    const damage = { offset, file: segment.path(logSuffix), position, reason: reason + because };
+    if (kind !== 'unfinished') {
+      this.#damage = kind === 'torn' ? { ...damage, beyondRecoveryPoint: true } : damage;
       return;
     }
-    if (bad.offset < recoveryPoint) {
-      this.#setDamage(segment, bad, `${bad.reason}, below the recovery point ${recoveryPoint}`);
-      return;
-    }
-    if (this.#wasDamaged) {
-      this.#setDamage(segment, bad, `${bad.reason}, and the log was already damaged`);
-      return;
-    }
-    const file = await segment.file();
-    if (
-      (await hasValidBatchAfter(file, bad.position + 1, bad.offset)) ||
-      (await this.#hasValidBatchFrom(i + 1, bad.offset))
-    ) {
-      this.#setDamage(segment, bad, `${bad.reason}, and valid batches follow`);
-      return;
-    }
-    const bytes = file.size - bad.position;
-    logger.warn(
-      { file: segment.path(logSuffix), position: bad.position, bytes, reason: bad.reason },
-      'truncated a torn tail',
-    );
+    const bytes = (await segment.file()).size - position;
+    if (bytes > 0) this.#options.logger.warn({ file: damage.file, position, bytes, reason }, 'truncated a torn tail');
     await this.#removeFrom(i + 1);
-    segment.truncate(await segment.planTruncation(bad.offset));
+    segment.truncate(await segment.planTruncation(offset));
   }
 
-  /**
-   * Called if segment `i` does not start where the previous segment ends. Determines whether only unsynced records are
-   * missing.
-   */
-  async #handleGap(i: number, logEndOffset: number): Promise<void> {
-    const before = this.#segments[i - 1] as Segment;
-    const position = before.sizeBytes;
-    const reason = `offsets ${logEndOffset} to ${(this.#segments[i] as Segment).baseOffset} are missing`;
-    const { recoveryPoint, wasCleanShutdown } = this.#options;
-    const isBelow = wasCleanShutdown || logEndOffset < recoveryPoint || this.#wasDamaged;
-    if (isBelow || (await this.#hasValidBatchFrom(i, logEndOffset))) {
-      this.#setDamage(before, { offset: logEndOffset, position }, reason);
-      return;
+  async #factsOf(i: number, { offset, position, isUnreadable }: BadBatch): Promise<FlawFacts> {
+    const { recoveryPoint, isRecoveryPointLost, wasCleanShutdown, damageMark } = this.#options;
+    let hasLaterBatch = false;
+    for (const [distance, segment] of this.#segments.slice(i).entries()) {
+      hasLaterBatch ||= await hasValidBatchAfter(await segment.file(), distance === 0 ? position + 1 : 0, offset);
     }
-    await this.#removeFrom(i);
-    before.needsSeal = false;
+    const beyond = isRecoveryPointLost ? 'recovery-point-lost' : 'beyond-recovery-point';
+    const place = offset < recoveryPoint ? 'below-recovery-point' : beyond;
+    return { isUnreadable: isUnreadable ?? false, wasCleanShutdown, place, damageMark, hasLaterBatch };
   }
 
   /**
@@ -405,21 +407,6 @@ class Recovery {
     if (bad !== undefined) this.#damage = { ...bad, file: segment.path(logSuffix) };
   }
 
-  #setDamage(segment: Segment, at: { readonly offset: number; readonly position: number }, reason: string): void {
-    const { recoveryPoint, isRecoveryPointLost = false, wasCleanShutdown, damageMark } = this.#options;
-    const mayBeUnsynced = !isRecoveryPointLost && !wasCleanShutdown && damageMark !== 'synced-part';
-    const isBeyond = at.offset >= recoveryPoint && mayBeUnsynced;
-    const damage = { offset: at.offset, file: segment.path(logSuffix), position: at.position, reason };
-    this.#damage = isBeyond ? { ...damage, beyondRecoveryPoint: true } : damage;
-  }
-
-  async #hasValidBatchFrom(i: number, offset: number): Promise<boolean> {
-    for (const segment of this.#segments.slice(i)) {
-      if (await hasValidBatchAfter(await segment.file(), 0, offset)) return true;
-    }
-    return false;
-  }
-
   /** Removes the last segment first, each durably before the next, so that a crash leaves no gap. */
   async #removeFrom(i: number): Promise<void> {
     for (const segment of this.#segments.splice(i).reverse()) {
@@ -435,6 +422,12 @@ class Recovery {
     if (startsAt > logEndOffset && !isLogStartMarked) return first;
     return Math.max(first, Math.min(startsAt, logEndOffset));
   }
+}
+
+/** A shortcut that meets a bad sector gives way to a scan, which reports the damage. */
+function falseIfUnreadable(error: unknown): false {
+  if (error instanceof UnreadableError) return false;
+  throw error;
 }
 
 /** Finds the segments, in the order of their offsets, and removes leftovers. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { PartitionLog } from './partition-log.ts';
-import { batch, LogWorld, smallConfig } from './testing/log-world.ts';
+import { applyRetention, batch, LogWorld, smallConfig } from './testing/log-world.ts';
 
 const hourMs = 60 * 60 * 1000;
 
@@ -22,9 +22,9 @@ test('a timestamp in the future does not stop deletion by age; no segment is del
   const { clock } = world.node.runtime;
   const writtenMs = clock.wallMs();
   expect(log.segmentsCount).toBeGreaterThan(2);
-  await world.complete(log.lifecycle.applyRetention(writtenMs + hourMs - 60_000, log.logEndOffset));
+  await world.complete(applyRetention(log, writtenMs + hourMs - 60_000, log.logEndOffset));
   expect(log.logStartOffset).toBe(0);
-  await world.complete(log.lifecycle.applyRetention(writtenMs + hourMs + 60_000, log.logEndOffset));
+  await world.complete(applyRetention(log, writtenMs + hourMs + 60_000, log.logEndOffset));
   expect(log.logStartOffset).toBe(60);
 });
 
@@ -33,7 +33,7 @@ test('a timestamp in the future that the topic accepts is used', async () => {
   const world = new LogWorld('planned', config);
   const log = await written(world);
   const laterMs = world.node.runtime.clock.wallMs() + 100 * hourMs;
-  await world.complete(log.lifecycle.applyRetention(laterMs, log.logEndOffset));
+  await world.complete(applyRetention(log, laterMs, log.logEndOffset));
   expect(log.logStartOffset, 'it starts a segment, which is kept').toBe(3);
 });
 
@@ -46,9 +46,9 @@ test('the age of records without a timestamp is that of the last write, not of t
   log.appendAsLeader(batch(1, { timestampMs: -1 }), 0, 0);
   await world.simulation.runFor(50 * 60_000);
   const { clock } = world.node.runtime;
-  await world.complete(log.lifecycle.applyRetention(clock.wallMs(), log.logEndOffset));
+  await world.complete(applyRetention(log, clock.wallMs(), log.logEndOffset));
   expect(log.logStartOffset).toBe(0);
   await world.simulation.runFor(20 * 60_000);
-  await world.complete(log.lifecycle.applyRetention(clock.wallMs(), log.logEndOffset));
+  await world.complete(applyRetention(log, clock.wallMs(), log.logEndOffset));
   expect(log.logStartOffset).toBe(2);
 });

@@ -12,7 +12,7 @@ import { findChangedSegment } from './lost-files.ts';
 import type { Segment } from './segment/segment.ts';
 import type { SegmentList } from './segment/segment-list.ts';
 import type { CleanedSegment } from './segment/segment-swap.ts';
-import { assertFreeSpace } from './shortage.ts';
+import { assertFreeSpace, isShortage } from './shortage.ts';
 
 export interface SegmentLifecycleOptions {
   readonly disk: Disk;
@@ -121,28 +121,32 @@ export class SegmentLifecycle {
   }
 
   /** Moves the log start offset forward, at most to the log end, and deletes the segments below it. */
-  deleteRecordsBefore(offset: number): Promise<void> {
-    return this.#exclusive(() => this.#cleanup.deleteBefore(offset, this.#options.config()['file.delete.delay.ms']));
+  async deleteRecordsBefore(offset: number): Promise<void> {
+    const { logEndOffset } = this.#bounds;
+    // The last segment can be deleted only after a roll.
+    if (offset >= logEndOffset && this.#isUsable && !this.#segments.active.isEmpty) {
+      try {
+        this.roll(logEndOffset);
+      } catch (error) {
+        if (!isShortage(error)) throw this.#parts.fail(error);
+      }
+    }
+    await this.#exclusive(() => this.#cleanup.deleteBefore(offset, this.#options.config()['file.delete.delay.ms']));
   }
 
   /**
-   * Deletes old segments according to `retention.ms` and `retention.bytes`, but no records at or above the high
-   * watermark. Returns the number of deleted segments.
+   * The end of the segments that have exceeded `retention.ms` or `retention.bytes` and lie below the high watermark.
+   * Returns 0 if the log has changed in the meantime.
    */
-  async applyRetention(nowMs: number, highWatermark: number): Promise<number> {
-    if (
-      this.#health.state.kind !== 'open' ||
-      this.#isTruncating ||
-      !this.#options.config()['cleanup.policy'].includes('delete')
-    )
-      return 0;
-    const end = await this.#options.reader.expiredEnd(nowMs, highWatermark, this.#options.config());
-    if (end === this.#bounds.logStartOffset || this.#isTruncating || this.#health.state.kind !== 'open') return 0;
-    // If all records have expired, the log is rolled so that the last segment can be deleted too.
-    if (end === this.#bounds.logEndOffset && !this.#segments.active.isEmpty) this.roll(end);
-    const before = this.#segments.count;
-    await this.deleteRecordsBefore(end);
-    return before - this.#segments.count;
+  async expiredEnd(nowMs: number, highWatermark: number, config: LogConfig): Promise<number> {
+    if (!this.#isUsable || !config['cleanup.policy'].includes('delete')) return 0;
+    const { truncations } = this.#bounds;
+    const end = await this.#options.reader.expiredEnd(nowMs, highWatermark, config);
+    return this.#isUsable && truncations === this.#bounds.truncations ? end : 0;
+  }
+
+  get #isUsable(): boolean {
+    return this.#health.state.kind === 'open' && !this.#isTruncating;
   }
 
   /**

@@ -27,6 +27,10 @@ export const supportedFeatures = {
   rebalance: 1,
   /** 1: applies the impairment of one data directory only to the replicas in it. */
   log_directories: 1,
+  /** 1: records deletions of records and removals of replicas in the partition state, and keeps these fields. */
+  recorded_removals: 1,
+  /** 1: relays calls between brokers, describes its cleanup, and serves ranges for repairs. */
+  peer_assistance: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;

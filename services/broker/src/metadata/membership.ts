@@ -147,6 +147,11 @@ export class ClusterMembership {
     await this.#changeIdentity({ refusals });
   }
 
+  /** Publishes that this incarnation no longer waits for the missing replicas of its partitions. */
+  async reportWaited(hasWaited: boolean): Promise<void> {
+    await this.#changeIdentity({ hasWaited });
+  }
+
   /** In maintenance mode, the controller moves leadership to other brokers. The mode ends when the process exits. */
   async setMaintenance(inMaintenance: boolean): Promise<void> {
     await this.#changeIdentity({ inMaintenance: inMaintenance || undefined });
@@ -176,8 +181,8 @@ export class ClusterMembership {
   /** Every attempt writes the newest state, so that an older concurrent change cannot overwrite a newer change. */
   async #publishIdentity(session: CoordinatorSession, self: Member): Promise<void> {
     await updateRegistration(session, self, (registration) => {
-      const { damaged, refusals, inMaintenance, impairments } = this.#identity;
-      return { ...registration, damaged, refusals, inMaintenance, impairments };
+      const { damaged, refusals, inMaintenance, impairments, hasWaited } = this.#identity;
+      return { ...registration, damaged, refusals, inMaintenance, impairments, hasWaited };
     });
   }
 
@@ -276,7 +281,7 @@ export class ClusterMembership {
     if (this.#clusterId !== undefined && (await session.exists(paths.clusterId)) === undefined) {
       throw new ForeignClusterError(
         `the data directory belongs to cluster ${this.#clusterId}, which the coordinators do not know: ` +
-          'they belong to another cluster or have lost their data',
+          "they belong to another cluster or have lost their data; check 'coordinator.connect', or see 'naru coordinator recover'",
       );
     }
     const clusterId = await ensureClusterId(session, this.#options.random);

@@ -1,4 +1,4 @@
-import { type Member, noLeader, type PartitionState } from './partition-state.ts';
+import { type EpochRange, type Member, noLeader, type PartitionState } from './partition-state.ts';
 import { encodeJson, ZnodeFields } from './znode-fields.ts';
 
 const formatVersion = 1;
@@ -20,6 +20,11 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
     ...(state.recoverTo !== undefined && { recover_to: state.recoverTo }),
     unconfirmed: state.isUnconfirmed || undefined,
     unclean_epoch: state.uncleanEpoch,
+    uncompared_epoch: state.uncomparedEpoch,
+    abandoned_epochs: state.abandonedEpochs,
+    first_epoch: state.firstEpoch,
+    deleted_below: state.deletedBelow,
+    removed: state.removed && Object.fromEntries(state.removed),
   });
 }
 
@@ -36,6 +41,11 @@ export function decodePartitionState(path: string, data: Uint8Array): PartitionS
     ...(fields.has('recover_to') && { recoverTo: fields.integer('recover_to', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.flag('unconfirmed') && { isUnconfirmed: true }),
     ...(fields.has('unclean_epoch') && { uncleanEpoch: fields.integer('unclean_epoch') }),
+    ...(fields.has('uncompared_epoch') && { uncomparedEpoch: fields.integer('uncompared_epoch') }),
+    ...(fields.has('abandoned_epochs') && { abandonedEpochs: abandonedEpochsOf(fields) }),
+    ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch') }),
+    ...(fields.has('deleted_below') && { deletedBelow: fields.integer('deleted_below', 0, Number.MAX_SAFE_INTEGER) }),
+    ...(fields.has('removed') && { removed: removedOf(fields.object('removed')) }),
   };
   const ids = [...state.isr, ...state.elr].map((member) => member.brokerId);
   if (new Set(ids).size !== ids.length) fields.fail('a broker is listed twice in isr and elr');
@@ -43,6 +53,15 @@ export function decodePartitionState(path: string, data: Uint8Array): PartitionS
     fields.fail(`the leader ${state.leader} is not in the isr`);
   }
   return state;
+}
+
+function abandonedEpochsOf(fields: ZnodeFields): EpochRange {
+  const [first, last] = fields.integers('abandoned_epochs');
+  return first === undefined || last === undefined ? fields.fail('abandoned_epochs is not a pair') : [first, last];
+}
+
+function removedOf(fields: ZnodeFields): ReadonlyMap<number, number> {
+  return new Map(fields.names().map((brokerId) => [Number(brokerId), fields.integer(brokerId)]));
 }
 
 function membersOf(fields: ZnodeFields, name: 'isr' | 'elr'): readonly Member[] {

@@ -1,7 +1,6 @@
 /**
- * The state of a partition, stored by the coordinator in `/brokers/topics/T/partitions/P/state`. The leader (ISR
- * changes), the controller (elections) and a damaged follower (a new leader epoch before its repair) write it, with a
- * compare-and-set on the version of the znode.
+ * The state of a partition, stored by the coordinator in `/brokers/topics/T/partitions/P/state`. Every writer derives
+ * it with `partition-change.ts`, and uses a compare-and-set on the version of the znode.
  *
  * A member of the ISR is an *incarnation* of a broker: its id and its broker epoch, which is the czxid of its
  * registration. A restarted broker is a new incarnation and is therefore in no ISR, even if no other broker has noticed
@@ -29,7 +28,7 @@ export interface PartitionState {
    * The leader was elected although its log is damaged from this offset on. It truncates the log there before it leads,
    * only in this leader epoch; the field is removed afterwards (Kafka's leader recovery state, KIP-704).
    */
-  readonly recoverTo?: number;
+  readonly recoverTo?: number | undefined;
   /**
    * The leader was elected after a restart, and no follower has matched its log since. Members that have more recent
    * logs do not truncate them (row 67).
@@ -37,7 +36,22 @@ export interface PartitionState {
   readonly isUnconfirmed?: boolean | undefined;
   /** The leader epoch of the last unclean election. It permits followers to remove older committed records. */
   readonly uncleanEpoch?: number | undefined;
+  /** The leader epoch of the last election that stopped waiting for a second log. */
+  readonly uncomparedEpoch?: number | undefined;
+  /** No member has a batch of these epochs, so a log that ends in one of them is outdated (row 81). */
+  readonly abandonedEpochs?: EpochRange | undefined;
+  /** Batches of earlier epochs belong to a deleted topic with the same name (row 18). */
+  readonly firstEpoch?: number | undefined;
+  /**
+   * Replicas may delete the records below this offset, and no others (row 78). Undefined while deletions may be
+   * unrecorded: after an upgrade or a restore.
+   */
+  readonly deletedBelow?: number | undefined;
+  /** The brokers that a reassignment has removed, with the first leader epoch without them (row 58). */
+  readonly removed?: ReadonlyMap<number, number> | undefined;
 }
+
+export type EpochRange = readonly [first: number, last: number];
 
 /** One incarnation of a broker. */
 export interface Member {
@@ -82,4 +96,9 @@ export function nextElr(before: PartitionState, isr: readonly Member[], minIsr: 
 
 export function sameMembers(a: readonly Member[], b: readonly Member[]): boolean {
   return a.length === b.length && a.every((member, index) => sameMember(member, b[index] as Member));
+}
+
+/** Whether the partition cannot commit records before a member returns. */
+export function awaitsMembers({ leader, isUnconfirmed, elr }: PartitionState): boolean {
+  return leader === noLeader || (isUnconfirmed === true && elr.length > 0);
 }

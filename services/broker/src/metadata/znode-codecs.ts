@@ -36,6 +36,8 @@ export interface BrokerRegistration {
   /** The broker epoch with which this process first registered, if its session has expired since. */
   readonly firstEpoch?: number | undefined;
   readonly refusals?: TruncationRefusals | undefined;
+  /** The broker has waited `recovery.wait.max.ms` for the missing replicas of its partitions. */
+  readonly hasWaited?: boolean | undefined;
 }
 
 /**
@@ -91,6 +93,7 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     ...encodeFeatures(broker.features),
     log_ends: broker.logEnds && encodeLogEnds(broker.logEnds),
     first_epoch: broker.firstEpoch,
+    waited: broker.hasWaited || undefined,
     refusals: broker.refusals?.size ? Object.fromEntries([...broker.refusals].slice(0, listedReplicasMax)) : undefined,
   });
   // Drops the log end offsets if they do not fit, because a broker that cannot register serves nothing.
@@ -111,6 +114,7 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
     features: decodeFeatures(fields),
     ...(fields.has('log_ends') && { logEnds: decodeLogEnds(fields.object('log_ends')) }),
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch', 0, Number.MAX_SAFE_INTEGER) }),
+    ...(fields.flag('waited') && { hasWaited: true }),
     ...(fields.has('refusals') && { refusals: decodeRefusals(fields.object('refusals')) }),
   };
 }
@@ -367,17 +371,23 @@ export interface DeletionMark {
  * `/admin/deleted_topics/ID`: the proof of a deletion, committed together with it. No broker deletes a log without it
  * (row 58).
  */
-export function encodeDeletedTopic(name: string, requestId?: string): Uint8Array {
-  return encodeJson({ version: 1, name, request_id: requestId });
+export function encodeDeletedTopic(name: string, requestId?: string, lastEpoch?: number): Uint8Array {
+  return encodeJson({ version: 1, name, request_id: requestId, last_epoch: lastEpoch });
 }
 
 export function decodeDeletedTopic(path: string, data: Uint8Array): DeletedTopic {
   const fields = ZnodeFields.parse(path, data);
-  return { name: fields.text('name'), requestId: fields.optionalText('request_id') };
+  return {
+    name: fields.text('name'),
+    requestId: fields.optionalText('request_id'),
+    ...(fields.has('last_epoch') && { lastEpoch: fields.integer('last_epoch') }),
+  };
 }
 
 export interface DeletedTopic {
   readonly name: string;
+  /** The highest leader epoch of its partitions. Earlier releases do not record it. */
+  readonly lastEpoch?: number;
   /** See `DeletionMark`. */
   readonly requestId: string | undefined;
 }

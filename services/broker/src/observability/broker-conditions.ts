@@ -1,16 +1,19 @@
 import { type CoordinatorReach, certificateConditions } from '@naru/coordinator-client';
 import { Conditions, type ConditionsOptions, type ConditionTable, durationText } from '@naru/observability';
 import type { Clock } from '@naru/runtime';
+import { groupBy } from '@naru/runtime';
 import type { Controller } from '../controller/controller.ts';
 import { compareLogs } from '../controller/core/log-comparison.ts';
+import type { DataDisks } from '../log/directories/data-disks.ts';
+import type { LogName } from '../log/log-manager-options.ts';
+import { type LogStatus, reportedLog } from '../metadata/log-status.ts';
 import type { ClusterMembership } from '../metadata/membership.ts';
 import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { noLeader } from '../metadata/partition-state.ts';
-import { replicaKey } from '../metadata/znode-codecs.ts';
+import type { EndGate } from '../replication/removal/end-gate.ts';
+import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { TruncationGuard } from '../replication/truncation-guard.ts';
-import type { DataDisks } from './data-disks.ts';
 
 /**
  * Every state that can block a broker without an error, and every non-fatal problem. A fatal error is reported in the
@@ -19,6 +22,7 @@ import type { DataDisks } from './data-disks.ts';
 const brokerConditions = {
   'coordinators-unreachable': { severity: 'error', over: 'connected to a coordinator' },
   'not-registered': { severity: 'error', over: 'this broker is registered' },
+  'metadata-outdated': { severity: 'error', over: 'the coordinators have all changes that this broker has seen' },
   'start-slow': { severity: 'error', over: 'this broker has started' },
   'stop-slow': { severity: 'error', over: 'this broker has stopped' },
   'disk-full': { severity: 'error', over: 'the disk has free space again' },
@@ -31,6 +35,7 @@ const brokerConditions = {
   'log-damaged': { severity: 'warning', over: 'all damaged logs were repaired' },
   'repair-postponed': { severity: 'warning', over: 'no corrupt segment is waiting for repair' },
   'truncation-refused': { severity: 'error', over: 'all replicas follow their leaders' },
+  'removal-withheld': { severity: 'warning', over: 'no records are kept for lack of evidence' },
   'controller-missing': { severity: 'warning', over: 'there is a controller' },
   'partitions-without-leader': { severity: 'warning', over: 'every partition has a leader' },
   maintenance: { severity: 'warning', over: 'maintenance mode has ended' },
@@ -124,8 +129,9 @@ export class BrokerHealth {
     this.conditions.watch('under-min-isr', { trouble: () => under(replicas.revision) });
   }
 
-  watchTruncations(guard: TruncationGuard): void {
-    this.conditions.watch('truncation-refused', { trouble: () => refusedTruncations(guard) });
+  watchGate(gate: RemovalGate): void {
+    this.conditions.watch('truncation-refused', { trouble: () => refusedTruncations(gate.end) });
+    this.conditions.watch('removal-withheld', { trouble: () => withheldRemovals(gate) });
   }
 
   watchCluster(membership: ClusterMembership, publisher: MetadataPublisher, controller: Controller): void {
@@ -158,14 +164,28 @@ function unreachableLeaders(replicas: ReplicaManager): string | undefined {
 }
 
 function damagedLogs({ hosted }: ReplicaManager): string | undefined {
-  const damaged = hosted
-    .filter((each) => each.isDamaged)
-    .map(({ identity }) => `${identity.topic}-${identity.partition}`);
+  const damaged = hosted.filter((each) => each.isDamaged);
   if (damaged.length === 0) return undefined;
-  return `the log of ${shown(damaged)} is damaged; it will be fetched again once an intact replica is the leader`;
+  const leaderless = damaged.filter(({ lossCount }) => lossCount !== undefined);
+  const names = shown(damaged.map(({ identity }) => nameOf(identity)));
+  if (leaderless.length === 0)
+    return `the log of ${names} is damaged; it will be fetched again once an intact replica is the leader`;
+  const losses = shown(leaderless.map(({ identity, lossCount }) => `${lossCount} of ${nameOf(identity)}`));
+  const total = leaderless.reduce((sum, { lossCount = 0 }) => sum + lossCount, 0);
+  return `the log of ${names} is damaged, and no intact replica leads: ${leaderless[0]?.damage?.reason}; an unclean election of this broker drops at most ${total} records (${losses})`;
 }
 
-function refusedTruncations({ refusing }: TruncationGuard): string | undefined {
+function withheldRemovals({ withheld }: RemovalGate): string | undefined {
+  const byReason = groupBy(withheld, ([, { reason }]) => reason);
+  const texts = [...byReason].map(([reason, logs]) => `${shown(logs.map(([log]) => nameOf(log)))} (${reason})`);
+  return texts.length === 0 ? undefined : `this broker keeps records of ${shown(texts)}`;
+}
+
+function nameOf({ topic, partition }: LogName): string {
+  return `${topic}-${partition}`;
+}
+
+function refusedTruncations({ refusing }: EndGate): string | undefined {
   if (refusing.length === 0) return undefined;
   const names = shown(refusing.map(({ topic, partition }) => `${topic}-${partition}`));
   return `the leader of ${names} lacks committed records; this broker keeps them until the controller replaces the leader`;
@@ -211,10 +231,10 @@ function causeOf(image: MetadataImage, topic: TopicImage, index: number): string
   const { best, absent } = compareLogs(image, { topicId: topic.id, partition: index, members, minIsr: 1 });
   const purpose = best[0] === undefined ? '' : `, to compare logs with broker ${best[0].brokerId}`;
   if (absent.length > 0) return `(waits for ${list('broker', absent)}${purpose})`;
-  const key = replicaKey(topic.id, index);
-  const offline = replicas.filter((id) => brokers.get(id)?.damaged.get(key)?.isOffline);
+  const statusAt = (id: number): LogStatus => reportedLog(brokers.get(id), topic.id, index).status;
+  const offline = replicas.filter((id) => statusAt(id) === 'offline');
   if (offline.length > 0) return `(its data directory is offline on ${list('broker', offline)})`;
-  const damaged = replicas.filter((id) => brokers.get(id)?.damaged.has(key));
+  const damaged = replicas.filter((id) => statusAt(id) !== 'intact');
   return damaged.length > 0
     ? `(the log is damaged on ${list('broker', damaged)})`
     : `(replicas on ${list('broker', replicas)})`;

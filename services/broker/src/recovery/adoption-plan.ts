@@ -1,7 +1,8 @@
 import { groupBy } from '@naru/runtime';
 import { compareLogEnds } from '../metadata/log-ends.ts';
 import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
-import { type Member, noLeader, type PartitionState } from '../metadata/partition-state.ts';
+import * as change from '../metadata/partition-change.ts';
+import type { Member, PartitionState } from '../metadata/partition-state.ts';
 import { type Catalog, type CatalogTopic, catalogOf } from './catalog.ts';
 import type { LogReport, ReportedLog } from './log-report.ts';
 
@@ -39,8 +40,8 @@ export function catalogsOf({ image, baseZxid, reports }: AdoptionInput): [Catalo
 }
 
 /**
- * Decides the topics after a restore. No log loses its place: a broker that holds a log becomes a replica, because
- * brokers delete logs that are not assigned to them. The restored leaders and in-sync replicas are discarded.
+ * Decides the topics after a restore. No log loses its place: a broker that holds a log becomes a replica. The
+ * restored leaders and in-sync replicas are discarded.
  */
 export function planAdoption(input: AdoptionInput): readonly AdoptedTopic[] {
   const { image, reports } = input;
@@ -132,5 +133,5 @@ function stateOf(
           .map(({ brokerId, brokerEpoch }) => ({ brokerId, brokerEpoch }));
   const leaderEpoch = Math.max(restored?.leaderEpoch ?? 0, ...logs.map((log) => log.leaderEpoch)) + epochStep;
   const controllerEpoch = image.controllerEpoch + epochStep;
-  return { leader: noLeader, leaderEpoch, isr, elr: [], controllerEpoch, uncleanEpoch: leaderEpoch };
+  return change.adopt({ leaderEpoch, isr, controllerEpoch, firstEpoch: restored?.firstEpoch });
 }

@@ -134,11 +134,18 @@ function clusterContents(input: AdoptionInput, znodes: Znodes): Content[] {
   const block = znodes.get(paths.producerIdBlock);
   const allocated = block === undefined ? 0 : decodeProducerIdBlock(block.path, block.data).last;
   const last = Math.max(allocated, generation, ...reports.map(({ producerIdMax }) => producerIdMax)) + producerIdStep;
-  const others = [...(image.brokerConfigs.get(clusterDefaults) ?? [])].filter(([name]) => !isInherited(name));
+  const [{ defaults, brokerDefaults }] = catalogsOf(input);
+  const inherited = new Map([[clusterDefaults, defaults], ...(brokerDefaults ?? [])]);
+  const configs = [...new Set([...inherited.keys(), ...(brokerDefaults ? image.brokerConfigs.keys() : [])])].map(
+    (key): Content => {
+      const others = [...(image.brokerConfigs.get(key) ?? [])].filter(([name]) => !isInherited(name));
+      return [paths.brokerConfig(key), encodeConfig(new Map([...others, ...(inherited.get(key) ?? [])]))];
+    },
+  );
   return [
     [paths.producerIdBlock, encodeProducerIdBlock({ brokerId: 0, first: last, last })],
     [paths.controllerEpoch, encodeControllerEpoch(image.controllerEpoch + epochStep)],
-    [paths.brokerConfig(clusterDefaults), encodeConfig(new Map([...others, ...catalogsOf(input)[0].defaults]))],
+    ...configs,
   ];
 }
 

@@ -16,6 +16,8 @@ export interface Catalog {
   readonly brokers: readonly number[];
   /** The settings of the whole cluster that topics inherit, such as their retention. */
   readonly defaults: ConfigOverrides;
+  /** The same settings of single brokers, by broker id. Undefined in a catalog of release 0.3.0. */
+  readonly brokerDefaults?: ReadonlyMap<string, ConfigOverrides> | undefined;
   readonly topics: ReadonlyMap<string, CatalogTopic>;
 }
 
@@ -39,16 +41,26 @@ export function catalogOf(image: MetadataImage): Catalog {
     topics.set(topic.name, { assignment: assignmentOf(topic), config: topic.config });
     for (const { replicas } of topic.partitions) for (const id of replicas) brokers.add(id);
   }
-  const defaults = new Map([...(image.brokerConfigs.get(clusterDefaults) ?? [])].filter(([name]) => isInherited(name)));
-  return { zxid: image.zxid, brokers: [...brokers], defaults, topics };
+  const inheritedOf = (key: string): ConfigOverrides =>
+    new Map([...(image.brokerConfigs.get(key) ?? [])].filter(([name]) => isInherited(name)));
+  const configured = [...image.brokerConfigs.keys()].filter((key) => key !== clusterDefaults);
+  const brokerDefaults = new Map(configured.map((id) => [id, inheritedOf(id)]));
+  return { zxid: image.zxid, brokers: [...brokers], defaults: inheritedOf(clusterDefaults), brokerDefaults, topics };
 }
 
-/** Lines of JSON: a header, the defaults, and the contents of the two znodes of each topic. */
-function encodeCatalog({ zxid, brokers, defaults, topics }: Catalog): Uint8Array[] {
+/** Lines of JSON: a header, the defaults, the contents of the two znodes of each topic, and the defaults of brokers. */
+function encodeCatalog({ zxid, brokers, defaults, brokerDefaults, topics }: Catalog): Uint8Array[] {
   return [
-    encodeJson({ version: 1, zxid, brokers, topics: [...topics.keys()] }),
+    encodeJson({
+      version: 1,
+      zxid,
+      brokers,
+      topics: [...topics.keys()],
+      configured: brokerDefaults && [...brokerDefaults.keys()],
+    }),
     encodeConfig(defaults),
     ...[...topics.values()].flatMap(({ assignment, config }) => [encodeTopic(assignment), encodeConfig(config)]),
+    ...[...(brokerDefaults?.values() ?? [])].map(encodeConfig),
   ];
 }
 
@@ -61,10 +73,14 @@ function decodeCatalog(source: string, lines: readonly Uint8Array[]): Catalog {
     assignment: decodeTopic(source, line(2 + 2 * index)),
     config: decodeConfig(source, line(3 + 2 * index)),
   });
+  const topicsEnd = 2 + 2 * header.texts('topics').length;
   return {
     zxid: header.integer('zxid', 0, Number.MAX_SAFE_INTEGER),
     brokers: header.integers('brokers'),
     defaults: decodeConfig(source, line(1)),
+    brokerDefaults: header.has('configured')
+      ? new Map(header.texts('configured').map((id, index) => [id, decodeConfig(source, line(topicsEnd + index))]))
+      : undefined,
     topics: new Map(header.texts('topics').map((name, index) => [name, topicAt(index)])),
   };
 }

@@ -1,9 +1,8 @@
-import type { KnownQuorum } from '@naru/coordinator-client';
+import type { KnownQuorum, Zxid } from '@naru/coordinator-client';
 import type { Logger } from '@naru/observability';
 import { crc32c } from '@naru/record';
 import { isDiskError, type Runtime, type Timer } from '@naru/runtime';
-import type { MetadataDelta } from '../metadata/metadata-delta.ts';
-import { emptyImage, type MetadataImage, type TopicImage } from '../metadata/metadata-image.ts';
+import { emptyImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { type Catalog, catalogOf, splitCatalog, withCatalog } from './catalog.ts';
 
@@ -20,18 +19,23 @@ export interface MetadataBackupOptions {
   /** `coordinator.connect`. */
   readonly configured: readonly string[];
   readonly publisher: MetadataPublisher;
+  /** See `writeAnchor`. It may wait for as long as the coordinators are unavailable. */
+  readonly writeAnchor: () => Promise<Zxid | undefined>;
   readonly logger: Logger;
 }
 
 /**
- * Keeps the catalog and the view of the quorum in every data directory. A broker works without the file, so a file that
- * cannot be read or written causes only a warning.
+ * Keeps the catalog, the anchor and the view of the quorum in every data directory. A broker works without the file, so
+ * a file that cannot be read or written causes only a warning.
  */
 export class MetadataBackup {
   readonly #options: MetadataBackupOptions;
   /** The write in progress in each directory. A directory that hangs must not delay the others. */
   readonly #writes = new Map<string, Promise<void>>();
   #stored = catalogOf(emptyImage);
+  #anchor: Zxid = 0;
+  /** The metadata has changed since the last write of the anchor began. */
+  #isAnchorDue = false;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -45,16 +49,24 @@ export class MetadataBackup {
     return ready ? catalogOf(image) : this.#stored;
   }
 
+  get anchor(): Zxid {
+    return this.#anchor;
+  }
+
+  /** The last change that this broker has seen, in this process or an earlier one. */
+  get zxid(): Zxid {
+    return Math.max(this.#stored.zxid, this.#options.publisher.image.zxid);
+  }
+
   /** Reads the newest copy, and from then on saves every change. */
   async open(): Promise<void> {
     const { directories, known, publisher } = this.#options;
     if (directories.length === 0) return;
-    this.#stored = await readBackup(this.#options);
+    ({ catalog: this.#stored, anchor: this.#anchor } = await readBackup(this.#options));
     known.onChange = () => this.#saveLater();
-    let before = publisher.image;
-    publisher.subscribe((image, delta) => {
-      if (this.#timer === undefined && changesCatalog(before, image, delta)) this.#saveLater();
-      before = image;
+    publisher.subscribe(() => {
+      this.#isAnchorDue = true;
+      this.#saveLater();
     });
   }
 
@@ -65,7 +77,7 @@ export class MetadataBackup {
     const { directories, clusterId, known, configured } = this.#options;
     if (directories.length === 0) return;
     const content = withCatalog(
-      { clusterId, configured, generation: known.generation, coordinators: known.addresses },
+      { clusterId, configured, generation: known.generation, coordinators: known.addresses, anchor: this.#anchor },
       this.catalog,
     );
     const bytes = Buffer.concat([content, Buffer.alloc(checksumBytes)]);
@@ -81,6 +93,18 @@ export class MetadataBackup {
     await Promise.race(this.#writes.values());
   }
 
+  /** The catalog is saved independently, because it matters most when the coordinators have just been lost. */
+  async moveAnchor(): Promise<void> {
+    if (this.#options.directories.length === 0) return;
+    this.#isAnchorDue = false;
+    const anchor = await this.#options.writeAnchor();
+    if (anchor === undefined) return;
+    this.#anchor = anchor;
+    if (this.#writes.size > 0) await Promise.race(this.#writes.values());
+    if (!this.#isClosed) await this.save();
+    if (this.#isAnchorDue) this.#saveLater();
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#timer !== undefined) await this.save();
@@ -88,7 +112,10 @@ export class MetadataBackup {
 
   #saveLater(): void {
     if (this.#isClosed) return;
-    this.#timer ??= this.#options.runtime.timers.after(this.#options.delayMs, () => void this.save());
+    this.#timer ??= this.#options.runtime.timers.after(this.#options.delayMs, () => {
+      void this.save();
+      if (this.#isAnchorDue) void this.moveAnchor();
+    });
   }
 
   async #write(directory: string, bytes: Uint8Array): Promise<void> {
@@ -103,9 +130,11 @@ export class MetadataBackup {
   }
 }
 
-type ReadOptions = Omit<MetadataBackupOptions, 'delayMs' | 'publisher' | 'clusterId'> & { readonly clusterId?: string };
+type ReadOptions = Omit<MetadataBackupOptions, 'delayMs' | 'publisher' | 'clusterId' | 'writeAnchor'> & {
+  readonly clusterId?: string;
+};
 
-/** Returns the catalog of the newest copy, and passes its view of the quorum to `known`. */
+/** Returns the newest copy, and passes its view of the quorum to `known`. */
 export async function readBackup({
   runtime,
   directories,
@@ -113,8 +142,8 @@ export async function readBackup({
   known,
   configured,
   logger,
-}: ReadOptions): Promise<Catalog> {
-  let newest = catalogOf(emptyImage);
+}: ReadOptions): Promise<{ readonly catalog: Catalog; readonly anchor: Zxid }> {
+  let newest = { catalog: catalogOf(emptyImage), anchor: 0 };
   for (const path of directories.map((directory) => `${directory}/${fileName}`)) {
     try {
       const bytes = Buffer.from(await runtime.disk.readFile(path));
@@ -124,24 +153,16 @@ export async function readBackup({
       }
       const { header, catalog } = splitCatalog(path, content);
       if (clusterId && header.text('clusterId') !== clusterId) throw new Error('it belongs to another cluster');
-      if (catalog.zxid < newest.zxid) continue;
+      if (catalog.zxid < newest.catalog.zxid) continue;
       const generation = header.integer('generation', 0, Number.MAX_SAFE_INTEGER);
       // A changed setting takes precedence. Otherwise a copy of this directory would join the original cluster.
       const isCurrent = header.texts('configured').join() === configured.join();
       known.learn({ generation, addresses: isCurrent ? header.texts('coordinators') : [] });
-      newest = catalog;
+      newest = { catalog, anchor: header.has('anchor') ? header.integer('anchor', 0, Number.MAX_SAFE_INTEGER) : 0 };
     } catch (error) {
       if (isDiskError(error, 'not-found')) continue;
       logger.warn({ path, reason: (error as Error).message }, 'ignored a backup of the metadata');
     }
   }
   return newest;
-}
-
-/** Changes of leaders and in-sync replicas are frequent, and are not part of the catalog. */
-function changesCatalog(before: MetadataImage, after: MetadataImage, delta: MetadataDelta): boolean {
-  const parts = ['directories', 'absences', 'brokerConfigs', 'topicNames'] as const;
-  if (parts.some((part) => before[part] !== after[part])) return true;
-  const isReassigned = ({ name, version }: TopicImage): boolean => before.topics.get(name)?.version !== version;
-  return delta.topicConfigsChanged.length > 0 || delta.partitionsChanged.some(({ topic }) => isReassigned(topic));
 }

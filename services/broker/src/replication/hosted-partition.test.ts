@@ -1,9 +1,9 @@
 import { silentLogger } from '@naru/observability';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { topicId } from '../log/testing/log-world.ts';
+import type { Target } from './core/replica-lifecycle.ts';
 import { HostedPartition } from './hosted-partition.ts';
-import type { Target } from './replica-target.ts';
-import { epochOf, ReplicaWorld } from './testing/replica-world.ts';
+import { epochOf, permissiveGate, ReplicaWorld } from './testing/replica-world.ts';
 
 const identity = { topic: 'topic', topicId, partition: 0 };
 const self = { brokerId: 1, brokerEpoch: epochOf.get(1) as number };
@@ -32,11 +32,9 @@ describe('row 20 (KAFKA-9307): a change of role is complete when all its steps a
       config: world.config,
       store: {
         open: (wanted, config) => world.manager.getOrCreate({ ...wanted, config }),
-        quarantine: async () => {},
-        quarantineEnd: async () => '',
-        delete: async () => {},
         highWatermarkOf: () => 0,
       },
+      gate: permissiveGate,
       logger: silentLogger,
       timers: world.node.runtime.timers,
       partitionOptions: () => world.partitionOptions(),

@@ -2,11 +2,13 @@ import type { Logger } from '@naru/observability';
 import { type Timer, type Timers, unreachable } from '@naru/runtime';
 import type { LogConfig } from '../log/log-config.ts';
 import { StorageError } from '../log/log-errors.ts';
-import type { PartitionState } from '../metadata/partition-state.ts';
+import type { LogDamage } from '../log/log-types.ts';
+import { type LogStatus, logStatusOf } from '../metadata/log-status.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
+import { orderOf, steps, type Target } from './core/replica-lifecycle.ts';
 import type { LogIdentity, LogStore } from './log-store.ts';
 import { Partition, type PartitionOptions } from './partition.ts';
-import type { Target } from './replica-target.ts';
+import type { RemovalGate } from './removal/removal-gate.ts';
 
 /** The delay before a role change that could not be completed is retried, in milliseconds. */
 const retryMs = 1_000;
@@ -31,6 +33,7 @@ export interface HostingOptions {
   readonly identity: LogIdentity;
   readonly config: LogConfig;
   readonly store: LogStore;
+  readonly gate: RemovalGate;
   readonly logger: Logger;
   readonly timers: Timers;
   readonly events: HostingEvents;
@@ -38,10 +41,12 @@ export interface HostingOptions {
   readonly partitionOptions: (config: LogConfig) => Omit<PartitionOptions, 'log' | 'highWatermark'>;
 }
 
+type LeaderTarget = Extract<Target, { kind: 'leader' }>;
+type FollowerTarget = Extract<Target, { kind: 'follower' }>;
+
 /**
- * One replica on this broker. Opens its log and changes its role, one change at a time. A newer target replaces a
- * target that has not been started. A target counts as reached only when all its steps have completed, and the steps
- * are idempotent (row 20, KAFKA-9307).
+ * One replica on this broker. Executes the steps of `replica-lifecycle.ts`, one at a time and always for the newest
+ * target. The steps are idempotent (row 20, KAFKA-9307).
  */
 export class HostedPartition {
   readonly identity: LogIdentity;
@@ -49,12 +54,16 @@ export class HostedPartition {
   #config: LogConfig;
   #partition: Partition | undefined;
   #target: Target = { kind: 'idle' };
-  #reached: Target | undefined;
+  /** The target or the status has changed since the last step began. */
+  #isDue = false;
   #running: Promise<void> | undefined;
-  /** Set from the time a role change fails on a full disk until a role change succeeds. */
+  /** Set from the time a step fails on a full disk until the replica has a role. */
   #retry: Timer | undefined;
   /** Set during an attempt to end the leader epoch, and until the next attempt is due. */
   #epochEnd: { retry?: Timer } | undefined;
+  /** The damage that is being repaired while the replica has no `Partition`. */
+  #repairing: LogDamage | undefined;
+  #loss: { readonly damage: LogDamage; count?: number } | undefined;
 
   constructor(options: HostingOptions) {
     this.identity = options.identity;
@@ -67,21 +76,27 @@ export class HostedPartition {
     return this.#partition;
   }
 
-  get isDamaged(): boolean {
-    return this.#partition !== undefined && !isIntact(this.#partition);
+  get status(): LogStatus | 'unopened' {
+    if (this.#options.store.isOffline?.(this.identity)) return 'offline';
+    return this.#partition === undefined ? 'unopened' : logStatusOf(this.#partition.log.damage);
   }
 
-  get #isOffline(): boolean {
-    return this.#options.store.isOffline?.(this.identity) ?? false;
+  get damage(): LogDamage | undefined {
+    return this.#partition?.log.damage ?? this.#repairing;
+  }
+
+  get isDamaged(): boolean {
+    return this.damage !== undefined;
+  }
+
+  /** While the partition has no leader, the number of records that an unclean election of this replica would drop. */
+  get lossCount(): number | undefined {
+    return this.#target.kind === 'idle' && this.#loss?.damage === this.damage ? this.#loss?.count : undefined;
   }
 
   setTarget(target: Target): void {
     this.#target = target;
-    this.#running ??= this.#run().finally(() => {
-      this.#running = undefined;
-      // A target that arrived after the last check of the loop has not started another loop.
-      if (this.#reached !== this.#target) this.setTarget(this.#target);
-    });
+    this.#advance();
   }
 
   setConfig(config: LogConfig): void {
@@ -90,126 +105,130 @@ export class HostedPartition {
     this.#partition?.replica.rulesChanged(this.#options.partitionOptions(config).rules);
   }
 
-  /** Resolves when no change of role is in progress. */
+  /** Called when the log was found damaged or has gone offline. A leader resigns immediately (row 21). */
+  statusChanged(): void {
+    this.#partition?.replica.becomeIdle('storage-failed');
+    // The cause may be a fetch of this replica, which must end first.
+    void Promise.resolve().then(() => this.#partition && this.#advance());
+  }
+
+  /** Resolves when no step is in progress. */
   async settled(): Promise<void> {
     while (this.#running !== undefined) await this.#running;
   }
 
+  #advance(): void {
+    this.#isDue = true;
+    this.#running ??= this.#run();
+  }
+
   async #run(): Promise<void> {
-    while (this.#reached !== this.#target) {
-      const target = this.#target;
-      this.#retry?.cancel();
-      try {
-        await this.#reach(target);
-        this.#retry = undefined;
-      } catch (error) {
-        this.#failed(error);
-      } finally {
-        this.#reached = target;
+    try {
+      while (this.#isDue) {
+        this.#isDue = false;
+        this.#retry?.cancel();
+        await this.#step(this.#target).catch((error: unknown) => this.#failed(error));
       }
+    } finally {
+      this.#running = undefined;
     }
   }
 
-  async #reach(target: Target): Promise<void> {
-    if (this.#isOffline && target.kind !== 'closed' && target.kind !== 'deleted') {
-      if (this.#partition !== undefined) await this.#detach(this.#partition);
-      return;
-    }
-    switch (target.kind) {
-      case 'closed':
-      case 'deleted':
-        await this.#close(target);
+  async #step(target: Target): Promise<void> {
+    const { gate, events } = this.#options;
+    const { leaderEpoch: roleEpoch = -1, log } = this.#partition ?? {};
+    const order = orderOf(target, { roleEpoch, logEpoch: log?.latestEpoch ?? -1, damagedAt: log?.damage?.offset });
+    const step = steps[order][this.status];
+    // The table has the steps that need a partition or a role only for an open log and for such a target.
+    const partition = this.#partition as Partition;
+    const { followed } = target as FollowerTarget;
+    switch (step) {
+      case 'open':
+        return this.#open();
+      case 'wait':
+        return this.#wait(partition);
+      case 'lead':
+        return this.#lead(partition, target as LeaderTarget);
+      case 'follow':
+        return this.#follow(partition, followed);
+      case 'end-epoch':
+        return this.#endEpoch(partition);
+      case 'recover':
+        return this.#repair(() => gate.repair.recover(partition.log, (target as LeaderTarget).state));
+      case 'repair':
+        return this.#repair(() => gate.repair.refetch(partition.log, followed, () => this.#mayRepairFrom(followed)));
+      case 'detach':
+        return this.#detach();
+      case 'close':
+      case 'remove':
+        await this.#detach();
+        if (step === 'remove') await gate.removeReplica(this.identity, { wasAssigned: true });
+        // The metadata may have assigned the replica to this broker again in the meantime.
+        if (!this.#isDue) events.removed(this);
         return;
-      case 'idle':
-        await this.#becomeIdle();
-        return;
-      case 'leader': {
-        const opened = await this.#open();
-        const partition = isIntact(opened) ? opened : await this.#recover(opened, target.state);
-        if (partition === undefined) await this.#becomeIdle();
-        else await this.#lead(partition, target);
-        return;
-      }
-      case 'follower': {
-        const partition = await this.#open();
-        if (isIntact(partition)) this.#follow(partition, target);
-        else if (!target.mayRepair) await this.#becomeIdle();
-        else if (partition.leaderEpoch >= target.followed.leaderEpoch) await this.#endEpoch(partition);
-        else this.#follow(await this.#repair(partition), target);
-        return;
-      }
       default:
-        unreachable(target);
+        unreachable(step);
     }
   }
 
-  async #open(): Promise<Partition> {
-    if (this.#partition !== undefined) return this.#partition;
-    const { store, partitionOptions } = this.#options;
+  async #open(): Promise<void> {
+    const { store, gate, events, partitionOptions } = this.#options;
     const log = await store.open(this.identity, this.#config);
-    const highWatermark = store.highWatermarkOf(log);
-    const partition = new Partition({ ...partitionOptions(this.#config), log, highWatermark });
-    this.#partition = partition;
-    return partition;
+    log.updateConfig(this.#config);
+    gate.repair.inspect(log);
+    this.#partition = new Partition({
+      ...partitionOptions(this.#config),
+      log,
+      highWatermark: store.highWatermarkOf(log),
+    });
+    if (this.#repairing !== undefined) events.damageChanged();
+    this.#repairing = undefined;
+    this.#isDue = true;
   }
 
-  async #lead(partition: Partition, target: Extract<Target, { kind: 'leader' }>): Promise<void> {
-    const { state, version, replicas, self } = target;
+  async #lead(partition: Partition, { state, version, replicas, self }: LeaderTarget): Promise<void> {
     if (!partition.isLeader || partition.leaderEpoch !== state.leaderEpoch) {
       this.#options.events.stopFetching(partition);
       if (partition.leaderEpoch >= state.leaderEpoch) return;
       const isStillWanted = (): boolean =>
-        this.#target.kind === 'leader' && this.#target.self === self && !this.#isOffline;
+        this.#target.kind === 'leader' && this.#target.self === self && this.status === 'intact';
       await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
       if (!partition.isLeader) return;
+      this.#retry = undefined;
       this.#options.events.led(partition);
     }
     partition.replica.stateObserved(state, version, replicas);
   }
 
-  #follow(partition: Partition, { followed }: Extract<Target, { kind: 'follower' }>): void {
+  #follow(partition: Partition, followed: FollowedLeader): void {
     if (partition.leaderEpoch > followed.leaderEpoch) return;
     const current = partition.state.following;
     if (current?.leaderEpoch === followed.leaderEpoch && current.leader === followed.leader) return;
     this.#options.events.stopFetching(partition);
     partition.replica.follow(followed);
+    this.#retry = undefined;
     this.#options.events.startFetching(partition, followed);
   }
 
-  /** Opens the log even for an idle replica: the broker must report damaged replicas before one of them is elected. */
-  async #becomeIdle(): Promise<void> {
-    const partition = await this.#open();
-    this.#options.events.stopFetching(partition);
+  #wait(partition: Partition): void {
+    const { events, gate } = this.#options;
+    events.stopFetching(partition);
     partition.replica.becomeIdle();
+    const { damage } = partition.log;
+    if (damage === undefined || this.status !== 'lost' || this.#target.kind !== 'idle' || this.#loss?.damage === damage)
+      return;
+    this.#loss = { damage };
+    const loss = this.#loss;
+    const counted = (count: number): void => {
+      loss.count = count;
+      events.damageChanged();
+    };
+    // Without a count, the condition only names the damage.
+    gate.repair.lossOf(partition.log).then(counted, () => {});
   }
 
-  /**
-   * Handles the election of this replica with a damaged log. If the controller elected it with knowledge of exactly
-   * this damage, truncates the log at the damage, once, before the replica leads in that epoch. Returns undefined if
-   * the replica must not lead.
-   */
-  async #recover(damaged: Partition, state: PartitionState): Promise<Partition | undefined> {
-    const { recoverTo, leaderEpoch, uncleanEpoch } = state;
-    const { damage, latestEpoch } = damaged.log;
-    if (damage === undefined || damage.offset !== recoverTo || latestEpoch >= leaderEpoch) return undefined;
-    if (uncleanEpoch === leaderEpoch) {
-      const path = await this.#options.store.quarantineEnd(damaged.log, damage.offset);
-      this.#options.logger.error({ ...this.identity, path }, 'quarantined the end of a damaged log before leading');
-    }
-    return this.#truncateDamage(damaged);
-  }
-
-  /**
-   * A log is never discarded in a leader epoch in which it has fetched (row 57):
-   * 1. Broker 3 has caught up, finds its log damaged, and replaces it with an empty log.
-   * 2. The leader adds broker 3 to the ISR because of the position of the old log. That position, or the ISR change,
-   *    can be in flight for any length of time.
-   * 3. The leader fails, and broker 3 is elected with an empty log.
-   *
-   * A new leader epoch invalidates both the position and the ISR change (R4, R5).
-   */
-  async #endEpoch(damaged: Partition): Promise<void> {
-    await this.#becomeIdle();
+  #endEpoch(damaged: Partition): void {
+    this.#wait(damaged);
     if (this.#epochEnd !== undefined) return;
     const { events, timers } = this.#options;
     const attempt: { retry?: Timer } = {};
@@ -219,109 +238,53 @@ export class HostedPartition {
       if (this.#epochEnd !== attempt) return;
       attempt.retry = timers.after(retryMs, () => {
         this.#epochEnd = undefined;
-        this.setTarget({ ...this.#target });
+        this.#advance();
       });
     });
   }
 
-  /**
-   * The leader has every acknowledged record, so damage in the unsynced part is simply truncated. A log with any other
-   * damage is quarantined for analysis, and all records are fetched again (row 58).
-   */
-  async #repair(damaged: Partition): Promise<Partition> {
-    if (damaged.log.damage?.beyondRecoveryPoint) return this.#truncateDamage(damaged);
-    this.#warn(damaged, 'quarantining a damaged log and fetching it again');
-    await this.#detach(damaged);
-    await this.#options.store.quarantine(this.identity);
-    return this.#reopen();
+  #mayRepairFrom({ leaderEpoch }: FollowedLeader): boolean {
+    const target = this.#target;
+    return target.kind === 'follower' && target.mayRepair && target.followed.leaderEpoch === leaderEpoch;
   }
 
-  async #truncateDamage(damaged: Partition): Promise<Partition> {
-    this.#warn(damaged, 'truncating a damaged log to its intact part');
-    await this.#detach(damaged);
-    await damaged.log.lifecycle.truncateTo(damaged.log.damage?.offset ?? damaged.log.logEndOffset);
-    return this.#reopen();
+  async #repair(work: () => Promise<void>): Promise<void> {
+    this.#repairing = this.damage;
+    await this.#detach();
+    await work();
+    this.#isDue = true;
   }
 
-  async #detach(partition: Partition): Promise<void> {
-    this.#options.events.stopFetching(partition);
+  async #detach(): Promise<void> {
+    const partition = this.#partition;
     this.#epochEnd?.retry?.cancel();
     this.#epochEnd = undefined;
     this.#partition = undefined;
+    if (partition === undefined) return;
+    this.#options.events.stopFetching(partition);
     await partition.replica.stop();
   }
 
-  async #reopen(): Promise<Partition> {
-    const partition = await this.#open();
-    this.#options.events.damageChanged();
-    return partition;
-  }
-
-  #warn({ log: { damage } }: Partition, message: string): void {
-    this.#options.logger.warn({ ...this.identity, damage }, message);
-  }
-
-  async #close(target: Extract<Target, { kind: 'closed' | 'deleted' }>): Promise<void> {
-    const wasDamaged = this.isDamaged || this.#isOffline;
-    if (this.#partition !== undefined) await this.#detach(this.#partition);
-    if (target.kind === 'deleted') await this.#options.store.delete(this.identity);
-    if (wasDamaged) this.#options.events.damageChanged();
-    // The metadata may have assigned the replica to this broker again in the meantime.
-    if (this.#target === target) this.#options.events.removed(this);
-  }
-
-  /**
-   * Called when a read has found a corrupt batch. A leader resigns immediately, the controller elects another replica,
-   * and this replica is repaired (row 21).
-   */
-  logDamaged(): void {
-    this.#partition?.replica.becomeIdle('storage-failed');
-    this.#options.events.damageChanged();
-    // A follower must stop fetching and be repaired now: its target may not change for a long time.
-    if (this.#target.kind === 'follower') this.setTarget({ ...this.#target });
-  }
-
-  /** A leader resigns immediately. The replica has no role until the broker restarts. */
-  logOffline(): void {
-    this.#partition?.replica.becomeIdle('storage-failed');
-    // The failure may have occurred during a fetch or a role change of this replica, which must end first.
-    void this.settled().then(() => {
-      if (this.#partition !== undefined) this.setTarget({ ...this.#target });
-    });
-  }
-
+  /** A failed step leaves no role, because every step gives up the old role before it writes (row 74). */
   #failed(error: unknown): void {
     if (!(error instanceof StorageError)) throw error;
-    // A damaged log has reported itself through `logDamaged`, and the other replicas of this broker are not affected.
-    if (this.#isOffline || error.code === 'closed' || (error.code === 'damaged' && this.isDamaged)) return;
-    if (error.code === 'full') {
-      this.#waitForDiskSpace(error);
-      return;
-    }
-    this.#options.logger.error({ ...this.identity, err: error }, 'the log of a replica failed');
-    if (this.#partition !== undefined) {
-      this.#options.events.stopFetching(this.#partition);
-      this.#partition.replica.becomeIdle('storage-failed');
-    }
-    this.#options.events.storageFailed(this, error);
-  }
-
-  /**
-   * Retries later. The replica has no role in the meantime, because every change gives up the old role before it writes
-   * (row 74).
-   */
-  #waitForDiskSpace(error: StorageError): void {
-    const { logger, timers } = this.#options;
-    if (this.#retry === undefined) {
+    const { logger, timers, events } = this.#options;
+    if (this.status === 'offline' || error.code === 'closed') return;
+    if (error.code === 'full' && this.#retry === undefined) {
       logger.warn(
         { ...this.identity, cause: error.message },
         'a replica cannot change its role until the disk has free space',
       );
     }
-    this.#retry = timers.after(retryMs, () => this.setTarget({ ...this.#target }));
+    if (error.code === 'full' || (error.code === 'damaged' && this.isDamaged)) {
+      this.#retry = timers.after(retryMs, () => this.#advance());
+      return;
+    }
+    logger.error({ ...this.identity, err: error }, 'the log of a replica failed');
+    if (this.#partition !== undefined) {
+      events.stopFetching(this.#partition);
+      this.#partition.replica.becomeIdle('storage-failed');
+    }
+    events.storageFailed(this, error);
   }
-}
-
-function isIntact(partition: Partition): boolean {
-  return partition.log.state.kind !== 'damaged';
 }

@@ -1,9 +1,10 @@
 import { silentLogger } from '@naru/observability';
 import { createSimulation } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
+import { slowDiskBytesPerMs } from '../log/directories/directory-guard.ts';
+import { type CallKind, DiskMonitor, tickMs } from '../log/directories/disk-monitor.ts';
 import type { Impairments } from '../metadata/impairments.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
-import type { MonitoredDisk } from './disk-faults.ts';
 import { ImpairmentMonitor } from './impairment-monitor.ts';
 
 const leader = {
@@ -15,17 +16,20 @@ const leader = {
 function monitored() {
   const simulation = createSimulation({ seed: 1 });
   const node = simulation.addNode('b1');
+  const space = async () => 2 ** 30;
+  const syncDirectory = async (): Promise<void> => void world.diskProbes++;
+  const disk = new DiskMonitor({ freeBytes: space, totalBytes: space, syncDirectory }, '/data');
+  const tick = () => {
+    disk.tick();
+    node.runtime.timers.after(tickMs, tick);
+  };
+  tick();
   const world = {
     node,
-    disk: {
-      directory: '/data',
-      isFull: false,
-      oldestSync: undefined,
-      oldestUpdate: undefined,
-      lastSync: { durationMs: 1, bytes: 0 },
-      probe: () => void world.diskProbes++,
-    } as {
-      -readonly [Key in keyof MonitoredDisk]: MonitoredDisk[Key];
+    disk,
+    hang: (kind: CallKind, bytes = 0) => {
+      disk.calls.clear();
+      disk.calls.add({ kind, path: '/data', overdueMs: -bytes / slowDiskBytesPerMs, reject: () => {} });
     },
     diskProbes: 0,
     brokers: new Map([[2, leader]]),
@@ -56,11 +60,11 @@ function monitored() {
 describe('the disk (row 73)', () => {
   test('a sync that hangs passes through all stages', async () => {
     const world = monitored();
-    world.disk.oldestSync = { bytes: 100 };
+    world.hang('sync', 100);
     await world.run(4_900);
     expect(world.diskStages()).toEqual(['suspected']);
     await world.run(1_000);
-    world.disk.oldestSync = undefined;
+    world.disk.calls.clear();
     await world.run(2_000);
     expect(world.diskStages()).toEqual(['suspected', 'failed', 'recovering']);
     await world.run(2_000);
@@ -70,7 +74,7 @@ describe('the disk (row 73)', () => {
   test('a queue of syncs that moves is not a stall', async () => {
     const world = monitored();
     for (let second = 0; second < 20; second++) {
-      world.disk.oldestSync = { bytes: 100 };
+      world.hang('sync', 100);
       await world.run(1_000);
     }
     expect(world.published).toEqual([]);
@@ -78,20 +82,20 @@ describe('the disk (row 73)', () => {
 
   test('only a fast sync ends a stall', async () => {
     const world = monitored();
-    world.disk.oldestSync = { bytes: 100 };
+    world.hang('sync', 100);
     await world.run(7_000);
-    world.disk.oldestSync = undefined;
-    world.disk.lastSync = { durationMs: 7_000, bytes: 100 };
+    world.disk.calls.clear();
+    world.disk.lastSync = { durationMs: 7_000, overdueMs: 7_000 };
     await world.run(10_000);
     expect(world.diskStages()).toEqual(['suspected', 'failed', 'recovering']);
-    world.disk.lastSync = { durationMs: 1, bytes: 0 };
+    world.disk.lastSync = { durationMs: 1, overdueMs: 1 };
     await world.run(4_000);
     expect(world.diskStages()).toEqual(['suspected', 'failed', 'recovering', undefined]);
   });
 
   test('the sync of a whole segment is allowed more time', async () => {
     const world = monitored();
-    world.disk.oldestSync = { bytes: 2 ** 30 };
+    world.hang('sync', 2 ** 30);
     await world.run(30_000);
     expect(world.published).toEqual([]);
     await world.run(30_000);
@@ -100,7 +104,7 @@ describe('the disk (row 73)', () => {
 
   test('the replacement of a file may take as long as two syncs', async () => {
     const world = monitored();
-    world.disk.oldestUpdate = {};
+    world.hang('update');
     await world.run(9_000);
     expect(world.diskStages()).toEqual(['suspected']);
     await world.run(2_000);
@@ -143,7 +147,7 @@ describe('links (row 73)', () => {
 test('the time during which this process is paused counts against neither its disk nor a leader', async () => {
   const world = monitored();
   world.isReachable = false;
-  world.disk.oldestSync = { bytes: 100 };
+  world.hang('sync', 100);
   await world.run(500);
   world.node.pause();
   await world.run(20_000);

@@ -1,5 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { type Address, type Clock, type Timer, type Timers, untilNextTick } from '@naru/runtime';
+import { type DiskMonitor, tickMs } from '../log/directories/disk-monitor.ts';
 import { addressOf } from '../metadata/endpoint.ts';
 import { brokersWithout } from '../metadata/features.ts';
 import {
@@ -13,7 +14,7 @@ import {
 } from '../metadata/impairments.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
 import { type FaultLimits, FaultTracker } from './core/fault-tracker.ts';
-import { DiskFaults, type MonitoredDisk, tickMs } from './disk-faults.ts';
+import { DiskFaults } from './disk-faults.ts';
 
 export interface ImpairmentMonitorOptions {
   readonly brokerId: number;
@@ -23,7 +24,7 @@ export interface ImpairmentMonitorOptions {
   readonly timers: Timers;
   readonly logger: Logger;
   /** The disks of the online data directories. */
-  readonly disks: () => readonly MonitoredDisk[];
+  readonly disks: () => readonly DiskMonitor[];
   /** The replicas in a data directory, by `replicaKey`. Undefined if the broker has one directory. */
   readonly replicasIn?: ((directory: string) => readonly string[]) | undefined;
   /** `replica.handover.timeout.ms`. */

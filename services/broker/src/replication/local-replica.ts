@@ -1,15 +1,17 @@
 import type { Logger } from '@naru/observability';
 import { assert, type Clock, type TurnEnd, unreachable } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
+import * as change from '../metadata/partition-change.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
 import type { IsrWriter } from '../metadata/partition-state-writer.ts';
 import type { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
 import { AckQueue, type AckWaiter } from './ack-queue.ts';
-import type { IsrProposal } from './core/isr-proposals.ts';
-import type { Leadership, Registrations, ReplicationRules } from './core/leader-state.ts';
+import type { FollowerProgress } from './core/follower-progress.ts';
+import type { IsrProposal, IsrWithProposals } from './core/isr-proposals.ts';
+import type { LeaderState, Leadership, Registrations, ReplicationRules } from './core/leader-state.ts';
 import { type Effect, type FollowedLeader, PartitionStateMachine } from './core/partition-state-machine.ts';
 import { FollowerLogStarts } from './follower-log-starts.ts';
-import { changeIsr } from './isr-change.ts';
+import { writeState } from './isr-change.ts';
 import { LogSync } from './log-sync.ts';
 import { LogView } from './log-view.ts';
 import type { FollowerRequest } from './partition-outcomes.ts';
@@ -33,7 +35,23 @@ export interface LocalReplicaOptions {
 }
 
 /** The state machine as other classes see it. Only `LocalReplica` passes events to it. */
-export type ReplicaState = Omit<PartitionStateMachine, 'lead' | 'follow' | 'becomeIdle'>;
+export type ReplicaState = Pick<
+  PartitionStateMachine,
+  | 'role'
+  | 'leaderEpoch'
+  | 'following'
+  | 'highWatermark'
+  | 'logStartOffset'
+  | 'logEndOffset'
+  | 'flushedOffset'
+  | 'knowsLatestOffset'
+  | 'supersedes'
+> & { readonly leader: LeaderView | undefined };
+
+interface LeaderView extends Pick<LeaderState, 'leadership' | 'minInSync' | 'isAlone' | 'isUnderMinInSync'> {
+  readonly inSync: Pick<IsrWithProposals, 'committed' | 'eligible' | 'maximal' | 'version' | 'mayPropose'>;
+  progressOf(brokerId: number): Readonly<FollowerProgress> | undefined;
+}
 
 /**
  * Runs the state machine of one replica: passes events to it and carries out the effects that it returns. All events
@@ -62,8 +80,8 @@ export class LocalReplica {
   readonly #acks = new AckQueue();
   readonly #sync: LogSync;
   #rules: ReplicationRules;
-  /** The highest controller epoch seen so far. An ISR change must not write back an older one (Z13). */
-  #controllerEpoch = 0;
+  /** On a leader, the latest partition state. An ISR change keeps its other fields, such as the controller epoch. */
+  #committed: { readonly state: PartitionState; readonly version: number } | undefined;
   /** The size of the last committed ISR that this replica saw as leader. Used only for metrics. */
   #inSyncCount = 0;
   /**
@@ -126,10 +144,13 @@ export class LocalReplica {
     await this.#log.assignEpoch(leaderEpoch, epochStartOffset, { mayDefer });
     if (!isStillWanted()) return;
     assert(epochStartOffset === this.#log.logEndOffset, 'nothing is appended between two roles');
-    this.#controllerEpoch = Math.max(this.#controllerEpoch, leadership.state.controllerEpoch);
+    const lastBatchEpoch = this.#log.leaderEpochs.epochOf(epochStartOffset - 1);
+    this.#committed = leadership;
     this.#wake();
     this.#log.producers.forgetVerifications();
-    this.#apply(this.#machine.lead({ ...leadership, epochStartOffset }, this.#options.clock.monotonicMs()));
+    this.#apply(
+      this.#machine.lead({ ...leadership, epochStartOffset, lastBatchEpoch }, this.#options.clock.monotonicMs()),
+    );
     this.#inSyncCount = leadership.state.isr.length;
     this.#sync.request();
     this.#options.logger.info(
@@ -162,9 +183,13 @@ export class LocalReplica {
   stateObserved(state: PartitionState, version: number, replicas: readonly number[]): void {
     this.#wake();
     const nowMs = this.#options.clock.monotonicMs();
-    this.#controllerEpoch = Math.max(this.#controllerEpoch, state.controllerEpoch);
+    this.#noteCommitted(state, version);
     this.#apply(this.#machine.stateObserved(state, version, nowMs));
     this.#apply(this.#machine.replicasChanged(replicas, nowMs));
+  }
+
+  #noteCommitted(state: PartitionState, version: number): void {
+    if (version > (this.#committed?.version ?? -1)) this.#committed = { state, version };
   }
 
   registrationsChanged(registrations: Registrations): void {
@@ -236,6 +261,10 @@ export class LocalReplica {
   /** Records the time of the last fetch that skipped this replica. The follower's position is already known. */
   followerFetchedWhileDormant(request: FollowerRequest, atMs: number): void {
     this.#machine.leader?.followerFetched(request, this.#machine, atMs);
+  }
+
+  followerStoppedFetching(brokerId: number): void {
+    this.#machine.followerStoppedFetching(brokerId);
   }
 
   appendedAsFollower(): void {
@@ -310,16 +339,19 @@ export class LocalReplica {
   }
 
   async #propose(proposal: IsrProposal, leadership: Leadership): Promise<void> {
-    const { isr, elr } = proposal;
+    const { isr, elr, added, abandoned, baseVersion: expectedVersion } = proposal;
     this.#options.logger.info(
       { ...this.label, isr: isr.map((m) => m.brokerId), elr: elr.map((m) => m.brokerId) },
       'proposing an ISR change',
     );
-    const outcome = await changeIsr(
+    const before = (this.#committed ?? leadership).state;
+    const state = change.changeIsr(before, { isr, elr, controllerEpoch: before.controllerEpoch }, abandoned);
+    const outcome = await writeState(
       this.#options.isrWriter,
-      { ...this.label, topicId: this.#log.topicId, leadership, proposal, controllerEpoch: this.#controllerEpoch },
+      { ...this.label, topicId: this.#log.topicId, self: leadership.self, state, expectedVersion, added },
       this.#options.logger,
     );
+    if (outcome.kind === 'committed') this.#noteCommitted(state, outcome.version);
     this.#wake();
     this.#apply(this.#machine.proposalCompleted(leadership, proposal, outcome, this.#options.clock.monotonicMs()));
   }

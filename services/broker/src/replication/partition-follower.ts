@@ -8,11 +8,11 @@ import { type EpochEnd, truncationPoint } from './core/log-reconciliation.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
 import type { LocalReplica } from './local-replica.ts';
 import type { LeaderResponse, ReplicateOutcome } from './partition-outcomes.ts';
-import type { TruncationGuard } from './truncation-guard.ts';
+import type { RemovalGate } from './removal/removal-gate.ts';
 
 export interface PartitionFollowerOptions {
   readonly log: PartitionLog;
-  readonly truncationGuard: Pick<TruncationGuard, 'permits'>;
+  readonly gate: Pick<RemovalGate, 'start' | 'end'>;
   readonly logger: Logger;
   readonly traffic: ReplicaTraffic;
 }
@@ -70,7 +70,9 @@ export class PartitionFollower {
     }
     this.#isBehind = response.highWatermark > this.#log.logEndOffset;
     this.#replica.leaderResponded(response.highWatermark);
-    if (response.logStartOffset > this.#log.logStartOffset) this.#deleteBefore(response.logStartOffset);
+    if (response.logStartOffset > this.#log.logStartOffset) this.#deleteBefore(followed, response.logStartOffset);
+    else if (response.logStartOffset < this.#log.logStartOffset)
+      this.#options.gate.start.compare(this.#log, followed.leader, response.logStartOffset);
     return 'appended';
   }
 
@@ -79,18 +81,8 @@ export class PartitionFollower {
    * fetches again. Resolves with false if the replica refused to remove records that may be committed (row 67).
    */
   truncateAtDivergence(followed: FollowedLeader, leaderEnd: EpochEnd, isSuperseded: boolean): Promise<boolean> {
-    return this.#truncate(followed, async () => {
-      const { logStartOffset, logEndOffset } = this.#log;
-      const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), logStartOffset);
-      if (!(await this.#mayTruncate(followed, to, isSuperseded))) return false;
-      this.#options.logger.info(
-        { ...this.#replica.label, from: logEndOffset, to, answered: leaderEnd },
-        'truncating the log to match the leader',
-      );
-      if (to < logStartOffset) await this.#log.lifecycle.truncateFullyAndStartAt(to);
-      else await this.#log.lifecycle.truncateTo(to);
-      return true;
-    });
+    const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), this.#log.logStartOffset);
+    return this.#remove('truncate', followed, to, isSuperseded);
   }
 
   /**
@@ -99,15 +91,7 @@ export class PartitionFollower {
    * 67).
    */
   restartAt(followed: FollowedLeader, leaderLogStartOffset: number, isSuperseded: boolean): Promise<boolean> {
-    return this.#truncate(followed, async () => {
-      if (!(await this.#mayTruncate(followed, leaderLogStartOffset, isSuperseded))) return false;
-      this.#options.logger.warn(
-        { ...this.#replica.label, from: this.#log.logEndOffset, to: leaderLogStartOffset },
-        'restarting the log at the log start offset of the leader',
-      );
-      await this.#log.lifecycle.truncateFullyAndStartAt(leaderLogStartOffset);
-      return true;
-    });
+    return this.#remove('restart', followed, leaderLogStartOffset, isSuperseded);
   }
 
   /**
@@ -119,7 +103,7 @@ export class PartitionFollower {
     if (first === undefined) return true;
     const { baseOffset } = readBatchHeader(first);
     retainAll(response.records);
-    await this.#truncate(followed, () => this.#log.lifecycle.truncateFullyAndStartAt(baseOffset).then(() => true));
+    await this.restartAt(followed, baseOffset, true);
     this.replicate(followed, baseOffset, response);
     releaseAll(response.records);
     return true;
@@ -135,29 +119,29 @@ export class PartitionFollower {
     );
   }
 
-  /**
-   * Runs `change` if this replica still follows `followed` and no other truncation is in progress. Resolves with false
-   * if the replica refused the change.
-   */
-  async #truncate(followed: FollowedLeader, change: () => Promise<boolean>): Promise<boolean> {
+  /** Does nothing unless this replica still follows `followed` and no other truncation is in progress. */
+  async #remove(
+    kind: 'truncate' | 'restart',
+    followed: FollowedLeader,
+    to: number,
+    isSuperseded: boolean,
+  ): Promise<boolean> {
     if (!this.#isCurrent(followed)) return true;
-    return this.#replica.trackTruncation(change());
-  }
-
-  #mayTruncate(followed: FollowedLeader, to: number, isSuperseded: boolean): Promise<boolean> {
     const log = this.#log;
     const { highWatermark } = this.#replica.state;
     const { logEndOffset } = log;
     const lastEpoch = log.leaderEpochs.epochOf(logEndOffset - 1);
     const request = { to, logEndOffset, highWatermark, lastEpoch, isSuperseded };
-    return this.#options.truncationGuard.permits(log, followed, request);
+    return this.#replica.trackTruncation(this.#options.gate.end[kind](log, followed, request));
   }
 
-  #deleteBefore(offset: number): void {
-    this.#log.lifecycle.deleteRecordsBefore(Math.min(offset, this.#replica.state.highWatermark)).then(
+  #deleteBefore(followed: FollowedLeader, leaderStart: number): void {
+    const offset = Math.min(leaderStart, this.#replica.state.highWatermark);
+    this.#options.gate.start.follow(
+      this.#log,
+      offset,
+      () => this.#isCurrent(followed),
       () => this.#replica.logStartMoved(),
-      (error: unknown) =>
-        this.#options.logger.error({ ...this.#replica.label, err: error }, 'could not move the log start offset'),
     );
   }
 }

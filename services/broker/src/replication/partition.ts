@@ -231,13 +231,14 @@ export class Partition {
 
   /**
    * Moves the log start offset of a leader, at most to the high watermark, because uncommitted records are never
-   * deleted. Followers learn of it from their fetches. Throws `StorageError`.
+   * deleted. Followers learn of it from their fetches. See `StartGate.deleteBefore`.
    */
-  async deleteRecordsBefore(offset: number): Promise<void> {
+  async deleteRecordsBefore(offset: number): Promise<boolean> {
     assert(offset <= this.state.highWatermark, 'only committed records are deleted');
-    await this.log.lifecycle.deleteRecordsBefore(offset);
+    const isRecorded = await this.#options.gate.start.deleteBefore(this.log, offset, 'a request');
     this.replica.logStartMoved();
     this.followerLogStarts.watchers.wakeAll();
+    return isRecorded;
   }
 
   // Reads from followers (KIP-392).
@@ -276,13 +277,11 @@ export class Partition {
     if (check !== 'leader') return check;
     this.followerLogStarts.fetched(request.brokerId, request.brokerEpoch, request.logStartOffset);
     const result = reconcile(request, this.replica.logView);
-    if (result.kind === 'consistent') this.replica.followerFetched(request);
+    if (result.kind !== 'consistent') return result;
+    this.replica.followerFetched(request);
+    if (request.logStartOffset < this.logStartOffset)
+      this.#options.gate.start.compare(this.log, request.brokerId, request.logStartOffset);
     return result;
-  }
-
-  followerStoppedFetching(brokerId: number): void {
-    const progress = this.state.leader?.progressOf(brokerId);
-    if (progress !== undefined) progress.isFetching = false;
   }
 
   readNowForFollower(offset: number, maxBytes: number): FetchedBatches | undefined {

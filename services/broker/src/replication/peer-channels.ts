@@ -1,10 +1,14 @@
-import { type Rpc, type RpcChannel, RpcError, type UnaryMethod } from '@naru/rpc';
-import type { Address } from '@naru/runtime';
+import { peerMethods, type Rpc, type RpcChannel, RpcError, type replication, type UnaryMethod } from '@naru/rpc';
+import type { Address, Clock } from '@naru/runtime';
 import { addressOf } from '../metadata/endpoint.ts';
+import { supports } from '../metadata/features.ts';
+import { isReported } from '../metadata/impairments.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 
 export interface PeerChannelsOptions {
+  readonly brokerId: number;
+  readonly clock: Clock;
   readonly rpc: Rpc;
   /** The name of the inter-broker listener. */
   readonly interBrokerListener: string;
@@ -16,10 +20,25 @@ interface Connection {
   readonly channel: Promise<RpcChannel>;
 }
 
-/** One connection to each other broker, opened when it is needed. */
+type Route = Pick<RpcChannel, 'call'>;
+
+const connectTimeoutMs = 3_000;
+/** How long a link is avoided after a call on it has failed. */
+const avoidedMs = 30_000;
+const relayTimeoutMsMax = 300_000;
+const relayable = /^\/naru\.broker\.v1\.(Peer|Controller)\/(?!Relay$)\w+$/;
+
+/**
+ * Calls to other brokers, over one connection to each that is opened when it is needed. While a link has failed, a
+ * third broker relays its calls (row 73).
+ */
 export class PeerChannels {
   readonly #options: PeerChannelsOptions;
   readonly #connections = new Map<number, Connection>();
+  /** The monotonic time until which the link to each broker is avoided. */
+  readonly #avoidedUntilMs = new Map<number, number>();
+
+  #isClosed = false;
 
   constructor(options: PeerChannelsOptions) {
     this.#options = options;
@@ -32,15 +51,65 @@ export class PeerChannels {
     request: Request,
     timeoutMs: number,
   ): Promise<Response> {
+    return (await this.routeTo(brokerId)).call(method, request, { timeoutMs });
+  }
+
+  /** Rejects with an `RpcError` before any request is sent. */
+  async routeTo(brokerId: number): Promise<Route> {
+    const relayId = this.relayFor(brokerId);
+    const failed = (error: unknown): never => {
+      if (error instanceof RpcError && (error.code === 'unavailable' || error.code === 'deadline-exceeded')) {
+        // The cause may be the other broker itself, so the attempts alternate between the two routes.
+        this.#avoidedUntilMs.set(brokerId, relayId === undefined ? this.#options.clock.monotonicMs() + avoidedMs : 0);
+      }
+      throw error;
+    };
+    const channel = await this.#channelTo(relayId ?? brokerId).catch(failed);
+    if (relayId === undefined) return { call: (...call) => channel.call(...call).catch(failed) };
+    return {
+      call: async (method, message, options) => {
+        const timeoutMs = Math.ceil(Math.min(options?.timeoutMs ?? relayTimeoutMsMax, relayTimeoutMsMax));
+        const request = {
+          brokerId,
+          path: method.path,
+          request: Buffer.concat(method.request.encode(message)),
+          timeoutMs,
+        };
+        const { response } = await channel.call(peerMethods.relay, request, options).catch(failed);
+        return method.response.decode(response);
+      },
+    };
+  }
+
+  /** The broker that relays the calls to `brokerId`, or undefined if they are sent directly. */
+  relayFor(brokerId: number): number | undefined {
+    const { brokerId: self, publisher, clock } = this.#options;
+    const { brokers } = publisher.image;
+    const reports = (from: number, to: number): boolean => isReported(brokers.get(from)?.impairments?.links.get(to));
+    const isCut = (a: number, b: number): boolean => reports(a, b) || reports(b, a);
+    const reaches = (id: number): boolean =>
+      !isCut(self, id) && (this.#avoidedUntilMs.get(id) ?? 0) <= clock.monotonicMs();
+    if (reaches(brokerId) || !brokers.has(brokerId)) return undefined;
+    const helpers = [...brokers.values()].filter(
+      ({ id, features }) => id !== self && supports(features, 'peer_assistance'),
+    );
+    return helpers.find(({ id }) => reaches(id) && !isCut(id, brokerId))?.id;
+  }
+
+  /** Serves `Relay`. The call is never relayed a second time. */
+  async relay({ brokerId, path, request, timeoutMs }: replication.RelayRequest): Promise<replication.RelayResponse> {
+    if (!relayable.test(path)) throw new RpcError('invalid-argument', 'only calls between brokers can be relayed');
+    const bytes = { encode: (message: Uint8Array) => [message], decode: (message: Uint8Array) => Buffer.from(message) };
     const channel = await this.#channelTo(brokerId);
-    return channel.call(method, request, { timeoutMs });
+    const options = { timeoutMs: Math.min(Math.max(timeoutMs, 1), relayTimeoutMsMax) };
+    return { response: await channel.call({ kind: 'unary', path, request: bytes, response: bytes }, request, options) };
   }
 
   #channelTo(brokerId: number): Promise<RpcChannel> {
     const { publisher, interBrokerListener, rpc } = this.#options;
     const broker = publisher.image.brokers.get(brokerId);
     const address = broker && addressOf(broker, interBrokerListener);
-    if (broker === undefined || address === undefined) {
+    if (broker === undefined || address === undefined || this.#isClosed) {
       return Promise.reject(new RpcError('unavailable', `broker ${brokerId} is not available`));
     }
     const current = this.#connections.get(brokerId);
@@ -56,6 +125,7 @@ export class PeerChannels {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     const connections = [...this.#connections.values()];
     this.#connections.clear();
     await Promise.all(connections.map(closeChannel));
@@ -63,7 +133,7 @@ export class PeerChannels {
 }
 
 async function connectTo(rpc: Rpc, address: Address): Promise<RpcChannel> {
-  const channel = await rpc.connect(address);
+  const channel = await rpc.connect(address, { timeoutMs: connectTimeoutMs });
   channel.shareCalls();
   return channel;
 }

@@ -271,7 +271,7 @@ export class ReplicaFetchSession implements Expiring {
     this.#activate(followed);
     this.#active.delete(followed);
     followed.release();
-    followed.partition.followerStoppedFetching(followed.position.brokerId);
+    followed.partition.replica.followerStoppedFetching(followed.position.brokerId);
     this.#followed.delete(followed.partition);
     this.#ready.delete(followed);
     this.#moved.delete(followed);

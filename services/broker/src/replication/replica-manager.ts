@@ -13,25 +13,27 @@ import type { LogConfig } from '../log/log-config.ts';
 import type { StorageError } from '../log/log-errors.ts';
 import { addressOf } from '../metadata/endpoint.ts';
 import { cannotFollow, impairmentsOfReplica, isFailedOrRecovering } from '../metadata/impairments.ts';
+import { reportedLog } from '../metadata/log-status.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { BrokerImage, ConfigOverrides, MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
+import { nextEpoch } from '../metadata/partition-change.ts';
 import { effectiveMinIsr, type Member, noLeader } from '../metadata/partition-state.ts';
 import type { IsrWriter } from '../metadata/partition-state-writer.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
 import { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
 import type { Registrations } from './core/leader-state.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
+import { targetOf } from './core/replica-lifecycle.ts';
 import { HostedPartition, type HostingEvents } from './hosted-partition.ts';
-import { startNextEpoch } from './isr-change.ts';
+import { writeState } from './isr-change.ts';
 import { LeadershipWait } from './leadership-wait.ts';
 import type { LocalReplica } from './local-replica.ts';
 import type { LogIdentity, LogStore } from './log-store.ts';
 import type { Partition, PartitionOptions } from './partition.ts';
+import type { RemovalGate } from './removal/removal-gate.ts';
 import type { ReplicaSource } from './replica-fetch-server.ts';
 import { type LeaderAddress, ReplicaFetcher, type ReplicaFetcherConfig } from './replica-fetcher.ts';
 import type { Lookup, ReplicaLookup } from './replica-lookup.ts';
-import { targetOf } from './replica-target.ts';
-import type { TruncationGuard } from './truncation-guard.ts';
 
 export interface ReplicaManagerOptions {
   readonly brokerId: number;
@@ -45,7 +47,7 @@ export interface ReplicaManagerOptions {
   readonly interBrokerListener: string;
   readonly store: LogStore;
   readonly isrWriter: IsrWriter;
-  readonly truncationGuard: TruncationGuard;
+  readonly gate: RemovalGate;
   readonly logger: Logger;
   /** `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: number;
@@ -124,9 +126,9 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     return this.#list;
   }
 
-  /** The replicas with a damaged log (`replicaKey`). */
+  /** The replicas with a damaged or offline log (`replicaKey`). */
   get damaged(): readonly string[] {
-    const damaged = this.hosted.filter((hosted) => hosted.isDamaged);
+    const damaged = this.hosted.filter((hosted) => hosted.isDamaged || hosted.status === 'offline');
     return damaged.map(({ identity }) => replicaKey(identity.topicId, identity.partition));
   }
 
@@ -149,12 +151,13 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   }
 
   logDamaged(topicId: string, partition: number): void {
-    this.#byTopicId.get(topicId)?.get(partition)?.logDamaged();
+    this.#byTopicId.get(topicId)?.get(partition)?.statusChanged();
+    this.#events.damageChanged();
   }
 
   /** Called when the data directory of these replicas has failed. */
   logsOffline(logs: readonly LogIdentity[]): void {
-    for (const { topicId, partition } of logs) this.#byTopicId.get(topicId)?.get(partition)?.logOffline();
+    for (const { topicId, partition } of logs) this.#byTopicId.get(topicId)?.get(partition)?.statusChanged();
     this.#options.onDamagedChanged();
   }
 
@@ -241,7 +244,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       for (const listener of this.#stateListeners) listener(topic.name, partition);
     }
     if (haveBrokersChanged) this.#retargetDamaged(image);
-    this.#options.truncationGuard.metadataChanged();
+    this.#options.gate.metadataChanged();
   }
 
   /** Called when `logConfigOf` may return a different configuration for any topic. */
@@ -272,8 +275,9 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
    * (until the repair has started) or that they are impaired: the controller would remove them again.
    */
   #admissibleFor(identity: LogIdentity): Registrations {
-    const key = replicaKey(identity.topicId, identity.partition);
-    const damaged = [...this.#brokers.values()].filter((broker) => broker.damaged.has(key));
+    const damaged = [...this.#brokers.values()].filter(
+      (broker) => reportedLog(broker, identity.topicId, identity.partition).status !== 'intact',
+    );
     const excluded = [...damaged, ...this.#impairedFollowersOf(identity)];
     if (excluded.length === 0) return this.#admissible;
     return new Map([...this.#admissible].filter(([brokerId]) => !excluded.some((broker) => broker.id === brokerId)));
@@ -327,6 +331,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       identity,
       config: this.#options.logConfigOf(topic.config),
       store: this.#options.store,
+      gate: this.#options.gate,
       logger: this.#options.logger,
       timers: this.#options.timers,
       events: this.#events,
@@ -339,7 +344,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   }
 
   #partitionOptions(identity: LogIdentity, config: LogConfig): Omit<PartitionOptions, 'log' | 'highWatermark'> {
-    const { clock, turnEnd, isrWriter, truncationGuard, logger, lagTimeMaxMs } = this.#options;
+    const { clock, turnEnd, isrWriter, gate, logger, lagTimeMaxMs } = this.#options;
     return {
       rules: {
         minInSyncReplicas: this.#minInSyncOf(identity, config),
@@ -350,7 +355,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       clock,
       turnEnd,
       isrWriter,
-      truncationGuard,
+      gate,
       logger,
       traffic: this.traffic,
       onWake: this.#onWake,
@@ -380,13 +385,22 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
         this.#fetchers.delete(leaderId);
       }
     },
-    damageChanged: () => this.#options.onDamagedChanged(),
+    damageChanged: () => {
+      this.#revision++;
+      this.#options.onDamagedChanged();
+    },
     endEpoch: async (identity, leaderEpoch) => {
       const { state, stateVersion = -1 } =
         this.#image?.topics.get(identity.topic)?.partitions[identity.partition] ?? {};
       if (this.#self === undefined || state?.leaderEpoch !== leaderEpoch) return;
-      const current = { ...identity, state, expectedVersion: stateVersion, self: this.#self };
-      await startNextEpoch(this.#options.isrWriter, current, this.#options.logger);
+      const current = {
+        ...identity,
+        state: nextEpoch(state),
+        expectedVersion: stateVersion,
+        self: this.#self,
+        added: [],
+      };
+      await writeState(this.#options.isrWriter, current, this.#options.logger);
     },
     storageFailed: ({ identity }, error) => this.#options.onStorageFailed(error, identity),
     removed: ({ identity }) => {

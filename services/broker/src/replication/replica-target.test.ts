@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { PartitionImage } from '../metadata/metadata-image.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
-import { targetOf } from './replica-target.ts';
+import { targetOf } from './core/replica-lifecycle.ts';
 
 const leader = { brokerId: 1, brokerEpoch: 10 };
 const self = { brokerId: 2, brokerEpoch: 20 };

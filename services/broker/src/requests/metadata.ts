@@ -2,10 +2,10 @@ import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { isInternalTopic, topicNameProblem } from '../controller/core/topic-name.ts';
 import { addressOf } from '../metadata/endpoint.ts';
+import { reportedLog } from '../metadata/log-status.ts';
 import { isAlive, type MetadataImage, type PartitionImage, type TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { type Member, noLeader } from '../metadata/partition-state.ts';
-import { replicaKey } from '../metadata/znode-codecs.ts';
 import { eachItem, mapAwaitable, type Rule } from './authorization/acl-rule.ts';
 import { need } from './authorization/required-acls.ts';
 
@@ -99,8 +99,8 @@ function describePartition(
     replicas: [...replicas],
     isr: ids(state?.isr),
     offlineReplicas: replicas.filter((brokerId) => {
-      const damaged = image.brokers.get(brokerId)?.damaged;
-      return damaged === undefined || (damaged.size > 0 && damaged.get(replicaKey(topic.id, partition))?.isOffline);
+      const broker = image.brokers.get(brokerId);
+      return broker === undefined || reportedLog(broker, topic.id, partition).status === 'offline';
     }),
     elr: ids(state?.elr),
     lastKnownElr: [],

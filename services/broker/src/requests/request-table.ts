@@ -9,6 +9,10 @@ import {
 } from '@naru/rpc';
 import type { Controller } from '../controller/controller.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import type { PeerChannels } from '../replication/peer-channels.ts';
+import { rangeBytesMax, serveRange } from '../replication/range-server.ts';
+import type { CleanupWitnesses } from '../replication/removal/cleanup-witnesses.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import { alterConfigsAtController } from './admin/alter-configs.ts';
 import { alterClientQuotasAtController } from './admin/client-quotas.ts';
@@ -135,6 +139,7 @@ export function controllerTable(controller: Controller, authorizer: Authorizer):
 export function peerTable(
   publisher: MetadataPublisher,
   { joinTransaction, writeMarkers }: TransactionPeer,
+  { peers, witnesses, replicas }: { peers: PeerChannels; witnesses: CleanupWitnesses; replicas: ReplicaManager },
   authorizer: Authorizer,
 ): readonly UnaryEntry[] {
   const check = checkWith(authorizer);
@@ -148,5 +153,20 @@ export function peerTable(
     ),
     entry(peerMethods.joinTransaction, interBroker(joinTransaction), smallCost),
     entry(peerMethods.writeTransactionMarkers, interBroker(writeMarkers), largeCost),
+    entry(
+      peerMethods.relay,
+      interBroker((request) => peers.relay(request)),
+      largeCost,
+    ),
+    entry(
+      peerMethods.describeCleanup,
+      interBroker(async () => witnesses.describe()),
+      smallCost,
+    ),
+    entry(
+      peerMethods.readRange,
+      interBroker((request) => serveRange(replicas.partitionById(request.topicId, request.partition), request)),
+      rangeBytesMax,
+    ),
   ];
 }

@@ -1,6 +1,7 @@
 import type { Rpc } from '@naru/rpc';
 import { AclWriter } from '../metadata/acl-writer.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import type { PeerChannels } from '../replication/peer-channels.ts';
 import type { AclDependencies } from '../requests/admin/acls.ts';
 import { MetadataPropagation } from '../requests/admin/metadata-propagation.ts';
 import { AclAuthorizer } from '../security/acl-authorizer.ts';
@@ -39,6 +40,7 @@ export function aclsOf(
   { runtime, config }: BrokerContext,
   { publisher, membership }: Cluster,
   rpc: Rpc,
+  peers: PeerChannels,
 ): AclDependencies | undefined {
   if (config.access === undefined) return undefined;
   const { timers, clock } = runtime;
@@ -49,6 +51,7 @@ export function aclsOf(
     writer: new AclWriter({ publisher, session: () => membership.session, timers, clock }),
     brokers: new MetadataPropagation({
       rpc,
+      peers,
       interBrokerListener,
       brokerId: config['broker.id'],
       publisher,

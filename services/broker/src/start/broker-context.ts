@@ -7,6 +7,7 @@ import type { ClusterMembership } from '../metadata/membership.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { BrokerHealth } from '../observability/broker-conditions.ts';
 import type { RequestMetrics } from '../observability/traffic/request-metrics.ts';
+import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { CoordinatorAccess } from './coordinator-runtime.ts';
@@ -27,7 +28,12 @@ export interface BrokerContext extends CoordinatorAccess {
   readonly failure: Failure;
   readonly parts: RunningParts;
   /** Parts that the storage and the HTTP port use, although they are created after them. */
-  readonly late: { replicas?: ReplicaManager; membership?: ClusterMembership; publisher?: MetadataPublisher };
+  readonly late: {
+    gate?: RemovalGate;
+    replicas?: ReplicaManager;
+    membership?: ClusterMembership;
+    publisher?: MetadataPublisher;
+  };
 }
 
 /** A fatal error of the broker. Every listener is called once, even if it is added after the error. */

@@ -1,9 +1,9 @@
-import type { Rpc } from '@naru/rpc';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
 import { Controller, type ControllerOptions } from '../controller/controller.ts';
 import { ControllerForwarder } from '../controller/forwarder.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
+import type { PeerChannels } from '../replication/peer-channels.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 
@@ -15,7 +15,11 @@ export interface Control {
 /**
  * Creates this broker's controller and the forwarder to the active controller. `joinCluster` starts the first election.
  */
-export function prepareController(context: BrokerContext, { publisher, membership }: Cluster, rpc: Rpc): Control {
+export function prepareController(
+  context: BrokerContext,
+  { publisher, membership }: Cluster,
+  peers: PeerChannels,
+): Control {
   const { runtime, config, logger, metrics, health, parts } = context;
   const { timers, clock, random } = runtime;
   const controller = new Controller({
@@ -31,16 +35,7 @@ export function prepareController(context: BrokerContext, { publisher, membershi
     metrics,
   });
   health.watchCluster(membership, publisher, controller);
-  const { interBroker: interBrokerListener } = config.listening;
-  const forwarder = new ControllerForwarder({
-    rpc,
-    interBrokerListener,
-    publisher,
-    controller,
-    timers,
-    clock,
-    logger,
-  });
+  const forwarder = new ControllerForwarder({ peers, publisher, controller, timers, clock, logger });
   parts.started('forwarder', () => forwarder.close());
   return { controller, forwarder };
 }

@@ -18,9 +18,13 @@ import { paths } from '../metadata/znode-paths.ts';
 import { adopt, publishReport, recoveryPaths } from '../recovery/adoption.ts';
 import { reportOf } from '../recovery/log-report.ts';
 import { MetadataBackup } from '../recovery/metadata-backup.ts';
+import { hasAnchor, writeAnchor } from '../recovery/metadata-witness.ts';
 import type { BrokerContext } from './broker-context.ts';
 
 const retryMs = 1_000;
+const outdated =
+  'the coordinators were restored to an older state, which lacks changes that this broker has seen; ' +
+  "start the coordinators that have these changes or, if they are lost, run 'naru coordinator recover' (docs/operations/recovery.md)";
 
 export interface CoordinatorLinkOptions {
   readonly sessions: SessionOptions;
@@ -32,7 +36,7 @@ export interface CoordinatorLinkOptions {
 
 /**
  * Opens the sessions through which the broker registers. It follows changes of the quorum, and withholds a session of
- * restored coordinators until their metadata accounts for this broker's logs.
+ * outdated coordinators, and of restored coordinators until their metadata accounts for this broker's logs.
  */
 export class CoordinatorLink {
   readonly #context: BrokerContext;
@@ -46,6 +50,7 @@ export class CoordinatorLink {
   #reportedGeneration = 0;
   /** The brokers that the recovery waits for. */
   #missing = '';
+  #isOutdated = false;
 
   constructor(context: BrokerContext, options: CoordinatorLinkOptions) {
     const { runtime, config, logger } = context;
@@ -60,8 +65,13 @@ export class CoordinatorLink {
       delayMs,
       known: this.#known,
       configured: options.sessions.servers,
+      writeAnchor: async () => {
+        const session = context.late.membership?.session;
+        return session && writeAnchor(session, options.identity.brokerId);
+      },
       logger,
     });
+    context.health.conditions.watch('metadata-outdated', { trouble: () => (this.#isOutdated ? outdated : undefined) });
   }
 
   /** The client addresses of the current coordinators. */
@@ -76,10 +86,12 @@ export class CoordinatorLink {
     for (;;) {
       const known = new KnownQuorum();
       known.learn(this.#known);
-      const session = await openSession(coordinatorRuntime, { ...this.#options.sessions, known, signal }, logger);
-      let isReady = known.generation === 0;
+      const options = { ...this.#options.sessions, known, witnessedZxid: this.#backup.zxid, signal };
+      const session = await openSession(coordinatorRuntime, options, logger);
+      let isReady = false;
       try {
-        isReady ||= await this.#reconcile(session, known);
+        this.#isOutdated = await this.#lacksAnchor(session, known);
+        isReady = !this.#isOutdated && (known.generation === 0 || (await this.#reconcile(session, known)));
       } catch (error) {
         if (!isCoordinatorError(error, 'node-exists', 'bad-version', 'connection-loss', 'session-expired')) throw error;
       } finally {
@@ -99,17 +111,24 @@ export class CoordinatorLink {
     const latest = this.#latest;
     latest.onChange = () => this.#known.learn(latest);
     this.#known.learn(latest);
+    void this.#backup.moveAnchor();
   }
 
   close(): Promise<void> {
     return this.#backup.close();
   }
 
+  /** A restore is an operator's decision to go back, and the registration rejects another cluster. */
+  async #lacksAnchor(session: CoordinatorSession, { generation }: KnownQuorum): Promise<boolean> {
+    const { anchor } = this.#backup;
+    if (anchor <= generation || (await hasAnchor(session, this.#options.identity.brokerId, anchor))) return false;
+    return (await servedCluster(session)) === this.#options.clusterId;
+  }
+
   /** Returns whether the broker may register. It has no registration, so it neither leads nor follows. */
   async #reconcile(session: CoordinatorSession, known: KnownQuorum): Promise<boolean> {
     const { clusterId, identity, logs } = this.#options;
-    const node = await session.getData(paths.clusterId);
-    const served = node && decodeClusterId(node.path, node.data);
+    const served = await servedCluster(session);
     if (served !== clusterId) {
       throw new ForeignClusterError(
         `the data directory belongs to cluster ${clusterId}, but the coordinators were restored as cluster ${served}`,
@@ -160,4 +179,9 @@ export class CoordinatorLink {
     }
     await createIfMissing(session, recoveryPaths.adopted(identity.brokerId), new Uint8Array());
   }
+}
+
+async function servedCluster(session: CoordinatorSession): Promise<string | undefined> {
+  const node = await session.getData(paths.clusterId);
+  return node && decodeClusterId(node.path, node.data);
 }

@@ -17,7 +17,7 @@ import type { Replication } from './replication.ts';
 export function coordinateGroups(
   context: BrokerContext,
   cluster: Cluster,
-  { replicas, leaders, deadlines, turnEnd }: Replication,
+  { replicas, leaders, deadlines, turnEnd, gate }: Replication,
   control: Control,
 ): GroupDependencies {
   const { publisher } = cluster;
@@ -31,6 +31,7 @@ export function coordinateGroups(
     isInternalTopic,
     hasAcls: config.access !== undefined,
     clock,
+    agreedMs: () => gate.start.agreedMs(),
     timers,
     deadlines,
     turnEnd,

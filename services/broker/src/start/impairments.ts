@@ -1,8 +1,8 @@
 import { peerMethods, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
 import type { Address } from '@naru/runtime';
+import type { DataDisks } from '../log/directories/data-disks.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
-import type { DataDisks } from '../observability/data-disks.ts';
 import { ImpairmentMonitor } from '../replication/impairment-monitor.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { BrokerContext } from './broker-context.ts';

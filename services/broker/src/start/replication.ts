@@ -4,12 +4,13 @@ import { logConfigReader } from '../config/log-config-reader.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import { PartitionStateWriter } from '../metadata/partition-state-writer.ts';
 import { LeaderConfirmation } from '../replication/leader-confirmation.ts';
-import type { LogStore } from '../replication/log-store.ts';
 import { MetadataSync } from '../replication/metadata-sync.ts';
 import { PeerChannels } from '../replication/peer-channels.ts';
+import { CleanupWitnesses } from '../replication/removal/cleanup-witnesses.ts';
+import type { GateOptions } from '../replication/removal/gate-context.ts';
+import { RemovalGate } from '../replication/removal/removal-gate.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import { ReplicationThrottle } from '../replication/replication-throttle.ts';
-import { TruncationGuard } from '../replication/truncation-guard.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 import { storeOf } from './storage.ts';
@@ -19,6 +20,8 @@ export interface Replication {
   readonly logs: LogManager;
   readonly leaders: LeaderConfirmation;
   readonly peers: PeerChannels;
+  readonly gate: RemovalGate;
+  readonly witnesses: CleanupWitnesses;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
 }
@@ -33,7 +36,13 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   const turnEnd = new TurnEnd(timers);
   const image = () => publisher.image;
   const throttle = new ReplicationThrottle({ brokerId, image, rate: () => dynamic.followerRate, clock });
-  const store = storeOf(logs, runtime);
+  const { leaders, peers } = connectBrokers(context, cluster, rpc, turnEnd);
+  const isrWriter = new PartitionStateWriter(
+    () => membership.session,
+    (name) => publisher.image.topics.get(name),
+  );
+  const witnesses = new CleanupWitnesses({ brokerId, clock, image, peers, defaults: () => dynamic.topicDefaults });
+  const gate = openGate(context, cluster, { logs, isrWriter, peers, witnesses }, turnEnd);
   const replicas = new ReplicaManager({
     brokerId,
     clock,
@@ -43,12 +52,9 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
     random,
     rpc,
     interBrokerListener: config.listening.interBroker,
-    store,
-    truncationGuard: guardTruncations(context, cluster, store, turnEnd),
-    isrWriter: new PartitionStateWriter(
-      () => membership.session,
-      (name) => publisher.image.topics.get(name),
-    ),
+    store: storeOf(logs),
+    gate,
+    isrWriter,
     logger,
     lagTimeMaxMs: config['replica.lag.time.max.ms'],
     fetcher: {
@@ -74,39 +80,52 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   parts.started('leadership', () => replicas.setSelf(undefined));
   followCluster(context, cluster, replicas);
   membership.subscribe({ onJoined: () => void logs.mover.resume() });
-  return { replicas, logs, deadlines, turnEnd, ...connectBrokers(context, cluster, rpc, turnEnd) };
+  return { replicas, logs, deadlines, turnEnd, leaders, peers, gate, witnesses };
 }
 
-function guardTruncations(
-  { config, logger, health }: BrokerContext,
-  { publisher, membership }: Cluster,
-  store: LogStore,
+function openGate(
+  context: BrokerContext,
+  cluster: Cluster,
+  parts: Pick<GateOptions, 'logs' | 'isrWriter' | 'peers' | 'witnesses'>,
   turnEnd: TurnEnd,
-): TruncationGuard {
+): RemovalGate {
+  const { runtime, config, logger, health, late } = context;
+  const { publisher, membership } = cluster;
   // Thousands of partitions can refuse a truncation in one turn.
   const report = (): void => {
-    membership.reportRefusals(guard.refusals).catch((error: unknown) => {
+    membership.reportRefusals(gate.end.refusals).catch((error: unknown) => {
       logger.warn({ err: error }, 'could not report the refused truncations');
     });
   };
-  const guard = new TruncationGuard({
+  const gate = new RemovalGate({
+    ...parts,
     brokerId: config['broker.id'],
+    runtime,
     image: () => publisher.image,
-    store,
+    self: () => membership.self,
+    highWatermarkOf: ({ topicId, partition }) => late.replicas?.partitionById(topicId, partition)?.highWatermark,
     logger,
     onRefusalsChanged: () => turnEnd.schedule(report),
+    onDamageChanged: () => reportDamaged(context, cluster, parts.logs),
   });
-  health.watchTruncations(guard);
-  return guard;
+  late.gate = gate;
+  health.watchGate(gate);
+  return gate;
 }
 
 function connectBrokers(
-  { runtime: { timers }, config, parts }: BrokerContext,
+  { runtime: { timers, clock }, config, parts }: BrokerContext,
   { publisher, membership }: Cluster,
   rpc: Rpc,
   turnEnd: TurnEnd,
 ): Pick<Replication, 'leaders' | 'peers'> {
-  const peers = new PeerChannels({ rpc, interBrokerListener: config.listening.interBroker, publisher });
+  const peers = new PeerChannels({
+    brokerId: config['broker.id'],
+    clock,
+    rpc,
+    interBrokerListener: config.listening.interBroker,
+    publisher,
+  });
   const sync = new MetadataSync({ membership, publisher, peers, timers, turnEnd });
   parts.started('connections to brokers', () => {
     sync.close();
@@ -115,7 +134,7 @@ function connectBrokers(
   return { leaders: new LeaderConfirmation(sync, publisher), peers };
 }
 
-export function reportDamaged({ logger }: BrokerContext, { membership }: Cluster, { damaged }: LogManager): void {
+function reportDamaged({ logger }: BrokerContext, { membership }: Cluster, { damaged }: LogManager): void {
   membership.reportDamaged(damaged).catch((error: unknown) => {
     logger.warn({ err: error, damaged: [...damaged.keys()] }, 'could not report the damaged replicas');
   });

@@ -76,7 +76,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
   return {
     authorizer,
     scheduler,
-    acls: aclsOf(context, cluster, serving.rpc),
+    acls: aclsOf(context, cluster, serving.rpc, serving.replication.peers),
     quotas: new ClientQuotas({
       quotas: () => publisher.image.clientQuotas,
       nowMs: () => clock.monotonicMs(),
@@ -204,7 +204,7 @@ function kafkaFront(
         },
         status: (address) => coordinatorStatus(coordinatorRuntime, address, { timeoutMs: 1_000 }),
       },
-      propagation: new MetadataPropagation({ ...self, rpc, publisher, timers, clock }),
+      propagation: new MetadataPropagation({ ...self, rpc, peers: replication.peers, publisher, timers, clock }),
       logger,
     }),
     ...shared,
@@ -244,7 +244,7 @@ function grpcHosts(
   const fromBrokers = onlyFromBrokers(
     [
       ...controllerTable(control.controller, authorizer),
-      ...peerTable(cluster.publisher, transactions.peer, authorizer),
+      ...peerTable(cluster.publisher, transactions.peer, replication, authorizer),
       ...activityTable(activity, authorizer),
     ],
     gate,

@@ -18,6 +18,7 @@ const startOrder = [
   'forwarder',
   'connections to brokers',
   'impairment monitor',
+  'wait for replicas',
   'controller',
   'groups',
   'transactions',

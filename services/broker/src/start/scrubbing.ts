@@ -1,10 +1,9 @@
 import type { Metrics } from '@naru/observability';
 import type { LogManager } from '../log/log-manager.ts';
-import type { PartitionLog } from '../log/partition-log.ts';
 import { Scrubber } from '../log/scrub/scrubber.ts';
-import { isAlive, type MetadataImage, topicById } from '../metadata/metadata-image.ts';
-import { effectiveMinIsr, noLeader } from '../metadata/partition-state.ts';
-import { replicaKey } from '../metadata/znode-codecs.ts';
+import { otherCopiesCount } from '../metadata/log-status.ts';
+import { emptyImage, topicById } from '../metadata/metadata-image.ts';
+import { canSpare } from '../replication/core/replica-lifecycle.ts';
 import type { BrokerContext } from './broker-context.ts';
 
 /** Starts the background verification of the logs, with its condition and metrics. */
@@ -27,29 +26,16 @@ export function startScrubber(context: BrokerContext, logs: LogManager): Scrubbe
       },
     },
     // The metadata of a broker without a session may be out of date.
-    canBeRepaired: (log) =>
-      late.membership?.self !== undefined &&
-      late.publisher !== undefined &&
-      canSpare(late.publisher.image, log, config['broker.id']),
+    canBeRepaired: (log) => {
+      const image = (late.membership?.self && late.publisher?.image) ?? emptyImage;
+      const known = topicById(image, log.topicId)?.partitions[log.partition];
+      const copies = otherCopiesCount(image, log, config['broker.id']);
+      return known !== undefined && canSpare(known, copies, log.config['min.insync.replicas']);
+    },
   });
   health.conditions.watch('repair-postponed', { trouble: () => postponedRepairs(scrubber) });
   registerScrubMetrics(metrics, scrubber);
   return scrubber;
-}
-
-/**
- * Whether the partition keeps a leader and `min.insync.replicas` without this broker's replica. A partition that needs
- * all of its replicas could then never be repaired, so in that case all other replicas being in sync is sufficient.
- */
-function canSpare(image: MetadataImage, log: PartitionLog, brokerId: number): boolean {
-  const known = topicById(image, log.topicId)?.partitions[log.partition];
-  if (known?.state === undefined || known.state.leader === noLeader) return false;
-  const key = replicaKey(log.topicId, log.partition);
-  const others = known.state.isr.filter(
-    (member) =>
-      member.brokerId !== brokerId && isAlive(image, member) && !image.brokers.get(member.brokerId)?.damaged.has(key),
-  );
-  return others.length >= effectiveMinIsr(log.config['min.insync.replicas'], known.replicas.length - 1);
 }
 
 function postponedRepairs({ postponed: [first, ...more] }: Scrubber): string | undefined {

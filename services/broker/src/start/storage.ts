@@ -1,16 +1,15 @@
 import type { SessionOptions } from '@naru/coordinator-client';
-import type { Runtime } from '@naru/runtime';
 import { normalizedDirectory } from '../config/data-directories.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
 import type { CleanerSettings } from '../log/compaction/cleaner.ts';
-import { quarantineSegments } from '../log/files/quarantined-segments.ts';
+import { DataDisks } from '../log/directories/data-disks.ts';
+import { isWithin } from '../log/directories/directory-guard.ts';
 import { LogManager } from '../log/log-manager.ts';
 import type { SeveralDirectories } from '../log/log-manager-options.ts';
 import { keyOf } from '../log/log-registry.ts';
-import { topicById } from '../metadata/metadata-image.ts';
-import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import { otherCopiesCount } from '../metadata/log-status.ts';
+import { emptyImage } from '../metadata/metadata-image.ts';
 import { readRegisteredDirectory, readStoredReplicas } from '../metadata/stored-replicas.ts';
-import { DataDisks } from '../observability/data-disks.ts';
 import type { LogStore } from '../replication/log-store.ts';
 import { type BrokerContext, failStorage } from './broker-context.ts';
 import { withSession } from './cluster.ts';
@@ -24,14 +23,25 @@ export function watchDisks({
   config,
   health,
   parts,
-}: Pick<BrokerContext, 'runtime' | 'config' | 'health' | 'parts'>): DataDisks {
+  late,
+}: Pick<BrokerContext, 'runtime' | 'config' | 'health' | 'parts' | 'late'>): DataDisks {
   // A hung disk must not use up the time in which the other directories can be closed cleanly.
   const timeoutMs = (): number =>
     Math.max(
       config['replica.handover.timeout.ms'],
       health.phase === 'stopping' ? 0 : config['log.dir.failure.timeout.ms'],
     );
-  const disks = new DataDisks(runtime, config.dataDirectories, timeoutMs);
+  const disks = new DataDisks(runtime, config.dataDirectories, {
+    directoryMs: timeoutMs,
+    readMs: 2 * config['replica.handover.timeout.ms'],
+    hasOtherCopy: (path) => {
+      const hosted = late.replicas?.hosted.find(
+        ({ partition }) => partition && isWithin(path, partition.log.directory),
+      );
+      const image = late.publisher?.image ?? emptyImage;
+      return hosted !== undefined && otherCopiesCount(image, hosted.identity, config['broker.id']) > 0;
+    },
+  });
   parts.started('disks', () => disks.close());
   return disks;
 }
@@ -67,10 +77,7 @@ export async function openStorage(
     },
     ...(config['log.cleaner.enable'] && { cleaner: cleanerSettings(dynamic) }),
     highWatermarkOf: ({ topicId, partition }) => late.replicas?.highWatermarkOf(topicId, partition),
-    isFullyReplicated: ({ topicId, partition }) => {
-      const known = late.publisher && topicById(late.publisher.image, topicId)?.partitions[partition];
-      return known?.replicas.every((id) => known.state?.isr.some(({ brokerId }) => brokerId === id)) ?? false;
-    },
+    gate: () => late.gate?.start,
     onFailure: (_, error) => failStorage(context, error),
     onDamage: ({ topicId, partition }) => late.replicas?.logDamaged(topicId, partition),
   });
@@ -114,53 +121,10 @@ function cleanerSettings(dynamic: DynamicConfig): CleanerSettings {
 }
 
 /** The part of the log manager that replication uses. */
-export function storeOf(logs: LogManager, runtime: Pick<Runtime, 'disk' | 'random'>): LogStore {
+export function storeOf(logs: LogManager): LogStore {
   return {
-    open: async (identity, config) => {
-      const log = await logs.getOrCreate({ ...identity, config });
-      log.updateConfig(config);
-      return log;
-    },
+    open: (identity, config) => logs.getOrCreate({ ...identity, config }),
     isOffline: ({ topicId, partition }) => logs.directories.offlineLogs.has(keyOf(topicId, partition)),
-    quarantine: ({ topicId, partition }) => logs.quarantine(topicId, partition),
-    quarantineEnd: (log, offset) => quarantineSegments(runtime, log, offset),
-    delete: ({ topicId, partition }) => logs.delete(topicId, partition),
     highWatermarkOf: (log) => logs.highWatermarkAtStart(log),
   };
-}
-
-/**
- * Deletes the logs of topics that were deleted, and of partitions that were reassigned, while this broker was offline.
- * A log is deleted only on a committed fact about its exact topic id: a deletion, or an assignment without this broker
- * (row 58).
- */
-export function deleteRemovedLogs(
-  { config, logger }: BrokerContext,
-  logs: LogManager,
-  { image }: MetadataPublisher,
-  onDamagedDeleted: () => void,
-): void {
-  const isRemoved = (topicId: string, partition: number): boolean => {
-    const replicas = topicById(image, topicId)?.partitions[partition]?.replicas;
-    return image.deletedTopicIds.has(topicId) || (replicas !== undefined && !replicas.includes(config['broker.id']));
-  };
-  const offline = [...logs.directories.offlineLogs.values()].map((log) => ({ ...log, damage: 'offline' }));
-  for (const { topicId, partition, topic, damage } of [...logs.logs, ...offline]) {
-    if (!isRemoved(topicId, partition)) continue;
-    // The registration lists the damaged log. If the entry remained, a later replica on this broker could never join
-    // the ISR.
-    const onDeleted = damage === undefined ? undefined : onDamagedDeleted;
-    logs.delete(topicId, partition).then(onDeleted, (error: unknown) => {
-      logger.warn({ err: error, topic, partition }, 'could not delete the log of a removed replica');
-    });
-  }
-  for (const missing of logs.missing) {
-    const { topic, partition } = missing;
-    const current = image.topics.get(topic);
-    const isAssigned = current?.partitions[partition]?.replicas.includes(config['broker.id']) ?? false;
-    if (isAssigned && (missing.topicId ?? current?.id) === current?.id) continue;
-    logs.forgetMissing(missing).then(onDamagedDeleted, (error: unknown) => {
-      logger.warn({ err: error, topic, partition }, 'could not remove a missing log from the log manifest');
-    });
-  }
 }

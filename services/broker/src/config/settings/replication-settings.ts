@@ -16,6 +16,12 @@ export const replicationSettings = {
     min: 1_000,
     doc: 'How long a disk sync may hang, or a leader may fail to respond to fetches, before other replicas continue without the affected broker, in milliseconds. For a full disk, the limit is 40 % of this time.',
   },
+  'recovery.wait.max.ms': {
+    type: 'int',
+    default: 30_000,
+    min: -1,
+    doc: 'How long a restarted broker waits for a second log to compare, in milliseconds. When most replicas of a partition have waited this long, one eligible replica is enough for an election. -1 means no limit.',
+  },
   'replica.fetch.max.bytes': {
     type: 'int',
     default: mebibyte,

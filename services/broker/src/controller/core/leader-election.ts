@@ -1,5 +1,6 @@
-import { supports } from '../../metadata/features.ts';
+import { brokersWithout, supports } from '../../metadata/features.ts';
 import { impairmentsOfReplica } from '../../metadata/impairments.ts';
+import { type ReportedStatus, reportedLog } from '../../metadata/log-status.ts';
 import {
   isAlive,
   type MetadataImage,
@@ -7,7 +8,9 @@ import {
   type PartitionImage,
   type TopicImage,
 } from '../../metadata/metadata-image.ts';
+import * as change from '../../metadata/partition-change.ts';
 import {
+  awaitsMembers,
   effectiveMinIsr,
   type Member,
   nextElr,
@@ -15,7 +18,8 @@ import {
   type PartitionState,
   sameMembers,
 } from '../../metadata/partition-state.ts';
-import { type DamagedReplica, replicaKey } from '../../metadata/znode-codecs.ts';
+import { replicaKey } from '../../metadata/znode-codecs.ts';
+import { firstEpochOf } from './first-epoch.ts';
 import { handOver, isImpairedLeader, type ReplicaHealth, withoutImpaired } from './handover.ts';
 import { compareLogs } from './log-comparison.ts';
 
@@ -55,6 +59,7 @@ export type DecisionReason =
   | 'elected'
   | 'elected-eligible'
   | 'elected-returned'
+  | 'elected-uncompared'
   | 'elected-unclean'
   | 'preferred'
   | 'handed-over'
@@ -95,6 +100,9 @@ export function decidePartition(view: ClusterView, topic: TopicImage, partition:
   if (refusing !== undefined) return replaceLeader(candidate, state, refusing);
   const leader = state.isr.find((member) => member.brokerId === state.leader);
   if (leader === undefined || !mayLead(candidate, state, leader)) return electLeader(candidate, state);
+  // The members that could confirm this leader have left again.
+  const waitsInVain = awaitsMembers(state) && !state.elr.some(({ brokerId }) => view.image.brokers.has(brokerId));
+  if (waitsInVain && hasWaitEnded(candidate, leader)) return electedAlone(candidate, state, leader, 'uncompared');
   const moved = moveLeadership(candidate, state, leader) ?? replaceImpairedLeader(candidate, state, leader);
   return moved ?? shrink(candidate, state, leader);
 }
@@ -131,18 +139,18 @@ export function decideWithin(
   const candidate = candidateOf(view, topic, partition, { ...image, replicas: staying, adding: [] });
   const stays = ({ brokerId }: Member): boolean => staying.includes(brokerId);
   const elr = state.elr.filter(stays);
+  const leaving = image.replicas.filter((id) => !staying.includes(id));
   if (state.leader === noLeader) {
     const isr = state.isr.filter(stays);
-    const { recoverTo: _, ...before } = state;
-    return isr.length === 0 ? undefined : { ...before, isr, elr, controllerEpoch: view.controllerEpoch };
+    if (isr.length === 0) return undefined;
+    return change.removeReplicas(change.goOffline(state, { isr, elr, controllerEpoch: view.controllerEpoch }), leaving);
   }
   const isr = state.isr.filter((member) => stays(member) && isUsable(candidate, member));
   if (isr.length < Math.min(candidate.minIsr, state.isr.length)) return undefined;
   const current = isr.find((member) => member.brokerId === state.leader);
   const leader = current ?? bestCandidate(candidate, inReplicaOrder(candidate, isr));
   if (leader === undefined) return undefined;
-  const after = elected(candidate, { ...state, elr }, leader, isr, 'elected').state;
-  return { ...after, elr: after.elr.filter(stays) };
+  return change.removeReplicas(elected(candidate, state, leader, isr, 'elected').state, leaving);
 }
 
 function candidateOf(view: ClusterView, topic: TopicImage, partition: number, image: PartitionImage): Candidate {
@@ -176,18 +184,16 @@ function isUsable(candidate: Candidate, member: Member): boolean {
 /** True if the member is usable, or was elected despite its current damage and is about to truncate its log. */
 function mayLead(candidate: Candidate, { recoverTo }: PartitionState, leader: Member): boolean {
   if (isUsable(candidate, leader)) return true;
-  const damage = damageOf(candidate, leader.brokerId);
-  return (
-    isAlive(candidate.view.image, leader) && damage !== undefined && !damage.isOffline && damage.endOffset === recoverTo
-  );
+  const { status, intactEnd } = logOf(candidate, leader.brokerId);
+  return isAlive(candidate.view.image, leader) && status !== 'offline' && intactEnd?.endOffset === recoverTo;
 }
 
-function damageOf({ view, topic, partition }: Candidate, brokerId: number): DamagedReplica | undefined {
-  return view.image.brokers.get(brokerId)?.damaged.get(replicaKey(topic.id, partition));
+function logOf({ view, topic, partition }: Candidate, brokerId: number): ReportedStatus {
+  return reportedLog(view.image.brokers.get(brokerId), topic.id, partition);
 }
 
 function isDamaged(candidate: Candidate, brokerId: number): boolean {
-  return damageOf(candidate, brokerId) !== undefined;
+  return logOf(candidate, brokerId).status !== 'intact';
 }
 
 /**
@@ -208,7 +214,14 @@ function initialState(candidate: Candidate): Decision | undefined {
     return brokerEpoch === undefined || view.image.brokers.has(brokerId) ? [] : [{ brokerId, brokerEpoch }];
   });
   const elr = isr.length < candidate.minIsr ? absent : [];
-  const state = { leader: leader.brokerId, leaderEpoch: 0, isr, elr, controllerEpoch: view.controllerEpoch };
+  const state = change.create({
+    leader: leader.brokerId,
+    leaderEpoch: firstEpochOf(view.image, candidate.topic.name),
+    isr,
+    elr,
+    controllerEpoch: view.controllerEpoch,
+    deletedBelow: brokersWithout(view.image.brokers, 'recorded_removals').length === 0 ? 0 : undefined,
+  });
   return { state, reason: 'initial' };
 }
 
@@ -219,7 +232,8 @@ function initialState(candidate: Candidate): Decision | undefined {
  * 2. Other members of the ISR or the ELR whose process has not restarted since they were members. The high watermark
  *    could no longer advance when they left the ISR or lost their session, so they also have every such record
  *    (KIP-966).
- * 3. The most recent log among a sufficient number of restarted members. See `compareLogs`.
+ * 3. The most recent log among a sufficient number of restarted members. See `compareLogs`. Fewer members are
+ *    sufficient when the wait for the others has ended.
  * 4. With `unclean.leader.election.enable`, the most recent log among fewer restarted members, or else any live
  *    replica. Acknowledged records may be lost.
  */
@@ -233,12 +247,23 @@ function electLeader(candidate: Candidate, state: PartitionState): Decision | un
   const eligible = bestCandidate(candidate, runningMembers(candidate, members));
   if (eligible !== undefined) return elected(candidate, state, eligible, [eligible], 'elected-eligible');
   const { view, topic, partition, minIsr } = candidate;
-  const { best, missingCount } = compareLogs(view.image, { topicId: topic.id, partition, members, minIsr });
+  const { best, missingCount } = compareLogs(view.image, { ...state, topicId: topic.id, partition, members, minIsr });
   const returned = bestCandidate(candidate, best);
-  if (returned !== undefined && missingCount === 0) return electedAlone(candidate, state, returned, 'elected-returned');
+  if (returned !== undefined && missingCount === 0) return electedAlone(candidate, state, returned, 'compared');
+  if (returned && hasWaitEnded(candidate, returned)) return electedAlone(candidate, state, returned, 'uncompared');
   const unclean = candidate.unclean ? (returned ?? bestCandidate(candidate, liveReplicas(candidate))) : undefined;
-  if (unclean !== undefined) return uncleanLeader(candidate, state, unclean);
+  if (unclean !== undefined) return electedAlone(candidate, state, unclean, 'unclean');
   return offline(candidate, state);
+}
+
+/**
+ * Whether the member and most of the replicas have waited for `recovery.wait.max.ms`. The missing replica then counts
+ * as the one faulty node, so the log of this member is complete (row 79).
+ */
+function hasWaitEnded({ view, replicas, adding }: Candidate, { brokerId }: Member): boolean {
+  const hasWaited = (id: number): boolean => view.image.brokers.get(id)?.hasWaited === true;
+  const settled = replicas.filter((id) => !adding.includes(id));
+  return hasWaited(brokerId) && 2 * settled.filter(hasWaited).length > settled.length;
 }
 
 /** The current incarnations of the members whose process has not exited. Their sessions may have expired. */
@@ -266,7 +291,7 @@ function refusingFollower({ view, topic, partition, replicas }: Candidate, state
  */
 function replaceLeader(candidate: Candidate, state: PartitionState, follower: Member): Decision | undefined {
   const isr = state.isr.filter(({ brokerId }) => brokerId !== state.leader);
-  if (isr.length + state.elr.length === 0) return uncleanLeader(candidate, state, follower);
+  if (isr.length + state.elr.length === 0) return electedAlone(candidate, state, follower, 'unclean');
   // The ISR is never empty (R9), and the logs of ELR members are equally complete.
   return electLeader(candidate, isr.length > 0 ? { ...state, isr } : { ...state, isr: state.elr, elr: [] });
 }
@@ -277,7 +302,7 @@ function liveReplicas(candidate: Candidate): readonly Member[] {
   const settled = [...replicas.filter((id) => !adding.includes(id)), ...adding];
   const live = settled.flatMap((brokerId) => memberOf(image, brokerId) ?? []);
   const intact = live.filter((member) => !isDamaged(candidate, member.brokerId));
-  return intact.length > 0 ? intact : live.filter((member) => !damageOf(candidate, member.brokerId)?.isOffline);
+  return intact.length > 0 ? intact : live.filter((member) => logOf(candidate, member.brokerId).status !== 'offline');
 }
 
 /**
@@ -319,15 +344,9 @@ function elected(
   isr: readonly Member[],
   reason: DecisionReason,
 ): Decision {
-  const state: PartitionState = {
-    leader: leader.brokerId,
-    leaderEpoch: before.leaderEpoch + 1,
-    isr,
-    elr: elrBeside(candidate, before, isr),
-    controllerEpoch: candidate.view.controllerEpoch,
-    ...(before.uncleanEpoch !== undefined && { uncleanEpoch: before.uncleanEpoch }),
-  };
-  return { state, reason };
+  const { controllerEpoch } = candidate.view;
+  const roles = { leader: leader.brokerId, isr, elr: elrBeside(candidate, before, isr), controllerEpoch };
+  return { state: change.elect(before, roles, 'running'), reason };
 }
 
 /** A damaged replica is not eligible, regardless of why it left the ISR. */
@@ -336,39 +355,35 @@ function elrBeside(candidate: Candidate, before: PartitionState, isr: readonly M
 }
 
 /** Elects a leader whose log no follower has matched. If the log is damaged, the leader truncates it first. */
-function electedAlone(candidate: Candidate, before: PartitionState, leader: Member, reason: DecisionReason): Decision {
-  const { state } = elected(candidate, before, leader, [leader], reason);
-  const damage = damageOf(candidate, leader.brokerId);
-  return { state: { ...state, isUnconfirmed: true, ...(damage && { recoverTo: damage.endOffset }) }, reason };
-}
-
-/**
- * After this election no other replica is known to be complete. Followers quarantine the records that the new leader
- * lacks.
- */
-function uncleanLeader(candidate: Candidate, before: PartitionState, leader: Member): Decision {
-  const { state, reason } = electedAlone(candidate, before, leader, 'elected-unclean');
-  return { state: { ...state, elr: [], uncleanEpoch: state.leaderEpoch }, reason };
+function electedAlone(
+  candidate: Candidate,
+  before: PartitionState,
+  leader: Member,
+  basis: Exclude<change.ElectionBasis, 'running'>,
+): Decision {
+  const roles = {
+    leader: leader.brokerId,
+    isr: [leader],
+    elr: elrBeside(candidate, before, [leader]),
+    controllerEpoch: candidate.view.controllerEpoch,
+    recoverTo: logOf(candidate, leader.brokerId).intactEnd?.endOffset,
+  };
+  return { state: change.elect(before, roles, basis), reason: `elected-${basis === 'compared' ? 'returned' : basis}` };
 }
 
 /**
  * The ISR is unchanged, because nothing can be acknowledged without a leader and all members therefore remain complete.
  * Only a member that has lost synced records is removed, permanently, because its damage proves that it is incomplete
- * (row 57). The last member is never removed.
+ * (row 57). An offline directory proves nothing, and the last member is never removed.
  */
-function offline(candidate: Candidate, state: PartitionState): Decision | undefined {
-  const { recoverTo: _recoverTo, isUnconfirmed: _isUnconfirmed, ...before } = state;
-  const complete = (member: Member): boolean => damageOf(candidate, member.brokerId)?.beyondRecoveryPoint ?? true;
+function offline(candidate: Candidate, before: PartitionState): Decision | undefined {
+  const complete = (member: Member): boolean => logOf(candidate, member.brokerId).status !== 'lost';
   const remaining = before.isr.filter(complete);
   const isr = remaining.length > 0 ? remaining : before.isr;
   const elr = before.elr.filter(complete);
-  const members = { isr, elr, controllerEpoch: candidate.view.controllerEpoch };
-  if (before.leader !== noLeader) {
-    const after = { ...before, ...members, leader: noLeader, leaderEpoch: before.leaderEpoch + 1 };
-    return { state: after, reason: 'offline' };
-  }
-  if (sameMembers(isr, before.isr) && sameMembers(elr, before.elr)) return undefined;
-  return { state: { ...before, ...members }, reason: 'shrunk' };
+  const state = change.goOffline(before, { isr, elr, controllerEpoch: candidate.view.controllerEpoch });
+  if (before.leader !== noLeader) return { state, reason: 'offline' };
+  return sameMembers(isr, before.isr) && sameMembers(elr, before.elr) ? undefined : { state, reason: 'shrunk' };
 }
 
 /** The leader is shutting down or in maintenance mode, and another in-sync replica can take over. */
@@ -404,14 +419,12 @@ function shrink(candidate: Candidate, before: PartitionState, leader: Member): D
   const remaining = remainingIsr(candidate, before, leader);
   const isr = health === undefined ? remaining : withoutImpaired(health, { leader, isr: remaining });
   const elr = elrBeside(candidate, before, isr);
-  if (before.recoverTo !== undefined && !isDamaged(candidate, leader.brokerId)) return recovered(candidate, before);
+  const { controllerEpoch } = candidate.view;
+  if (before.recoverTo !== undefined && !isDamaged(candidate, leader.brokerId)) {
+    return { state: change.endRecovery(before, controllerEpoch), reason: 'recovered' };
+  }
   if (sameMembers(isr, before.isr) && sameMembers(elr, before.elr)) return undefined;
-  return { state: { ...before, isr, elr, controllerEpoch: candidate.view.controllerEpoch }, reason: 'shrunk' };
-}
-
-/** This election allowed one damaged log to lead. It does not cover damage that is found later. */
-function recovered({ view }: Candidate, { recoverTo: _, ...before }: PartitionState): Decision {
-  return { state: { ...before, controllerEpoch: view.controllerEpoch }, reason: 'recovered' };
+  return { state: change.shrinkIsr(before, { isr, elr, controllerEpoch }), reason: 'shrunk' };
 }
 
 function inReplicaOrder(candidate: Candidate, members: readonly Member[]): readonly Member[] {

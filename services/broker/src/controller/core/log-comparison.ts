@@ -1,7 +1,7 @@
 import { compareLogEnds, emptyLogEnd, type LogEnd } from '../../metadata/log-ends.ts';
+import { reportedLog } from '../../metadata/log-status.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { Member } from '../../metadata/partition-state.ts';
-import { replicaKey } from '../../metadata/znode-codecs.ts';
+import type { Member, PartitionState } from '../../metadata/partition-state.ts';
 
 /** A member of the ISR or the ELR whose broker has restarted with the same data directory. */
 interface ReturnedMember {
@@ -22,7 +22,7 @@ export interface LogComparison {
   readonly absent: readonly number[];
 }
 
-export interface ComparedPartition {
+export interface ComparedPartition extends Pick<PartitionState, 'abandonedEpochs' | 'firstEpoch'> {
   readonly topicId: string;
   readonly partition: number;
   /** The members of the ISR and the ELR. */
@@ -42,8 +42,10 @@ export interface ComparedPartition {
  *    them. With the same last epoch, A is a prefix of B (L5). With a later epoch, B agrees with the log of that epoch's
  *    leader, which had every acknowledged record when it was elected (R1). No record was appended and acknowledged in
  *    that epoch, because A would then have batches from it.
+ * 3. A still later leader may have committed records of A that B lacks. It has then recorded B's epoch as abandoned,
+ *    and B counts as empty (row 81). So does a log of a deleted topic.
  *
- * A member that is known to have lost synced records is neither compared nor awaited.
+ * A member that is known to have lost synced records, or whose directory is offline, is neither compared nor awaited.
  */
 export function compareLogs(image: MetadataImage, compared: ComparedPartition): LogComparison {
   const returned: ReturnedMember[] = [];
@@ -51,19 +53,29 @@ export function compareLogs(image: MetadataImage, compared: ComparedPartition): 
   for (const { brokerId, brokerEpoch } of compared.members) {
     const broker = image.brokers.get(brokerId);
     const directory = image.directories.get(brokerId);
-    const damage = broker?.damaged.get(replicaKey(compared.topicId, compared.partition));
+    const { status, intactEnd } = reportedLog(broker, compared.topicId, compared.partition);
     // The membership relied on a data directory that has been replaced (R7).
     const hasLostDirectory = directory === undefined || directory.since > brokerEpoch;
-    if (hasLostDirectory || damage?.beyondRecoveryPoint === false) continue;
+    if (hasLostDirectory || status === 'lost' || status === 'offline') continue;
     if (broker === undefined) absent.push(brokerId);
     else if (broker.epoch >= brokerEpoch && broker.directoryId === directory.directoryId) {
       const reported = broker.logEnds && (broker.logEnds.get(compared.topicId)?.get(compared.partition) ?? emptyLogEnd);
       const member = { brokerId, brokerEpoch: broker.epoch };
-      returned.push({ member, end: damage ?? reported, isDamaged: damage !== undefined });
+      const end = intactEnd ?? reported;
+      returned.push({
+        member,
+        end: end && isOutdated(end, compared) ? emptyLogEnd : end,
+        isDamaged: status === 'torn',
+      });
     }
   }
   const neededCount = Math.min(Math.max(2, compared.minIsr), returned.length + absent.length);
   return { best: mostRecent(returned), missingCount: Math.max(0, neededCount - returned.length), absent };
+}
+
+function isOutdated({ leaderEpoch }: LogEnd, { abandonedEpochs, firstEpoch = 0 }: ComparedPartition): boolean {
+  if (leaderEpoch >= 0 && leaderEpoch < firstEpoch) return true;
+  return abandonedEpochs !== undefined && abandonedEpochs[0] <= leaderEpoch && leaderEpoch <= abandonedEpochs[1];
 }
 
 function mostRecent(returned: readonly ReturnedMember[]): readonly Member[] {

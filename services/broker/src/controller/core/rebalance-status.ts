@@ -1,4 +1,5 @@
 import { impairmentsOfReplica, isFailed } from '../../metadata/impairments.ts';
+import { logStatusOf } from '../../metadata/log-status.ts';
 import { type MetadataImage, type PartitionImage, type TopicImage, topicById } from '../../metadata/metadata-image.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
 import type { Move, MoveCounts, Rebalance } from '../../metadata/rebalance.ts';
@@ -65,7 +66,10 @@ export function obstacleOf({ brokers }: MetadataImage, move: TrackedMove): strin
   for (const id of receivers) {
     const broker = brokers.get(id);
     if (broker === undefined) return `Broker ${id} is offline and cannot receive replicas.`;
-    if (broker.damaged.get(key)?.isOffline || isFailed(impairmentsOfReplica(broker.impairments, key)?.disk)) {
+    if (
+      logStatusOf(broker.damaged.get(key)) === 'offline' ||
+      isFailed(impairmentsOfReplica(broker.impairments, key)?.disk)
+    ) {
       return `A log directory of broker ${id} is full or has failed.`;
     }
   }

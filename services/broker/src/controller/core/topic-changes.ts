@@ -10,6 +10,7 @@ import {
   isTopicId,
 } from '../../metadata/znode-codecs.ts';
 import { paths } from '../../metadata/znode-paths.ts';
+import { lastEpochOf } from './first-epoch.ts';
 import { type ClusterView, decidePartition } from './leader-election.ts';
 import { type ControllerGuard, controllerCheck } from './planner.ts';
 import { type Refusal, refuse } from './refusal.ts';
@@ -183,7 +184,7 @@ export function planRemoval(
     {
       kind: 'create',
       path: paths.deletedTopic(topic.id),
-      data: encodeDeletedTopic(topic.name, topic.deletionMark?.requestId),
+      data: encodeDeletedTopic(topic.name, topic.deletionMark?.requestId, lastEpochOf(view.image, topic)),
     },
   );
   if (topic.configVersion >= 0) current.push({ kind: 'delete', path: paths.topicConfig(topic.name) });

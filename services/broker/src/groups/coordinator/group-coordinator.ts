@@ -51,6 +51,8 @@ export interface GroupCoordinatorOptions {
   readonly isInternalTopic: (name: string) => boolean;
   readonly hasAcls: boolean;
   readonly clock: Clock;
+  /** The time that a second clock has reached. One wrong clock must not expire the offsets of all idle groups. */
+  readonly agreedMs?: () => number;
   readonly timers: Timers;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
@@ -359,7 +361,7 @@ export class GroupCoordinator {
   }
 
   #expire(shard: GroupShard): void {
-    const nowWallMs = this.clock.wallMs();
+    const nowWallMs = this.#options.agreedMs?.() ?? this.clock.wallMs();
     const groupIds = new Set([...shard.committed.groupIds, ...shard.committed.groupsWithOffsets]);
     const records: GroupRecord[] = [];
     const pending = groupBy(shard.pendingOffsets(), ({ group }) => group);

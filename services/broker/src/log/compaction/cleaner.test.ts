@@ -12,7 +12,7 @@ import {
   type StoredRecord,
   tableOf,
 } from '../testing/compacted-log.ts';
-import { batch, dataDirectory, LogWorld, readAll } from '../testing/log-world.ts';
+import { applyRetention, batch, dataDirectory, LogWorld, readAll } from '../testing/log-world.ts';
 
 async function openLeader(world: LogWorld): Promise<PartitionLog> {
   // All reads go to disk.
@@ -146,7 +146,7 @@ describe('L9', () => {
       await world.complete(world.manager.compact());
       const isCompacted = (await recordsOf(world, log)).length < 100;
       expect(isCompacted).toBe((policy as readonly string[]).includes('compact'));
-      await world.complete(log.lifecycle.applyRetention(world.node.runtime.clock.wallMs() + 1e9, log.logEndOffset));
+      await world.complete(applyRetention(log, world.node.runtime.clock.wallMs() + 1e9, log.logEndOffset));
       expect(log.logStartOffset > 0).toBe((policy as readonly string[]).includes('delete'));
     }
   });

@@ -7,6 +7,12 @@ import type { PartitionLog } from '../partition-log.ts';
 import { CleaningPass, type PassResult } from './cleaning-pass.ts';
 import { findLogToClean, type LogToClean } from './log-to-clean.ts';
 
+export interface CompactionPermit {
+  readonly nowMs: number;
+  /** Whether tombstones and transaction markers may be removed. */
+  readonly isFullyReplicated: boolean;
+}
+
 /** The window over which the I/O limit is enforced, in milliseconds. */
 const throttleWindowMs = 1_000;
 
@@ -33,7 +39,8 @@ export interface LogCleanerOptions {
   readonly logs: () => Iterable<PartitionLog>;
   readonly checkpointOf: (log: PartitionLog) => CleanerCheckpoint | undefined;
   readonly highWatermarkOf: (log: PartitionLog) => number | undefined;
-  readonly isFullyReplicated: (log: PartitionLog) => boolean;
+  /** Returns undefined if the log must not be compacted now. */
+  readonly permitOf: (log: PartitionLog) => CompactionPermit | undefined;
   readonly settings: CleanerSettings;
 }
 
@@ -121,7 +128,7 @@ export class LogCleaner {
   }
 
   async #dirtiest(except: ReadonlySet<PartitionLog>): Promise<LogToClean | undefined> {
-    const { logs, checkpointOf, highWatermarkOf, runtime } = this.#options;
+    const { logs, checkpointOf, highWatermarkOf, permitOf } = this.#options;
     let best: LogToClean | undefined;
     this.counts.maxDirtyRatio = 0;
     for (const log of [...logs()]) {
@@ -131,7 +138,9 @@ export class LogCleaner {
       if (highWatermark === undefined || cleanedTo === undefined || except.has(log) || this.#uncleanable.has(log)) {
         continue;
       }
-      const bounds = { highWatermark, cleanedTo, nowMs: runtime.clock.wallMs() };
+      const permit = permitOf(log);
+      if (permit === undefined) continue;
+      const bounds = { highWatermark, cleanedTo, nowMs: permit.nowMs };
       const target = await this.#guarded(log, () => findLogToClean(log, bounds));
       if (target === undefined) continue;
       this.counts.maxDirtyRatio = Math.max(this.counts.maxDirtyRatio, target.ratio);
@@ -145,10 +154,11 @@ export class LogCleaner {
     const { log } = target;
     const { runtime, settings, logger, checkpointOf } = this.#options;
     const startMs = runtime.clock.monotonicMs();
+    const permit = this.#options.permitOf(log);
+    if (permit === undefined) return false;
     const pass = new CleaningPass(target, {
       mapBytesMax: settings.dedupeBufferBytes,
-      nowMs: runtime.clock.wallMs(),
-      isFullyReplicated: this.#options.isFullyReplicated(log),
+      ...permit,
       workers: this.#workers,
       signal: this.#stopping.signal,
       throttle: (readBytes) => this.#throttle(readBytes),

@@ -1,5 +1,17 @@
-import { type Disk, DiskError, type DiskFile, type DiskLock, type DiskStat, isDiskShortage } from '@naru/runtime';
+import type { Distribution } from '@naru/observability';
+import {
+  type Clock,
+  type Disk,
+  DiskError,
+  type DiskFile,
+  type DiskLock,
+  type DiskStat,
+  isDiskError,
+  isDiskShortage,
+} from '@naru/runtime';
 import { hasDirectoryId } from '../files/directory-identity.ts';
+import { UnreadableError } from '../log-errors.ts';
+import { type CallKind, type DiskCall, DiskMonitor, tickMs } from './disk-monitor.ts';
 
 /**
  * A sync gets additional time for its data at this rate, 20 MB/s. With `flush.before.ack=false`, one sync may have to
@@ -9,44 +21,48 @@ export const slowDiskBytesPerMs = 20_000;
 /** Additional time for a removal, which may free terabytes. */
 const removalMs = 300_000;
 
-interface Call {
-  readonly start: () => void;
-  readonly reject: (error: DiskError) => void;
-  /** The time for which the call has been the oldest one, minus its allowance. */
-  ageMs: number;
+/** A read that fails this often has met a bad sector. */
+const readAttempts = 4;
+
+export interface DirectoryGuardOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  /** Receives the durations of the syncs of files. */
+  readonly syncMs: Distribution;
+  readonly isOneOfSeveral: boolean;
 }
 
 /**
- * The disk of one of several data directories. It confines a fault to that directory:
+ * The disk of one data directory. It reports every call to the directory's monitor. If there are several directories,
+ * it also confines a fault to this one:
  * - After `fail`, every call is rejected, including calls in progress, so that nothing waits for a hung disk.
  * - Calls never occupy all threads of the pool that the directories share.
  * - Nothing is created in a mount point whose file system has disappeared or was exchanged.
  */
 export class DirectoryGuard implements Disk {
   readonly path: string;
+  readonly monitor: DiskMonitor;
+  readonly #options: DirectoryGuardOptions;
   readonly #disk: Disk;
-  readonly #runningMax: number;
-  readonly #running = new Set<Call>();
-  readonly #waiting = new Set<Call>();
+  readonly #waiting = new Set<() => void>();
+  #freeThreads: number;
   #directoryId: string | undefined;
   #failure: string | undefined;
   #onFailure = (): void => {};
   #isProbing = false;
 
-  constructor(disk: Disk, path: string) {
+  constructor(options: DirectoryGuardOptions, path: string) {
+    const threadsCount = (options.isOneOfSeveral && options.disk.threadsCount) || Number.POSITIVE_INFINITY;
     this.path = path;
-    this.#disk = disk;
-    this.#runningMax = Math.max(1, Math.floor(0.75 * (disk.threadsCount ?? Number.POSITIVE_INFINITY)));
+    this.monitor = new DiskMonitor(this, path);
+    this.#options = options;
+    this.#disk = options.disk;
+    this.#freeThreads = Math.max(1, Math.floor(0.75 * threadsCount));
   }
 
   /** The reason why the directory is offline. It stays offline until the broker restarts (row 56). */
   get failure(): string | undefined {
     return this.#failure;
-  }
-
-  /** How long the oldest call has been overdue, in milliseconds. */
-  get stalledMs(): number {
-    return this.#running.values().next().value?.ageMs ?? 0;
   }
 
   /** From now on, the directory fails if it does not have this id. */
@@ -58,14 +74,21 @@ export class DirectoryGuard implements Disk {
   fail(reason: string): void {
     if (this.#failure !== undefined) return;
     this.#failure = reason;
-    for (const call of [...this.#running, ...this.#waiting]) call.reject(this.#offline());
+    for (const call of this.monitor.calls) call.reject(this.#offline());
     this.#onFailure();
   }
 
-  /** Time is counted in ticks, so that a pause of the process is not attributed to the disk. */
-  tick(elapsedMs: number): void {
-    const [oldest] = this.#running;
-    if (oldest !== undefined) oldest.ageMs += elapsedMs;
+  /** Stops waiting for the reads of a file. Their threads stay occupied until the kernel returns. */
+  abandonReads(path: string): void {
+    for (const call of this.monitor.calls) {
+      if (call.kind !== 'read' || call.path !== path) continue;
+      this.monitor.calls.delete(call);
+      call.reject(new UnreadableError(path, `a read of ${path} does not complete, although its disk responds`));
+    }
+  }
+
+  tick(): void {
+    this.monitor.tick();
     if (this.#isProbing) return;
     this.#isProbing = true;
     void this.#checkMount().then(() => {
@@ -78,12 +101,14 @@ export class DirectoryGuard implements Disk {
   }
 
   openNow(path: string, options?: { readonly create?: boolean }): DiskFile {
-    this.assertOnline();
-    return new GuardedFile(this, this.#disk.openNow(path, options));
+    return new GuardedFile(
+      this,
+      this.runNow(() => this.#disk.openNow(path, options)),
+    );
   }
 
   makeDirectory(path: string): Promise<void> {
-    return this.#change(path, () => this.#disk.makeDirectory(path));
+    return this.#change(path, () => this.#disk.makeDirectory(path), 'update');
   }
 
   list(path: string): Promise<string[]> {
@@ -99,7 +124,7 @@ export class DirectoryGuard implements Disk {
   }
 
   replaceFile(path: string, content: Uint8Array): Promise<void> {
-    return this.#change(path, () => this.#disk.replaceFile(path, content));
+    return this.#change(path, () => this.#disk.replaceFile(path, content), 'update');
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -107,11 +132,11 @@ export class DirectoryGuard implements Disk {
   }
 
   remove(path: string): Promise<void> {
-    return this.#change(path, () => this.#disk.remove(path), removalMs);
+    return this.#change(path, () => this.#disk.remove(path), 'other', removalMs);
   }
 
   syncDirectory(path: string): Promise<void> {
-    return this.run(() => this.#disk.syncDirectory(path));
+    return this.sync(() => this.#disk.syncDirectory(path));
   }
 
   freeBytes(path: string): Promise<number> {
@@ -132,43 +157,70 @@ export class DirectoryGuard implements Disk {
   }
 
   /** Runs a call of the underlying disk. */
-  run<Result>(work: () => Promise<Result>, allowedMs = 0): Promise<Result> {
+  run<Result>(work: () => Promise<Result>, kind: CallKind = 'other', allowedMs = 0, path = this.path): Promise<Result> {
     if (this.#failure !== undefined) return Promise.reject(this.#offline());
-    return this.#enqueue(async () => {
-      this.assertOnline();
+    const online = (): Promise<Result> => (this.#failure === undefined ? work() : Promise.reject(this.#offline()));
+    // The first tick can follow immediately.
+    return this.#enqueue(online, { kind, path, overdueMs: -allowedMs - tickMs });
+  }
+
+  runNow<Result>(work: () => Result): Result {
+    this.assertOnline();
+    try {
       return work();
-    }, allowedMs);
+    } catch (error) {
+      this.monitor.noteError(error);
+      throw error;
+    }
+  }
+
+  /** `bytes` is the amount of data that the sync of a file has to write. */
+  async sync(work: () => Promise<void>, bytes?: number): Promise<void> {
+    const { clock, syncMs } = this.#options;
+    const startedMs = clock.monotonicMs();
+    const allowedMs = (bytes ?? 0) / slowDiskBytesPerMs;
+    await this.run(work, 'sync', allowedMs);
+    const durationMs = clock.monotonicMs() - startedMs;
+    this.monitor.lastSync = { durationMs, overdueMs: durationMs - allowedMs };
+    if (bytes !== undefined) syncMs.observe(durationMs);
   }
 
   /** Descriptors and the lock are also released after a failure, so that the disk can be unmounted. */
   release(work: () => Promise<void>): Promise<void> {
-    const released = this.#enqueue(async () => work(), 0).catch((error: unknown) => {
-      if (this.#failure === undefined) throw error;
-    });
+    const released = this.#enqueue(async () => work(), { kind: 'other', path: this.path, overdueMs: 0 }).catch(
+      (error: unknown) => {
+        if (this.#failure === undefined) throw error;
+      },
+    );
     return this.#failure === undefined ? released : Promise.resolve();
   }
 
-  #enqueue<Result>(work: () => Promise<Result>, allowedMs: number): Promise<Result> {
+  #enqueue<Result>(work: () => Promise<Result>, { kind, path, overdueMs }: Omit<DiskCall, 'reject'>): Promise<Result> {
     return new Promise((resolve, reject) => {
-      const finish = (): void => {
-        this.#running.delete(call);
-        this.#waiting.values().next().value?.start();
+      const call: DiskCall = { kind, path, overdueMs, reject };
+      const start = async (): Promise<void> => {
+        this.#waiting.delete(start);
+        this.#freeThreads--;
+        try {
+          resolve(await work());
+        } catch (error) {
+          this.monitor.noteError(error);
+          reject(error);
+        }
+        this.#freeThreads++;
+        this.monitor.calls.delete(call);
+        this.#waiting.values().next().value?.();
       };
-      const start = (): void => {
-        this.#waiting.delete(call);
-        this.#running.add(call);
-        void work().then(resolve, reject).then(finish);
-      };
-      const call: Call = { start, reject, ageMs: -allowedMs };
-      if (this.#running.size < this.#runningMax) start();
-      else this.#waiting.add(call);
+      this.monitor.calls.add(call);
+      if (this.#freeThreads > 0) void start();
+      else this.#waiting.add(start);
     });
   }
 
   /** Changes inside a partition directory need no check, because that directory disappears with the file system. */
-  async #change(path: string, work: () => Promise<void>, allowedMs = 0): Promise<void> {
-    if (path.lastIndexOf('/') <= this.path.length) await this.#checkMount();
-    return this.run(work, allowedMs);
+  async #change(path: string, work: () => Promise<void>, kind: CallKind = 'other', allowedMs = 0): Promise<void> {
+    if (this.#directoryId !== undefined && path.lastIndexOf('/') <= this.path.length) await this.#checkMount();
+    return this.run(work, kind, allowedMs);
   }
 
   async #checkMount(): Promise<void> {
@@ -192,15 +244,20 @@ export function isWithin(path: string, directory: string): boolean {
   return path.length === directory.length || path[directory.length] === '/' || directory.endsWith('/');
 }
 
+/** A class, because an object with closures and accessors would take a kilobyte for each of thousands of files. */
 class GuardedFile implements DiskFile {
   readonly #guard: DirectoryGuard;
   readonly #file: DiskFile;
-  #syncedSize = 0;
+  #syncedSize: number;
   #overwrittenBytes = 0;
+  #isClosed = false;
+  /** Further reads would occupy more threads, and a close would wait for the read that hangs. */
+  #hang: UnreadableError | undefined;
 
   constructor(guard: DirectoryGuard, file: DiskFile) {
     this.#guard = guard;
     this.#file = file;
+    this.#syncedSize = file.size;
   }
 
   get path(): string {
@@ -211,40 +268,52 @@ class GuardedFile implements DiskFile {
     return this.#file.size;
   }
 
-  get #online(): DiskFile {
-    this.#guard.assertOnline();
-    return this.#file;
-  }
-
   append(chunks: readonly Uint8Array[]): void {
-    this.#online.append(chunks);
+    this.#guard.runNow(() => this.#file.append(chunks));
   }
 
   writeAt(position: number, bytes: Uint8Array): void {
-    this.#online.writeAt(position, bytes);
+    this.#guard.runNow(() => this.#file.writeAt(position, bytes));
     this.#overwrittenBytes += bytes.length;
   }
 
-  read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
-    return this.#guard.run(() => this.#file.read(position, length, into));
+  async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+    for (let attempt = 1; this.#hang === undefined; attempt++) {
+      try {
+        return await this.#guard.run(
+          () => this.#file.read(position, length, into),
+          'read',
+          length / slowDiskBytesPerMs,
+          this.path,
+        );
+      } catch (error) {
+        if (error instanceof UnreadableError) this.#hang = error;
+        else if (!isDiskError(error, 'io') || this.#guard.failure !== undefined || this.#isClosed) throw error;
+        else if (attempt === readAttempts) throw new UnreadableError(this.path, error.message);
+      }
+    }
+    throw this.#hang;
   }
 
   readNow(position: number, length: number): Uint8Array {
-    return this.#online.readNow(position, length);
+    return this.#guard.runNow(() => this.#file.readNow(position, length));
   }
 
   truncate(size: number): void {
-    this.#online.truncate(size);
+    this.#guard.runNow(() => this.#file.truncate(size));
   }
 
   sync(): Promise<void> {
     const bytes = Math.max(this.#overwrittenBytes, this.size - this.#syncedSize);
     this.#overwrittenBytes = 0;
     this.#syncedSize = this.size;
-    return this.#guard.run(() => this.#file.sync(), bytes / slowDiskBytesPerMs);
+    return this.#guard.sync(() => this.#file.sync(), bytes);
   }
 
   close(): Promise<void> {
-    return this.#guard.release(() => this.#file.close());
+    this.#isClosed = true;
+    if (this.#hang === undefined) return this.#guard.release(() => this.#file.close());
+    this.#file.close().catch(() => {});
+    return Promise.resolve();
   }
 }

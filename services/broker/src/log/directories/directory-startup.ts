@@ -99,6 +99,7 @@ export class DirectoryStartup {
       brokerId,
       clusterId,
       journalBytes,
+      isListedElsewhere: (name) => directories.online.some(({ expected }) => expected.entryOf(name) !== undefined),
       onCheckpointDue: registry.onCheckpointDue,
       onFailure: (error) => directories.at(path) && directories.failed(error),
     });

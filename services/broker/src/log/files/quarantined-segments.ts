@@ -1,4 +1,4 @@
-import { type Disk, isDiskError, type Random } from '@naru/runtime';
+import { type Disk, DiskError, isDiskError, type Random } from '@naru/runtime';
 import { StorageError } from '../log-errors.ts';
 import { strayName, writeTopicId } from './partition-directory.ts';
 
@@ -14,14 +14,17 @@ export async function quarantineSegments(
   { directory, topicId }: { readonly directory: string; readonly topicId: string },
   offset: number,
 ): Promise<string> {
-  const nameStart = directory.lastIndexOf('/') + 1;
-  const uniqueId = Buffer.from(random.nextBytes(16)).toString('hex');
-  const target = directory.slice(0, nameStart) + strayName(directory.slice(nameStart), uniqueId);
+  const target = strayPathOf(directory, random);
   try {
     const names = (await disk.list(directory)).filter((name) => /^\d{20}\.log$/.test(name));
     const first = names.findLastIndex((name) => Number.parseInt(name, 10) <= offset);
+    const copied = names.slice(Math.max(0, first));
+    let bytes = 0;
+    for (const name of copied) bytes += (await disk.stat(`${directory}/${name}`))?.size ?? 0;
+    if (!(await hasRoomFor(disk, directory, bytes)))
+      throw new DiskError('full', target, `${bytes} bytes would fill the disk`);
     await disk.makeDirectory(target);
-    for (const name of names.slice(Math.max(0, first))) await copy(disk, `${directory}/${name}`, `${target}/${name}`);
+    for (const name of copied) await copy(disk, `${directory}/${name}`, `${target}/${name}`);
     // This also syncs the directory.
     await writeTopicId(disk, target, topicId);
     return target;
@@ -31,6 +34,19 @@ export async function quarantineSegments(
     const message = `could not copy the end of ${directory} to ${target}: ${error.message}`;
     throw new StorageError(error.code === 'full' ? 'full' : 'failed', message, { cause: error });
   }
+}
+
+export function strayPathOf(directory: string, random: Random): string {
+  const nameStart = directory.lastIndexOf('/') + 1;
+  const uniqueId = Buffer.from(random.nextBytes(16)).toString('hex');
+  return directory.slice(0, nameStart) + strayName(directory.slice(nameStart), uniqueId);
+}
+
+/** Whether the disk of a log keeps a reserve after a quarantine of this size: as much again, up to a tenth of it. */
+export async function hasRoomFor(disk: Disk, directory: string, bytes: number): Promise<boolean> {
+  const parent = directory.slice(0, directory.lastIndexOf('/'));
+  const reserveBytes = Math.min((await disk.totalBytes(parent)) / 10, bytes) + 2 * chunkBytes;
+  return (await disk.freeBytes(parent)) >= bytes + reserveBytes;
 }
 
 async function copy(disk: Disk, from: string, to: string): Promise<void> {

@@ -2,7 +2,7 @@ import { batchesOf } from '@naru/record';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import type { PartitionLog } from '../partition-log.ts';
-import { LogWorld } from '../testing/log-world.ts';
+import { applyRetention, LogWorld } from '../testing/log-world.ts';
 import { type ProducerBatchFields, producerBatch, producerBatches } from '../testing/producer-batches.ts';
 import { encodeProducerSnapshot } from './producer-snapshot-format.ts';
 import { ProducerState } from './producer-state.ts';
@@ -130,7 +130,7 @@ test('row 41, KAFKA-7190: retention deletes records, not the state of their prod
   const next = fill(log);
   await world.complete(log.flush());
   log.updateConfig({ ...log.config, 'retention.ms': 1 });
-  await world.complete(log.lifecycle.applyRetention(10_000, log.logEndOffset));
+  await world.complete(applyRetention(log, 10_000, log.logEndOffset));
   expect(log.logStartOffset).toBe(log.logEndOffset);
   expect(snapshots(world).length).toBe(1);
   world.node.losePower({ unsynced: 'lost' });

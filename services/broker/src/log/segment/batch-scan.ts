@@ -1,5 +1,6 @@
 import { type BatchHeader, batchHeaderBytes, batchSizeAt, readBatchHeader, validateBatch } from '@naru/record';
 import type { DiskFile } from '@naru/runtime';
+import { UnreadableError } from '../log-errors.ts';
 import { ReadBuffer } from './read-buffer.ts';
 
 /** The size of one read during a scan. */
@@ -14,6 +15,8 @@ export interface BadBatch {
   /** The expected base offset of the batch. */
   readonly offset: number;
   readonly reason: string;
+  /** The bytes could not be read, so they may be a valid batch. */
+  readonly isUnreadable?: true;
 }
 
 export interface ScanResult {
@@ -31,6 +34,8 @@ class FileWindow {
   readonly #buffer = new ReadBuffer();
   #bytes: Uint8Array = new Uint8Array(0);
   #start = 0;
+  /** Set if a read has failed. The window is then empty. */
+  error: UnreadableError | undefined;
 
   constructor(file: DiskFile, end: number) {
     this.#file = file;
@@ -47,7 +52,11 @@ class FileWindow {
   /** Like `at`, but moves the window to `position`, which invalidates all earlier results. */
   async read(position: number, length: number): Promise<Uint8Array> {
     const readBytes = Math.min(Math.max(length, chunkBytes), this.end - position);
-    this.#bytes = await this.#buffer.read(this.#file, position, readBytes);
+    this.#bytes = await this.#buffer.read(this.#file, position, readBytes).catch((error: unknown) => {
+      if (!(error instanceof UnreadableError)) throw error;
+      this.error = error;
+      return new Uint8Array(0);
+    });
     this.#start = position;
     return this.#bytes.subarray(0, length);
   }
@@ -77,6 +86,12 @@ export async function scanBatches(
     if (size > storedBatchBytesMax) return stop(`invalid batch size ${size}`);
     const length = Math.max(size, batchHeaderBytes);
     const batch = window.at(position, length) ?? (await window.read(position, length));
+    if (window.error)
+      return {
+        position,
+        nextOffset: offset,
+        bad: { position, offset, reason: window.error.message, isUnreadable: true },
+      };
     const validation = validateBatch(batch, 0, anyStoredBatch);
     if (validation.kind === 'invalid') return stop(validation.message);
     const { header } = validation;
@@ -106,9 +121,15 @@ const anyStoredBatch = { maxBatchBytes: storedBatchBytesMax, source: 'log' } as 
  * tried, because a corrupt length does not show where the next batch starts.
  */
 export async function hasValidBatchAfter(file: DiskFile, position: number, offset: number): Promise<boolean> {
+  return (await findValidBatch(file, position, offset)) !== undefined;
+}
+
+/** Returns the position of that batch. If a part of the file is unreadable, returns the position after that part. */
+export async function findValidBatch(file: DiskFile, position: number, offset: number): Promise<number | undefined> {
   const window = new FileWindow(file, file.size);
   for (let at = position; at + batchHeaderBytes <= window.end; ) {
     const bytes = window.at(at, chunkBytes) ?? (await window.read(at, chunkBytes));
+    if (window.error) return at + chunkBytes;
     const last = bytes.length - batchHeaderBytes;
     for (let i = 0; i <= last; i++) {
       // Cheap checks first: the magic byte, and the highest byte of a plausible length.
@@ -116,11 +137,11 @@ export async function hasValidBatchAfter(file: DiskFile, position: number, offse
       if (!looksLikeBatch(bytes, i, offset, window.end - at - i)) continue;
       const size = batchSizeAt(bytes, i) as number;
       const batch = await file.read(at + i, size);
-      if (validateBatch(batch, 0, anyStoredBatch).kind === 'valid') return true;
+      if (validateBatch(batch, 0, anyStoredBatch).kind === 'valid') return at + i;
     }
     at += last + 1;
   }
-  return false;
+  return undefined;
 }
 
 function looksLikeBatch(bytes: Uint8Array, at: number, offset: number, left: number): boolean {

@@ -46,6 +46,7 @@ export class LogWorld {
   };
   /** High watermark of every log; default: the log end offset. */
   highWatermark: number | undefined;
+  isFullyReplicated = true;
   #manager: LogManager | undefined;
 
   constructor(seed: number | string, config: LogConfig = smallConfig) {
@@ -76,6 +77,7 @@ export class LogWorld {
 
   /** Options for a log manager on this machine. */
   managerOptions(): LogManagerOptions {
+    const nowMs = (): number => this.node.runtime.clock.wallMs();
     return {
       runtime: this.node.runtime,
       logger: silentLogger,
@@ -90,6 +92,12 @@ export class LogWorld {
       retentionIntervalMs: 1_000_000,
       cleaner: this.cleaner,
       highWatermarkOf: (log) => this.highWatermark ?? log.logEndOffset,
+      gate: () => ({
+        agreedMs: nowMs,
+        applyRetention: async (log) =>
+          void (await applyRetention(log, nowMs(), this.highWatermark ?? log.logEndOffset)),
+        compactionOf: () => ({ nowMs: nowMs(), isFullyReplicated: this.isFullyReplicated }),
+      }),
       onFailure: (_, error) => this.failures.push(error),
     };
   }
@@ -107,6 +115,14 @@ export class LogWorld {
   path(file: string, topic = 'topic'): string {
     return `${dataDirectory}/${topic}-0/${file}`;
   }
+}
+
+/** Deletes the expired segments without a second opinion, and returns their number. */
+export async function applyRetention(log: PartitionLog, nowMs: number, highWatermark: number): Promise<number> {
+  const before = log.segments;
+  const end = await log.lifecycle.expiredEnd(nowMs, highWatermark, log.config);
+  if (end > log.logStartOffset) await log.lifecycle.deleteRecordsBefore(end);
+  return before.filter(({ isGone }) => isGone).length;
 }
 
 let counter = 0;

@@ -3,9 +3,9 @@ import type { RequestBudget } from '../../listeners/limits/request-budget.ts';
 import type { ListenerSet } from '../../listeners/listener-set.ts';
 import type { CleanerCounts } from '../../log/compaction/cleaner.ts';
 import type { DataDirectories } from '../../log/directories/data-directories.ts';
+import type { DataDisks } from '../../log/directories/data-disks.ts';
 import type { HostedPartition } from '../../replication/hosted-partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import type { DataDisks } from '../data-disks.ts';
 import { isAtMinInSync, isUnderReplicated, type PartitionSources } from './partition-metrics.ts';
 
 /** Counts of this broker's replicas. */

@@ -1,6 +1,6 @@
 import type { Metrics } from '@naru/observability';
+import type { DataDisks } from '../../log/directories/data-disks.ts';
 import type { LogManager } from '../../log/log-manager.ts';
-import type { DataDisks } from '../data-disks.ts';
 
 /** The state of each data directory, and the moves between them. */
 export function registerDirectoryMetrics(metrics: Metrics, disks: DataDisks, { directories, mover }: LogManager): void {

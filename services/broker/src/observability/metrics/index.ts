@@ -2,6 +2,7 @@ import type { Metrics } from '@naru/observability';
 import type { Rpc } from '@naru/rpc';
 import type { ProcessLoad } from '@naru/service-process';
 import type { ListenerSet } from '../../listeners/listener-set.ts';
+import type { DataDisks } from '../../log/directories/data-disks.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { GroupDependencies } from '../../requests/groups/group-dependencies.ts';
 import type { BrokerContext } from '../../start/broker-context.ts';
@@ -11,7 +12,6 @@ import type { Replication } from '../../start/replication.ts';
 import type { ClientResources } from '../../start/requests.ts';
 import type { Transactions } from '../../start/transactions.ts';
 import type { BrokerHealth } from '../broker-conditions.ts';
-import type { DataDisks } from '../data-disks.ts';
 import {
   registerCleanerMetrics,
   registerConnectionMetrics,

@@ -1,5 +1,5 @@
 import { assert } from '@naru/runtime';
-import { includesMember, type Member, type PartitionState } from '../../metadata/partition-state.ts';
+import { type EpochRange, includesMember, type Member, type PartitionState } from '../../metadata/partition-state.ts';
 
 /**
  * A change of ISR and ELR that is sent to the coordinators: a compare-and-set on the version of the partition state.
@@ -12,6 +12,8 @@ export interface IsrProposal {
   readonly elr: readonly Member[];
   /** Members that are not in the committed ISR. Their registrations are checked in the same write (row 9). */
   readonly added: readonly Member[];
+  /** Set if all members have matched the log of the leader, which has no batch of these epochs. */
+  readonly abandoned?: EpochRange | undefined;
 }
 
 /**
@@ -92,10 +94,10 @@ export class IsrWithProposals {
     return this.#inFlight === undefined && !this.#overtaken;
   }
 
-  propose(isr: readonly Member[], elr: readonly Member[]): IsrProposal {
+  propose(isr: readonly Member[], elr: readonly Member[], abandoned?: EpochRange): IsrProposal {
     assert(this.mayPropose, 'one ISR proposal at a time');
     const added = isr.filter((member) => !includesMember(this.#isr, member));
-    const proposal: IsrProposal = { id: this.#nextId++, baseVersion: this.#version, isr, elr, added };
+    const proposal: IsrProposal = { id: this.#nextId++, baseVersion: this.#version, isr, elr, added, abandoned };
     this.#inFlight = proposal;
     this.#unresolved.push(proposal);
     this.#recompute();

@@ -1,5 +1,11 @@
 import { assert } from '@naru/runtime';
-import { includesMember, type Member, type PartitionState, sameMember } from '../../metadata/partition-state.ts';
+import {
+  type EpochRange,
+  includesMember,
+  type Member,
+  type PartitionState,
+  sameMember,
+} from '../../metadata/partition-state.ts';
 import { FollowerProgress } from './follower-progress.ts';
 import { type IsrProposal, IsrWithProposals, type ProposalOutcome } from './isr-proposals.ts';
 
@@ -31,6 +37,8 @@ export interface Leadership {
    * The log end offset at the start of this leadership. Every record from this offset onwards has this leader epoch.
    */
   readonly epochStartOffset: number;
+  /** The epoch of the last batch before that offset, or -1 if there is none. */
+  readonly lastBatchEpoch?: number;
 }
 
 /** A fetch or progress report that passed the checks of leader epoch and log reconciliation. */
@@ -67,6 +75,14 @@ export class LeaderState {
    * They are not proposed again.
    */
   #rejected: readonly Member[] = [];
+  /**
+   * The epochs between the last batch and this epoch, until they are recorded as abandoned (row 81, figure 8 of the
+   * Raft paper):
+   * 1. Broker 1 appends x in epoch 0, and broker 2 appends y at the same offset in epoch 1.
+   * 2. Broker 1 leads epoch 2 and commits x, without a batch of its own.
+   * 3. An outdated copy of broker 2 ends in epoch 1, and would win every comparison against the logs with x.
+   */
+  #unrecorded: EpochRange | undefined;
   #proposeNotBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(leadership: Leadership, rules: ReplicationRules, registrations: Registrations, nowMs: number) {
@@ -80,6 +96,9 @@ export class LeaderState {
     this.#registrations = registrations;
     this.#inSync = new IsrWithProposals(leadership.state, leadership.version);
     this.#startedMs = nowMs;
+    const { lastBatchEpoch = -1, state } = leadership;
+    const hasGap = lastBatchEpoch >= 0 && lastBatchEpoch < state.leaderEpoch - 1;
+    if (hasGap) this.#unrecorded = [lastBatchEpoch + 1, state.leaderEpoch - 1];
   }
 
   get inSync(): IsrWithProposals {
@@ -109,6 +128,16 @@ export class LeaderState {
         sameMember(member, this.leadership.self) ||
         (this.#progressOf(member)?.replicatedOffset ?? -1) >= log.logEndOffset,
     );
+  }
+
+  /** Whether the records of earlier epochs can be committed only after a write of the partition state. */
+  mustRecordEpochs(highWatermark: number): boolean {
+    return this.#unrecorded !== undefined && !this.isAlone && highWatermark < this.leadership.epochStartOffset;
+  }
+
+  stateObserved({ isr, elr, abandonedEpochs }: PartitionState, version: number): void {
+    if (abandonedEpochs?.[1] === this.#unrecorded?.[1]) this.#unrecorded = undefined;
+    this.#inSync.observed(isr, elr, version);
   }
 
   progressOf(brokerId: number): FollowerProgress | undefined {
@@ -155,14 +184,23 @@ export class LeaderState {
    *   8; KIP-966).
    * - There are eligible leader replicas outside the ISR. They are complete only up to the current high watermark.
    * - A member has not fetched in this epoch in its current incarnation (rows 4, 9, 10).
+   * - An outdated log could outrank a member (row 81). That ends when all members have a batch of this epoch, or have
+   *   reached its start and the abandoned epochs are recorded.
    */
   replicatedByAll(log: LogPosition): number | undefined {
     if (this.isUnderMinInSync || this.#inSync.eligible.length > 0) return undefined;
+    const replicated = this.#replicatedBy(this.#inSync.maximal, log);
+    const needsOwnBatch = this.#unrecorded !== undefined && !this.isAlone;
+    return replicated < this.leadership.epochStartOffset + Number(needsOwnBatch) ? undefined : replicated;
+  }
+
+  /** Returns -1 if a member has not fetched. */
+  #replicatedBy(members: readonly Member[], log: LogPosition): number {
     let replicated = this.#rules.flushBeforeAck ? log.flushedOffset : log.logEndOffset;
-    for (const member of this.#inSync.maximal) {
+    for (const member of members) {
       if (member.brokerId === this.leadership.self.brokerId) continue;
       const progress = this.#progressOf(member);
-      if (progress === undefined) return undefined;
+      if (progress === undefined) return -1;
       if (progress.replicatedOffset < replicated) replicated = progress.replicatedOffset;
     }
     return replicated;
@@ -177,18 +215,21 @@ export class LeaderState {
     // A new incarnation replaces the earlier one.
     const isr = [...kept.filter((m) => !joining.some((j) => j.brokerId === m.brokerId)), ...joining];
     const elr = this.#eligibleBeside(isr);
-    if (sameMembers(isr, committed) && sameMembers(elr, eligible) && !isUncertain) return undefined;
+    const haveMatched = elr.length === 0 && this.#replicatedBy(isr, log) >= this.leadership.epochStartOffset;
+    const isDue = isUncertain || (haveMatched && this.mustRecordEpochs(highWatermark));
+    if (haveSameMembers(isr, committed) && haveSameMembers(elr, eligible) && !isDue) return undefined;
     for (const { brokerId } of joining) this.#followers.get(brokerId)?.joins(nowMs);
     for (const member of committed) {
       if (!includesMember(isr, member)) this.#progressOf(member)?.leaves();
     }
-    return this.#inSync.propose(isr, elr);
+    return this.#inSync.propose(isr, elr, haveMatched ? this.#unrecorded : undefined);
   }
 
   proposalCompleted(proposal: IsrProposal, outcome: ProposalOutcome, nowMs: number): void {
     // Only this member is excluded. Others that were proposed with it can still join.
     if (outcome.kind === 'rejected') this.#rejected = [...this.#rejected, outcome.member];
     if (outcome.kind === 'unknown') this.#proposeNotBeforeMs = nowMs + proposalRetryMs;
+    if (outcome.kind === 'committed' && proposal.abandoned !== undefined) this.#unrecorded = undefined;
     this.#inSync.completed(proposal.id, outcome);
   }
 
@@ -263,6 +304,6 @@ export class LeaderState {
   }
 }
 
-function sameMembers(a: readonly Member[], b: readonly Member[]): boolean {
+export function haveSameMembers(a: readonly Member[], b: readonly Member[]): boolean {
   return a.length === b.length && a.every((member) => includesMember(b, member));
 }

@@ -3,6 +3,7 @@ import { includesMember, type Member, type PartitionState } from '../../metadata
 import type { IsrProposal, ProposalOutcome } from './isr-proposals.ts';
 import {
   type FollowerFetch,
+  haveSameMembers,
   LeaderState,
   type Leadership,
   type LogPosition,
@@ -211,7 +212,13 @@ export class PartitionStateMachine {
     if (!state.followerFetched(fetch, this, nowMs)) return nothing;
     const member: Member = { brokerId: fetch.brokerId, brokerEpoch: fetch.brokerEpoch };
     // The hot path: a member of the ISR reports progress, which can only change the high watermark.
-    return includesMember(state.inSync.committed, member) ? this.#advance() : this.#reconsider(nowMs);
+    const isProgress = includesMember(state.inSync.committed, member) && !state.mustRecordEpochs(this.#highWatermark);
+    return isProgress ? this.#advance() : this.#reconsider(nowMs);
+  }
+
+  followerStoppedFetching(brokerId: number): void {
+    const progress = this.leader?.progressOf(brokerId);
+    if (progress !== undefined) progress.isFetching = false;
   }
 
   proposalCompleted(
@@ -223,7 +230,7 @@ export class PartitionStateMachine {
     // The proposal belongs to an earlier leadership. Its result is already part of the state that this leadership
     // started with.
     if (this.#role.kind !== 'leader' || this.#role.state.leadership !== leadership) return nothing;
-    const before = this.#role.state.inSync.version;
+    const before = this.#role.state.inSync.committed;
     this.#role.state.proposalCompleted(proposal, outcome, nowMs);
     if (outcome.kind === 'not-registered') {
       this.#role = idle;
@@ -243,8 +250,8 @@ export class PartitionStateMachine {
       this.#role = idle;
       return [{ kind: 'leadership-lost' }];
     }
-    const before = leader.inSync.version;
-    leader.inSync.observed(state.isr, state.elr, version);
+    const before = leader.inSync.committed;
+    leader.stateObserved(state, version);
     return this.#afterIsrChange(before, nowMs);
   }
 
@@ -281,9 +288,9 @@ export class PartitionStateMachine {
     return known > this.#highWatermark ? this.#moveHighWatermark(known) : nothing;
   }
 
-  #afterIsrChange(versionBefore: number, nowMs: number): readonly Effect[] {
+  #afterIsrChange(before: readonly Member[], nowMs: number): readonly Effect[] {
     const leader = this.leader;
-    if (leader === undefined || leader.inSync.version === versionBefore) return this.#reconsider(nowMs);
+    if (leader === undefined || haveSameMembers(leader.inSync.committed, before)) return this.#reconsider(nowMs);
     return [{ kind: 'isr-changed', isr: leader.inSync.committed }, ...this.#reconsider(nowMs)];
   }
 

@@ -11,10 +11,10 @@ describe('a follower that is asked to truncate its log (row 67)', () => {
     ['refuses to remove any record for an unconfirmed leader', { to: 119 }, { isUnconfirmed: true }, 'refuse'],
     ['has nothing to refuse at its log end', { to: 120 }, { isUnconfirmed: true, uncleanEpoch: 6 }, 'truncate'],
     [
-      'yields to an unconfirmed leader with later records',
+      'yields to an unconfirmed leader with later records, but keeps a copy',
       { to: 110, isSuperseded: true },
       { isUnconfirmed: true },
-      'truncate',
+      'quarantine',
     ],
     ['quarantines committed records that the leader has replaced', { to: 99, isSuperseded: true }, {}, 'quarantine'],
     [

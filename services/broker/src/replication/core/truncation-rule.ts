@@ -21,6 +21,8 @@ export interface LeaderElection {
    * ISR or the ELR. Nothing has been committed in this epoch, and the follower's high watermark may be stale.
    */
   readonly isUnconfirmed: boolean;
+  /** The leader epoch of the last election that did not compare two logs. */
+  readonly uncomparedEpoch?: number | undefined;
   /** Whether all brokers support `truncation_refusal`. Otherwise an unclean election may not have been recorded. */
   readonly mayRefuse: boolean;
 }
@@ -44,8 +46,7 @@ export function judgeTruncation(request: TruncationRequest, election: LeaderElec
   const { to, logEndOffset, highWatermark, lastEpoch, isSuperseded } = request;
   if (to >= logEndOffset) return 'truncate';
   if (election.uncleanEpoch > lastEpoch) return 'quarantine';
-  const isCommitted = to < highWatermark;
-  if (isSuperseded) return isCommitted ? 'quarantine' : 'truncate';
-  if (!isCommitted && !election.isUnconfirmed) return 'truncate';
-  return election.mayRefuse ? 'refuse' : 'quarantine';
+  const mayBeCommitted = to < highWatermark || election.isUnconfirmed;
+  if (mayBeCommitted) return election.mayRefuse && !isSuperseded ? 'refuse' : 'quarantine';
+  return (election.uncomparedEpoch ?? -1) > lastEpoch ? 'quarantine' : 'truncate';
 }

@@ -5,12 +5,27 @@ import type { PartitionState } from '../../metadata/partition-state.ts';
 import { ReplicaTraffic } from '../../observability/traffic/topic-traffic.ts';
 import type { Registrations } from '../core/leader-state.ts';
 import { Partition, type PartitionOptions } from '../partition.ts';
+import type { RemovalGate } from '../removal/removal-gate.ts';
 
 /** Broker 1 is the simulated machine, broker 2 the other replica. These are their broker epochs. */
 export const epochOf: Registrations = new Map([
   [1, 101],
   [2, 102],
 ]);
+
+/** Removes whatever a leader asks for. */
+export const permissiveGate = {
+  end: {
+    truncate: (log, _, { to }) => log.lifecycle.truncateTo(to).then(() => true),
+    restart: (log, _, { to }) => log.lifecycle.truncateFullyAndStartAt(to).then(() => true),
+  },
+  start: {
+    deleteBefore: (log, offset, _) => log.lifecycle.deleteRecordsBefore(offset).then(() => true),
+    follow: (log, offset, _, onAdvanced): void => void log.lifecycle.deleteRecordsBefore(offset).then(onAdvanced),
+    compare: (..._) => {},
+  },
+  repair: { inspect: (_) => {} },
+} as RemovalGate;
 
 /** Replicas with their logs on one simulated machine, without other brokers. */
 export class ReplicaWorld extends LogWorld {
@@ -39,7 +54,7 @@ export class ReplicaWorld extends LogWorld {
       clock: this.node.runtime.clock,
       turnEnd: this.turnEnd,
       isrWriter: { changeIsr: () => new Promise(() => {}) },
-      truncationGuard: { permits: async () => true },
+      gate: permissiveGate,
       logger: silentLogger,
       traffic: new ReplicaTraffic(),
       onFollowerProgress: (flushed) => this.onFollowerProgress(flushed),

@@ -22,6 +22,8 @@ export interface DeleteRecordsDependencies {
 const highWatermark = -1;
 const unknown = -1;
 const timeoutMsMax = 300_000;
+/** Even a request that does not wait for followers gives the coordinators this time to record the deletion. */
+const recordMsMin = 5_000;
 
 export const deleteRecordsRule: Rule<broker.DeleteRecordsRequest, broker.DeleteRecordsResponse> = eachItem(
   [need('delete', 'topic')],
@@ -35,7 +37,7 @@ export const deleteRecordsRule: Rule<broker.DeleteRecordsRequest, broker.DeleteR
 /**
  * DeleteRecords (KIP-107): advances the log start offset of partitions that this broker leads. Responds when the log
  * start of every live replica has reached the offset, so that no new leader restores the records. If that takes too
- * long, the result is REQUEST_TIMED_OUT, although the leader has advanced its log start.
+ * long, the result is REQUEST_TIMED_OUT, although the records may still be deleted.
  *
  * - OFFSET_OUT_OF_RANGE above the high watermark, because only committed records can be deleted.
  * - POLICY_VIOLATION for a topic that is only compacted, and INVALID_TOPIC_EXCEPTION for an internal topic, because
@@ -88,7 +90,12 @@ async function deleteFrom(
     }
   }
   try {
-    await partition.deleteRecordsBefore(offset);
+    const isRecorded = await within(
+      deps.deadlines,
+      Math.max(timeoutMs, recordMsMin),
+      partition.deleteRecordsBefore(offset),
+    );
+    if (!isRecorded) return refused(requested, codeOf[isRecorded === undefined ? 'timed-out' : 'not-leader']);
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
     return refused(requested, codeOf['storage-failed'], error.message);
@@ -96,6 +103,15 @@ async function deleteFrom(
   const outcome = await new LowWatermarkWait(deps, partition, offset).within(timeoutMs);
   if (outcome !== 'reached') return refused(requested, codeOf[outcome]);
   return { ...refused(requested, errorCodes.NONE), lowWatermark: lowWatermarkOf(partition, deps.publisher.image) };
+}
+
+/** Resolves with undefined after the timeout. */
+function within<Result>(deadlines: Deadlines, timeoutMs: number, work: Promise<Result>): Promise<Result | undefined> {
+  return new Promise((resolve, reject) => {
+    const waiter: Expiring = { expired: () => resolve(undefined) };
+    const slot = deadlines.set(waiter, timeoutMs);
+    void work.then(resolve, reject).then(() => deadlines.clear(waiter, slot));
+  });
 }
 
 /** The lowest log start offset of all live replicas, or -1 while a replica has not reported its offset. */

@@ -60,7 +60,7 @@ export async function describeLogDirs(
       described.replicas.push({ topic: log.topic, partition: log.partition, sizeBytes, offsetLag, isFuture: true });
     }
     if (directories.isCordoned(path)) described.isCordoned = true;
-    const isStalled = (directories.guardOf(path)?.stalledMs ?? 0) > stalledMsMax;
+    const isStalled = (directories.guardOf(path)?.monitor.overdueMs() ?? 0) > stalledMsMax;
     return isStalled ? described : { ...described, ...(await sizesOf(volume, path)) };
   };
   return { directories: await Promise.all(directories.paths.map(describe)) };

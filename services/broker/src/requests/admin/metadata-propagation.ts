@@ -4,6 +4,7 @@ import { type Clock, sleep, type Timers } from '@naru/runtime';
 import { addressOf } from '../../metadata/endpoint.ts';
 import { type BrokerImage, isAlive } from '../../metadata/metadata-image.ts';
 import { type MetadataPublisher, MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
+import type { PeerChannels } from '../../replication/peer-channels.ts';
 
 /** How long another broker may delay its response. This broker then checks whether the other broker is still alive. */
 const attemptMs = 1_000;
@@ -11,6 +12,7 @@ const retryMs = 100;
 
 export interface MetadataPropagationOptions {
   readonly rpc: Rpc;
+  readonly peers: PeerChannels;
   /** The name of the inter-broker listener. */
   readonly interBrokerListener: string;
   readonly brokerId: number;
@@ -78,11 +80,13 @@ export class MetadataPropagation {
     broker: BrokerImage,
     request: replication.AwaitMetadataRequest,
   ): Promise<replication.AwaitMetadataResponse | 'no-response' | 'unsupported'> {
-    const { rpc, interBrokerListener } = this.#options;
+    const { rpc, peers, publisher, interBrokerListener } = this.#options;
     const address = addressOf(broker, interBrokerListener);
     if (address === undefined) return 'no-response';
     let channel: RpcChannel | undefined;
     try {
+      if (publisher.image.brokers.has(broker.id))
+        return await peers.call(broker.id, peerMethods.awaitMetadata, request, request.timeoutMs + attemptMs);
       channel = await rpc.connect(address, { timeoutMs: attemptMs });
       return await channel.call(peerMethods.awaitMetadata, request, { timeoutMs: request.timeoutMs + attemptMs });
     } catch (error) {

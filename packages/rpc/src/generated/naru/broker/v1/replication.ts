@@ -31,6 +31,46 @@ export const protobufFileName = "naru/broker/v1/replication.proto";
 
 /** Requests between brokers, on the brokers' port (9093). */
 
+export interface RelayRequest {
+  brokerId: number;
+  /** The method, as in gRPC. */
+  path: string;
+  request: Uint8Array;
+  timeoutMs: number;
+}
+
+export interface RelayResponse {
+  response: Uint8Array;
+}
+
+export interface DescribeCleanupRequest {
+}
+
+export interface DescribeCleanupResponse {
+  wallMs: number;
+  cleanupPolicy: string[];
+  /** -1 means no limit. */
+  retentionMs: number;
+  retentionBytes: number;
+}
+
+export interface ReadRangeRequest {
+  topicId: string;
+  partition: number;
+  leaderEpoch: number;
+  offset: number;
+  endOffset: number;
+  /** The epoch of the caller's batch at end_offset. If the leader has the same epoch there, the logs agree up to it. */
+  endEpoch: number;
+}
+
+export interface ReadRangeResponse {
+  /** Set only for a transient error. */
+  errorCode: number;
+  /** Empty if the leader does not have the same records in this range. */
+  records: Uint8Array;
+}
+
 export interface AwaitMetadataRequest {
   zxid: number;
   timeoutMs: number;
@@ -186,6 +226,403 @@ export interface RemainingPartition {
   topic: string;
   partition: number;
 }
+
+function createBaseRelayRequest(): RelayRequest {
+  return { brokerId: 0, path: "", request: new Uint8Array(0), timeoutMs: 0 };
+}
+
+export const RelayRequest: MessageFns<RelayRequest> = {
+  encode(message: RelayRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.brokerId !== 0) {
+      writer.uint32(8).int32(message.brokerId);
+    }
+    if (message.path !== "") {
+      writer.uint32(18).string(message.path);
+    }
+    if (message.request.length !== 0) {
+      writer.uint32(26).bytes(message.request);
+    }
+    if (message.timeoutMs !== 0) {
+      writer.uint32(32).int32(message.timeoutMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RelayRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRelayRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.brokerId = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.request = reader.bytes();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.timeoutMs = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRelayResponse(): RelayResponse {
+  return { response: new Uint8Array(0) };
+}
+
+export const RelayResponse: MessageFns<RelayResponse> = {
+  encode(message: RelayResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.response.length !== 0) {
+      writer.uint32(10).bytes(message.response);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RelayResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRelayResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.response = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeCleanupRequest(): DescribeCleanupRequest {
+  return {};
+}
+
+export const DescribeCleanupRequest: MessageFns<DescribeCleanupRequest> = {
+  encode(_: DescribeCleanupRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeCleanupRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeCleanupRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeCleanupResponse(): DescribeCleanupResponse {
+  return { wallMs: 0, cleanupPolicy: [], retentionMs: 0, retentionBytes: 0 };
+}
+
+export const DescribeCleanupResponse: MessageFns<DescribeCleanupResponse> = {
+  encode(message: DescribeCleanupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.wallMs !== 0) {
+      writer.uint32(8).int64(message.wallMs);
+    }
+    for (const v of message.cleanupPolicy) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.retentionMs !== 0) {
+      writer.uint32(24).int64(message.retentionMs);
+    }
+    if (message.retentionBytes !== 0) {
+      writer.uint32(32).int64(message.retentionBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeCleanupResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeCleanupResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.wallMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.cleanupPolicy.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.retentionMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.retentionBytes = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadRangeRequest(): ReadRangeRequest {
+  return { topicId: "", partition: 0, leaderEpoch: 0, offset: 0, endOffset: 0, endEpoch: 0 };
+}
+
+export const ReadRangeRequest: MessageFns<ReadRangeRequest> = {
+  encode(message: ReadRangeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.topicId !== "") {
+      writer.uint32(10).string(message.topicId);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(16).int32(message.partition);
+    }
+    if (message.leaderEpoch !== 0) {
+      writer.uint32(24).int32(message.leaderEpoch);
+    }
+    if (message.offset !== 0) {
+      writer.uint32(32).int64(message.offset);
+    }
+    if (message.endOffset !== 0) {
+      writer.uint32(40).int64(message.endOffset);
+    }
+    if (message.endEpoch !== 0) {
+      writer.uint32(48).int32(message.endEpoch);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadRangeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadRangeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.topicId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.partition = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.leaderEpoch = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.offset = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.endOffset = longToNumber(reader.int64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.endEpoch = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadRangeResponse(): ReadRangeResponse {
+  return { errorCode: 0, records: new Uint8Array(0) };
+}
+
+export const ReadRangeResponse: MessageFns<ReadRangeResponse> = {
+  encode(message: ReadRangeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.errorCode !== 0) {
+      writer.uint32(8).int32(message.errorCode);
+    }
+    if (message.records.length !== 0) {
+      writer.uint32(18).bytes(message.records);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadRangeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadRangeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.errorCode = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.records = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
 
 function createBaseAwaitMetadataRequest(): AwaitMetadataRequest {
   return { zxid: 0, timeoutMs: 0 };
@@ -1629,6 +2066,33 @@ export const PeerDefinition = {
       requestType: WriteTransactionMarkersRequest as typeof WriteTransactionMarkersRequest,
       requestStream: false,
       responseType: WriteTransactionMarkersResponse as typeof WriteTransactionMarkersResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Passes a call of Peer or Controller to a broker that the caller cannot reach. */
+    relay: {
+      name: "Relay",
+      requestType: RelayRequest as typeof RelayRequest,
+      requestStream: false,
+      responseType: RelayResponse as typeof RelayResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The clock and the defaults by which this broker would delete old records. */
+    describeCleanup: {
+      name: "DescribeCleanup",
+      requestType: DescribeCleanupRequest as typeof DescribeCleanupRequest,
+      requestStream: false,
+      responseType: DescribeCleanupResponse as typeof DescribeCleanupResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** A replica reads the batches of a damaged segment from the leader. */
+    readRange: {
+      name: "ReadRange",
+      requestType: ReadRangeRequest as typeof ReadRangeRequest,
+      requestStream: false,
+      responseType: ReadRangeResponse as typeof ReadRangeResponse,
       responseStream: false,
       options: {},
     },

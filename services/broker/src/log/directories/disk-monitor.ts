@@ -1,0 +1,114 @@
+import { type Disk, type DiskError, isDiskError } from '@naru/runtime';
+
+export const tickMs = 250;
+/** With fewer free bytes than this, a disk counts as full: the next large batch would not fit. */
+const fullBytes = 1_048_576;
+/**
+ * How long the disk stays marked as full after a write failed for lack of space. A disk quota can be exhausted while
+ * the file system has free space.
+ */
+const refusedMs = 5_000;
+/** A sync that is overdue for longer than this is reported as a hung disk. */
+const syncMsMax = 3_000;
+
+/** An `update` consists of several syncs. */
+export type CallKind = 'sync' | 'update' | 'read' | 'other';
+
+export interface DiskCall {
+  readonly kind: CallKind;
+  readonly path: string;
+  /** The time for which the call has been the oldest of its kind, minus the allowance for its data. */
+  overdueMs: number;
+  readonly reject: (error: DiskError) => void;
+}
+
+/**
+ * Knows whether the disk of one data directory is full or stalled. Conditions, metrics, the handover of replicas and
+ * the failure of a directory all read it. Time is counted in ticks, so that a pause of the process is not attributed to
+ * the disk.
+ */
+export class DiskMonitor {
+  readonly directory: string;
+  /** The calls in progress, the oldest first. */
+  readonly calls = new Set<DiskCall>();
+  /** The sync that has ended most recently. */
+  lastSync = { durationMs: 0, overdueMs: 0 };
+  /** As of the last tick; `Infinity` before the first one. */
+  freeBytes = Number.POSITIVE_INFINITY;
+  totalBytes = Number.POSITIVE_INFINITY;
+  /** How long the disk has been full. */
+  fullMs = 0;
+  readonly #disk: Pick<Disk, 'freeBytes' | 'totalBytes' | 'syncDirectory'>;
+  #isMeasuringSpace = false;
+  #sinceRefusalMs = Number.POSITIVE_INFINITY;
+
+  constructor(disk: Pick<Disk, 'freeBytes' | 'totalBytes' | 'syncDirectory'>, directory: string) {
+    this.#disk = disk;
+    this.directory = directory;
+  }
+
+  /** Only the oldest call of each kind ages, so a long queue that moves is not a stall. */
+  tick(): void {
+    for (const kind of ['sync', 'update', 'read', 'other'] as const) {
+      const call = this.oldest(kind);
+      if (call !== undefined) call.overdueMs += tickMs;
+    }
+    this.#sinceRefusalMs += tickMs;
+    this.fullMs = this.isFull ? this.fullMs + tickMs : 0;
+    if (!this.#isMeasuringSpace) void this.#measureSpace();
+  }
+
+  oldest(kind?: CallKind): DiskCall | undefined {
+    for (const call of this.calls) if (call.kind === (kind ?? call.kind)) return call;
+    return undefined;
+  }
+
+  overdueMs(kind?: CallKind): number {
+    return this.oldest(kind)?.overdueMs ?? 0;
+  }
+
+  noteError(error: unknown): void {
+    if (isDiskError(error, 'full')) this.#sinceRefusalMs = 0;
+  }
+
+  /** Starts a sync unless one is in progress, so that a stall is noticed without writes. Only its duration matters. */
+  probe(): void {
+    if (this.oldest('sync') === undefined) this.#disk.syncDirectory(this.directory).catch(() => {});
+  }
+
+  get isFull(): boolean {
+    return this.freeBytes < fullBytes || this.#sinceRefusalMs < refusedMs;
+  }
+
+  /** The reason why the disk is not writable, or undefined if it is writable. */
+  get fullness(): string | undefined {
+    return this.isFull
+      ? `the disk is full: ${this.room}; this broker stores no records there until space is freed`
+      : undefined;
+  }
+
+  get room(): string {
+    return `${this.directory} has ${this.freeBytes} bytes free`;
+  }
+
+  get slowness(): string | undefined {
+    const waitedMs = Math.max(this.overdueMs('sync'), this.overdueMs('update'));
+    if (waitedMs < syncMsMax) return undefined;
+    return `the disk of ${this.directory} does not respond: a sync started ${Math.round(waitedMs / 1_000)} s ago, and this broker acknowledges no writes to it until the sync completes`;
+  }
+
+  /**
+   * Runs one measurement at a time, because measurements would accumulate while the disk hangs. A failure keeps the
+   * last value.
+   */
+  async #measureSpace(): Promise<void> {
+    this.#isMeasuringSpace = true;
+    const freeBytes = await this.#disk.freeBytes(this.directory).catch(() => this.freeBytes);
+    // Space was freed, which removes the cause of the earlier write failures.
+    if (this.freeBytes < fullBytes && freeBytes >= fullBytes) this.#sinceRefusalMs = Number.POSITIVE_INFINITY;
+    const hasChanged = freeBytes !== this.freeBytes;
+    this.freeBytes = freeBytes;
+    if (hasChanged) this.totalBytes = await this.#disk.totalBytes(this.directory).catch(() => this.totalBytes);
+    this.#isMeasuringSpace = false;
+  }
+}

@@ -1,0 +1,77 @@
+import type { Member } from '../../metadata/partition-state.ts';
+import { includesMember, noLeader, type PartitionState } from '../../metadata/partition-state.ts';
+
+// The evidence that each removal of records needs. One faulty node can produce none of it (row 78).
+// `truncation-rule.ts` has the rule for the end of a log, and `mayRepair` has the rule for a damaged log.
+
+/** What decides which records are old. A limit of -1 means no limit. */
+export interface CleanupTerms {
+  readonly wallMs: number;
+  readonly cleanupPolicy: readonly string[];
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+}
+
+/** The latest time that two clocks have reached. */
+export function agreedTime(ownMs: number, witnesses: readonly CleanupTerms[]): number {
+  return [ownMs, ...witnesses.map(({ wallMs }) => wallMs)].sort((a, b) => b - a)[1] ?? ownMs;
+}
+
+/**
+ * Retention and compaction: the terms that this broker and one other broker both permit. `isCommitted` is true for a
+ * setting of the topic, which the coordinators have committed. All other settings are defaults of this broker.
+ */
+export function agreedTerms(
+  own: CleanupTerms,
+  witnesses: readonly CleanupTerms[],
+  isCommitted: (setting: string) => boolean,
+): CleanupTerms {
+  const limit = (field: 'retentionMs' | 'retentionBytes', setting: string): number => {
+    if (own[field] < 0 || isCommitted(setting)) return own[field];
+    const limits = witnesses.map((witness) => witness[field]).filter((value) => value >= 0);
+    return limits.length === 0 ? -1 : Math.max(own[field], Math.min(...limits));
+  };
+  const isShared = (policy: string): boolean => witnesses.some(({ cleanupPolicy }) => cleanupPolicy.includes(policy));
+  return {
+    wallMs: agreedTime(own.wallMs, witnesses),
+    cleanupPolicy: own.cleanupPolicy.filter((policy) => isCommitted('cleanup.policy') || isShared(policy)),
+    retentionMs: witnesses.length === 0 ? -1 : limit('retentionMs', 'retention.ms'),
+    retentionBytes: limit('retentionBytes', 'retention.bytes'),
+  };
+}
+
+/** A deletion is recorded by a replica whose log is known to hold the records of the partition. */
+export function mayRecordDeletion({ leader, isr, elr }: PartitionState, self: Member): boolean {
+  // Full disks can prevent an election until retention has freed space.
+  if (leader === noLeader) return [...isr, ...elr].some(({ brokerId }) => brokerId === self.brokerId);
+  return includesMember(isr, self);
+}
+
+/** The log start advances to what a replica wants, but not beyond the recorded deletion. */
+export function permittedStart(wanted: number, deletedBelow: number | undefined): number {
+  return Math.min(wanted, deletedBelow ?? wanted);
+}
+
+/** Whether a log lacks records that no recorded deletion covers and that another replica still has. */
+export function hasLostStart(ownStart: number, otherStart: number, deletedBelow: number | undefined): boolean {
+  return ownStart > Math.max(otherStart, permittedStart(ownStart, deletedBelow));
+}
+
+export interface UnassignedLog {
+  readonly isTopicDeleted: boolean;
+  /** The first leader epoch without this replica, if a reassignment has recorded its removal. */
+  readonly removedInEpoch: number | undefined;
+  /** The epoch of the last batch, or -1. */
+  readonly lastEpoch: number;
+  readonly isEmpty: boolean;
+  /** The broker has watched the reassignment, in a cluster with releases that do not record it. */
+  readonly isWitnessed: boolean;
+}
+
+/** The reason for which a whole log may be deleted. Its absence from the metadata is none (row 58). */
+export function reasonToRemove(log: UnassignedLog): string | undefined {
+  if (log.isTopicDeleted) return 'the topic was deleted';
+  // A batch from a later epoch shows that the replica was added again, and that the metadata is outdated.
+  if (log.lastEpoch < (log.removedInEpoch ?? -1) || log.isWitnessed) return 'a reassignment has removed the replica';
+  return log.isEmpty ? 'the log is empty and unassigned' : undefined;
+}

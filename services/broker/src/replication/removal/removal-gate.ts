@@ -1,0 +1,94 @@
+import type { LogName } from '../../log/log-manager-options.ts';
+import { reasonToRemove } from '../core/removal-rules.ts';
+import { EndGate } from './end-gate.ts';
+import { GateContext, type GateOptions, type WithheldRemoval } from './gate-context.ts';
+import { RepairGate } from './repair-gate.ts';
+import { StartGate } from './start-gate.ts';
+
+/**
+ * The only way to destroy records, which the layer check enforces. Each part collects the facts for its rule in
+ * `../core`, and then logs and performs the removal, or withholds it. `docs/internals/removal.md` has the argument.
+ */
+export class RemovalGate {
+  readonly start: StartGate;
+  readonly end: EndGate;
+  readonly repair: RepairGate;
+  readonly #context: GateContext;
+
+  constructor(options: GateOptions) {
+    this.#context = new GateContext(options);
+    this.start = new StartGate(this.#context);
+    this.end = new EndGate(this.#context);
+    this.repair = new RepairGate(this.#context);
+  }
+
+  /** The logs that keep records for lack of evidence. */
+  get withheld(): ReadonlyMap<LogName, WithheldRemoval> {
+    const { withheld } = this.#context;
+    for (const log of withheld.keys()) if (log.state.kind === 'closed') withheld.delete(log);
+    return withheld;
+  }
+
+  metadataChanged(): void {
+    this.end.metadataChanged();
+    for (const { retry } of [...this.withheld.values()]) retry?.();
+  }
+
+  /** Deletes a log that is not assigned to this broker, if there is a reason. Throws `StorageError`. */
+  async removeReplica(name: LogName, { wasAssigned = false } = {}): Promise<void> {
+    const context = this.#context;
+    const { logs, image, brokerId, onDamageChanged } = context.options;
+    const known = context.partitionOf(name);
+    const log = logs.get(name.topicId, name.partition);
+    if (log !== undefined) context.withheld.delete(log);
+    if (known?.replicas.includes(brokerId)) return;
+    if (log !== undefined) {
+      const reason = reasonToRemove({
+        isTopicDeleted: image().deletedTopicIds.has(name.topicId),
+        removedInEpoch: known?.state?.removed?.get(brokerId),
+        lastEpoch: log.leaderEpochs.epochOf(log.logEndOffset - 1),
+        isEmpty: log.logEndOffset === 0 && log.damage === undefined && known !== undefined,
+        isWitnessed: wasAssigned && !context.areRemovalsRecorded,
+      });
+      if (reason === undefined) {
+        context.withheld.set(log, { reason: unassigned, retry: () => this.#removeLater(log) });
+        return;
+      }
+      context.announce(log, log.logStartOffset, log.logEndOffset, reason);
+    }
+    const wasDamaged = log === undefined || log.damage !== undefined;
+    await logs.delete(name.topicId, name.partition);
+    // If the registration still listed the damage, a later replica on this broker could never join the ISR.
+    if (wasDamaged) onDamageChanged();
+  }
+
+  /** Handles the topics that were deleted, and the partitions that were reassigned, while this broker was offline. */
+  removeUnassigned(): void {
+    const { logs, image, brokerId, logger, onDamageChanged } = this.#context.options;
+    for (const log of [...logs.logs, ...logs.directories.offlineLogs.values()]) {
+      if (!this.#context.partitionOf(log)?.replicas.includes(brokerId)) this.#removeLater(log);
+    }
+    for (const missing of logs.missing) {
+      const { topic, partition } = missing;
+      const current = image().topics.get(topic);
+      const isAssigned = current?.partitions[partition]?.replicas.includes(brokerId) ?? false;
+      if (isAssigned && (missing.topicId ?? current?.id) === current?.id) continue;
+      logs.forgetMissing(missing).then(onDamageChanged, (error: unknown) => {
+        logger.warn({ err: error, topic, partition }, 'could not remove a missing log from the log manifest');
+      });
+    }
+  }
+
+  #removeLater(log: LogName): void {
+    this.removeReplica(log).catch((error: unknown) => {
+      const { topic, partition } = log;
+      this.#context.options.logger.warn(
+        { err: error, topic, partition },
+        'could not delete the log of a removed replica',
+      );
+    });
+  }
+}
+
+const unassigned =
+  'the metadata neither assigns the log to this broker nor records its removal; if the records are not needed, stop the broker and delete the directory';

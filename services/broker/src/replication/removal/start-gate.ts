@@ -1,0 +1,176 @@
+import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
+import { StorageError } from '../../log/log-errors.ts';
+import type { CleanupGate, LogName } from '../../log/log-manager-options.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import { isAlive, topicById } from '../../metadata/metadata-image.ts';
+import { recordDeletion } from '../../metadata/partition-change.ts';
+import {
+  agreedTerms,
+  agreedTime,
+  type CleanupTerms,
+  hasLostStart,
+  mayRecordDeletion,
+  permittedStart,
+} from '../core/removal-rules.ts';
+import { writeState } from '../isr-change.ts';
+import { termsOf } from './cleanup-witnesses.ts';
+import type { GateContext, GateOptions } from './gate-context.ts';
+
+/** Other replicas record the same deletion at about the same time. */
+const recordAttempts = 3;
+/** Smaller differences between clocks only delay a deletion until the next check. */
+const skewMsMax = 60_000;
+
+/** Removes old records: by retention, on request, after the leader, and by compaction. */
+export class StartGate implements CleanupGate {
+  readonly #context: GateContext;
+  readonly #options: GateOptions;
+  /** The logs whose retention waits for the coordinators. */
+  readonly #recording = new Set<PartitionLog>();
+  /** The offset of each deletion in progress. */
+  readonly #deleting = new Map<PartitionLog, { readonly offset: number; readonly done: Promise<void> }>();
+
+  constructor(context: GateContext) {
+    this.#context = context;
+    this.#options = context.options;
+  }
+
+  agreedMs(): number {
+    return agreedTime(this.#options.runtime.clock.wallMs(), this.#options.witnesses.current());
+  }
+
+  compactionOf(log: PartitionLog): CompactionPermit | undefined {
+    const { wallMs, cleanupPolicy } = this.#termsOf(log);
+    const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
+    const knowsTime = replicas.length === 1 || this.#options.witnesses.current().length > 0;
+    if (!cleanupPolicy.includes('compact') || (!knowsTime && log.config['min.compaction.lag.ms'] > 0)) return undefined;
+    const areInSync = state !== undefined && replicas.every((id) => state.isr.some(({ brokerId }) => brokerId === id));
+    return { nowMs: wallMs, isFullyReplicated: knowsTime && areInSync };
+  }
+
+  async applyRetention(log: PartitionLog): Promise<void> {
+    const { withheld } = this.#context;
+    const highWatermark = this.#options.highWatermarkOf(log);
+    if (highWatermark === undefined) return;
+    if (this.#recording.has(log)) {
+      withheld.set(log, { reason: 'retention waits for the coordinators, which must record the deletion' });
+      return;
+    }
+    const { end, isDisputed } = await this.#expiredEnd(log, highWatermark);
+    if (isDisputed) withheld.set(log, { reason: disputed });
+    else if (withheld.get(log)?.retry === undefined) withheld.delete(log);
+    if (end <= log.logStartOffset) return this.#completeRecord(log);
+    this.#recording.add(log);
+    // Not awaited, so that the deletions of many logs share a write.
+    void this.#logFailure(log, this.deleteBefore(log, end, 'retention')).then(() => this.#recording.delete(log));
+  }
+
+  /**
+   * Records the deletion and performs it. Returns false if it could not be recorded. Waits while the coordinators are
+   * unavailable, unless there is no other replica. Throws `StorageError`.
+   */
+  async deleteBefore(log: PartitionLog, offset: number, reason: 'retention' | 'a request'): Promise<boolean> {
+    const context = this.#context;
+    const { truncationsCount } = log;
+    const recording = this.#record(log, offset);
+    const needsRecord = context.areRemovalsRecorded && context.partitionOf(log)?.replicas.length !== 1;
+    const isRecorded = !needsRecord || (await recording);
+    if (log.truncationsCount !== truncationsCount || log.lifecycle.isTruncating) return false;
+    await this.#delete(log, isRecorded ? offset : permittedStart(offset, context.deletedBelow(log) ?? 0), reason);
+    return isRecorded;
+  }
+
+  /** Advances the log start of a follower towards that of its leader, for as long as `isWanted` is true. */
+  follow(log: PartitionLog, leaderStart: number, isWanted: () => boolean, onAdvanced: () => void): void {
+    const { withheld } = this.#context;
+    if (withheld.get(log)?.retry !== undefined) withheld.delete(log);
+    if (!isWanted()) return;
+    const permitted = permittedStart(leaderStart, this.#context.deletedBelow(log));
+    if (permitted < leaderStart) {
+      const reason = `the log of the leader starts at offset ${leaderStart}, but no such deletion is recorded`;
+      withheld.set(log, { reason, retry: () => this.follow(log, leaderStart, isWanted, onAdvanced) });
+    }
+    void this.#logFailure(log, this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced));
+  }
+
+  /** Called when the log of another replica starts earlier. Records that were lost instead of deleted are repaired. */
+  compare(log: PartitionLog, otherId: number, otherStart: number): void {
+    const { logStartOffset: offset, directory: file } = log;
+    if (!hasLostStart(offset, otherStart, this.#context.deletedBelow(log))) return;
+    const other = this.#context.partitionOf(log)?.state?.isr.find(({ brokerId }) => brokerId === otherId);
+    if (other === undefined || !isAlive(this.#options.image(), other)) return;
+    const reason = `the log starts at ${offset} without a recorded deletion, and that of broker ${otherId} at ${otherStart}`;
+    log.reportDamage({ offset: log.logEndOffset, file, position: 0, reason });
+  }
+
+  async #expiredEnd(log: PartitionLog, highWatermark: number): Promise<{ end: number; isDisputed: boolean }> {
+    const ownMs = this.#options.runtime.clock.wallMs();
+    const ownEnd = await log.lifecycle.expiredEnd(ownMs, highWatermark, log.config);
+    if (ownEnd <= log.logStartOffset) return { end: 0, isDisputed: false };
+    await this.#options.witnesses.refresh();
+    const { wallMs, cleanupPolicy, retentionMs, retentionBytes } = this.#termsOf(log);
+    if (!cleanupPolicy.includes('delete')) return { end: 0, isDisputed: true };
+    const config = { ...log.config, 'retention.ms': retentionMs, 'retention.bytes': retentionBytes };
+    const end = await log.lifecycle.expiredEnd(wallMs, this.#options.highWatermarkOf(log) ?? 0, config);
+    const areSame = retentionMs === log.config['retention.ms'] && retentionBytes === log.config['retention.bytes'];
+    return { end, isDisputed: end < ownEnd && !(areSame && ownMs - wallMs < skewMsMax) };
+  }
+
+  /** The defaults of a broker apply to the partitions that only it stores. */
+  #termsOf(log: PartitionLog): CleanupTerms {
+    const { runtime, witnesses, image } = this.#options;
+    const topic = topicById(image(), log.topicId);
+    if (topic?.partitions[log.partition]?.replicas.length === 1) return termsOf(log.config, this.agreedMs());
+    const isCommitted = (setting: string): boolean => topic?.config.has(setting) ?? false;
+    return agreedTerms(termsOf(log.config, runtime.clock.wallMs()), witnesses.current(), isCommitted);
+  }
+
+  /** Starts the record after an upgrade or a restore, and keeps it current for the later replicas of a single one. */
+  #completeRecord(log: PartitionLog): void {
+    const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
+    const isDue = state?.leader === this.#options.brokerId && (state.deletedBelow ?? -1) < log.logStartOffset;
+    if (isDue && (log.logStartOffset === 0 || replicas.length === 1)) void this.#record(log, log.logStartOffset);
+  }
+
+  async #record(log: PartitionLog, offset: number): Promise<boolean> {
+    const { topic, topicId, partition } = log;
+    const { isrWriter, logger } = this.#options;
+    for (let attempt = 0; attempt < recordAttempts; attempt++) {
+      const { state: before, stateVersion: expectedVersion = -1 } = this.#context.partitionOf(log) ?? {};
+      const self = this.#options.self();
+      if ((before?.deletedBelow ?? -1) >= offset) return true;
+      if (before === undefined || self === undefined || !mayRecordDeletion(before, self)) break;
+      if (!this.#context.areRemovalsRecorded && before.deletedBelow === undefined) break;
+      const state = recordDeletion(before, offset);
+      const outcome = await writeState(
+        isrWriter,
+        { topic, topicId, partition, state, expectedVersion, self, added: [] },
+        logger,
+      );
+      if (outcome.kind === 'committed') return true;
+    }
+    return false;
+  }
+
+  /** Every response of the leader repeats its log start, so calls share a deletion in progress. */
+  async #delete(log: PartitionLog, offset: number, reason: string): Promise<void> {
+    const running = this.#deleting.get(log);
+    if (offset <= (running?.offset ?? log.logStartOffset)) return running?.done;
+    this.#context.announce(log, log.logStartOffset, offset, reason);
+    const done = log.lifecycle.deleteRecordsBefore(offset).finally(() => this.#deleting.delete(log));
+    this.#deleting.set(log, { offset, done });
+    return done;
+  }
+
+  /** The log itself reports damage and permanent failures. */
+  async #logFailure({ topic, partition }: LogName, deletion: Promise<unknown>): Promise<void> {
+    await deletion.catch((error: unknown) => {
+      if (!(error instanceof StorageError)) throw error;
+      if (error.code !== 'closed')
+        this.#options.logger.warn({ topic, partition, err: error }, 'could not move the log start offset');
+    });
+  }
+}
+
+const disputed =
+  'no other broker confirms that they have expired; check the clock and the retention settings of this broker, and that another broker runs';
