@@ -1,6 +1,7 @@
 import type { DeletedRecords, RecordsToDelete } from '@naru/client';
 import type { Command } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
+import { announceDeletion } from '../doctor/loss-notice.ts';
 import { parseFlags, UsageError } from '../flags.ts';
 import { partitionOf, readList } from '../partition-file.ts';
 import { partitionName, sortedPartitions } from '../partitions.ts';
@@ -28,6 +29,11 @@ export const command: Command<typeof flags> = {
     const twice = names.find((name, i) => names.indexOf(name) < i);
     if (twice !== undefined) throw new UsageError(`--${fileFlag}: ${twice} is listed twice`);
     return withClient(values, {}, async (client) => {
+      await announceDeletion(
+        client.admin(),
+        targets.map(({ topic }) => topic),
+        targets,
+      );
       process.stdout.write('Executing records delete operation\n');
       const deleted = await client.admin().deleteRecords(targets);
       process.stdout.write('Records delete operation completed:\n');

@@ -7,6 +7,7 @@ import {
 } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
+import { announceUncleanElection } from '../doctor/loss-notice.ts';
 import { type FlagValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { partitionOf, readList } from '../partition-file.ts';
 import { partitionName, partitionNames } from '../partitions.ts';
@@ -77,6 +78,7 @@ async function elect(
   type: ElectionType,
   partitions: readonly TopicPartition[] | undefined,
 ): Promise<number> {
+  if (type === 'unclean') await announceUncleanElection(admin);
   const outcomes = await admin.electLeaders(type, partitions);
   const kind = type.toUpperCase();
   const isNotNeeded = ({ error }: PartitionOutcome): boolean => error instanceof ElectionNotNeededError;

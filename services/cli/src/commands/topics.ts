@@ -1,6 +1,7 @@
 import { type Admin, type ConfigEntry, orThrow, type PartitionDescription, type TopicDescription } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
+import { announceDeletion } from '../doctor/loss-notice.ts';
 import { type FlagValues, keyValues, parseFlags, remark, UsageError, wholeNumber } from '../flags.ts';
 import { checkRebalanceFlags, rebalanceFlags } from '../reassign/rebalance-flags.ts';
 import { topicPattern } from '../topic-pattern.ts';
@@ -165,6 +166,7 @@ function parseAssignments(text: string): number[][] {
 
 async function remove(admin: Admin, values: Values): Promise<number> {
   const names = await matchingTopics(admin, values, requireTopic(values, '--delete'));
+  await announceDeletion(admin, names);
   if (names.length > 0) orThrow(await admin.deleteTopics(names));
   return 0;
 }

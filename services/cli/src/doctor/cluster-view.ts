@@ -61,7 +61,7 @@ interface ExaminedBroker {
   readonly isEncrypted?: boolean;
 }
 
-async function viewBroker(
+export async function viewBroker(
   runtime: Runtime,
   admin: Admin,
   broker: ClusterDescription['brokers'][number],

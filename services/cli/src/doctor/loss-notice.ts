@@ -1,0 +1,38 @@
+import type { Admin, RecordsToDelete } from '@naru/client';
+import { createNodeRuntime } from '@naru/runtime/node';
+import { viewBroker } from './cluster-view.ts';
+
+// Commands say how many records they drop before they act. The notices go to standard error, because scripts parse the
+// standard output of Kafka's tools. The user may lack the permission to count, which must not prevent the command.
+
+const timeoutMs = 2_000;
+
+/** Without `targets`, all records of the topics are deleted. Offsets also count transaction markers and gaps. */
+export async function announceDeletion(
+  admin: Admin,
+  topics: readonly string[],
+  targets?: readonly RecordsToDelete[],
+): Promise<void> {
+  const notices = [...new Set(topics)].map(async (topic) => {
+    const ranges = await admin.fetchTopicOffsets(topic, { timeoutMs }).catch(() => undefined);
+    if (ranges === undefined) return `Could not count the records of ${topic}.\n`;
+    let count = 0;
+    for (const { partition, low, high } of ranges) {
+      const target = targets?.find((each) => each.topic === topic && each.partition === partition);
+      const before = Number(targets === undefined ? -1 : (target?.beforeOffset ?? 0));
+      if (before <= Number(high)) count += Math.max(0, (before < 0 ? Number(high) : before) - Number(low));
+    }
+    return count === 0 ? '' : `Deleting up to ${count} records of ${topic}.\n`;
+  });
+  process.stderr.write((await Promise.all(notices)).join(''));
+}
+
+/** Only the broker of a damaged log can count its lost records, and it reports them in a condition. */
+export async function announceUncleanElection(admin: Admin): Promise<void> {
+  const runtime = createNodeRuntime();
+  for (const broker of (await admin.describeCluster()).brokers) {
+    const examined = await viewBroker(runtime, admin, broker).catch(() => undefined);
+    const damage = examined?.view.health?.conditions.find(({ name }) => name === 'log-damaged');
+    if (damage !== undefined) process.stderr.write(`Broker ${broker.id}: ${damage.text}.\n`);
+  }
+}
