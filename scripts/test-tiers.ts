@@ -20,6 +20,7 @@ const smoke = [
 
 /** The files that only the nightly profile has time for. Remove a file here to run it for every pull request. */
 const slow = [
+  'tests/simulation/exhaustive/exhaustive.test.ts',
   'tests/simulation/kept-seeds.test.ts',
   'tests/simulation/storage/interrupted-moves.test.ts',
   'tests/streams/takeover.test.ts',
@@ -29,6 +30,7 @@ const slow = [
   'tests/processes/cluster-lifecycle.test.ts',
   'tests/processes/console-tools.test.ts',
   'tests/processes/examples.test.ts',
+  'tests/processes/faulty-host.test.ts',
   'tests/processes/group-tools.test.ts',
   'tests/processes/resource-limits.test.ts',
   'tests/processes/tls-between-nodes.test.ts',

@@ -80,6 +80,7 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
   ],
   nightly: [
     ...common,
+    { name: 'exhaustive', command: 'npm run sim:exhaustive', minutesMax: 30 },
     { name: 'slow', command: 'npm run test:slow', minutesMax: 60, programs: [...java, ...faults] },
     {
       name: 'streams',

@@ -1,11 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { ambientAllowed, ambientCalls, type Layer, layers, pureNodeModules } from './layers.ts';
+import { ungatedRemovals } from './removals.ts';
 import type { Source } from './repository.ts';
 
 const root = join(import.meta.dirname, '../..');
 
-/** Imports and ambient calls that the layer of a file does not allow. */
+/** Imports, ambient calls and removals that the layer of a file does not allow. */
 export function layering(source: Source): string[] {
   const { path } = source;
   if (/^(tests|bench)\//.test(path)) return testLayering(source);
@@ -16,7 +17,7 @@ export function layering(source: Source): string[] {
     const reason = layer.drivers?.includes(imported) ? undefined : refusal(path, imported, layer);
     return reason === undefined ? [] : [`${path}: may not import ${imported}: ${reason}`];
   });
-  return [...imports, ...ambientUses(source)];
+  return [...imports, ...ambientUses(source), ...ungatedRemovals(source)];
 }
 
 /** Benchmarks may use the harness and the servers of Connect's tests. The harness depends on neither. */

@@ -1,5 +1,5 @@
 import { parseOptions, positiveNumber, UsageError, wholeNumber } from '../../harness/command-line.ts';
-import { type Case, orders, outages, roles, volumeFaults } from './cases.ts';
+import { type Case, machineFaults, orders, outages, roles, volumeFaults } from './cases.ts';
 import { damageKinds } from './file-damage.ts';
 
 export const usage = `npm run sim:damage -- [options]    damage each file of one node in each way, and check that nothing is lost
@@ -8,7 +8,7 @@ export const usage = `npm run sim:damage -- [options]    damage each file of one
                       role    ${roles.join(', ')}
                       outage  ${outages.join(', ')}
                       order   ${orders.join(', ')}
-                      damage  ${damageKinds.join(', ')}
+                      damage  ${[...damageKinds, ...machineFaults].join(', ')}
                               with two directories also ${volumeFaults.join(', ')}
                       directories  1, 2 (the data directories of each broker)
    --path PATH        only this file, directory or type of file, as --list prints it
@@ -34,7 +34,7 @@ export function parseArguments(argv: readonly string[]) {
     ...{ list: flag, verbose: flag, trace: flag, help: flag },
   });
   const chosenOrders = someOf('order', values.order, orders);
-  const damages = someOf('damage', values.damage, [...damageKinds, ...volumeFaults]);
+  const damages = someOf('damage', values.damage, [...damageKinds, ...volumeFaults, ...machineFaults]);
   const pattern = patternOf(values.match ?? '');
   const unlimited = Number.POSITIVE_INFINITY;
   return {
@@ -42,7 +42,8 @@ export function parseArguments(argv: readonly string[]) {
       someOf('outage', values.outage, outages).flatMap((outage) =>
         someOf('directories', values.directories, ['1', '2'])
           .map((count) => ({ role, outage, directories: Number(count) }))
-          .filter(({ directories }) => role === 'broker' || directories === 1),
+          .filter(({ directories }) => role !== 'coordinator' || directories === 1)
+          .filter(() => role !== 'host' || outage === 'stopped' || outage === 'killed'),
       ),
     ),
     selects: ({ order, damage, path }: Case): boolean =>

@@ -1,7 +1,8 @@
 import type { DamageKind } from './file-damage.ts';
 
 export const dataDirectories = ['/data', '/data2'] as const;
-export const roles = ['broker', 'coordinator'] as const;
+/** `host`: broker 1, coordinator 1 or both go back to a point of the history in `operations.ts`. */
+export const roles = ['broker', 'coordinator', 'host'] as const;
 /**
  * `alone`: only the victim is killed. `stopped`, `killed`: the whole cluster. `lagging`: the whole cluster is killed
  * after node 3 of the victim's role has missed the last changes, so that only the victim and node 2 have them.
@@ -14,6 +15,9 @@ export const orders = ['first', 'last'] as const;
 /** Faults of one of two data directories. A failed or unmounted disk returns at a later restart. */
 export const volumeFaults = ['swapped', 'failed', 'unmounted'] as const;
 
+/** A segment has a bad sector, or the wall clock of the host is eight days ahead. */
+export const machineFaults = ['unreadable', 'clock'] as const;
+
 export interface Situation {
   readonly role: (typeof roles)[number];
   readonly outage: (typeof outages)[number];
@@ -23,7 +27,7 @@ export interface Situation {
 
 export interface Case extends Situation {
   readonly order: (typeof orders)[number];
-  readonly damage: DamageKind | (typeof volumeFaults)[number];
+  readonly damage: DamageKind | (typeof volumeFaults | typeof machineFaults)[number];
   /** The name of a target on the victim's disk. */
   readonly path: string;
 }

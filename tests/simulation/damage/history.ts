@@ -63,7 +63,7 @@ export async function writePast(machines: Machines, ledger: Ledger): Promise<Rea
 }
 
 /** Moves a replica of the victim, so that an older copy of one directory holds a second log of it, or none. */
-async function moveReplica(machines: Machines, name: PartitionName): Promise<void> {
+export async function moveReplica(machines: Machines, name: PartitionName): Promise<void> {
   const isIn = (path: string): boolean =>
     machines.replica(victimId, name)?.log.directory.startsWith(`${path}/`) ?? false;
   const path = dataDirectories.find((each) => !isIn(each)) as string;
@@ -95,6 +95,10 @@ async function createTopics(machines: Machines, ledger: Ledger, writes: Writes):
     'delete.retention.ms': `${deleteRetentionMs}`,
     'min.cleanable.dirty.ratio': '0',
   });
+  await initProducer(machines, ledger);
+}
+
+export async function initProducer(machines: Machines, ledger: Ledger): Promise<void> {
   const connecting = createRpc(machines.clientNode.runtime).connect({ host: 'b1', port: clientPort });
   const channel = await machines.complete('a client connects', connecting);
   const request = { transactionalId: '', transactionTimeoutMs: 0, current: undefined };

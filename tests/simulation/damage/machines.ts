@@ -1,6 +1,6 @@
 import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
 import { Client } from '@naru/client';
-import { type Coordinator, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
+import { type Coordinator, type CoordinatorConfig, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { createSimulation, type DiskImage, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
 import type { Replica } from '../checkers/truth.ts';
 import type { RunLog } from '../swarm/run-log.ts';
@@ -50,6 +50,10 @@ export class Machines {
   readonly runLog: RunLog;
   /** The number of data directories of each broker. */
   readonly directories: number;
+  /** The coordinators in the settings of the nodes that start from now on. */
+  memberIds: readonly number[] = ids;
+  /** Further settings of these brokers. */
+  settings: Record<string, unknown> = {};
   readonly #nodes = new Map<string, SimulatedNode>();
   readonly #startMs: number;
   #client: Client | undefined;
@@ -198,23 +202,28 @@ export class Machines {
       'broker.id': Number(host.slice(1)),
       'log.dirs': dataDirectories.slice(0, this.directories).join(),
       listeners: `PLAINTEXT://${host}:${clientPort}`,
-      'coordinator.connect': coordinatorHosts.map((each) => `${each}:${coordinatorPort}`),
+      'coordinator.connect': this.memberIds.map((each) => `c${each}:${coordinatorPort}`),
       ...brokerSettings,
+      ...this.settings,
     });
     const broker = await createBroker(this.node(host).runtime, config, { logger: this.runLog.loggerOf(host) });
     this.brokers.set(broker.id, broker);
     return broker;
   }
 
-  async #openCoordinator(host: string): Promise<Coordinator> {
-    const id = Number(host.slice(1));
-    const config = parseCoordinatorConfig({
+  coordinatorConfig(id: number): CoordinatorConfig {
+    return parseCoordinatorConfig({
       'node.id': id,
       'data.dir': '/coordinator',
-      'listen.host': host,
-      members: ids.map((each) => `${each}@c${each}:2888:${coordinatorPort}`),
+      'listen.host': `c${id}`,
+      members: this.memberIds.map((each) => `${each}@c${each}:2888:${coordinatorPort}`),
       ...coordinatorSettings,
     });
+  }
+
+  async #openCoordinator(host: string): Promise<Coordinator> {
+    const id = Number(host.slice(1));
+    const config = this.coordinatorConfig(id);
     const logger = this.runLog.loggerOf(host);
     const coordinator = await createCoordinator(this.node(host).runtime, config, { logger });
     this.coordinators.set(id, coordinator);

@@ -11,10 +11,11 @@ import {
   type Situation,
   volumeFaults,
 } from './cases.ts';
-import { type Backups, changedPaths, damaged, targetsOn } from './file-damage.ts';
+import { type Backups, changedPaths, type DamageKind, damaged, targetsOn } from './file-damage.ts';
 import { electPreferred, leadQuorum, victimId, writeLastChanges, writePast } from './history.ts';
 import type { Ledger } from './ledger.ts';
 import { brokerHosts, coordinatorHosts, hosts, Machines, type SavedDisks } from './machines.ts';
+import { playRollback, prepareRollbacks, type Rollbacks } from './rollback.ts';
 import { checkNothingIsGone, verify } from './verify.ts';
 import { Writes } from './writes.ts';
 
@@ -42,9 +43,11 @@ const uncaught = ['unhandledRejection', 'uncaughtException'] as const;
 export class DamageCases {
   readonly #pasts = new Map<number, Promise<Past>>();
   readonly #outages = new Map<string, Promise<Outage>>();
+  readonly #rollbacks = new Map<string, Promise<Rollbacks>>();
 
   /** Skips and counts the combinations that change nothing or produce the same disk as an earlier combination. */
   async list(situation: Situation): Promise<{ cases: Case[]; skipped: Case[] }> {
+    if (situation.role === 'host') return this.#listRollbacks(situation);
     const { saved, backups } = await this.#outage(situation);
     const image = saved.disks.get(victimOf(situation)) as DiskImage;
     const seen = new Set([fingerprint(image, image)]);
@@ -60,12 +63,42 @@ export class DamageCases {
     for (const path of situation.directories === 2 ? dataDirectories : []) {
       cases.push(...volumeFaults.flatMap((damage) => orders.map((order) => ({ ...situation, order, damage, path }))));
     }
+    for (const path of [...image.keys()].filter((each) => each.endsWith('.log')))
+      cases.push({ ...situation, order: 'first', damage: 'unreadable', path });
     return { cases, skipped };
   }
 
+  async #listRollbacks(situation: Situation): Promise<{ cases: Case[]; skipped: Case[] }> {
+    const { saved, targets } = await this.#rollbacksOf(situation);
+    const seen = new Set([fingerprint(new Map(), new Map())]);
+    const [cases, skipped]: [Case[], Case[]] = [[{ ...situation, order: 'last', damage: 'clock', path: 'host' }], []];
+    for (const [path, disks] of targets) {
+      const changed = disks();
+      const result = [...changed].map(([host, image]) => fingerprint(saved.disks.get(host) as DiskImage, image)).join();
+      // Brokers wait for the coordinators, so the order matters only to a damaged coordinator.
+      for (const order of changed.has('c1') ? orders : (['last'] as const))
+        (seen.has(result) ? skipped : cases).push({ ...situation, order, damage: 'older', path });
+      seen.add(result);
+    }
+    return { cases, skipped };
+  }
+
+  #rollbacksOf(situation: Situation): Promise<Rollbacks> {
+    const rollbacks = this.#rollbacks.get(seedOf(situation)) ?? prepareRollbacks(situation);
+    this.#rollbacks.set(seedOf(situation), rollbacks);
+    return rollbacks;
+  }
+
   async play(chosen: Case, runLog = new RunLog()): Promise<CaseReport> {
+    if (chosen.role === 'host') {
+      const rollbacks = await this.#rollbacksOf(chosen);
+      const machines = new Machines(argumentsOf(chosen), runLog, rollbacks.saved);
+      return report(chosen, machines, async () => {
+        await playRollback(machines, rollbacks, chosen);
+        await verify(machines, structuredClone(rollbacks.ledger), chosen.role);
+      });
+    }
     const [past, prepared] = [await this.#thePast(chosen), await this.#outage(chosen)];
-    const startedAt = process.cpuUsage();
     // Nodes that stay up cannot be copied, so their outage is simulated again from the same seed.
     const isAlone = chosen.outage === 'alone';
     const machines = new Machines(
@@ -73,12 +106,7 @@ export class DamageCases {
       runLog,
       (isAlone ? past : prepared).saved,
     );
-    const unhandled = (error: unknown): void => {
-      if (!machines.sim.hasGhost) machines.fail(error);
-    };
-    for (const event of uncaught) process.on(event, unhandled);
-    let failure: CaseReport['failure'];
-    try {
+    return report(chosen, machines, async () => {
       const outage = isAlone ? await runIntoOutage(machines, past, chosen) : prepared;
       const ledger = structuredClone(outage.ledger);
       damageVictim(machines, chosen, outage.backups);
@@ -87,16 +115,7 @@ export class DamageCases {
         throw error;
       });
       await verify(machines, ledger, chosen.role);
-    } catch (error) {
-      failure =
-        error instanceof Violation
-          ? { kind: error.invariant, message: error.message }
-          : { kind: 'crash', message: `crash: ${(error instanceof Error && error.stack) || error}` };
-    } finally {
-      for (const event of uncaught) process.off(event, unhandled);
-    }
-    const { user, system } = process.cpuUsage(startedAt);
-    return { case: chosen, failure, events: machines.sim.eventCount, cpuMs: (user + system) / 1_000 };
+    });
   }
 
   #thePast({ directories = 1 }: Situation): Promise<Past> {
@@ -123,6 +142,27 @@ export class DamageCases {
     this.#outages.set(seed, outage);
     return outage;
   }
+}
+
+async function report(chosen: Case, machines: Machines, play: () => Promise<void>): Promise<CaseReport> {
+  const startedAt = process.cpuUsage();
+  const unhandled = (error: unknown): void => {
+    if (!machines.sim.hasGhost) machines.fail(error);
+  };
+  for (const event of uncaught) process.on(event, unhandled);
+  let failure: CaseReport['failure'];
+  try {
+    await play();
+  } catch (error) {
+    failure =
+      error instanceof Violation
+        ? { kind: error.invariant, message: error.message }
+        : { kind: 'crash', message: `crash: ${(error instanceof Error && error.stack) || error}` };
+  } finally {
+    for (const event of uncaught) process.off(event, unhandled);
+  }
+  const { user, system } = process.cpuUsage(startedAt);
+  return { case: chosen, failure, events: machines.sim.eventCount, cpuMs: (user + system) / 1_000 };
 }
 
 function seedOf({ role, outage, directories = 1 }: Situation): string {
@@ -170,12 +210,14 @@ function damageVictim(machines: Machines, chosen: Case, backups: Backups): void 
   const { disk } = machines.node(victimOf(chosen));
   if (chosen.damage === 'swapped') disk.volume(dataDirectories[0]).swapWith(disk.volume(dataDirectories[1]));
   else if (chosen.damage === 'failed') disk.volume(chosen.path).fail();
+  else if (chosen.damage === 'unreadable')
+    disk.spoilSector(chosen.path, disk.contentOf(chosen.path).length >> 1, 'fails');
   else if (chosen.damage === 'unmounted') disk.volume(chosen.path).unmount();
   else {
     const image = disk.image();
     const target = targetsOn(image).find(({ name }) => name === chosen.path);
     if (target === undefined) throw new Error(`${victimOf(chosen)} has no ${chosen.path}`);
-    const result = damaged(image, target, chosen.damage, backups);
+    const result = damaged(image, target, chosen.damage as DamageKind, backups);
     machines.runLog.write('CASE', `${chosen.damage}: ${changedPaths(image, result).join(' ')}`);
     disk.restore(result);
   }
@@ -221,5 +263,5 @@ async function letElect(machines: Machines, { role }: Situation, brokerIds: read
       return brokerIds.every(isRegistered) && machines.metadata?.brokers.size === brokerIds.length;
     });
   }
-  await machines.sim.runFor(electionMs[role]);
+  await machines.sim.runFor(electionMs[role === 'broker' ? role : 'coordinator']);
 }

@@ -54,8 +54,8 @@ async function select(player: DamageCases, options: Options): Promise<Case[]> {
   }
   if (selected.length === 0)
     throw new UsageError('no case matches; --list without --path and --match prints the paths');
-  const ofBrokers = selected.filter(({ role }) => role === 'broker').length;
-  console.log(`${selected.length} cases: ${ofBrokers} of a broker, ${selected.length - ofBrokers} of a coordinator`);
+  const counts = [...Map.groupBy(selected, ({ role }) => role)].map(([role, { length }]) => `${length} of a ${role}`);
+  console.log(`${selected.length} cases: ${counts.join(', ')}`);
   console.log(`${skippedCount} more combinations change nothing, or give the same disk as one of these`);
   const random = new SeededRandom(`damage ${options.seed === 'code' ? await seedOfCode() : options.seed}`);
   const ranked = selected.map((each) => ({ each, rank: random.nextFloat() })).sort((a, b) => a.rank - b.rank);

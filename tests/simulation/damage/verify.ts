@@ -2,7 +2,7 @@ import { batchesOf, decodeRecords, readMarker, validateBatch } from '@naru/recor
 import { segmentPaths } from '../checkers/stored-log.ts';
 import { batchesIn } from '../checkers/truth.ts';
 import { require } from '../swarm/violation.ts';
-import { dataDirectories } from './cases.ts';
+import { type Case, dataDirectories } from './cases.ts';
 import { lead, leadQuorum, transactionalProducer, victimId } from './history.ts';
 import { checkRecords, type Ledger, type Written } from './ledger.ts';
 import { ids, type Machines, type PartitionName } from './machines.ts';
@@ -12,9 +12,9 @@ import { consumed, Writes } from './writes.ts';
 const electionsMax = 4;
 
 /** Checks a fully restarted cluster against everything that it has acknowledged. */
-export async function verify(machines: Machines, ledger: Ledger, role: 'broker' | 'coordinator'): Promise<void> {
+export async function verify(machines: Machines, ledger: Ledger, role: Case['role']): Promise<void> {
   await machines.until('all replicas are in sync', () => machines.areInSync());
-  if (role === 'coordinator') {
+  if (role !== 'broker') {
     await checkCoordinators(machines);
     await leadQuorum(machines);
   }
@@ -27,6 +27,10 @@ export async function verify(machines: Machines, ledger: Ledger, role: 'broker' 
     await lead(machines, ledByOthers, victimId);
   }
   await checkWrites(machines, ledger);
+  for (const id of role === 'host' ? [2, 3] : []) {
+    await checkReads(machines, ledger);
+    await lead(machines, machines.partitions, id);
+  }
   await checkReads(machines, ledger);
   await checkReplicas(machines, ledger);
   await checkCoordinators(machines);
@@ -130,12 +134,14 @@ async function checkReplicas(machines: Machines, ledger: Ledger): Promise<void> 
   for (const name of partitions) {
     const expected = ledger.partitions.find((each) => each.topic === name.topic && each.partition === name.partition);
     const logs = ids.map((id) => storedBatches(machines, id, name, expected?.startOffset ?? 0));
+    // A clock that is ahead closes the segments of an internal topic early, and that replica compacts them first.
+    const wasCompacted = ids.some((id) => machines.replica(id, name)?.log.manifestEntry.removedBelow !== undefined);
     for (const [index, log] of logs.entries()) {
       if (expected !== undefined) {
         const records = committedRecords(log).filter(({ offset }) => offset >= expected.startOffset);
         checkRecords(expected, records, Number.POSITIVE_INFINITY, `files of b${ids[index]}`);
       }
-      require(expected?.isCompacted === true || log.equals(logs[2] as Buffer), 'replicas differ', () =>
+      require((expected?.isCompacted ?? wasCompacted) || log.equals(logs[2] as Buffer), 'replicas differ', () =>
         `${name.topic}-${name.partition} on b${ids[index]} and b3`);
     }
   }

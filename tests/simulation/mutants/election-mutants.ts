@@ -27,8 +27,8 @@ export const electionMutants: readonly Mutant[] = [
   {
     name: 'truncate-on-the-word-of-any-leader',
     file: `${broker}replication/core/truncation-rule.ts`,
-    line: "return election.mayRefuse ? 'refuse' : 'quarantine';",
-    wrong: "return 'truncate';",
+    line: "if (mayBeCommitted) return election.mayRefuse && !isSuperseded ? 'refuse' : 'quarantine';",
+    wrong: "if (mayBeCommitted && isSuperseded) return 'quarantine';",
     guard: 'row 67: R8',
     test,
     coveredBy: { mutant: 'elect-the-first-returned-member', test: olderCopy },

@@ -2,6 +2,7 @@ import { UsageError } from '../../harness/command-line.ts';
 import { coordinatorMutants } from './coordinator-mutants.ts';
 import { directoryMutants } from './directory-mutants.ts';
 import { electionMutants } from './election-mutants.ts';
+import { faultyNodeMutants } from './faulty-node-mutants.ts';
 import { handoverMutants } from './handover-mutants.ts';
 import { journalMutants } from './journal-mutants.ts';
 import { lostFileMutants } from './lost-file-mutants.ts';
@@ -26,7 +27,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'truncate-to-high-watermark',
     file: 'services/broker/src/replication/partition-follower.ts',
-    line: 'const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), logStartOffset);',
+    line: 'const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), this.#log.logStartOffset);',
     wrong: 'const to = this.#replica.state.highWatermark;',
     guard: 'row 1 (KIP-101): R8, R1',
     known: { seed: 4, taken: 6 },
@@ -52,8 +53,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'high-watermark-over-the-isr-alone',
     file: leaderState,
-    line: 'for (const member of this.#inSync.maximal) {',
-    wrong: 'for (const member of this.#inSync.committed) {',
+    line: 'const replicated = this.#replicatedBy(this.#inSync.maximal, log);',
+    wrong: 'const replicated = this.#replicatedBy(this.#inSync.committed, log);',
     guard: 'row 6 (KIP-497): R4, R2',
     known: { seed: 1, taken: 1 },
   },
@@ -162,15 +163,15 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'elect-a-damaged-replica',
     file: decision,
-    line: 'return view.image.brokers.get(brokerId)?.damaged.get(replicaKey(topic.id, partition));',
-    wrong: 'return view.image.brokers.get(brokerId)?.damaged.get(replicaKey(topic.id, -1));',
+    line: 'return reportedLog(view.image.brokers.get(brokerId), topic.id, partition);',
+    wrong: 'return reportedLog(undefined, topic.id, partition);',
     guard: 'row 57: C11, by liveness',
     weather: 'damage',
     known: { seed: 114, taken: 14 },
   },
   {
     name: 'put-a-damaged-log-aside-while-an-isr-names-it',
-    file: 'services/broker/src/replication/replica-target.ts',
+    file: 'services/broker/src/replication/core/replica-lifecycle.ts',
     line: 'return isLeaderAlive && recoverTo === undefined && !isNamed;',
     wrong: 'return isLeaderAlive && recoverTo === undefined;',
     guard: 'rows 57, 58: R1, R2',
@@ -178,9 +179,9 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'discard-a-log-in-the-epoch-of-its-last-fetch',
-    file: 'services/broker/src/replication/hosted-partition.ts',
-    line: 'else if (partition.leaderEpoch >= target.followed.leaderEpoch) await this.#endEpoch(partition);',
-    wrong: '',
+    file: 'services/broker/src/replication/core/replica-lifecycle.ts',
+    line: "return roleEpoch >= target.followed.leaderEpoch ? 'release' : 'repair';",
+    wrong: "return 'repair';",
     guard: 'row 57: R2, R4',
     test: 'tests/simulation/storage/damaged-logs.test.ts',
   },
@@ -392,6 +393,7 @@ export const mutants: readonly Mutant[] = [
   ...scrubMutants,
   ...directoryMutants,
   ...journalMutants,
+  ...faultyNodeMutants,
   ...resourceMutants,
   ...electionMutants,
 ];

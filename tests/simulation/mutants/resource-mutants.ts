@@ -54,7 +54,7 @@ export const resourceMutants: readonly Mutant[] = [
   {
     name: 'give-up-a-role-on-a-full-disk',
     file: `${broker}replication/hosted-partition.ts`,
-    line: 'this.#retry = timers.after(retryMs, () => this.setTarget({ ...this.#target }));',
+    line: 'this.#retry = timers.after(retryMs, () => this.#advance());',
     wrong: '',
     ...ofCluster,
   },

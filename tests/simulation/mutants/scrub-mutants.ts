@@ -31,8 +31,8 @@ export const scrubMutants: readonly Mutant[] = [
   },
   {
     name: 'repair-a-replica-that-is-needed',
-    file: 'services/broker/src/start/scrubbing.ts',
-    line: "return others.length >= effectiveMinIsr(log.config['min.insync.replicas'], known.replicas.length - 1);",
+    file: 'services/broker/src/replication/core/replica-lifecycle.ts',
+    line: 'return otherCopiesCount >= effectiveMinIsr(minInSync, replicas.length - 1);',
     wrong: 'return true;',
     guard: 'row 72',
     test: 'tests/simulation/storage/scrubbing.test.ts',

@@ -1,0 +1,45 @@
+import type { Source } from './repository.ts';
+
+const broker = 'services/broker/src/';
+const gate = 'replication/removal/';
+
+/** Each way to destroy records, with the only places of the broker that may use it. */
+const removals: readonly (readonly [call: RegExp, places: readonly string[]])[] = [
+  // The decisions.
+  [/\.(truncateTo|truncateFullyAndStartAt)\(|lifecycle\.deleteRecordsBefore\(/, [gate, 'log/log-truncation.ts']],
+  [/(?<![#\w])logs\.(delete|reopen)\(/, [gate, 'log/log-registry.ts']],
+  [/\b(emptyRange|installReplacement|adoptSalvaged)\(/, [gate, 'log/repair/']],
+  // A pass of the cleaner cannot be built without a permit of the gate.
+  [/\.replaceSegments\(/, ['log/compaction/cleaning-pass.ts']],
+  [
+    /([dD]isk|[sS]egment)\.remove\(|\.(truncate|renameToDeleted)\(/,
+    [
+      // The mechanisms of these decisions.
+      ...['log-manager', 'log-lifecycle', 'log-truncation'].map((name) => `log/${name}.ts`),
+      ...['segment', 'segment-list', 'segment-swap'].map((name) => `log/segment/${name}.ts`),
+      'log/repair/',
+      // Recovery removes bytes without a valid batch, and completes interrupted removals.
+      'log/recovery.ts',
+      'log/log-loader.ts',
+      // Second copies, in the journal and in a move between data directories.
+      'log/journal/',
+      'log/directories/',
+      // Files without records.
+      'log/files/',
+      'log/log-start-mark.ts',
+      'log/producers/producer-state-store.ts',
+      'log/transactions/aborted-transactions.ts',
+    ],
+  ],
+];
+
+/** Calls that delete or truncate log files without passing the removal gate. */
+export function ungatedRemovals({ path, lines }: Source): string[] {
+  if (!path.startsWith(broker)) return [];
+  const forbidden = removals.filter(([, places]) => !places.some((place) => path.startsWith(broker + place)));
+  return lines.flatMap((line, i) =>
+    forbidden.some(([call]) => call.test(line))
+      ? [`${path}:${i + 1}: may not destroy records: ask the gate in ${gate}`]
+      : [],
+  );
+}
