@@ -54,8 +54,8 @@ const cites = (text: string, row: number): boolean =>
 const withoutCode = [14, 19];
 
 describe('docs/internals/failure-catalogue.md', () => {
-  test('has rows 1 to 77 in order', () => {
-    expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 77 }, (_, i) => i + 1));
+  test('has rows 1 to 82 in order', () => {
+    expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 82 }, (_, i) => i + 1));
   });
 
   test.each(rows)('row $row has a source, a rule, code and a guard', ({ fields }) => {

@@ -22,6 +22,7 @@ jobs:
           - compatibility
           - docs
           - workflows
+          - exhaustive
           - slow
           - streams
           - connect

@@ -251,7 +251,7 @@ test.each(['the marker file', 'an unclean election'])(
     }
     await ready();
     await expectRecords(numbers(lostCount, 3_000));
-    expect(await client.admin().fetchTopicOffsets('t')).toMatchObject([{ low: `${lostCount}`, high: '3000' }]);
+    expect(await client.admin().fetchTopicOffsets('t')).toMatchObject([{ low: BigInt(lostCount), high: 3_000n }]);
   },
 );
 
