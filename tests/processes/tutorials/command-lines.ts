@@ -111,7 +111,7 @@ export const notes: readonly CommandLine[] = [
   },
   {
     line: `echo '{"partitions":[{"topic":"verify-test","partition":0,"offset":5}],"version":1}' > delete.json; bin/kafka-delete-records.sh --bootstrap-server localhost:9092 --offset-json-file delete.json`,
-    prints: /partition: verify-test-0\tlow_watermark: 5\n$/,
+    prints: /partition: verify-test-0\tlow_watermark: 5\nDeleting up to 5 records of verify-test\.\n$/,
   },
   {
     line: 'kafka-topics --zookeeper localhost:2181 --create --topic first-test --partitions 3 --replication-factor 1',
