@@ -48,6 +48,11 @@ test('empty nodes that have stopped waiting do not displace the state', async ()
   cluster.crashCoordinator(1);
   await start([2, 3], [1, 2, 3]);
   await cluster.sim.runUntil(() => cluster.coordinators.some((each) => each.status().leaderId > 0));
+  // Another election gives their log a later term than that of coordinator 1.
+  await cluster.sim.runFor(1_000);
+  for (const id of [2, 3]) cluster.crashCoordinator(id);
+  await start([2, 3], [1, 2, 3]);
+  await cluster.sim.runFor(40_000);
   await start([1], [1, 2, 3]);
   await cluster.sim.runFor(10_000);
   await expectService();
