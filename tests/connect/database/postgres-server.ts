@@ -2,10 +2,22 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import pg from 'pg';
 import { freePort } from '../../harness/ports.ts';
+import { run } from '../../harness/processes.ts';
 import { obtainProgram } from '../harness/programs.ts';
 import { ServerProcess } from '../harness/server-process.ts';
 
 const login = { host: '127.0.0.1', user: 'naru', password: 'pass-of-naru', database: 'postgres' };
+
+/** The major versions that the oracles run on. */
+export const postgresVersions: readonly number[] = [15, 18];
+
+/** Returns the directory of the programs. A version other than the system's comes from conda-forge. */
+async function programsOf(version: number | undefined): Promise<string> {
+  const initdb = await obtainProgram('initdb', { debian: 'postgresql', conda: 'postgresql' });
+  if (version === undefined || (await run(initdb, ['--version'])).stdout.includes(`) ${version}.`))
+    return dirname(initdb);
+  return dirname(await obtainProgram(`postgresql-${version}`, { conda: `postgresql=${version}` }));
+}
 
 /** A PostgreSQL server with logical decoding. It keeps its data after `kill`, because only its processes die. */
 export class PostgresServer extends ServerProcess {
@@ -16,9 +28,9 @@ export class PostgresServer extends ServerProcess {
     this.port = port;
   }
 
-  /** Throws `Unavailable` if PostgreSQL cannot be installed. */
-  static async start(): Promise<PostgresServer> {
-    const bin = dirname(await obtainProgram('initdb', { debian: 'postgresql', conda: 'postgresql' }));
+  /** Starts a major version, by default the system's. Throws `Unavailable` if it cannot be installed. */
+  static async start(version?: number): Promise<PostgresServer> {
+    const bin = await programsOf(version);
     const server = new PostgresServer(await freePort());
     try {
       writeFileSync(join(server.directory, 'password'), login.password);
