@@ -12,6 +12,26 @@ import type {
 /** A result or a promise of it. */
 export type Awaitable<T> = T | Promise<T>;
 
+/** The time of the worker. A connector that uses no other clock can be tested in simulated time. */
+export interface TaskClock {
+  /** Milliseconds since 1970. The value may jump, so use it only for timestamps. */
+  wallMs(): number;
+  /** Milliseconds since an arbitrary origin, for durations. */
+  monotonicMs(): number;
+  /** Resolves after the delay. Rejects when the task's `signal` is aborted. */
+  sleep(delayMs: number): Promise<void>;
+  /** Calls a function after the delay, unless the timer is cancelled or the task's `signal` is aborted first. */
+  after(delayMs: number, callback: () => void): TaskTimer;
+  /** Await this in a long computation. Every few milliseconds, it lets heartbeats and other tasks run. */
+  yield(): Awaitable<void>;
+}
+
+/** A pending call of `TaskClock.after`. */
+export interface TaskTimer {
+  /** Prevents the call. */
+  cancel(): void;
+}
+
 /** What every task receives. */
 export interface TaskContext<Config> {
   /** The connector's settings, with the overrides of `tasks` for this task. */
@@ -26,6 +46,8 @@ export interface TaskContext<Config> {
   readonly taskCount: number;
   /** Aborted after the last commit of a stopping task, or if that takes too long. Pass it to calls that wait. */
   readonly signal: AbortSignal;
+  /** The source of time and of delays. */
+  readonly clock: TaskClock;
   /** Writes to the worker's log. The values of secret settings are removed. */
   readonly log: ClientLogger;
   /** A client of the worker's cluster. The worker closes it. */
@@ -50,8 +72,22 @@ export interface SinkContext<Config> extends TaskContext<Config> {
   requestCommit(): void;
 }
 
+/** A partition that a sink task receives. */
+export interface AssignedPartition extends TopicPartition {
+  /** Distinguishes the topic from an earlier one of the same name. Undefined if the brokers have no topic ids. */
+  readonly topicId?: string | undefined;
+}
+
+/** The next offset to read, with the topic id that was stored with it. The task fails if the topic has another id. */
+export interface TargetOffset extends AssignedPartition, TopicOffset {}
+
 /** A running sink task. The worker never overlaps the calls of its methods. */
 export interface SinkTask {
+  /**
+   * Whether the records of a failed call can be delivered again without creating duplicates. Otherwise, the worker
+   * delivers them one by one after a permanent error, so that further restarts do not repeat those before the cause.
+   */
+  readonly isRepeatable?: boolean;
   /**
    * Writes one or more records, which are in order for each partition. Unless the task has `flush`, their offsets may
    * be committed when the promise resolves. After a `RetriableError`, it is called again with the same records.
@@ -66,7 +102,7 @@ export interface SinkTask {
   /** Called about once per second while no records arrive, for example to close a file on time. */
   idle?(): Awaitable<void>;
   /** Called for newly assigned partitions. If the target system stores offsets, return the next offsets to read. */
-  open?(partitions: readonly TopicPartition[]): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined>;
+  open?(partitions: readonly AssignedPartition[]): Awaitable<void> | Awaitable<readonly TargetOffset[] | undefined>;
   /** Called after the last commit of revoked or lost partitions. Discard what is still buffered for them. */
   close?(partitions: readonly TopicPartition[]): Awaitable<void>;
   /** Releases all resources. Also called after a failure. */

@@ -1,4 +1,7 @@
-/** The base class of Connect's errors. A task that throws an error fails, and the worker restarts it. */
+/**
+ * The base class of Connect's errors. An error that is neither a `RetriableError` nor a `DataError` is permanent: it
+ * lasts until somebody corrects its cause. No record is skipped, and the task restarts unless that repeats its output.
+ */
 export class ConnectError extends Error {
   /** The name of the class. */
   override readonly name: string = 'ConnectError';

@@ -14,6 +14,7 @@ import {
   type TaskScope,
   type TaskSpec,
 } from './task.ts';
+import { taskClock } from './task-clock.ts';
 
 export interface LocalRun extends TaskRun {
   /** Returns a copy of an error without the secrets of this task. */
@@ -38,10 +39,11 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
     client = new Client({ ...connection, runtime, logger: log });
     const { connector, task, taskCount, counters } = spec;
     const { config, properties } = plan;
+    const clock = taskClock(runtime, control.signal);
     const gauge = gaugeSetter(host);
     const scope: Omit<TaskScope, 'plan'> = {
       ...{ spec, host, control, environment, secrets, log, client },
-      context: { config, properties, connector, task, taskCount, signal: control.signal, log, client, gauge },
+      context: { config, properties, connector, task, taskCount, signal: control.signal, clock, log, client, gauge },
       count: (index, amount = 1) => {
         counters[index] = (counters[index] as number) + amount;
       },

@@ -9,12 +9,15 @@ import type { Awaitable, SinkTask } from '../api/connector.ts';
 import { partitionKey } from '../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../api/record.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
+import { connectionOf } from '../worker/task-settings.ts';
 import { interrupted } from './control.ts';
 import { DeadLetters, Origin } from './dead-letters.ts';
 import { createPipeline, isPromise, type Pipeline, StageFailure } from './pipeline.ts';
 import { SinkOffsets } from './sink-offsets.ts';
 import { counter, isRetriable, sinkGroupId, type TaskScope } from './task.ts';
+import { recordsPerYield } from './task-clock.ts';
 import { Tolerance } from './tolerance.ts';
+import { recreatedTopic, withTopicIds } from './topics.ts';
 
 const idleMs = 1_000;
 
@@ -148,6 +151,7 @@ class SinkRun {
     let refusal: unknown;
     let count = 0;
     for (; count < batch.length; count++) {
+      if (count % recordsPerYield === 0) await this.#scope.context.clock.yield();
       const raw = batch[count] as ConsumerRecord;
       let result = this.#tolerance.attempt(this.#decode, raw);
       if (isPromise(result)) result = await result;
@@ -244,10 +248,16 @@ class SinkRun {
 
   async #open(partitions: readonly TopicPartition[]): Promise<void> {
     this.#applyPause();
-    if (partitions.length === 0 || this.#scope.control.isStopping) return;
-    const added = new Set(partitions.map(partitionKey));
-    for (const next of (await this.#task.open?.(partitions)) ?? []) {
+    const { control, client, plan, environment } = this.#scope;
+    if (partitions.length === 0 || control.isStopping || this.#task.open === undefined) return;
+    // The consumer's user may describe its topics, whereas the worker's user may have no access to them.
+    const admin = client.admin(connectionOf({ ...environment.connection, ...plan.clients.consumer }));
+    const assigned = await withTopicIds(admin, partitions).finally(() => admin.close());
+    const added = new Map(assigned.map((one) => [partitionKey(one), one.topicId]));
+    for (const next of (await this.#task.open(assigned)) ?? []) {
       if (!added.has(partitionKey(next))) continue;
+      const topicId = added.get(partitionKey(next));
+      if (next.topicId && topicId && next.topicId !== topicId) throw recreatedTopic(next);
       this.#consumer.seek(next, next.offset);
       this.#offsets.set({ topic: next.topic, partition: next.partition, offset: BigInt(next.offset) });
     }

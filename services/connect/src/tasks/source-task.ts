@@ -9,9 +9,8 @@ import type { SourcePlan } from '../plugins/plan.ts';
 import { createPipeline, type Pipeline, StageFailure } from './pipeline.ts';
 import { SourceWriter } from './source-writer.ts';
 import { counter, patientProducer, type TaskScope, transactionalId } from './task.ts';
+import { recordsPerYield } from './task-clock.ts';
 
-/** A source that always has records must let the thread's timers and connections run. */
-const turnMs = 10;
 const transactionMarginMs = 60_000;
 
 /** When a transaction ends. Undefined without exactly-once delivery. */
@@ -104,8 +103,7 @@ class SourceRun {
   }
 
   async #read(): Promise<void> {
-    const { control, plan, context, environment } = this.#scope;
-    const { clock, timers } = environment.runtime;
+    const { control, plan, context } = this.#scope;
     const polls = plan.connector.read({
       ...context,
       offsets: {
@@ -115,7 +113,6 @@ class SourceRun {
       errors: { report: (error) => this.#report(error) },
       requestCommit: () => this.#requestCommit(),
     });
-    let turnEndMs = 0;
     for await (const poll of polls) {
       try {
         while (control.isPaused && !control.isStopping) await control.wait();
@@ -128,9 +125,7 @@ class SourceRun {
         if (!control.signal.aborted) await once(control.signal, 'abort');
         return;
       }
-      if (clock.monotonicMs() < turnEndMs) continue;
-      await new Promise<void>((resolve) => timers.nextTurn(resolve));
-      turnEndMs = clock.monotonicMs() + turnMs;
+      await context.clock.yield();
     }
     this.#requestCommit();
   }
@@ -141,7 +136,9 @@ class SourceRun {
     while (boundary !== undefined && this.#committing !== undefined) await this.#committing;
     if (control.isStopping) return;
     this.#isInPoll = true;
+    let count = 0;
     for (const item of items) {
+      if (++count % recordsPerYield === 0) await this.#scope.context.clock.yield();
       // A poll may have its offset only at its end, so an orderly stop completes it.
       if (control.hasFailed) return;
       if (typeof item === 'string' && Object.hasOwn(transaction, item)) {
