@@ -63,6 +63,24 @@ describe.each(stores)('$name', ({ start, offsets, denied }) => {
     expect(files.map(String)).toEqual(['1\n', '2\n3\n']);
   });
 
+  it('stores nothing of a longer topic of the same name until the offsets are reset', async () => {
+    const records = (length: number) => Array.from({ length }, () => ['a', length] as const);
+    await fixture.deliver('again', lines, records(5));
+    await fixture.deleteTopic('again');
+    await using task = await fixture.startSink('again', lines, records(8));
+    await untilError(task, /the topic was created again/);
+    await task.stop();
+    expect(await fixture.server.paths('topics/again')).toHaveLength(5);
+    const settings = { ...lines, topics: 'again' };
+    await fixture.worker.worker.alterOffsets(fixture.configOf('again', settings), 'reset');
+    await using next = await fixture.start('again', settings);
+    await fixture.untilCommitted(next, 'again', 8);
+    const files = await Array.fromAsync(await fixture.server.paths('topics/again'), (path) =>
+      fixture.server.read(path),
+    );
+    expect(files.join('')).toBe('8\n'.repeat(8));
+  });
+
   it('names a missing permission, and skips no record because of it', async () => {
     await using task = await fixture.startSink('denied', { ...lines, ...denied.settings }, [['a', 1]]);
     await untilError(task, denied.error);

@@ -67,6 +67,14 @@ export class Fixture<Server extends AsyncDisposable & { readonly settings: Setti
     return await this.start(topic, { topics: topic, ...errors, ...settings });
   }
 
+  /** Lets `startSink` create the topic again. */
+  async deleteTopic(topic: string): Promise<void> {
+    await this.cluster.client
+      .admin()
+      .deleteTopics([topic, `${topic}-dead`])
+      .orThrow();
+  }
+
   /** Runs a sink until it has committed all records. Returns the keys of its dead letters. */
   async deliver(topic: string, settings: Settings, records: readonly Pair[]): Promise<(string | null)[]> {
     await using task = await this.startSink(topic, settings, records);

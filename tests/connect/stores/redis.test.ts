@@ -36,9 +36,46 @@ it('waits while the server is full, and then writes strings', async () => {
   expect(await client.mget('text', 'json')).toEqual(['plain', '{"n":1}']);
 });
 
-it('reports a record whose stream has another type', async () => {
-  await fixture.server.client.set('taken', 'text');
-  expect(await fixture.deliver('taken', sink, [['a', { n: 1 }]])).toEqual(['a']);
+it('skips no record while the key of its stream has another type', async () => {
+  const { client } = fixture.server;
+  await client.set('taken', 'text');
+  await using task = await fixture.startSink('taken', sink, [['a', { n: 1 }]]);
+  await untilError(task, /WRONGTYPE/);
+  await client.del('taken');
+  expect([await fixture.untilCommitted(task, 'taken', 1), await client.xlen('taken')]).toEqual([[], 1]);
+});
+
+it('does not overwrite a large value with its placeholder', async () => {
+  const [text, placeholder] = ['x'.repeat(12_800), '__debezium_unavailable_value'];
+  const changes = [
+    ['a', { n: 1, old: 1, text }],
+    ['a', { n: 2, text: placeholder }],
+  ] as const;
+  expect(await fixture.deliver('large', { ...sink, 'redis.type': 'hash' }, changes)).toEqual([]);
+  expect(await fixture.server.client.hgetall('large:a')).toEqual({ n: '2', text });
+  expect(await fixture.deliver('whole', { ...sink, 'redis.type': 'string' }, changes)).toEqual(['a']);
+  expect(fixture.worker.logs()).not.toContain('is left out');
+  await fixture.deliver('late', { ...sink, 'redis.type': 'hash' }, changes.slice(1));
+  expect(fixture.worker.logs()).toContain('is left out');
+});
+
+it('reads a stream again that was created again, but not after the deletion of an entry', async () => {
+  const { client } = fixture.server;
+  await createTopic(fixture.cluster.client, { name: 'again', partitions: 1 });
+  await using _task = await fixture.start('again', { ...source, 'redis.stream.name': 'again' });
+  const expected: string[] = [];
+  for (const [removal, ids] of [
+    ['del', '12'],
+    ['del', '123'],
+    ['del', '12'],
+    ['del', '14'],
+    ['xdel', '5'],
+  ] as const) {
+    const added = [...ids].map((id) => ['xadd', 'again', `${id}-0`, 'n', ids]);
+    await client.multi([[removal, 'again', '4-0'], ...added]).exec();
+    expected.push(...[...ids].map((id) => `${id}-0`));
+    await expect.poll(async () => (await fixture.read('again')).map(([key]) => key), patiently).toEqual(expected);
+  }
 });
 
 it('names a wrong password without showing it', async () => {

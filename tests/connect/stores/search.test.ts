@@ -66,7 +66,7 @@ it('derives the mapping from the schema unless a template has one', async () => 
   ];
   const settings = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'true' };
   for (const topic of ['derived', 'own']) await fixture.deliver(topic, settings, [record]);
-  expect(await fixture.server.request('GET', '/derived,own/_mapping')).toEqual({
+  expect(await fixture.server.request('GET', '/derived,own/_mapping?filter_path=*.mappings.properties')).toEqual({
     derived: typed('double'),
     own: typed('float'),
   });
@@ -85,6 +85,58 @@ it('waits for a closed index instead of skipping its records', async () => {
   await fixture.server.request('POST', '/closed/_open');
   expect(await fixture.untilCommitted(task, 'closed', 1)).toEqual([]);
   expect(await fixture.server.count('closed')).toBe(1);
+});
+
+it('does not overwrite a large value with its placeholder', async () => {
+  const [text, placeholder] = ['x'.repeat(12_800), '__debezium_unavailable_value'];
+  const changes: Pair[] = [
+    ['a', { n: 1, text, after: { text } }],
+    ['a', { n: 2, text: placeholder, after: { text: placeholder } }],
+    ['b', { n: 3, text: placeholder }],
+  ];
+  await fixture.deliver('large', { 'index.write.method': 'upsert', 'topic.index.map': 'x:y, large:texts' }, changes);
+  expect(await fixture.server.documents('texts')).toEqual({ a: { n: 2, text, after: { text } }, b: { n: 3 } });
+  expect(fixture.worker.logs().match(/is left out/g)).toHaveLength(1);
+  expect(await fixture.deliver('whole', {}, changes)).toEqual(['a', 'b']);
+});
+
+it('does not compare the offsets of a new topic with the versions of the old one', async () => {
+  await fixture.deliver(
+    'again',
+    {},
+    [1, 2].map((n) => ['a', { n }]),
+  );
+  await fixture.deleteTopic('again');
+  await using task = await fixture.startSink('again', {}, [['a', { n: 3 }]]);
+  await untilError(task, /an earlier topic again/);
+  await fixture.server.request('DELETE', '/again');
+  await fixture.untilCommitted(task, 'again', 1);
+  expect(await fixture.server.documents('again')).toEqual({ a: { n: 3 } });
+});
+
+it.each([
+  [
+    'shards',
+    'illegal_argument_exception',
+    'Validation Failed: 1: this cluster currently has [1000]/[1000] maximum shards open;',
+  ],
+  ['stream', 'illegal_argument_exception', 'only write ops with an op_type of create are allowed in data streams'],
+  ['pipeline', 'illegal_argument_exception', 'pipeline with id [geo] does not exist'],
+  ['fields', 'document_parsing_exception', 'failed to parse: Limit of total fields [1000] has been exceeded'],
+  ['unknown', 'future_exception', 'something else'],
+])('skips no record for the fault of the cluster "%s"', async (topic, type, reason) => {
+  let index: object = { status: 400, error: { type, reason } };
+  await using server = createServer((_, response) => {
+    response.writeHead(200, { connection: 'close' }).end(JSON.stringify({ items: [{ index }] }));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const settings = { 'connection.url': url, 'behavior.on.malformed.documents': 'warn' };
+  await using task = await fixture.startSink(topic, settings, [['a', { n: 1 }]]);
+  await untilError(task, new RegExp(type));
+  expect(await fixture.worker.worker.offsets(fixture.configOf(topic, { topics: topic }))).toEqual([]);
+  index = { status: 201 };
+  expect(await fixture.untilCommitted(task, topic, 1)).toEqual([]);
 });
 
 it('authenticates, and continues with the next server after a failure', async () => {

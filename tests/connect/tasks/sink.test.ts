@@ -1,6 +1,12 @@
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { RetriableError, type SinkContext, type SinkTask, sink } from '../../../services/connect/src/index.ts';
+import {
+  RetriableError,
+  type SinkContext,
+  type SinkTask,
+  sink,
+  type TargetOffset,
+} from '../../../services/connect/src/index.ts';
 import { eventually, Fixture, numbers, offsetsOf } from './fixture.ts';
 
 const fixture = new Fixture();
@@ -169,4 +175,22 @@ it('commits when it is paused, and receives nothing until it is resumed', async 
   expect([task.status()?.state, task.topics, values]).toEqual(['PAUSED', ['paused'], ['a']]);
   task.setPaused(false);
   await eventually(() => expect(values).toEqual(['a', 'b']));
+});
+
+it('does not apply the offset of the target to a topic that is created again while the task runs', async () => {
+  const values: unknown[] = [];
+  let stored: TargetOffset[] | undefined;
+  const connector = sinkWith(() => ({
+    ...into(values),
+    open(partitions) {
+      stored ??= partitions.map((partition) => ({ ...partition, offset: 1n }));
+      return stored;
+    },
+  }));
+  const task = await (await fixture.worker(connector)).start(await fixture.sinkOf('again', [...'abc']));
+  await eventually(() => expect(values).toEqual([...'bc']));
+  await fixture.cluster.client.admin().deleteTopics(['again']).orThrow();
+  await fixture.sinkOf('again', numbers(8));
+  await eventually(() => expect(task.status()?.trace).toContain('the target has again-0 up to offset 1'));
+  expect(values).toEqual([...'bc']);
 });

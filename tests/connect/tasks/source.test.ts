@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { type SourceDefinition, source, transaction } from '../../../services/connect/src/index.ts';
 import { eventually, Fixture, numbers, offsetsOf } from './fixture.ts';
@@ -137,4 +140,42 @@ it('fences a task with an open transaction when its successor starts', async () 
   frozen.resolve();
   await eventually(() => expect(zombie.status()?.state).toBe('FAILED'));
   expect(await fixture.values('fenced')).toEqual(numbers(4));
+});
+
+it('lets other work run inside of a poll', async () => {
+  let hasRun = false;
+  const value = {
+    /** Stands for an expensive conversion. */
+    get hasRun(): boolean {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+      return hasRun;
+    },
+  };
+  const connector = sourceWith(async function* () {
+    yield { value };
+    setImmediate(() => {
+      hasRun = true;
+    });
+    yield numbers(100).map(() => ({ value }));
+  });
+  const json = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'false' };
+  await (await fixture.worker(connector)).start({ ...configOf('busy'), ...json });
+  await eventually(async () => expect(await fixture.values('busy')).toHaveLength(101));
+  expect((await fixture.values('busy')).at(-1)).toBe('{"hasRun":true}');
+});
+
+it('skips no record when errors.retry.timeout elapses during an outage of the registry', async () => {
+  await using registry = createServer((_, response) => response.writeHead(503, { connection: 'close' }).end());
+  await once(registry.listen(0, '127.0.0.1'), 'listening');
+  const test = await fixture.worker(sourceOf(['a']));
+  const task = await test.start({
+    ...configOf('impatient'),
+    'value.converter': 'AvroConverter',
+    'value.converter.schema.registry.url': `http://127.0.0.1:${(registry.address() as AddressInfo).port}`,
+    'errors.retry.timeout': '0',
+    'errors.tolerance': 'all',
+  });
+  await eventually(() => expect(task.status()?.trace).toContain('RetriableError'));
+  await task.stop();
+  expect(await offsetsOf(test, configOf('impatient'))).toEqual([]);
 });

@@ -1,3 +1,4 @@
+import type { ClientLogger } from '@naru/client';
 import type { SchemaAndValue } from '../data/schema.ts';
 import type { Awaitable } from './connector.ts';
 import type { Configurable, PluginConfig, PluginSettings, Properties } from './plugin.ts';
@@ -13,7 +14,12 @@ export interface Converter {
 /** A converter with its settings, which follow a prefix such as `value.converter.`. */
 export interface ConverterPlugin<S extends PluginSettings = PluginSettings> extends Configurable<S> {
   /** Creates the converter of one task. */
-  create(config: PluginConfig<S>, part: 'key' | 'value' | 'header', properties: Properties): Awaitable<Converter>;
+  create(
+    config: PluginConfig<S>,
+    part: 'key' | 'value' | 'header',
+    properties: Properties,
+    log?: ClientLogger,
+  ): Awaitable<Converter>;
 }
 
 /** Defines a converter. */

@@ -29,6 +29,8 @@ export interface Configurable<S extends PluginSettings = PluginSettings> {
   readonly config: S;
   /** Settings of the Java counterpart that make a configuration invalid here, each with the reason and the fix. */
   readonly unsupported?: Readonly<Record<string, string>>;
+  /** Other names of settings, each with the name in `config`. */
+  readonly renamed?: Readonly<Record<string, string>>;
   /** Prefixes of further settings, which the plugin reads from its `properties`. */
   readonly prefixes?: readonly string[];
   /** Checks that involve several settings. Returns a message for each invalid setting. */

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -9,18 +10,19 @@ import { ConnectError } from '../api/errors.ts';
  * worker's working directory. `name` is a package or a subpath of a package.
  */
 export async function loadDriver<Module>(name: string): Promise<Module> {
+  const [packageName] = /^(?:@[^/]+\/)?[^/]+/.exec(name) ?? [name];
+  // Node remembers that a package was missing until the process ends, so it must not look before the package exists.
+  const isVisible = ({ resolve }: NodeJS.Require): boolean =>
+    (resolve.paths(name) ?? []).some((directory) => existsSync(join(directory, packageName, 'package.json')));
   try {
-    return (await import(name)) as Module;
+    if (isVisible(createRequire(import.meta.url))) return (await import(name)) as Module;
   } catch (error) {
+    // Unlike `require`, an import does not search NODE_PATH.
     if ((error as { code?: unknown }).code !== 'ERR_MODULE_NOT_FOUND') throw error;
   }
-  let path: string;
-  try {
-    path = createRequire(join(process.cwd(), 'worker.js')).resolve(name);
-  } catch (cause) {
-    const [packageName] = /^(?:@[^/]+\/)?[^/]+/.exec(name) ?? [name];
-    const fix = `run "npm install ${packageName}" in the worker's working directory`;
-    throw new ConnectError(`the package ${packageName} is not installed: ${fix}`, { cause });
-  }
-  return (await import(pathToFileURL(path).href)) as Module;
+  const local = createRequire(join(process.cwd(), 'worker.js'));
+  if (isVisible(local)) return (await import(pathToFileURL(local.resolve(name)).href)) as Module;
+  throw new ConnectError(
+    `the package ${packageName} is not installed: run "npm install ${packageName}" in ${process.cwd()}`,
+  );
 }

@@ -55,12 +55,23 @@ export function javaPattern(pattern: string): JavaPattern {
     else if (token === ']' && depth > 0) depth--;
     endsWithCharacter = !endsRange && /\\u\{\w+\}$/.test(source.slice(-10));
   }
+  source = readable(source);
   try {
     const allFlags = [...new Set(`${flags}v`)].join('');
     return { first: new RegExp(source, allFlags), whole: new RegExp(`^(?:${source})$`, allFlags) };
   } catch (error) {
     throw new ConnectError(`the regular expression is invalid: ${(error as Error).message.split(': ').pop()}`);
   }
+}
+
+/** Undoes the escapes of the characters in topic names, because messages of the consumer show the pattern. */
+function readable(source: string): string {
+  return source.replace(/\\u\{([2-7][\da-f])\}/g, (whole, code: string, at: number) => {
+    const character = String.fromCharCode(Number.parseInt(code, 16));
+    const isInClass = source.slice(0, at).split('[').length > source.slice(0, at).split(']').length;
+    if (character === '.' || (character === '-' && isInClass)) return `\\${character}`;
+    return /[\w-]/.test(character) ? character : whole;
+  });
 }
 
 function literal(text: string): string {

@@ -38,7 +38,7 @@ export const errorSettings = {
     type: 'long',
     default: -1,
     min: -1,
-    doc: 'Milliseconds for which a transient failure of a converter or a transform is retried; -1: without a limit',
+    doc: 'Milliseconds for which a transient failure of a converter or a transform is retried before the task restarts; -1: without a limit',
   },
   'errors.retry.delay.max.ms': { type: 'long', default: 10_000, min: 0, doc: 'Maximum backoff before a retry' },
   'errors.log.enable': { type: 'boolean', default: false, doc: 'Logs every skipped record with its error' },

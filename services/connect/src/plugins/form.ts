@@ -9,6 +9,7 @@ import {
   unknownKeyError,
 } from '@naru/config';
 import type { Configurable, PluginConfig, PluginSetting, PluginSettings, Properties } from '../api/plugin.ts';
+import { problemOf } from '../data/values.ts';
 import type { CheckedSetting } from '../worker/worker.ts';
 import type { References } from './references.ts';
 import { hidden, looksSecret, messageOf, type Secrets } from './secrets.ts';
@@ -39,6 +40,8 @@ export class Form {
   readonly #written: Properties;
   readonly #fields = new Map<string, Field>();
   readonly #prefixes: string[] = [];
+  /** Messages that do not depend on a secret. Hiding a word of such a known text would reveal that it is one. */
+  readonly #fixedTexts = new Set<string>();
 
   constructor(written: Properties, references: References, secrets: Secrets) {
     const { values, problems } = references.resolve(written, secrets);
@@ -56,6 +59,14 @@ export class Form {
     inherited: Properties = {},
   ): Section<S> {
     const properties = { ...inherited, ...withoutPrefix(this.properties, prefix) };
+    for (const [former, key] of Object.entries(definition.renamed ?? {})) {
+      const text = properties[former];
+      if (text === undefined) continue;
+      this.#field(prefix + former).group = group;
+      properties[key] ??= text;
+      if (properties[key] !== text)
+        this.reject(prefix + former, `it is another name for '${key}': set only one of them`);
+    }
     const values = Object.entries(definition.config).map(([key, setting]) => {
       Object.assign(this.#field(prefix + key), { setting, group });
       return [key, this.#parse(prefix + key, setting, Object.hasOwn(properties, key) ? properties[key] : undefined)];
@@ -64,7 +75,9 @@ export class Form {
     for (const [key, reason] of Object.entries(definition.unsupported ?? {})) {
       const matches = (given: string): boolean => given === key || (key.endsWith('.') && given.startsWith(key));
       for (const given of Object.keys(properties).filter(matches)) {
-        this.reject(prefix + given, cannotBeUsed(prefix + given, reason).message);
+        const { message } = cannotBeUsed(prefix + given, reason);
+        this.#fixedTexts.add(message);
+        this.reject(prefix + given, message);
       }
     }
     for (const own of definition.prefixes ?? []) this.accept(prefix + own);
@@ -131,7 +144,7 @@ export class Form {
         setting: setting && JSON.parse(JSON.stringify(setting)),
         group,
         value: written === undefined ? byDefault : isSecret ? hidden : written,
-        errors: errors.map((message) => this.secrets.redact(message)),
+        errors: errors.map((message) => this.#shown(message)),
       };
     });
   }
@@ -139,9 +152,13 @@ export class Form {
   /** Throws one `ConfigError` for all errors. */
   throwIfInvalid(): void {
     const problems = [...this.#fields].flatMap(([name, { errors }]) =>
-      errors.map((text) => new ConfigError(name, this.secrets.redact(text.includes(name) ? text : `${name}: ${text}`))),
+      errors.map((text) => new ConfigError(name, (text.includes(name) ? '' : `${name}: `) + this.#shown(text))),
     );
     if (problems.length > 0) throw joinProblems(problems);
+  }
+
+  #shown(message: string): string {
+    return this.#fixedTexts.has(message) ? message : this.secrets.redact(message);
   }
 
   #field(name: string): Field {
@@ -156,13 +173,17 @@ export class Form {
     const mayBeEmpty = (setting.type === 'string' || setting.type === 'list') && !setting.oneOf && !setting.required;
     if (text === undefined || (text.trim() === '' && !mayBeEmpty)) {
       if (setting.required && setting.default === undefined) {
-        this.reject(name, `Missing required configuration "${name}" which has no default value.`);
+        const message = `Missing required configuration "${name}" which has no default value.`;
+        this.#fixedTexts.add(message);
+        this.reject(name, message);
       }
       return setting.default;
     }
+    const parse = (given: string): unknown => defineConfig({ [name]: setting as Setting }).parseValue(name, given);
     try {
-      return defineConfig({ [name]: setting as Setting }).parseValue(name, text);
+      return parse(text);
     } catch (error) {
+      this.#fixedTexts.add(problemOf(() => parse(hidden)) ?? '');
       this.reject(name, messageOf(error));
       return setting.default;
     }

@@ -1,4 +1,4 @@
-import { closest } from '@naru/config';
+import { misspelled } from '@naru/config';
 import type { Connector } from '../api/connector.ts';
 import type { ConverterPlugin } from '../api/converter.ts';
 import { ConnectError } from '../api/errors.ts';
@@ -52,7 +52,7 @@ export class Plugins {
     const all = this.#builtIn[kind];
     const found = all.find((plugin) => namesOf(plugin).includes(name));
     if (found !== undefined) return found.load();
-    const meant = closest(simpleName(name), all.flatMap(namesOf));
+    const meant = misspelled(simpleName(name), all.flatMap(namesOf));
     const choices = `use a file, package#export, or one of ${all.map((plugin) => plugin.name).join(', ')}`;
     const hint = meant === undefined ? `Java classes cannot be loaded; ${choices}` : `did you mean '${meant}'?`;
     throw new ConnectError(`there is no ${kind} '${name}'; ${hint}`);

@@ -9,6 +9,8 @@ const secretName =
 const embeddedPasswords = /:\/\/[^/\s:@]*:([^/\s]+)@|(?:password|secret)=(?:"([^"]+)"|([^&;\s"]+))/gi;
 /** A shorter secret is removed only where it is a whole word, because it would occur in most texts. */
 const shortLength = 4;
+/** Hiding a part of a path such as `connectors/postgres` would reveal that it is a password. */
+const codeLocation = /((?<=\n {4}at (?:[\w .#<>]{1,200} \()?)(?:file:\/\/)?\/[^\s?]+\.[cm]?[jt]s:\d+:\d+)/;
 const depthMax = 5;
 
 /** Whether a key without a definition should be treated as a secret. */
@@ -58,7 +60,8 @@ export class Secrets {
   /** Returns a copy without secrets and without other properties, whose stack includes the causes. */
   error(error: unknown): Error {
     const copy = new Error(this.redact(messageOf(error)));
-    copy.stack = this.redact(traceOf(error, 0));
+    const parts = traceOf(error, 0).split(codeLocation);
+    copy.stack = parts.map((part, index) => (index % 2 === 0 ? this.redact(part) : part)).join('');
     return copy;
   }
 

@@ -21,7 +21,9 @@ export async function readConnectorFiles(
       if (connectors.has(connector.name)) throw new Error(`another file also has the name '${connector.name}'`);
       connectors.set(connector.name, connector);
     } catch (error) {
-      problems.push(...(error as Error).message.split('\n').map((line) => new ConfigError('', `${path}: ${line}`)));
+      // The first of several lines only counts the others.
+      const lines = (error as Error).message.replace(/^.* error\(s\):\n/, '').split('\n');
+      problems.push(...lines.map((line) => new ConfigError('', `${path}: ${line}`)));
     }
   }
   if (problems.length > 0) throw joinProblems(problems);

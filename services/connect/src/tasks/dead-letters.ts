@@ -65,6 +65,7 @@ export class DeadLetters {
       'max.request.size': 16 * 1024 * 1024,
       ...plan.clients.producer,
     });
+    this.#scope.count(counter.produced);
     const hasContext = plan.sink['errors.deadletterqueue.context.headers.enable'];
     const headers = hasContext ? [...raw.headers, ...this.#context(raw, failure)] : raw.headers;
     const timestamp = raw.timestamp < 0 ? undefined : raw.timestamp;

@@ -1,4 +1,4 @@
-import type { ConsumerRecord } from '@naru/client';
+import type { ClientLogger, ConsumerRecord } from '@naru/client';
 import type { Awaitable } from '../api/connector.ts';
 import type { Converter } from '../api/converter.ts';
 import { DataError } from '../api/errors.ts';
@@ -47,11 +47,11 @@ interface TransformStage extends Stage {
 
 export const noHeaders: readonly Header[] = Object.freeze([]);
 
-export async function createPipeline({ converters, transforms }: Plan): Promise<Pipeline> {
+export async function createPipeline({ converters, transforms }: Plan, log?: ClientLogger): Promise<Pipeline> {
   const create = async (part: Part): Promise<ConverterStage> => {
     const { name, plugin, config, properties } = converters[part];
     const stage = `${part.toUpperCase() as Uppercase<Part>}_CONVERTER` as const;
-    return { stage, plugin: name, converter: await plugin.create(config, part, properties) };
+    return { stage, plugin: name, converter: await plugin.create(config, part, properties, log) };
   };
   const steps = transforms.map(({ name, plugin, config, predicate, negate }): TransformStage => {
     const selects = predicate?.plugin.create(predicate.config);

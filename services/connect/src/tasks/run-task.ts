@@ -8,6 +8,7 @@ import { runSource } from './source-task.ts';
 import {
   FinalError,
   isRetriable,
+  RecordFailure,
   type TaskFailure,
   type TaskHost,
   type TaskRun,
@@ -86,7 +87,7 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
 
 function failureOf(error: unknown, secrets: Secrets): TaskFailure {
   const restart = error instanceof FinalError ? 'never' : isRetriable(error) ? 'always' : 'limited';
-  return { error: secrets.error(error), restart };
+  return { error: secrets.error(error), restart, isOfRecord: error instanceof RecordFailure };
 }
 
 function loggerOf(host: TaskHost): ClientLogger {

@@ -6,6 +6,16 @@ import type { TopicOffset } from '../api/record.ts';
 export class SinkOffsets {
   readonly #delivered = new Map<string, TopicOffset>();
   readonly #committed = new Map<string, bigint>();
+  readonly #received = new Map<string, bigint>();
+
+  /** Returns the first record that precedes a delivered one, which happens if its topic was created again. */
+  firstRewound(records: readonly ConsumerRecord[]): ConsumerRecord | undefined {
+    return records.find((record, index) => {
+      const previous = index === 0 ? undefined : records[index - 1];
+      if (previous?.partition === record.partition && previous.topic === record.topic) return false;
+      return record.offset < (this.#received.get(partitionKey(record)) ?? 0n);
+    });
+  }
 
   get isCommitted(): boolean {
     return this.#delivered.size === 0;
@@ -18,6 +28,7 @@ export class SinkOffsets {
       const next = index + 1 < count ? records[index + 1] : undefined;
       if (next?.partition === partition && next.topic === topic) continue;
       this.set({ topic, partition, offset: offset + 1n });
+      this.#received.set(partitionKey({ topic, partition }), offset + 1n);
       onTopic(topic);
     }
   }
@@ -48,6 +59,7 @@ export class SinkOffsets {
     for (const key of partitions.map(partitionKey)) {
       this.#delivered.delete(key);
       this.#committed.delete(key);
+      this.#received.delete(key);
     }
   }
 }

@@ -6,6 +6,7 @@ import {
   type TopicPartition,
 } from '@naru/client';
 import type { Awaitable, SinkTask } from '../api/connector.ts';
+import { RetriableError } from '../api/errors.ts';
 import { partitionKey } from '../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../api/record.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
@@ -20,10 +21,12 @@ import { Tolerance } from './tolerance.ts';
 import { recreatedTopic, withTopicIds } from './topics.ts';
 
 const idleMs = 1_000;
+/** The number of calls into which the records are divided that may have caused a permanent error. */
+const searchSteps = 500;
 
 /** Runs a sink task until it is stopped or fails. */
 export async function runSink(scope: TaskScope<SinkPlan>): Promise<void> {
-  await new SinkRun(scope, await createPipeline(scope.plan), await DeadLetters.open(scope)).run();
+  await new SinkRun(scope, await createPipeline(scope.plan, scope.log), await DeadLetters.open(scope)).run();
 }
 
 /**
@@ -47,6 +50,7 @@ class SinkRun {
   #isPaused = false;
   #isClosed = false;
   #commitAtMs = 0;
+  #searchStepsLeft = 0;
 
   constructor(scope: TaskScope<SinkPlan>, pipeline: Pipeline, deadLetters: DeadLetters | undefined) {
     const { client, plan, spec } = scope;
@@ -73,6 +77,7 @@ class SinkRun {
         this.#commitAtMs = 0;
       },
     });
+    if (this.#scope.spec.suspects && !this.#task.isRepeatable) this.#searchStepsLeft = searchSteps;
     const guarded = (work: Promise<unknown>): Promise<unknown> => work.catch((error) => control.fail(error));
     const unlessClosed = (listener: (partitions: readonly TopicPartition[]) => Promise<void>) => {
       return async (partitions: readonly TopicPartition[]) =>
@@ -109,7 +114,7 @@ class SinkRun {
         this.#batch = await this.#poll(Math.max(1, Math.min(idleMs, this.#commitAtMs - this.#nowMs())));
         if (control.isStopping) return;
         if (this.#batch.length > 0) {
-          await this.#deliver();
+          await this.#deliverBatch();
           if (!hasDelivered && !control.hasFailed) host.onEvent('delivered');
           hasDelivered = true;
         } else if (this.#task.idle !== undefined && !control.isPaused) await this.#retrying(() => this.#task.idle?.());
@@ -144,9 +149,30 @@ class SinkRun {
     else this.#consumer.resume();
   }
 
-  /** Delivers the batch. If a record is not tolerated, the records before it are delivered and committed. */
-  async #deliver(): Promise<void> {
-    const batch = this.#batch;
+  /**
+   * A failed call may have written some of its records. Small calls move the offset up to the record that causes a
+   * permanent error, so that further restarts do not write the others again.
+   */
+  async #deliverBatch(): Promise<void> {
+    const { control, spec } = this.#scope;
+    const rewound = this.#task.open && this.#offsets.firstRewound(this.#batch);
+    if (rewound !== undefined) {
+      // The restart gives `open` the id of the new topic.
+      this.#offsets.forget([rewound]);
+      await this.#consumer.commitSync([{ topic: rewound.topic, partition: rewound.partition, offset: rewound.offset }]);
+      throw new RetriableError(`the topic ${rewound.topic} was created again or truncated`);
+    }
+    while (this.#searchStepsLeft > 0 && this.#batch.length > 0 && !control.isStopping) {
+      this.#searchStepsLeft--;
+      await this.#deliver(this.#batch.slice(0, Math.ceil((spec.suspects as number) / searchSteps)));
+      if (this.#task.flush !== undefined) await this.#retrying(() => this.#commit());
+    }
+    if (this.#batch.length > 0 && !control.isStopping) await this.#deliver(this.#batch);
+  }
+
+  /** Delivers the first records of `#batch`. If one is not tolerated, those before it are delivered and committed. */
+  async #deliver(batch: readonly ConsumerRecord[]): Promise<void> {
+    const { counters } = this.#scope.spec;
     const records: SinkRecord[] = [];
     let refusal: unknown;
     let count = 0;
@@ -165,13 +191,15 @@ class SinkRun {
       } else for (const record of result) records.push(record);
     }
     this.#scope.count(counter.read, count);
+    this.#scope.count(counter.uncommitted, count);
     if (records.length > 0) await this.#retrying(() => this.#task.put(records));
     await this.#deadLetters?.flush();
     // The sink may have caught the error of `errors.report`, or of an aborted call.
     if (this.#scope.control.hasFailed) return;
     this.#scope.count(counter.written, records.length);
     this.#offsets.advance(batch, count, this.#scope.useTopic);
-    this.#batch = [];
+    this.#batch = this.#batch.slice(batch.length);
+    if (this.#task.flush === undefined) counters[counter.uncommitted] = 0;
     if (refusal === undefined) return;
     await this.#commit();
     throw refusal;
@@ -240,6 +268,8 @@ class SinkRun {
       await this.#consumer.commitSync(offsets, { timeoutMs: environment.settings['offset.flush.timeout.ms'] });
       this.#offsets.onCommitted(offsets);
       this.#scope.count(counter.commits);
+      this.#scope.count(counter.advances);
+      if (!control.hasFailed) this.#scope.spec.counters[counter.uncommitted] = 0;
     } catch (err) {
       if (!(isRetriable(err) || err instanceof CommitFailedError || err instanceof RebalanceInProgressError)) throw err;
       log.warn({ err }, 'offsets were not committed; the next commit includes them');

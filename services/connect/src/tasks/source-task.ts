@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
 import type { Producer } from '@naru/client';
 import { type Awaitable, type SourceItem, transaction } from '../api/connector.ts';
 import { ConnectError } from '../api/errors.ts';
@@ -24,7 +25,7 @@ export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
     settings['exactly.once.source.support'] === 'enabled' ? plan.source['transaction.boundary'] : undefined;
   const ownIntervalMs = boundary === 'interval' ? plan.source['transaction.boundary.interval.ms'] : undefined;
   const intervalMs = ownIntervalMs ?? settings['offset.flush.interval.ms'];
-  const pipeline = await createPipeline(plan);
+  const pipeline = await createPipeline(plan, scope.log);
   const producer = client.producer({
     ...patientProducer,
     'client.id': `connector-producer-${spec.connector}-${spec.task}`,
@@ -237,6 +238,8 @@ class SourceRun {
       this.#writer.endTransaction(true);
     }
     this.#scope.count(counter.commits);
+    const isNew = ({ partition, offset }: Noted): boolean => !isDeepStrictEqual(offset, { ...stored.get(partition) });
+    if (positions.some(isNew)) this.#scope.count(counter.advances);
     for (const { partition, offset } of positions) {
       if (offset !== null) for (const listener of this.#listeners) await listener({ partition, offset });
     }

@@ -148,6 +148,7 @@ export class SourceWriter {
   readonly #onSent: SendCallback = (error) => {
     if (error !== null) return this.#onRefused(error);
     this.#scope.count(counter.written);
+    this.#scope.count(counter.produced);
     if (!this.#hasDelivered) this.#scope.host.onEvent('delivered');
     this.#hasDelivered = true;
   };

@@ -6,6 +6,7 @@ import { Form } from '../plugins/form.ts';
 import { Secrets } from '../plugins/secrets.ts';
 import type { Environment } from '../worker/environment.ts';
 import type { RunningTask, TaskAssignment, TaskStatus } from '../worker/worker.ts';
+import { Repetitions } from './repetitions.ts';
 import {
   backoffMs,
   counter,
@@ -20,6 +21,7 @@ import {
 const probationMs = 5_000;
 /** A failure is not consecutive if the task has committed records since the last one, or has run this long. */
 const stableMs = 300_000;
+const repetitionNotice = 'Each restart would write the same records again: correct the cause, and restart the task.';
 
 export interface SupervisorParts {
   readonly environment: Environment;
@@ -79,6 +81,9 @@ export class Supervisor implements RunningTask {
     const form = new Form(this.spec.config, environment.references, new Secrets());
     const { config } = form.read('', '', { config: errorSettings });
     const restartsMax = config['errors.restart.max'];
+    const { counters } = this.spec;
+    const repetitions = new Repetitions();
+    let suspects = 0;
     let failures = 0;
     let sinceMs = 0;
     while (!this.#isStopping) {
@@ -87,18 +92,26 @@ export class Supervisor implements RunningTask {
         await this.#wait();
         continue;
       }
-      const before = [...this.spec.counters];
+      counters[counter.uncommitted] = 0;
+      const before = [...counters];
       const startMs = clock.monotonicMs();
-      const failure = await this.#runOnce();
+      const failure = await this.#runOnce(suspects);
       if (this.#isStopping && failure !== undefined) log.warn({ err: failure.error }, 'the task failed as it stopped');
       if (this.#isStopping || failure === undefined) continue;
-      const hasAdvanced = [counter.written, counter.commits].every((i) => this.spec.counters[i] !== before[i]);
-      if (hasAdvanced || clock.monotonicMs() - startMs > stableMs) failures = 0;
+      const added = (index: number): number => (counters[index] as number) - (before[index] as number);
+      const hasAdvanced = added(counter.written) > 0 && added(counter.advances) > 0;
+      const wasStable = clock.monotonicMs() - startMs > stableMs;
+      const isPermanent = failure.restart === 'limited';
+      const repeats =
+        isPermanent && repetitions.note(failure, { produced: added(counter.produced), hasAdvanced, wasStable });
+      suspects = isPermanent ? added(counter.uncommitted) : 0;
+      if (hasAdvanced || wasStable) failures = 0;
       if (failures === 0) sinceMs = clock.wallMs();
       const isAtLimit = restartsMax >= 0 && failures >= restartsMax;
-      const isFinal = failure.restart === 'never' || (failure.restart === 'limited' && isAtLimit);
+      const isFinal = failure.restart === 'never' || repeats || (isPermanent && isAtLimit);
+      const trace = `${failure.error.stack}${repeats ? `\n${repetitionNotice}` : ''}`;
       const delayMs = backoffMs(failures++, config['errors.restart.delay.max.ms']);
-      this.#report({ state: isFinal ? 'FAILED' : 'RESTARTING', trace: failure.error.stack as string, sinceMs });
+      this.#report({ state: isFinal ? 'FAILED' : 'RESTARTING', trace, sinceMs });
       if (isFinal) {
         log.error({ err: failure.error }, 'the task has failed and will not restart by itself');
         while (!this.#isStopping) await this.#wait();
@@ -112,12 +125,13 @@ export class Supervisor implements RunningTask {
     this.#parts.onStopped();
   }
 
-  async #runOnce(): Promise<TaskFailure | undefined> {
+  async #runOnce(suspects: number): Promise<TaskFailure | undefined> {
     const { store, log } = this.#parts;
     const assignment = this.#assignment;
     // An abandoned run must affect neither the status nor the offsets of its successor.
     let isCurrent = true;
-    this.#run = this.#parts.run(this.spec, {
+    const spec = { ...this.spec, suspects };
+    this.#run = this.#parts.run(spec, {
       log: (level, fields, message) => log[level]({ ...fields }, message),
       onEvent: (event) => void (isCurrent && this.#onEvent(event)),
       onRetry: (trace) => void (isCurrent && this.#onRetry(trace)),

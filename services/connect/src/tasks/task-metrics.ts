@@ -4,7 +4,7 @@ import { counter } from './task.ts';
 
 const states = ['UNASSIGNED', 'RUNNING', 'PAUSED', 'RESTARTING', 'FAILED'] as const;
 
-const counters: Readonly<Record<keyof typeof counter, readonly [name: string, help: string]>> = {
+const counters: Partial<Record<keyof typeof counter, readonly [name: string, help: string]>> = {
   read: ['records_read', 'Records that a source has yielded or a sink has consumed'],
   written: ['records_written', 'Records that the brokers have acknowledged to a source, or that a sink has accepted'],
   errors: ['record_errors', 'Records that could not be converted, transformed or written'],

@@ -10,7 +10,21 @@ import type { Environment } from '../worker/environment.ts';
 import type { Control } from './control.ts';
 
 /** Positions in `TaskSpec.counters`. */
-export const counter = { read: 0, written: 1, errors: 2, skipped: 3, retries: 4, deadLetters: 5, commits: 6 } as const;
+export const counter = {
+  read: 0,
+  written: 1,
+  errors: 2,
+  skipped: 3,
+  retries: 4,
+  deadLetters: 5,
+  commits: 6,
+  /** Commits that have changed an offset. */
+  advances: 7,
+  /** Records that the task has added to topics. */
+  produced: 8,
+  /** Records that a sink has received and may not have made durable. */
+  uncommitted: 9,
+} as const;
 
 /** What a thread needs to run a task. */
 export interface TaskSpec {
@@ -20,6 +34,8 @@ export interface TaskSpec {
   readonly config: Properties;
   /** Shared memory, so that the main thread reads the counts without messages. */
   readonly counters: Float64Array;
+  /** The number of uncommitted records of a sink whose previous run has ended with a permanent error. */
+  readonly suspects?: number;
 }
 
 /** `started` and `paused` confirm the task's state. `delivered` is the first success after a start or retry. */
@@ -43,6 +59,8 @@ export interface TaskFailure {
   readonly error: Error;
   /** Whether the task restarts. `limited` is subject to `errors.restart.max`. */
   readonly restart: 'always' | 'limited' | 'never';
+  /** Whether a record has caused the failure. The message then identifies the record. */
+  readonly isOfRecord?: boolean;
 }
 
 export type TaskCommand = 'pause' | 'resume' | 'resetTopics' | 'stop';
@@ -89,6 +107,9 @@ export function isRetriable(error: unknown): boolean {
 
 /** A failure after which an automatic restart would do harm. */
 export class FinalError extends ConnectError {}
+
+/** A record has failed, and `errors.tolerance` does not allow to skip it. */
+export class RecordFailure extends ConnectError {}
 
 /** Doubles with each attempt, starting with attempt 0. */
 export function backoffMs(attempt: number, maxMs: number): number {

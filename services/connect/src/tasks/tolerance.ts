@@ -1,10 +1,9 @@
 import { inspect } from 'node:util';
 import type { Awaitable } from '../api/connector.ts';
-import { ConnectError } from '../api/errors.ts';
 import type { ConnectRecord, TopicOffset } from '../api/record.ts';
 import { messageOf } from '../plugins/secrets.ts';
 import { isPromise, StageFailure } from './pipeline.ts';
-import { backoffMs, counter, isRetriable, type TaskScope } from './task.ts';
+import { backoffMs, counter, isRetriable, RecordFailure, type TaskScope } from './task.ts';
 
 /** What the log says about a failed record: its position for a sink, and the record itself for a source. */
 type Subject = TopicOffset | Pick<ConnectRecord, 'topic' | 'key' | 'value'> | undefined;
@@ -38,14 +37,13 @@ export class Tolerance {
     const { errors } = plan;
     // A converter that is refused by its registry would otherwise skip every valid record.
     if (at.stage.endsWith('CONVERTER') && error instanceof Error && error.name === 'ConnectError') throw error;
+    // Neither is an outage the fault of the record at which `errors.retry.timeout` has elapsed.
+    if (!at.stage.startsWith('TASK') && isRetriable(error)) throw error;
     this.#scope.count(counter.errors);
     const position = subject !== undefined && 'offset' in subject ? subject : undefined;
     if (errors['errors.tolerance'] === 'none') {
-      const which = position
-        ? `the record at offset ${position.offset} of ${position.topic}-${position.partition}`
-        : 'a record';
       const fix = 'correct the cause, or set errors.tolerance=all to skip such records';
-      throw new ConnectError(`${which} failed in ${at.stage} (${at.plugin}): ${messageOf(error)}; ${fix}`, {
+      throw new RecordFailure(`${nameOf(subject)} failed in ${at.stage} (${at.plugin}): ${messageOf(error)}; ${fix}`, {
         cause: error,
       });
     }
@@ -100,4 +98,12 @@ export class Tolerance {
       await this.backOff(result.error, attempt, leftMs);
     }
   }
+}
+
+function nameOf(subject: Subject): string {
+  if (subject === undefined) return 'a record';
+  if ('offset' in subject) return `the record at offset ${subject.offset} of ${subject.topic}-${subject.partition}`;
+  if (subject.key === null) return `a record for ${subject.topic}`;
+  const key = inspect(subject.key, { breakLength: Number.POSITIVE_INFINITY }).slice(0, 200);
+  return `the record with the key ${key} for ${subject.topic}`;
 }

@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createLogger, Metrics } from '@naru/observability';
+import type { Runtime } from '@naru/runtime';
 import { createNodeRuntime } from '@naru/runtime/node';
 import type { Connector } from '../api/connector.ts';
 import type { Properties } from '../api/plugin.ts';
@@ -10,6 +11,8 @@ import type { RunningTask, TaskAssignment, TaskStatus, Worker } from '../worker/
 
 export interface TestWorkerOptions {
   readonly properties?: Properties;
+  /** A simulated runtime lets hours pass quickly. */
+  readonly runtime?: Runtime;
   readonly groupId?: string | undefined;
   /** Connectors by the name that `connector.class` uses. */
   readonly connectors?: Readonly<Record<string, Connector>> | undefined;
@@ -48,7 +51,7 @@ export async function startTestWorker(options: TestWorkerOptions = {}): Promise<
       ...options.properties,
     },
     groupId: options.groupId,
-    runtime: createNodeRuntime(),
+    runtime: options.runtime ?? createNodeRuntime(),
     logger: createLogger({ output: { write: (line) => lines.push(line) } }),
     metrics,
     connectors: Object.entries(options.connectors ?? {}).map(([name, plugin]) => ({

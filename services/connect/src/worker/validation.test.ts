@@ -1,10 +1,14 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: references to config providers have this notation
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { createNodeRuntime } from '@naru/runtime/node';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { sink } from '../api/connector.ts';
 import type { Properties } from '../api/plugin.ts';
+import { loadDriver } from '../connectors/driver.ts';
+import { javaPattern } from '../data/java-regex.ts';
 import { Secrets } from '../plugins/secrets.ts';
+import { readConnectorFiles } from '../process/connector-files.ts';
 import { startTestWorker, type TestWorker } from '../testing/test-worker.ts';
 
 const Target = sink({
@@ -98,4 +102,49 @@ it.each([
   const path = join(test.directory, 'damaged');
   writeFileSync(path, bytes);
   await expect(startTestWorker({ properties: { 'offset.storage.file.filename': path } })).rejects.toThrow(message);
+});
+
+it.each(['postgres', 'mysql'])('does not reveal the password %s by hiding it in a fixed text', async (password) => {
+  const sql = { name: 'a', 'connector.class': 'JdbcSinkConnector', topics: 't', 'connection.password': password };
+  const { 'connection.url': message } = await errorsOf({ ...sql, 'connection.url': 'jdbc:oracle:thin:@db' });
+  expect(message).toMatch(/jdbc:postgresql:.*mysql/);
+  const secrets = new Secrets();
+  secrets.add(password);
+  const frame = `\n    at async connect (file:///naru/${password}/client.ts:1:2)`;
+  expect(secrets.error(Object.assign(new Error(password), { stack: frame })).stack).toBe(`Error: [hidden]${frame}`);
+});
+
+it('suggests no plugin that has only its suffix in common', async () => {
+  const errors = await errorsOf({ ...valid, transforms: 'a', 'transforms.a.type': 'com.example.Splitter$Value' });
+  expect(errors['transforms.a.type']).toContain('Java classes cannot be loaded');
+});
+
+it('accepts the other name of a setting, unless the two disagree', async () => {
+  const search = { name: 'a', 'connector.class': 'SearchSink', topics: 't', 'connection.url': 'http://search' };
+  const renamed = { ...search, 'index.write.method': 'upsert' };
+  expect(await errorsOf(renamed)).toEqual({});
+  expect(Object.keys(await errorsOf({ ...renamed, 'write.method': 'insert' }))).toEqual(['index.write.method']);
+  expect(Object.keys(await errorsOf({ ...search, 'topic.index.map': 't' }))).toEqual(['topic.index.map']);
+});
+
+it("reports one error of a connector's file as one", async () => {
+  const path = join(test.directory, 'one.json');
+  writeFileSync(path, JSON.stringify({ ...valid, 'batch.size': '0' }));
+  await expect(readConnectorFiles([path], createNodeRuntime().disk, test.worker)).rejects.toThrow(
+    /^\S+one.json: .*batch.size.*$/,
+  );
+});
+
+it('keeps the pattern of topics readable', () => {
+  expect(javaPattern('late-orders\\.v[1-9-].*').first.source).toBe('late-orders\\.v[[1-9\\-]].*');
+});
+
+it('finds a driver that is installed after it was missed', async () => {
+  using _cwd = vi.spyOn(process, 'cwd').mockReturnValue(test.directory);
+  const directory = join(test.directory, 'node_modules/late-driver');
+  mkdirSync(directory, { recursive: true });
+  await expect(loadDriver('late-driver')).rejects.toThrow('npm install late-driver');
+  writeFileSync(join(directory, 'package.json'), '{"main":"driver.mjs"}');
+  writeFileSync(join(directory, 'driver.mjs'), 'export const version = 1;');
+  expect(await loadDriver('late-driver')).toMatchObject({ version: 1 });
 });

@@ -53,6 +53,8 @@ export const HdfsSink: SinkConnector = sink({
 /** WebHDFS reports these with status 403, as it does a missing permission. `IOException` is a lack of DataNodes. */
 const transientException = /^(Standby|ObserverRetryOnActive|SafeMode|Retriable|IO|EOF|Connect|Socket\w*)Exception$/;
 
+const tokenFix = 'renew or replace hdfs.delegation.token; a config provider is read again at each restart';
+
 class WebHdfsStore implements Store {
   readonly #config: Config;
   readonly #signal: AbortSignal | undefined;
@@ -112,6 +114,7 @@ class WebHdfsStore implements Store {
           bodyOf(response).RemoteException ?? {};
         if (exception === 'FileNotFoundException' && query.op === 'LISTSTATUS') return response;
         const text = `${query.op} of ${this.#base}/${path} failed in HDFS: ${String(message).split('\n', 1)}`;
+        if (/InvalidToken/.test(exception + message)) throw new ConnectError(`${text}; ${tokenFix}`);
         throw new (response.status >= 500 || transientException.test(exception) ? RetriableError : ConnectError)(text);
       } catch (error) {
         if (!(error instanceof RetriableError) || tried === this.#nameNodes.length) throw error;

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import type { Awaitable } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
 import type { Store } from './store.ts';
 
@@ -8,13 +9,15 @@ export interface Commit {
   readonly id: string;
   /** The next offset to read, or null after the offsets were reset. */
   readonly offset: string | null;
+  /** The topic that the offset belongs to. Releases before 0.4 did not store it. */
+  readonly topicId?: string | undefined;
   /** The final paths of the staged files. */
   readonly paths: readonly string[];
 }
 
 export interface FinishedFile {
   readonly path: string;
-  content(): Uint8Array;
+  content(): Awaitable<Uint8Array>;
 }
 
 const numbered = (sequence: number): string => String(sequence).padStart(16, '0');
@@ -39,20 +42,20 @@ export class Journal {
   }
 
   /** Completes the last commit, and returns its offset. It must be called first. */
-  async recover(): Promise<bigint | undefined> {
+  async recover(): Promise<{ offset: bigint; topicId: string | undefined } | undefined> {
     const { sequence, commit } = await this.#completeLatest();
     this.#sequence = sequence;
-    return commit?.offset ? BigInt(commit.offset) : undefined;
+    return commit?.offset ? { offset: BigInt(commit.offset), topicId: commit.topicId } : undefined;
   }
 
   /** Uploads files without making them visible. */
-  async stage(files: readonly FinishedFile[], offset: bigint | null): Promise<Commit> {
+  async stage(files: readonly FinishedFile[], offset: bigint | null, topicId?: string): Promise<Commit> {
     // With a new id for each attempt, a request that timed out cannot later damage a committed file.
     const id = randomUUID();
     for (const [index, file] of files.entries()) {
-      await this.#store.write(this.#pathOf(stagedName(this.#sequence + 1, id, index)), file.content());
+      await this.#store.write(this.#pathOf(stagedName(this.#sequence + 1, id, index)), await file.content());
     }
-    return { id, offset: offset?.toString() ?? null, paths: files.map(({ path }) => path) };
+    return { id, offset: offset?.toString() ?? null, topicId, paths: files.map(({ path }) => path) };
   }
 
   /** Commits and publishes staged files. After a `RetriableError`, it must be repeated with the same argument. */
@@ -90,10 +93,10 @@ export class Journal {
 
 function parseCommit(text: string, path: string): Commit {
   try {
-    const { id, offset, paths } = JSON.parse(text) as Commit;
+    const { id, offset, topicId, paths } = JSON.parse(text) as Commit;
     const hasOffset = offset === null || /^\d{1,19}$/.test(offset);
     if (typeof id === 'string' && hasOffset && paths.every((one) => typeof one === 'string')) {
-      return { id, offset, paths };
+      return { id, offset, topicId, paths };
     }
   } catch {
     // Text that is not JSON gets the same error as JSON of another shape.

@@ -39,6 +39,7 @@ class Files extends Map<string, Buffer> {
 }
 
 const partition = { topic: 't', partition: 0 };
+const clock = { wallMs: () => Date.now(), yield() {} };
 const configOf = (settings: object): RollingConfig => defineConfig(rollingSettings).parse({ ...settings });
 const recordOf = (value: unknown, offset: number): SinkRecord => ({
   topic: 't',
@@ -52,7 +53,7 @@ async function start(store: Store, settings: Partial<RollingConfig>, isGzipped =
   const config = configOf(settings);
   const refused: unknown[] = [];
   const errors = { report: ({ value }: SinkRecord) => refused.push(value), flush: async () => {} };
-  const context = { config, connector: 'c', errors, gauge() {}, requestCommit() {} };
+  const context = { config, connector: 'c', clock, errors, gauge() {}, requestCommit() {} };
   const options = { store, format: await loadFormat(config, isGzipped), namesLastOffset: false };
   const task = new RollingTask(context as unknown as SinkContext<RollingConfig>, options);
   const [stored] = await task.open([partition]);

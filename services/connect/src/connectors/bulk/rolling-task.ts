@@ -1,5 +1,5 @@
 import type { TopicPartition } from '@naru/client';
-import type { SinkContext, SinkTask } from '../../api/connector.ts';
+import type { AssignedPartition, SinkContext, SinkTask, TargetOffset } from '../../api/connector.ts';
 import { ConnectError, DataError } from '../../api/errors.ts';
 import { partitionKey } from '../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../api/record.ts';
@@ -33,7 +33,7 @@ interface Batch {
   staged?: Commit;
 }
 
-interface Partition extends TopicPartition {
+interface Partition extends AssignedPartition {
   readonly journal: Journal;
   /** The batches that wait for their upload. */
   readonly rolled: Batch[];
@@ -56,6 +56,7 @@ const everything = 2n ** 63n - 1n;
 
 /** Collects records in memory, and commits them to a store as files. */
 export class RollingTask implements SinkTask {
+  readonly isRepeatable = true;
   readonly #context: SinkContext<RollingConfig>;
   readonly #options: RollingOptions;
   readonly #layout: Layout;
@@ -67,13 +68,19 @@ export class RollingTask implements SinkTask {
     this.#layout = new Layout(context.config);
   }
 
-  async open(assigned: readonly TopicPartition[]): Promise<TopicOffset[]> {
-    const offsets: TopicOffset[] = [];
+  async open(assigned: readonly AssignedPartition[]): Promise<TargetOffset[]> {
+    const offsets: TargetOffset[] = [];
     for (const one of assigned) {
       const journal = new Journal(this.#options.store, this.#layout.journalOf(this.#context.connector, one));
-      const offset = await journal.recover();
-      this.#partitions.set(partitionKey(one), { ...one, journal, rolled: [], open: undefined, stored: offset ?? 0n });
-      if (offset !== undefined) offsets.push({ ...one, offset });
+      const last = await journal.recover();
+      this.#partitions.set(partitionKey(one), {
+        ...one,
+        journal,
+        rolled: [],
+        open: undefined,
+        stored: last?.offset ?? 0n,
+      });
+      if (last !== undefined) offsets.push({ ...one, ...last });
     }
     return offsets;
   }
@@ -89,7 +96,7 @@ export class RollingTask implements SinkTask {
       return record.value !== null;
     });
     const rows = await this.#options.format(kept);
-    const nowMs = Date.now();
+    const nowMs = this.#context.clock.wallMs();
     for (const [index, record] of kept.entries()) {
       const row = rows[index] as Row | DataError;
       try {
@@ -170,7 +177,7 @@ export class RollingTask implements SinkTask {
 
   #rollDue(): void {
     const { config } = this.#context;
-    const nowMs = Date.now();
+    const nowMs = this.#context.clock.wallMs();
     const smallestFirst = [...this.#partitions.values()].sort((a, b) => (a.open?.bytes ?? 0) - (b.open?.bytes ?? 0));
     let bytes = 0;
     for (const partition of smallestFirst) {
@@ -198,7 +205,7 @@ export class RollingTask implements SinkTask {
           path: this.#pathOf(partition, file),
           content: () => file.encoder.file(file.rows),
         }));
-        batch.staged ??= await partition.journal.stage(files, batch.next);
+        batch.staged ??= await partition.journal.stage(files, batch.next, partition.topicId);
         await partition.journal.commit(batch.staged);
         partition.stored = batch.next;
         partition.rolled.shift();

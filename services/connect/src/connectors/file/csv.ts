@@ -66,6 +66,19 @@ export class CsvParser {
     return Object.fromEntries(columns.map((name, index) => [name, fields[index] || null]));
   }
 
+  /** Looks at the first lines of a file for comments or titles, which would become a header and its rows. */
+  checkBeginning(lines: readonly string[]): void {
+    if (this.#config['csv.columns'].length > 0) return;
+    const candidates = this.#delimiter ? [this.#delimiter] : delimiters;
+    const isRow = (line: string): boolean =>
+      !/^(#|\/\/)/.test(line) && candidates.some((one) => line.replace(/"[^"]*"/g, '').includes(one));
+    const skipped = this.#config['csv.skip.lines'];
+    const header = lines.findIndex((line, index) => index >= skipped && (isRow(line) || /^(sep=|")/.test(line)));
+    const filled = (from: number, to?: number): string[] => lines.slice(from, to).filter((line) => line.trim() !== '');
+    if (header < 0 || filled(skipped, header).length < 2 || !filled(header).slice(0, 2).every(isRow)) return;
+    throw new DataError(`the header seems to be in line ${header + 1}: set csv.skip.lines=${header}`);
+  }
+
   /** Discards the incomplete row. */
   reset(): void {
     this.#open = undefined;

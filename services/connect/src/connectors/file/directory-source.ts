@@ -1,6 +1,5 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { type SourceConnector, type SourceContext, type SourceItem, source } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
@@ -10,7 +9,7 @@ import { parseJson } from '../../data/json.ts';
 import { problemOf } from '../../data/values.ts';
 import { CsvParser, csvSettings } from './csv.ts';
 import { type Line, textSettings } from './lines.ts';
-import { TextFile, unlessMissing } from './text-file.ts';
+import { TextFile, unlessMissing, versionOf } from './text-file.ts';
 
 const settings = {
   'input.path': { type: 'string', required: true, doc: 'The directory to read. Its subdirectories are not read.' },
@@ -40,12 +39,17 @@ const settings = {
 
 type Context = SourceContext<PluginConfig<typeof settings>>;
 
+/** A changed file is compared with its offset from its beginning, so a large one is not read at every poll. */
+const comparedBytesPerMs = 100_000;
+const preambleLinesMax = 100;
+
 /** What the task knows about a file of the directory. */
 interface Progress {
   readonly partition: { readonly filename: string };
   offset: SourceFields | undefined;
   /** Identifies the content that was last read, and when it was first seen. */
   seen?: { readonly version: string; readonly atMs: number; isComplete: boolean };
+  readAtMs?: number;
 }
 
 /** Writes the rows of the CSV and JSON lines files in a directory to a topic. It never changes the files. */
@@ -53,10 +57,10 @@ export const DirectorySource: SourceConnector = source({
   config: settings,
   supportsExactlyOnce: () => true,
   async *read(context) {
-    const { config, offsets, signal, log } = context;
+    const { config, offsets, clock, log } = context;
     const pattern = javaPattern(config['input.file.pattern']).whole;
     const files = new Map<string, Progress>();
-    for (let listed = new Set<string>(); ; await delay(config['poll.interval.ms'], undefined, { signal })) {
+    for (let listed = new Set<string>(); ; await clock.sleep(config['poll.interval.ms'])) {
       const names = (await readdir(config['input.path'])).sort();
       for (const name of names) {
         if (pattern.test(name)) {
@@ -78,12 +82,15 @@ export const DirectorySource: SourceConnector = source({
 
 async function* readChanges(progress: Progress, context: Context): AsyncIterable<SourceItem[]> {
   const { filename } = progress.partition;
+  const { clock } = context;
+  const pauseMs = Number(progress.offset?.position ?? 0) / comparedBytesPerMs;
+  if (progress.readAtMs !== undefined && clock.monotonicMs() < progress.readAtMs + pauseMs) return;
   const stats = await stat(filename).catch(unlessMissing);
   if (!stats?.isFile()) return;
-  const version = `${stats.ino} ${stats.size} ${stats.ctimeMs}`;
+  const version = versionOf(stats);
   const previous = progress.seen?.version === version ? progress.seen : undefined;
-  const atMs = previous?.atMs ?? Math.min(Date.now(), stats.ctimeMs);
-  const isComplete = Date.now() - atMs >= context.config['file.complete.ms'];
+  const atMs = previous?.atMs ?? Math.min(clock.wallMs(), stats.ctimeMs);
+  const isComplete = clock.wallMs() - atMs >= context.config['file.complete.ms'];
   if (previous !== undefined && (previous.isComplete || !isComplete)) return;
   progress.seen = { version, atMs, isComplete };
   const file = await TextFile.open(filename, context.config);
@@ -96,6 +103,7 @@ async function* readChanges(progress: Progress, context: Context): AsyncIterable
     }
     if (isComplete && (await file.stat()).ctimeMs === stats.ctimeMs) yield* rows.finish();
     progress.seen.isComplete ||= rows.isAbandoned;
+    progress.readAtMs = clock.monotonicMs();
   } finally {
     await file.close();
   }
@@ -108,7 +116,7 @@ class RowReader {
   readonly #file: TextFile;
   readonly #progress: Progress;
   readonly #context: Context;
-  readonly #csv: CsvParser | undefined;
+  #csv: CsvParser | undefined;
   /** The number of lines that were read, and of those before the current row. */
   #line = 0;
   #linesBeforeRow = 0;
@@ -126,20 +134,19 @@ class RowReader {
   async resume(): Promise<void> {
     const { partition, offset } = this.#progress;
     if (offset === undefined || offset.position === 0) return;
-    if (!(await this.#file.seek(offset))) {
-      this.#context.log.warn(partition, 'the file was truncated or replaced, and is read from its beginning');
-      this.#progress.offset = undefined;
-      return;
-    }
-    await this.#file.seek(undefined);
     while (this.#lacksHeader) {
       const lines = await this.#file.read();
       if (!lines?.length) break;
       // The errors of these lines were reported when they were first read.
       for (const line of lines) if (this.#lacksHeader) problemOf(() => this.#parse(line));
     }
-    await this.#file.seek(offset);
-    this.#line = Number(offset.line ?? 0);
+    if (await this.#file.seek(offset)) {
+      this.#line = Number(offset.line ?? 0);
+      return;
+    }
+    this.#context.log.warn(partition, 'the file was truncated or replaced, and is read from its beginning');
+    this.#progress.offset = undefined;
+    this.#csv &&= new CsvParser(this.#context.config);
   }
 
   *polls(lines: readonly Line[]): Iterable<SourceItem[]> {
@@ -150,6 +157,7 @@ class RowReader {
       if (!this.#csv?.isInRow) this.#linesBeforeRow = this.#line;
       this.#line++;
       try {
+        if (this.#line === 1 && !this.#progress.offset?.position) this.#checkBeginning(lines);
         const value = this.#parse(line);
         if (value === undefined) continue;
         poll.push({ partition, offset: this.#advance(line), value, valueSchema: this.#csv?.schema });
@@ -173,6 +181,16 @@ class RowReader {
     return this.#csv !== undefined && this.#csv.schema === undefined;
   }
 
+  /** Single lines of a file with another layout could pass for rows. */
+  #checkBeginning(lines: readonly Line[]): void {
+    const texts = lines.slice(0, preambleLinesMax).map(({ text }) => text ?? '');
+    this.#csv?.checkBeginning(texts);
+    if (this.#csv !== undefined || /\.(jsonl|ndjson)$/i.test(this.#progress.partition.filename)) return;
+    this.isAbandoned = /^[[{](.*[[{,])?$/.test(texts.find((text) => text.trim() !== '')?.trim() ?? '');
+    if (this.isAbandoned)
+      throw new DataError("each line must be a whole JSON value: convert an array with jq -c '.[]'");
+  }
+
   #parse({ text, isMalformed, ending }: Line): unknown {
     if (text === undefined) throw new DataError('the line exceeds line.max.bytes');
     if (isMalformed) throw new DataError("the text is not UTF-8: set 'encoding', for example to windows-1252");
@@ -181,8 +199,8 @@ class RowReader {
     return text.trim() === '' ? undefined : parseJson(text);
   }
 
-  #advance({ end, ending }: Line): SourceFields {
-    this.#progress.offset = { ...this.#file.offsetAt(end), line: this.#line - (ending === '' ? 1 : 0) };
+  #advance(line: Line): SourceFields {
+    this.#progress.offset = { ...this.#file.offsetAt(line), line: this.#line - (line.ending === '' ? 1 : 0) };
     return this.#progress.offset;
   }
 
@@ -190,7 +208,7 @@ class RowReader {
     const first = this.#linesBeforeRow + 1;
     const lines = first === this.#line ? `line ${first}` : `lines ${first} to ${this.#line}`;
     this.#csv?.reset();
-    this.isAbandoned = this.#lacksHeader;
+    this.isAbandoned ||= this.#lacksHeader;
     const effect = this.isAbandoned ? '; no row of the file can be read' : '';
     this.#context.errors.report(new DataError(`${this.#progress.partition.filename}, ${lines}: ${problem}${effect}`));
   }

@@ -24,7 +24,8 @@ export const FileStreamSource: SourceConnector = source({
     let hasWarned = false;
     for await (const { lines, file } of chunks) {
       const poll: SourceItem[] = [];
-      for (const { text: value, isMalformed, end } of lines) {
+      for (const line of lines) {
+        const { text: value, isMalformed, end } = line;
         if (isMalformed && !hasWarned) {
           log.warn(
             { ...partition, position: end },
@@ -33,7 +34,7 @@ export const FileStreamSource: SourceConnector = source({
           hasWarned = true;
         }
         if (value === undefined || poll.length === config['batch.size']) yield poll.splice(0);
-        const offset = file?.offsetAt(end);
+        const offset = file?.offsetAt(line);
         if (value !== undefined) poll.push(offset ? { partition, offset, value, valueSchema } : { value, valueSchema });
         else {
           errors.report(new DataError(`the line before byte ${end} of ${partition.filename} exceeds line.max.bytes`));

@@ -1,6 +1,5 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join, parse, resolve } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { TaskContext } from '../../api/connector.ts';
 import type { SourceFields } from '../../api/record.ts';
 import type { Line, TextConfig } from './lines.ts';
@@ -8,7 +7,7 @@ import { TextFile, unlessMissing } from './text-file.ts';
 
 const pollMs = 200;
 
-type Context = Pick<TaskContext<TextConfig>, 'config' | 'log' | 'signal'>;
+type Context = Pick<TaskContext<TextConfig>, 'config' | 'log' | 'clock'>;
 
 /** Lines with the file that they come from. Standard input has no file. */
 export interface Chunk {
@@ -18,7 +17,7 @@ export interface Chunk {
 
 /** Yields the lines of a path after an offset, while its file grows, is rotated, replaced or truncated. */
 export async function* follow(path: string, from: SourceFields | undefined, context: Context): AsyncIterable<Chunk> {
-  const { config, signal } = context;
+  const { config, clock } = context;
   let successor: TextFile | undefined;
   for (let offset = from; ; ) {
     const file: TextFile = successor ?? (await openAt(path, offset, context));
@@ -28,7 +27,7 @@ export async function* follow(path: string, from: SourceFields | undefined, cont
       for (let lines = await file.read(); lines !== undefined; lines = await file.read()) {
         const last = lines.at(-1);
         if (last !== undefined) {
-          offset = file.offsetAt(last.end);
+          offset = file.offsetAt(last);
           yield { lines, file };
         } else if (isReplaced) {
           // An editor saves a file by replacing it with one that has the same beginning.
@@ -41,7 +40,7 @@ export async function* follow(path: string, from: SourceFields | undefined, cont
           // The writer may append to a rotated file until it has begun the new one, so one more read follows.
           const [own, named] = [await file.stat(), await stat(path).catch(unlessMissing)];
           isReplaced = named !== undefined && named.size > 0 && (named.ino !== own.ino || named.dev !== own.dev);
-          if (!isReplaced) await delay(pollMs, undefined, { signal });
+          if (!isReplaced) await clock.sleep(pollMs);
         }
       }
     } finally {
@@ -52,7 +51,7 @@ export async function* follow(path: string, from: SourceFields | undefined, cont
 
 /** Opens the file that the offset belongs to. If that file is gone, it opens the path at its beginning. */
 async function openAt(path: string, offset: SourceFields | undefined, context: Context): Promise<TextFile> {
-  const { config, log, signal } = context;
+  const { config, log, clock } = context;
   for (let attempt = 0; ; attempt++) {
     const rotated = (await continues(path, offset, config)) ? undefined : await findRotated(path, offset, config);
     const file = await TextFile.open(rotated ?? path, config);
@@ -63,7 +62,7 @@ async function openAt(path: string, offset: SourceFields | undefined, context: C
       return file;
     }
     if (attempt === 0) log.warn({ file: resolve(path) }, 'the file does not exist; waiting for it');
-    await delay(pollMs, undefined, { signal });
+    await clock.sleep(pollMs);
   }
 }
 

@@ -1,5 +1,7 @@
 import { isAscii, isUtf8 } from 'node:buffer';
+import { crc32 } from 'node:zlib';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
+import { lineChecksum } from './line-checksum.ts';
 
 /** The settings of all sources that read text. */
 export const textSettings = {
@@ -22,15 +24,21 @@ export const textSettings = {
 export type TextConfig = PluginConfig<typeof textSettings>;
 type Encoding = TextConfig['encoding'];
 
-export interface Line {
+/** The bytes of a file before a position. */
+export interface Prefix {
+  readonly end: number;
+  /** Their CRC-32. */
+  readonly checksum: number;
+}
+
+/** A line, with the prefix that ends after its line break. */
+export interface Line extends Prefix {
   /** Undefined if the line exceeds `line.max.bytes`. */
   readonly text: string | undefined;
   /** Whether invalid bytes were replaced with U+FFFD. */
   readonly isMalformed: boolean;
   /** The line break, which is empty at the end of the file. */
   readonly ending: string;
-  /** The position in the file after the line break. */
-  readonly end: number;
 }
 
 const byteOrderMarks = [
@@ -49,12 +57,24 @@ export class LineSplitter {
   #rest = noBytes;
   #position: number;
   #isTooLong = false;
+  #checksum: number;
 
   /** To start in the middle of a file, pass its first bytes as well, because they may name the encoding. */
-  constructor(config: TextConfig, position = 0, head = noBytes) {
+  constructor(config: TextConfig, position = 0, head = noBytes, checksum = 0) {
+    this.#checksum = checksum;
     this.#bytesMax = config['line.max.bytes'];
     this.#encoding = markOf(head)?.encoding ?? config.encoding;
     this.#position = position;
+  }
+
+  /** The bytes that precede the incomplete line. */
+  get prefix(): Prefix {
+    return { end: this.#position, checksum: this.#checksum };
+  }
+
+  /** The size of a code unit. */
+  get width(): number {
+    return this.#encoding.startsWith('UTF-16') ? 2 : 1;
   }
 
   /** Returns the lines that these bytes complete. */
@@ -75,18 +95,27 @@ export class LineSplitter {
       this.#drop(marked.mark.length);
     }
     const bytes = this.#rest;
-    const width = this.#encoding.startsWith('UTF-16') ? 2 : 1;
+    const { width } = this;
     // The string has one character for each code unit, so its indexes give positions in the file.
     const units = codeUnits(bytes, this.#encoding);
     const needsDecoding = this.#encoding === 'UTF-8' && !isAscii(bytes);
     const lines: Line[] = [];
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    let checksum = this.#checksum;
     let start = 0;
     const add = (stop: number, ending: string, end: number): void => {
       const text = needsDecoding ? bytes.toString('utf8', start, stop) : units.slice(start, stop);
       const isTooLong = this.#isTooLong || (stop - start) * width > this.#bytesMax;
       const isMalformed =
         !isTooLong && needsDecoding && text.includes('\ufffd') && !isUtf8(bytes.subarray(start, stop));
-      lines.push({ text: isTooLong ? undefined : text, isMalformed, ending, end: this.#position + end * width });
+      checksum = lineChecksum(view, start * width, end * width, checksum);
+      lines.push({
+        text: isTooLong ? undefined : text,
+        isMalformed,
+        ending,
+        end: this.#position + end * width,
+        checksum,
+      });
       this.#isTooLong = false;
       start = end;
     };
@@ -109,6 +138,7 @@ export class LineSplitter {
   }
 
   #drop(count: number): void {
+    if (count > 0) this.#checksum = crc32(this.#rest.subarray(0, count), this.#checksum);
     this.#rest = count === this.#rest.length ? noBytes : this.#rest.subarray(count);
     this.#position += count;
   }

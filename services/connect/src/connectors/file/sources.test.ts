@@ -1,9 +1,12 @@
 import { appendFileSync, copyFileSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createNodeRuntime } from '@naru/runtime/node';
+import fc from 'fast-check';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { SourceConnector } from '../../api/connector.ts';
 import type { SourceFields, SourceRecord } from '../../api/record.ts';
+import { taskClock } from '../../tasks/task-clock.ts';
 import { DirectorySource } from './directory-source.ts';
 import { FileStreamSource } from './file-source.ts';
 
@@ -27,6 +30,7 @@ function start(connector: SourceConnector, settings: object = {}): (count: numbe
     config: { ...defaults, file, 'input.path': directory, 'poll.interval.ms': 1, ...settings },
     offsets: { get: ({ filename }: SourceFields) => stored.get(filename) },
     errors: { report: ({ message }: Error) => reported.push(message.replace(`${directory}/`, '')) },
+    clock: taskClock(createNodeRuntime(), new AbortController().signal),
     log: { info() {}, warn() {} },
   };
   const polls = connector.read(context as never)[Symbol.asyncIterator]();
@@ -113,6 +117,26 @@ describe('DirectorySource', () => {
     ]);
   });
 
+  it.each([
+    ['a.json', '[\n  {"id": 1},\n  {"id": 2}\n]\n', 'each line must be a whole JSON value'],
+    ['a.json', '\n[{"id": 1},\n{"id": 2}\n]\n', 'each line must be a whole JSON value'],
+    ['a.csv', '# Prices\n# of today\nid,price\n1,2\n', 'set csv.skip.lines=2'],
+    ['a.csv', '# Prices, net\n# Seoul, today\nid,price\n1,2\n', 'set csv.skip.lines=2'],
+    ['a.csv', 'Prices\nof today\n\nid;price\n1;2\n', 'set csv.skip.lines=3'],
+  ])('makes no record of the lines of %s with %j', async (name, text, advice) => {
+    append(name, text);
+    append('z.csv', '#,colour\n#1,red\n');
+    expect(await start(DirectorySource)(1)).toEqual([{ '#': '#1', colour: 'red' }]);
+    expect(reported).toEqual([expect.stringContaining(advice)]);
+  });
+
+  it('does not continue inside of a last line that has become longer', async () => {
+    append('a.csv', 'id\n1');
+    await start(DirectorySource, { 'file.complete.ms': 0 })(1);
+    append('a.csv', '23\n');
+    expect(await start(DirectorySource)(1)).toEqual([{ id: '123' }]);
+  });
+
   it('continues in a growing file after a restart, and forgets a deleted file', async () => {
     const patient = { 'file.complete.ms': 600_000 };
     append('a.csv', 'id\n1\n2');
@@ -126,4 +150,48 @@ describe('DirectorySource', () => {
     await read(0);
     expect([...stored.values()]).toEqual([undefined]);
   });
+});
+
+describe.each([
+  ['DirectorySource', DirectorySource, 1],
+  ['FileStreamSource', FileStreamSource, 0],
+] as const)('%s and the next export of a file', (_, connector, headers) => {
+  const before = ['id,price', ...Array.from({ length: 2_000 }, (_, i) => `${1_000 + i},10`)];
+  const textOf = (value: unknown): string => (headers === 0 ? String(value) : Object.values(value as object).join());
+
+  async function check(from: number, price: string, state: string): Promise<void> {
+    file = join(directory, 'p.csv');
+    stored.clear();
+    writeFileSync(file, `${before.join('\n')}\n`);
+    const read = start(connector);
+    await read(before.length - headers);
+    const after = before.map((row, i) => (i >= from && i < from + 10 ? row.replace(/10$/, price) : row));
+    after.push('3000,5', '3001,5');
+    writeFileSync(state === 'overwritten' ? file : `${file}.tmp`, `${after.join('\n')}\n`);
+    if (state !== 'overwritten') renameSync(`${file}.tmp`, file);
+    if (state === 'upgraded') {
+      const { __crc, ...former } = stored.get(file) as SourceFields;
+      stored.set(file, former);
+    }
+    const next = ['stopped', 'upgraded'].includes(state) ? start(connector) : read;
+    const rows: string[] = [];
+    while (!rows.at(-1)?.endsWith('1,5')) rows.push(...(await next(1)).map(textOf));
+    expect(rows.join(' ')).toBe(after.slice(price === '10' ? before.length : headers).join(' '));
+  }
+
+  it('reads it again if and only if it differs before the offset', async () => {
+    const states = fc.constantFrom('overwritten', 'renamed', 'stopped');
+    const changes = fc.asyncProperty(
+      fc.noBias(fc.integer({ min: 1, max: 2_000 })),
+      fc.constantFrom('9', '10', '11', '100'),
+      states,
+      check,
+    );
+    const numRuns = Number(process.env.NARU_FILE_CHANGES ?? 30);
+    await fc.assert(changes, { seed: 1, numRuns, examples: [[1_991, '9', 'renamed']] });
+  });
+
+  it.each(['9', '10'])('applies an offset without a checksum to the price %s', (price) =>
+    check(1_991, price, 'upgraded'),
+  );
 });

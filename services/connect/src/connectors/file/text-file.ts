@@ -1,23 +1,31 @@
 import { createHash } from 'node:crypto';
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { crc32 } from 'node:zlib';
 import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
-import { type Line, LineSplitter, type TextConfig } from './lines.ts';
+import { type Line, LineSplitter, type Prefix, type TextConfig } from './lines.ts';
 
 const headBytes = 4_096;
 /** Large reads save system calls, and small chunks let the objects of their lines die young. */
 const readBytes = 960 * 1_024;
 const chunkBytes = 96 * 1_024;
+/** Limits how much of a growing file is read again for each time that its end is reached. */
+const recheckBytes = 2 * 1_024 * 1_024;
 
 /** For `catch`: returns undefined if the file does not exist. */
 export function unlessMissing(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'ENOENT') throw error;
 }
 
+/** Returns a text that changes whenever the file does. */
+export function versionOf({ ino, size, ctimeMs }: Stats): string {
+  return `${ino} ${size} ${ctimeMs}`;
+}
+
 /**
- * Reads the lines of a file that may grow. Its offsets identify the file by a digest of its first bytes, because a name
- * can refer to another file after a restart, and inode numbers are reused.
+ * Reads the lines of a file that may grow. Its offsets have a checksum of all bytes before them, because a name
+ * can refer to other content later. A digest of the first bytes tells most files apart without reading them.
  */
 export class TextFile {
   readonly #handle: FileHandle;
@@ -27,6 +35,11 @@ export class TextFile {
   #position = 0;
   #chunks: Buffer[] = [];
   #head: Buffer = Buffer.alloc(0);
+  /** The last bytes before `#position`. */
+  #tail: Buffer = Buffer.alloc(0);
+  /** The version of the file whose checksum was last compared, and the number of bytes that the next check may read. */
+  #checked = '';
+  #allowance = recheckBytes;
   #digest = { bytes: -1, text: '' };
 
   private constructor(handle: FileHandle, config: TextConfig) {
@@ -47,17 +60,23 @@ export class TextFile {
 
   /** Continues at the offset. Returns false, and continues at the beginning, if the offset is that of another file. */
   async seek(offset: SourceFields | undefined): Promise<boolean> {
-    const { position, __head: digest } = offset ?? { position: 0 };
+    const { position, __head: digest, __crc: stored } = offset ?? { position: 0 };
     if (typeof position !== 'number' || !Number.isSafeInteger(position) || position < 0) {
       throw new ConnectError(`the offset ${JSON.stringify(offset)} has no valid position: change or reset the offsets`);
     }
+    const stats = await this.stat();
+    this.#checked = versionOf(stats);
     this.#head = await this.#bytesAt(0, headBytes);
     this.#digest.bytes = -1;
-    const isSame = digest === undefined || digest === this.offsetAt(position).__head;
-    const fits = isSame && position <= (await this.stat()).size;
-    this.#position = fits ? position : 0;
+    const mayFit = position <= stats.size && (digest === undefined || digest === this.#digestAt(position));
+    const checksum = mayFit ? await this.#checksumAt(position) : undefined;
+    this.#position = position;
     this.#chunks = [];
-    this.#splitter = new LineSplitter(this.#config, this.#position, this.#head);
+    this.#splitter = new LineSplitter(this.#config, position, this.#head, checksum);
+    this.#tail = await this.#bytesAt(Math.max(0, position - headBytes), Math.min(position, headBytes));
+    const fits =
+      mayFit && (stored ?? checksum) === checksum && (digest === undefined || (await this.#isBetweenLines()));
+    if (!fits) await this.seek(undefined);
     return fits;
   }
 
@@ -68,16 +87,21 @@ export class TextFile {
         const lines = this.#splitter.push(this.#chunks.shift() as Buffer);
         if (lines.length > 0) return lines;
       }
-      const available = (await this.stat()).size - this.#position;
+      const stats = await this.stat();
+      const available = stats.size - this.#position;
       if (available < 0) return undefined;
       const bytes = await this.#bytesAt(this.#position, Math.min(available, readBytes));
       // The head is read last, so that bytes of the new content are never taken for the continuation of the old.
       const head = await this.#bytesAt(0, Math.min(headBytes, this.#position + bytes.length));
       const known = this.#head.subarray(0, this.#position);
-      if (!known.equals(head.subarray(0, known.length))) return undefined;
+      if (!known.equals(head.subarray(0, known.length)) || !(await this.#isUnchanged(stats))) return undefined;
       this.#head = head;
       this.#position += bytes.length;
-      if (bytes.length === 0) return [];
+      if (bytes.length === 0) {
+        this.#allowance += recheckBytes;
+        return [];
+      }
+      this.#tail = Buffer.concat([this.#tail, bytes.subarray(-headBytes)]).subarray(-headBytes);
       for (let at = 0; at < bytes.length; at += chunkBytes) this.#chunks.push(bytes.subarray(at, at + chunkBytes));
     }
   }
@@ -87,14 +111,9 @@ export class TextFile {
     return this.#splitter.end();
   }
 
-  /** The digest covers only bytes before the position, so an invalid line can be corrected in place. */
-  offsetAt(position: number): SourceFields {
-    const bytes = Math.min(position, headBytes);
-    if (bytes !== this.#digest.bytes) {
-      const text = createHash('sha256').update(this.#head.subarray(0, bytes)).digest('hex').slice(0, 16);
-      this.#digest = { bytes, text };
-    }
-    return { position, __head: this.#digest.text };
+  /** An offset describes only the bytes before it, so an invalid line can be corrected in place. */
+  offsetAt({ end, checksum }: Prefix): SourceFields {
+    return { position: end, __head: this.#digestAt(end), __crc: checksum };
   }
 
   stat(): Promise<Stats> {
@@ -103,6 +122,42 @@ export class TextFile {
 
   close(): Promise<void> {
     return this.#handle.close();
+  }
+
+  #digestAt(position: number): string {
+    const bytes = Math.min(position, headBytes);
+    if (bytes !== this.#digest.bytes) {
+      const text = createHash('sha256').update(this.#head.subarray(0, bytes)).digest('hex').slice(0, 16);
+      this.#digest = { bytes, text };
+    }
+    return this.#digest.text;
+  }
+
+  async #checksumAt(position: number): Promise<number> {
+    let checksum = 0;
+    for (let at = 0; at < position; at += readBytes) {
+      checksum = crc32(await this.#bytesAt(at, Math.min(readBytes, position - at)), checksum);
+    }
+    return checksum;
+  }
+
+  /** A last line without a line break may have become longer, and an offset of release 0.3 has no checksum. */
+  async #isBetweenLines(): Promise<boolean> {
+    const { width } = this.#splitter;
+    if (this.#position < width) return true;
+    const around = await this.#bytesAt(this.#position - width, 2 * width);
+    return around.length <= width || around.includes(0x0a) || around.includes(0x0d);
+  }
+
+  /** Whether the open file still has the bytes that were read. A change far from its end may be noticed late. */
+  async #isUnchanged(stats: Stats): Promise<boolean> {
+    const tail = this.#tail;
+    if (!tail.equals(await this.#bytesAt(this.#position - tail.length, tail.length))) return false;
+    const { end, checksum } = this.#splitter.prefix;
+    if (versionOf(stats) === this.#checked || end > this.#allowance) return true;
+    this.#checked = versionOf(stats);
+    this.#allowance = 0;
+    return (await this.#checksumAt(end)) === checksum;
   }
 
   async #bytesAt(position: number, length: number): Promise<Buffer> {

@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import { parse } from 'csv-parse/sync';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -7,7 +8,12 @@ import { type Line, LineSplitter, type TextConfig } from './lines.ts';
 const defaults = { encoding: 'UTF-8', 'line.max.bytes': 1_000 } as const;
 
 function linesOf(bytes: Buffer, config: Partial<TextConfig> = {}, size = bytes.length, from = 0): Line[] {
-  const splitter = new LineSplitter({ ...defaults, ...config }, from, bytes.subarray(0, from));
+  const splitter = new LineSplitter(
+    { ...defaults, ...config },
+    from,
+    bytes.subarray(0, from),
+    crc32(bytes.subarray(0, from)),
+  );
   const lines: Line[] = [];
   for (let at = from; at < bytes.length; at += size) lines.push(...splitter.push(bytes.subarray(at, at + size)));
   return [...lines, ...splitter.end()];
@@ -39,6 +45,7 @@ describe('lines', () => {
         if (expected.at(-1) === '') expected.pop();
         const lines = linesOf(encode(text), {}, size);
         expect(lines.map((line) => line.text)).toEqual(expected);
+        for (const { end, checksum } of lines) expect(checksum).toBe(crc32(encode(text).subarray(0, end)));
         for (const [i, { end }] of lines.entries())
           expect(linesOf(encode(text), {}, size, end)).toEqual(lines.slice(i + 1));
       }),

@@ -1,6 +1,6 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { sslSettings } from '@naru/config';
-import type { TaskContext } from '../../api/connector.ts';
+import type { TaskClock, TaskContext } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings, Properties } from '../../api/plugin.ts';
 import { problemOf } from '../../data/values.ts';
@@ -47,11 +47,13 @@ export class Endpoint {
   readonly #client: HttpClient;
   readonly #headers: Record<string, string> = {};
   readonly #signal: AbortSignal;
+  readonly #clock: TaskClock;
 
-  constructor({ config, properties, signal }: TaskContext<Config>) {
+  constructor({ config, properties, signal, clock }: TaskContext<Config>) {
     const { 'http.user': user, 'http.password': password = '', 'http.bearer.token': token } = config;
     this.#client = new HttpClient({ ssl: config, timeoutMs: config['http.timeout.ms'] });
     this.#signal = signal;
+    this.#clock = clock;
     if (user) this.#headers.authorization = basicAuthorization(user, password);
     if (token) this.#headers.authorization = `Bearer ${token}`;
     for (const [name, value] of headersOf(properties)) this.#headers[name.toLowerCase()] = value;
@@ -64,7 +66,7 @@ export class Endpoint {
     expected: readonly number[] = [],
   ): Promise<HttpResponse> {
     const url = new URL(address);
-    if (Date.now() < this.retryAtMs) {
+    if (this.#clock.wallMs() < this.retryAtMs) {
       throw new RetriableError(`${url.host} has asked for a pause until ${new Date(this.retryAtMs).toISOString()}`);
     }
     const headers = { ...request.headers, ...this.#headers };
@@ -77,8 +79,8 @@ export class Endpoint {
       throw new ConnectError(`${message}: check 'http.url', the credentials and the headers`);
     }
     const after = response.headers['retry-after'] ?? '';
-    const pauseMs = /^\d+$/.test(after) ? Number(after) * 1_000 : Date.parse(after) - Date.now();
-    if (pauseMs > 0) this.retryAtMs = Date.now() + Math.min(pauseMs, retryAfterMsMax);
+    const pauseMs = /^\d+$/.test(after) ? Number(after) * 1_000 : Date.parse(after) - this.#clock.wallMs();
+    if (pauseMs > 0) this.retryAtMs = this.#clock.wallMs() + Math.min(pauseMs, retryAfterMsMax);
     throw new RetriableError(message);
   }
 

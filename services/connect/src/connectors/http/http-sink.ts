@@ -27,6 +27,12 @@ const settings = {
     doc: 'Whether a body is the value of one record, a JSON array of values, or one JSON value on each line.',
   },
   'batch.size': { type: 'int', default: 500, min: 1, doc: 'The maximum number of records in an array or in lines.' },
+  'http.record.error.statuses': {
+    type: 'list',
+    refuse: (list: readonly string[]) =>
+      list.every((one) => /^4\d\d$/.test(one)) ? undefined : 'list statuses such as 400',
+    doc: `The statuses that blame a record. The default is 400, 409, 413 and 422, and with \${key} also 404, 410 and 414.`,
+  },
   ...endpointSettings,
 } as const satisfies PluginSettings;
 
@@ -50,14 +56,15 @@ class HttpSinkTask implements SinkTask {
   readonly #context: Context;
   readonly #endpoint: Endpoint;
   /** The statuses that blame the records instead of the configuration or the server. */
-  readonly #refusals = [400, 409, 413, 422];
+  readonly #refusals: readonly number[];
   /** The records that a repeated `put` need not send again. */
   readonly #done = new WeakSet<SinkRecord>();
 
   constructor(context: Context) {
     this.#context = context;
     this.#endpoint = new Endpoint(context);
-    if (placeholdersOf(context.config['http.url']).includes('key')) this.#refusals.push(404, 410, 414);
+    const ofKey = placeholdersOf(context.config['http.url']).includes('key') ? [404, 410, 414] : [];
+    this.#refusals = context.config['http.record.error.statuses']?.map(Number) ?? [400, 409, 413, 422, ...ofKey];
   }
 
   async put(records: readonly SinkRecord[]): Promise<void> {

@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { type SourceConnector, type SourceContext, type SourceItem, source } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
@@ -42,7 +41,7 @@ function hasOffsets(config: Config): boolean {
 }
 
 async function* read(context: SourceContext<Config>): AsyncGenerator<SourceItem[]> {
-  const { config, offsets, errors, signal } = context;
+  const { config, offsets, errors, clock } = context;
   const endpoint = new Endpoint(context);
   let offset = offsets.get(partition)?.offset?.toString();
   try {
@@ -51,7 +50,7 @@ async function* read(context: SourceContext<Config>): AsyncGenerator<SourceItem[
       const url = fillTemplate(config['http.url'], () => previous ?? config['http.initial.offset']);
       const { body } = await endpoint.call(url).catch(async (error) => {
         // The restarted task would not know of the pause that the server has asked for.
-        await delay(Math.max(0, endpoint.retryAtMs - Date.now()), undefined, { signal });
+        await clock.sleep(Math.max(0, endpoint.retryAtMs - clock.wallMs()));
         throw error;
       });
       let records: BodyRecord[] = [];
@@ -63,7 +62,7 @@ async function* read(context: SourceContext<Config>): AsyncGenerator<SourceItem[
         errors.report(error);
       }
       yield offset === undefined || offset === previous ? records : [...records, { partition, offset: { offset } }];
-      if (offset === previous) await delay(config['poll.interval.ms'], undefined, { signal });
+      if (offset === previous) await clock.sleep(config['poll.interval.ms']);
     }
   } finally {
     endpoint.close();

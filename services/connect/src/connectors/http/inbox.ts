@@ -1,5 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { HttpError } from '@naru/http';
+import type { TaskClock } from '../../api/connector.ts';
 import type { SourceRecord } from '../../api/record.ts';
 
 /** What has become of the records of a request. Transforms and `errors.tolerance` can skip records. */
@@ -12,11 +13,13 @@ export interface Receipt {
 export class Inbox {
   readonly #requestsMax: number;
   readonly #timeoutMs: number;
+  readonly #clock: TaskClock;
   readonly #queued = new Set<readonly SourceRecord[]>();
   readonly #events = new EventEmitter();
   #requests = 0;
 
-  constructor(requestsMax: number, timeoutMs: number) {
+  constructor(requestsMax: number, timeoutMs: number, clock: TaskClock) {
+    this.#clock = clock;
     this.#requestsMax = requestsMax;
     this.#timeoutMs = timeoutMs;
   }
@@ -44,14 +47,14 @@ export class Inbox {
     const receipt = { written: 0, skipped: 0 };
     if (records.length === 0) return Promise.resolve(receipt);
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
+      const timer = this.#clock.after(this.#timeoutMs, () => {
         this.#queued.delete(batch);
         reject(unavailable('the records were not acknowledged in time'));
-      }, this.#timeoutMs).unref();
+      });
       const onWritten: SourceRecord['onWritten'] = (written) => {
         receipt[written === undefined ? 'skipped' : 'written']++;
         if (receipt.written + receipt.skipped < records.length) return;
-        clearTimeout(timer);
+        timer.cancel();
         resolve(receipt);
       };
       const batch = records.map((record) => ({ ...record, onWritten }));

@@ -64,8 +64,8 @@ export const WebhookSource: SourceConnector = source({
     properties['transaction.boundary']?.toLowerCase() === 'interval'
       ? { 'transaction.boundary': 'each sender would wait for the end of the interval: use poll' }
       : {},
-  async *read({ config, properties, log, signal }) {
-    const inbox = new Inbox(config['webhook.max.pending.requests'], config['webhook.timeout.ms']);
+  async *read({ config, properties, log, signal, clock }) {
+    const inbox = new Inbox(config['webhook.max.pending.requests'], config['webhook.timeout.ms'], clock);
     const { timers } = createNodeRuntime();
     const server = await RestServer.listen({ values: config, properties, defaultPort: 0, logger: log, timers });
     const handle = async (request: HttpRequest) => ({

@@ -12,16 +12,13 @@ import type { Properties } from '../../api/plugin.ts';
 import { problemOf } from '../../data/values.ts';
 import { byteConverters, type FlowConfig, matcher } from './settings.ts';
 
-const internalTopic = /^__|^(mm2|mirror)-.*internal$|.checkpoints.internal$/;
+export const internalTopic: RegExp = /^__|^(mm2|mirror)-.*internal$|.checkpoints.internal$/;
 
 /** What the definitions of the two connectors of a mirror have in common. */
 export const flowDefinition = {
   defaults: byteConverters,
   prefixes: ['source.cluster.', 'source.consumer.', 'source.admin.', 'target.cluster.'],
   unsupported: {
-    'topics.blacklist': "use 'topics.exclude'",
-    'groups.blacklist': "use 'groups.exclude'",
-    'config.properties.blacklist': "use 'config.properties.exclude'",
     'topic.filter.class': "use 'topics' and 'topics.exclude'",
     'group.filter.class': "use 'groups' and 'groups.exclude'",
     'config.property.filter.class': "use 'config.properties.exclude'",

@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { type GroupOffset, type TopicPartition, UnknownMemberIdError } from '@naru/client';
 import { type SourceConnector, type SourceContext, type SourceItem, source } from '../../api/connector.ts';
 import { partitionKey } from '../../api/partition-key.ts';
@@ -34,6 +33,7 @@ type Context = SourceContext<PluginConfig<typeof settings>>;
 export const MirrorCheckpoint: SourceConnector = source({
   ...flowDefinition,
   config: settings,
+  renamed: { 'topics.blacklist': 'topics.exclude', 'groups.blacklist': 'groups.exclude' },
   async *read(context) {
     yield* new CheckpointTask(await Flow.open(context), context).read();
   },
@@ -66,12 +66,12 @@ class CheckpointTask {
   }
 
   async *read(): AsyncGenerator<SourceItem[]> {
-    const { config, signal, log, requestCommit } = this.#context;
+    const { config, clock, log, requestCommit } = this.#context;
     const { source: origin, target } = this.#flow;
     const isSelected = matcher(config.groups, config['groups.exclude']);
     const pause = Math.min(config['emit.checkpoints.interval.seconds'], config['sync.group.offsets.interval.seconds']);
     await ensureInternalTopic(target, this.#topic, config['checkpoints.topic.replication.factor']);
-    for (; ; await delay(pause * 1_000, undefined, { signal })) {
+    for (; ; await clock.sleep(pause * 1_000)) {
       const pairs = await this.#flow.pairs(await this.#flow.selectedTopics());
       if (pairs.size === 0 || (await existingTopics(target, [this.#syncs.topic])).size === 0) {
         log.warn({}, 'nothing is copied yet: a MirrorSource needs the same alias, topics and replication policy');

@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { type SourceConnector, source } from '../../api/connector.ts';
 import { encodeKey, encodeValue, ensureInternalTopic } from './internal-topics.ts';
 import { aliasSettings, byteConverters, replicas, seconds } from './settings.ts';
@@ -18,12 +17,12 @@ export const MirrorHeartbeat: SourceConnector = source({
     'heartbeats.topic.replication.factor': { ...replicas, doc: 'The replication factor of the topic heartbeats.' },
   },
   defaults: byteConverters,
-  async *read({ config, client, signal }) {
+  async *read({ config, client, clock }) {
     if (!config['emit.heartbeats.enabled']) return;
     await ensureInternalTopic(client.admin(), topic, config['heartbeats.topic.replication.factor']);
     const key = encodeKey(config['source.cluster.alias'], config['target.cluster.alias']);
-    for (; ; await delay(config['emit.heartbeats.interval.seconds'] * 1_000, undefined, { signal })) {
-      yield { topic, key, value: encodeValue(BigInt(Date.now())) };
+    for (; ; await clock.sleep(config['emit.heartbeats.interval.seconds'] * 1_000)) {
+      yield { topic, key, value: encodeValue(BigInt(clock.wallMs())) };
     }
   },
 });

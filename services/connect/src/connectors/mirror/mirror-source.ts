@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
-import { type SourceConnector, type SourceContext, source } from '../../api/connector.ts';
+import { type SourceConnector, type SourceContext, source, type TaskClock } from '../../api/connector.ts';
 import { partitionKey } from '../../api/partition-key.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import type { SourceRecord } from '../../api/record.ts';
@@ -48,6 +47,7 @@ const pollMs = 250;
 export const MirrorSource: SourceConnector = source({
   ...flowDefinition,
   config: settings,
+  renamed: { 'topics.blacklist': 'topics.exclude', 'config.properties.blacklist': 'config.properties.exclude' },
   tasks: (_, max) => Array.from({ length: max }, () => ({})),
   supportsExactlyOnce: (config) => config['source.consumer.isolation.level'] === 'read_committed',
   async *read(context) {
@@ -63,6 +63,8 @@ interface Copy {
   readonly sync: OffsetSync;
   /** The offset after the last record that this task has read. */
   next?: bigint;
+  /** Whether the task has copied an earlier topic of this name. */
+  readonly isSuccessor: boolean;
 }
 
 class MirrorTask {
@@ -90,20 +92,20 @@ class MirrorTask {
   }
 
   async *read(): AsyncGenerator<SourceRecord[]> {
-    const { config, signal, log } = this.#context;
+    const { config, signal, clock, log } = this.#context;
     await ensureInternalTopic(this.#flow.target, this.#syncs.topic, config['offset-syncs.topic.replication.factor']);
     await this.#syncs.load();
     const refreshSeconds = config['refresh.topics.enabled'] ? config['refresh.topics.interval.seconds'] : Infinity;
     const duties = [
-      every(refreshSeconds, () => this.#refresh()),
-      every(config['sync.topic.configs.interval.seconds'], () => this.#copySettings()),
-      every(config['emit.offset-syncs.interval.seconds'], () => this.#syncs.store()),
-      every(1, () => this.#reportLag()),
+      every(clock, refreshSeconds, () => this.#refresh()),
+      every(clock, config['sync.topic.configs.interval.seconds'], () => this.#copySettings()),
+      every(clock, config['emit.offset-syncs.interval.seconds'], () => this.#syncs.store()),
+      every(clock, 1, () => this.#reportLag()),
     ];
     try {
       for (;;) {
         for (const duty of duties) await duty();
-        if (this.#consumer.assignment().length === 0) await delay(pollMs, undefined, { signal });
+        if (this.#consumer.assignment().length === 0) await clock.sleep(pollMs);
         else yield (await this.#consumer.poll(pollMs, { signal })).map((record) => this.#copyOf(record));
       }
     } finally {
@@ -154,7 +156,9 @@ class MirrorTask {
         const key = partitionKey(from);
         const known = this.#copies.get(key);
         const copy =
-          known?.pair.topicIds === pair.topicIds ? known : { from, pair, sync: this.#syncs.of(pair, partition) };
+          known?.pair.topicIds === pair.topicIds
+            ? known
+            : { from, pair, sync: this.#syncs.of(pair, partition), isSuccessor: known !== undefined };
         this.#copies.set(key, copy);
         assigned.push(from);
         if (copy !== known || !before.has(key)) added.push(copy);
@@ -162,6 +166,7 @@ class MirrorTask {
     }
     this.#consumer.assign(assigned);
     await this.#seek(added);
+    await this.#topics.copySettings([...new Set(added.map(({ from }) => from.topic))], 'limits');
     // A client may have caused the brokers to create the copy with their default retention.
     await this.#copySettings(added.map(({ from }) => from));
   }
@@ -172,12 +177,13 @@ class MirrorTask {
     const startOf = await offsetsAt(this.#flow.source, partitions, 'earliest');
     const endOf = await offsetsAt(this.#flow.source, partitions, 'latest');
     const firstOf = config['source.consumer.auto.offset.reset'] === 'latest' ? endOf : startOf;
-    for (const { from, pair, next } of copies) {
+    for (const { from, pair, next, isSuccessor } of copies) {
       const { offset, topicIds = pair.topicIds } = offsets.get(from) ?? {};
       const wanted = next ?? (offset === undefined || offset === null ? firstOf(from) : BigInt(offset) + 1n);
       const [start, end] = [startOf(from), endOf(from)];
       let problem: string | undefined;
-      if (next === undefined && topicIds !== pair.topicIds) problem = 'the topic or its copy was created again';
+      if (next === undefined && (isSuccessor || topicIds !== pair.topicIds))
+        problem = 'the topic or its copy was created again';
       else if (wanted < start)
         problem = `the source deleted offsets ${wanted} to ${start - 1n} before they were copied`;
       else if (wanted > end) problem = `the source was truncated from offset ${wanted} to ${end}`;
@@ -189,7 +195,10 @@ class MirrorTask {
   async #copySettings(partitions = this.#consumer.assignment()): Promise<void> {
     if (!this.#context.config['sync.topic.configs.enabled']) return;
     const firsts = partitions.filter(({ partition }) => partition === 0);
-    await this.#topics.copySettings(firsts.map(({ topic }) => topic));
+    await this.#topics.copySettings(
+      firsts.map(({ topic }) => topic),
+      'all',
+    );
   }
 
   /** The lag is NaN until it is known for all partitions, so that 0 always means that the task has caught up. */
@@ -201,11 +210,11 @@ class MirrorTask {
 }
 
 /** Returns a function that runs the action at its first call, and then at most once in each interval. */
-function every(intervalSeconds: number, action: () => unknown): () => Promise<void> {
+function every(clock: TaskClock, intervalSeconds: number, action: () => unknown): () => Promise<void> {
   let dueMs = 0;
   return async () => {
-    if (performance.now() < dueMs) return;
+    if (clock.monotonicMs() < dueMs) return;
     await action();
-    dueMs = performance.now() + intervalSeconds * 1_000;
+    dueMs = clock.monotonicMs() + intervalSeconds * 1_000;
   };
 }

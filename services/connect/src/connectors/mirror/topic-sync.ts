@@ -1,8 +1,8 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { type Admin, type ConfigEntry, InvalidConfigError, type TopicDescription } from '@naru/client';
 import type { TaskContext } from '../../api/connector.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import { existingTopics, type Flow, type TopicPair } from './flow.ts';
+import { keepsLess, retentionSettings } from './retention.ts';
 import { matcher, patterns, replicas } from './settings.ts';
 
 export const topicSyncSettings = {
@@ -20,12 +20,25 @@ export const topicSyncSettings = {
   'use.defaults.from': {
     type: 'string',
     oneOf: ['source', 'target'],
-    default: 'target',
-    doc: 'The cluster whose defaults apply to settings that neither the source topic nor its brokers set.',
+    doc: "The cluster whose defaults apply to a copy. If unset, the target's apply unless they would keep fewer records.",
+  },
+  'sync.retention.bytes.enabled': {
+    type: 'boolean',
+    default: true,
+    doc: 'With false, copies have no retention.bytes. A copy that is compressed less reaches that limit earlier.',
   },
 } as const satisfies PluginSettings;
 
 type Context = TaskContext<PluginConfig<typeof topicSyncSettings>>;
+
+/** Kafka reports even the values of broker settings such as `log.retention.hours` as defaults. */
+const limits = [
+  ...retentionSettings,
+  'segment.ms',
+  'segment.bytes',
+  'max.message.bytes',
+  'message.timestamp.after.max.ms',
+];
 
 /** Gives the target the topics, partitions and settings of the source. Several tasks may do so at the same time. */
 export class TopicSync {
@@ -41,7 +54,7 @@ export class TopicSync {
 
   /** Creates the missing topics and partitions, and waits until the brokers know them. */
   async create(topics: readonly TopicDescription[]): Promise<Iterable<TopicPair>> {
-    for (; ; await delay(100, undefined, { signal: this.#context.signal })) {
+    for (; ; await this.#context.clock.sleep(100)) {
       const pairs = await this.#flow.pairs(topics);
       const incomplete = topics.filter(({ name, partitions }) => pairs.get(name)?.partitions !== partitions.length);
       if (incomplete.length === 0) return pairs.values();
@@ -52,18 +65,26 @@ export class TopicSync {
     }
   }
 
-  /** Copies the changed settings one by one, so that a refused setting does not hold back the others. */
-  async copySettings(topics: readonly string[]): Promise<void> {
+  /**
+   * Copies the changed settings one by one, so that a refused setting does not hold back the others. With the scope
+   * `limits`, it only raises the defaults of the target that would lose records.
+   */
+  async copySettings(topics: readonly string[], scope: 'all' | 'limits'): Promise<void> {
     const { source, target } = this.#flow;
     const names = topics.map((topic) => this.#flow.targetName(topic));
     const copies = await settingsOf(target, names);
     for (const [topic, entries] of await settingsOf(source, topics)) {
       const resource = { type: 'topic', name: this.#flow.targetName(topic) } as const;
-      const overrides = copies.get(resource.name)?.filter((entry) => entry.source === 'dynamic-topic');
       const wanted = this.#wanted(entries);
-      for (const { name } of entries.filter((entry) => this.#isCopied(entry.name))) {
-        const value = wanted[name];
-        if (value === overrides?.find((entry) => entry.name === name)?.value) continue;
+      for (const { name, value: original } of entries.filter((entry) => this.#isCopied(entry.name))) {
+        const current = copies.get(resource.name)?.find((entry) => entry.name === name);
+        const override = current?.source === 'dynamic-topic' ? current.value : undefined;
+        const isLimit = limits.includes(name) && this.#context.config['use.defaults.from'] !== 'target';
+        const isRaised = isLimit && original !== undefined && keepsLess(name, current?.value ?? original, original);
+        if (scope === 'limits' && (override !== undefined || !isRaised)) continue;
+        // Removing the override of a limit would expose the copy to a default that may be lower.
+        const value = wanted[name] ?? (isRaised || (isLimit && override !== undefined) ? original : undefined);
+        if (value === override) continue;
         const change = value === undefined ? { remove: [name] } : { set: { [name]: value } };
         await this.#accepts(resource.name, name, target.incrementalAlterConfigs([{ resource, ...change }]).orThrow());
       }
@@ -86,6 +107,12 @@ export class TopicSync {
       await create(configs);
     });
     log.info({ topic: name, partitions }, 'created the copy of a topic');
+    if (Number(configs['retention.bytes']) >= 0) {
+      log.warn(
+        { topic: name },
+        'the copy may reach retention.bytes before its source: see sync.retention.bytes.enabled',
+      );
+    }
   }
 
   async #addPartitions(topic: string, count: number): Promise<void> {
@@ -101,7 +128,10 @@ export class TopicSync {
     const copied = entries.filter(
       ({ name, source }) => this.#isCopied(name) && (copiesDefaults || source !== 'default'),
     );
-    return Object.fromEntries(copied.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]])));
+    const wanted = Object.fromEntries(
+      copied.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]])),
+    );
+    return this.#context.config['sync.retention.bytes.enabled'] ? wanted : { ...wanted, 'retention.bytes': '-1' };
   }
 
   async #accepts(topic: string, setting: string, request: Promise<unknown>): Promise<boolean> {

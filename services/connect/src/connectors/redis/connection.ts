@@ -46,6 +46,11 @@ export class Connection {
     this.#signal = signal;
   }
 
+  /** Reports a missing driver before the first record arrives. */
+  async prepare(): Promise<void> {
+    await loadDriver('ioredis');
+  }
+
   /** Runs commands. Throws a `RetriableError` if the server is unavailable. */
   async run<T>(commands: (redis: Redis) => Promise<T>): Promise<T> {
     const isConnected = this.#redis?.status === 'ready';

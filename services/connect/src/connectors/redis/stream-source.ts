@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { crc32 } from 'node:zlib';
 import { type SourceConnector, type SourceItem, source } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import type { Schema } from '../../data/schema.ts';
@@ -49,6 +50,7 @@ export const RedisStreamSource: SourceConnector = source({
     const [partition, topic] = [{ stream }, topicOf(config)];
     const connection = new Connection(config, signal);
     let id = String(offsets.get(partition)?.offset ?? config['redis.stream.offset']);
+    let checksum = offsets.get(partition)?.__crc;
     let hasWarned = false;
     try {
       if (id === '$') {
@@ -62,6 +64,12 @@ export const RedisStreamSource: SourceConnector = source({
         const reply = await connection.run((redis) =>
           redis.xreadBuffer('COUNT', count, 'BLOCK', blockMs, 'STREAMS', stream, id),
         );
+        if (checksum !== undefined && (await isReplaced(connection, stream, id, checksum))) {
+          log.warn({ stream, id }, 'the stream was created again, and is read from its beginning');
+          [id, checksum] = ['0-0', undefined];
+          yield { partition, offset: { offset: id } };
+          continue;
+        }
         if (reply !== null && id !== '0-0' && !hasWarned && (await isTrimmed(connection, stream, id))) {
           log.warn({ stream, id }, "the stream was trimmed beyond the connector's offset, so entries may be missing");
           hasWarned = true;
@@ -69,8 +77,9 @@ export const RedisStreamSource: SourceConnector = source({
         const items: SourceItem[] = [];
         for (const [entry, fields] of reply?.[0]?.[1] ?? []) {
           id = String(entry);
-          const position = { partition, offset: { offset: id } };
           const body = bodyOf(fields, encoding);
+          checksum = checksumOf(fields);
+          const position = { partition, offset: { offset: id, __crc: checksum } };
           if (body === undefined) {
             yield items.splice(0);
             errors.report(new DataError(`the entry ${id} is not UTF-8: set redis.stream.encoding=base64`));
@@ -87,6 +96,24 @@ export const RedisStreamSource: SourceConnector = source({
     }
   },
 });
+
+function checksumOf(fields: readonly Buffer[]): number {
+  return fields.reduce((sum, field) => (field.length === 0 ? sum : crc32(field, sum)), 0);
+}
+
+/** An application that chooses its own ids can use them again after it has deleted the stream. */
+function isReplaced(connection: Connection, stream: string, id: string, checksum: unknown): Promise<boolean> {
+  const rank = (one: unknown): string => String(one).replace(/\d+/g, (digits) => digits.padStart(20, '0'));
+  return connection.run(async (redis) => {
+    const [entry] = await redis.xrevrangeBuffer(stream, id, '-', 'COUNT', 1);
+    if (entry === undefined) return false;
+    if (String(entry[0]) === id) return checksumOf(entry[1]) !== checksum;
+    // The entry is gone although older ones remain. Redis 7 knows whether it may have been deleted singly.
+    const info = (await redis.xinfo('STREAM', stream)) as unknown[];
+    const limits = ['last-generated-id', 'max-deleted-entry-id'].filter((name) => info.includes(name));
+    return limits.some((name) => rank(info[info.indexOf(name) + 1]) < rank(id));
+  });
+}
 
 /** Ids are not consecutive, so the only sign of a gap is that no entry up to the offset remains. */
 async function isTrimmed(connection: Connection, stream: string, id: string): Promise<boolean> {

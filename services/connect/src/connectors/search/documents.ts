@@ -3,8 +3,9 @@ import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
 import { jsonText, parseJson } from '../../data/json.ts';
 import { logicalTypes, type Schema, type SchemaType } from '../../data/schema.ts';
-import { bufferOf, isFields, mismatch } from '../../data/values.ts';
+import { bufferOf, type Fields, isFields, mismatch } from '../../data/values.ts';
 import { keyBytes } from '../key-bytes.ts';
+import type { UnavailableValues } from '../unavailable-values.ts';
 import type { SearchConfig } from './settings.ts';
 
 /** One operation of a bulk request. */
@@ -12,6 +13,8 @@ export interface Action {
   readonly record: SinkRecord;
   readonly index: string;
   readonly lines: string;
+  /** Whether the document lacks values that the server is expected to have. */
+  readonly isPartial?: boolean;
 }
 
 /** An empty or longer id would make the server refuse the whole request. */
@@ -21,7 +24,12 @@ const idBytesMax = 512;
  * Returns the operation for a record, or undefined if it needs none. `part` counts the earlier records that a transform
  * has made of the same record. Throws a `DataError`.
  */
-export function actionOf(record: SinkRecord, part: number, config: SearchConfig): Action | undefined {
+export function actionOf(
+  record: SinkRecord,
+  part: number,
+  config: SearchConfig,
+  unavailable: UnavailableValues,
+): Action | undefined {
   const { topic, partition, offset } = record.origin;
   const ignoresKey = config['key.ignore'] || config['topic.key.ignore'].includes(record.topic);
   const onNull = config['behavior.on.null.values'];
@@ -29,7 +37,8 @@ export function actionOf(record: SinkRecord, part: number, config: SearchConfig)
     if (onNull === 'fail') throw new DataError('the record is a tombstone: set behavior.on.null.values');
     if (onNull === 'ignore' || ignoresKey) return undefined;
   }
-  const index = indexOf(record.topic);
+  const pair = config['topic.index.map'].find((one) => one.split(':', 1)[0]?.trim() === record.topic);
+  const index = indexOf(pair?.split(':')[1]?.trim() ?? record.topic);
   const id = ignoresKey ? `${topic}+${partition}+${offset}${part === 0 ? '' : `+${part}`}` : idOf(record.key);
   const isUpsert = config['write.method'] === 'upsert';
   // An equal version must be accepted, because the parts of a record have the same offset.
@@ -37,11 +46,14 @@ export function actionOf(record: SinkRecord, part: number, config: SearchConfig)
   const version = isVersioned ? { version: offset, version_type: 'external_gte' } : {};
   const target = jsonText({ _index: index, _id: id, ...version });
   if (record.value === null) return { record, index, lines: `{"delete":${target}}\n` };
-  const document = documentOf(record.value);
+  const fields = documentOf(record.value);
+  const isPartial = !ignoresKey && unavailable.find(fields) !== undefined;
+  if (isPartial && !isUpsert) unavailable.refuse(fields, 'set write.method=upsert');
+  const document = jsonText(isPartial ? unavailable.without(fields) : fields);
   const lines = isUpsert
     ? `{"update":${target}}\n{"doc":${document},"doc_as_upsert":true}\n`
     : `{"index":${target}}\n${document}\n`;
-  return { record, index, lines };
+  return { record, index, lines, isPartial };
 }
 
 /** Refuses names that the server would read as a pattern, a list or an expression, or that are reserved for itself. */
@@ -59,10 +71,10 @@ function idOf(key: unknown): string {
   throw new DataError(`the key must have 1 to ${idBytesMax} bytes to be the id of a document: set key.ignore=true`);
 }
 
-function documentOf(value: unknown): string {
+function documentOf(value: unknown): Fields {
   const text = value instanceof Uint8Array ? bufferOf(value).toString() : value;
   const document = typeof text === 'string' ? parseJson(text, true) : text;
-  if (isFields(document)) return jsonText(document);
+  if (isFields(document)) return document;
   throw mismatch('', 'an object', document);
 }
 

@@ -13,16 +13,26 @@ interface Result {
   readonly error?: Failure | undefined;
 }
 
-/** An operation that the server has not applied, and that a retry would not change. */
+/** An operation that the server has not applied in full, and that a retry would not change. */
 export interface Refusal {
   readonly action: Action;
-  /** The document has a later version. Otherwise the record is at fault. */
-  readonly isOutdated: boolean;
+  /** The record is at fault, the document has a later version, or a partial document had no predecessor. */
+  readonly kind: 'invalid' | 'outdated' | 'incomplete';
   readonly reason: string;
 }
 
 /** The server reports these states of an index with a status below 500, although they are not a fault of the record. */
-const unavailable = /^(index_closed|cluster_block|validation)_exception$/;
+const unavailable = /^(index_closed|cluster_block|validation)_exception|^illegal_argument_exception: .*shards open/;
+/** The faults of a document. Status 400 and `illegal_argument_exception` also stand for many faults of the cluster. */
+const ofDocument = [
+  /^(mapper_parsing|document_parsing|strict_dynamic_mapping|x_content_parse|json_parse|not_x_content)_exception/,
+  /^illegal_argument_exception: (mapper \[|can't merge|failed to parse|Document contains|DocValuesField|Limit of mapping depth|(object )?field )/,
+];
+/** Newer servers report a full mapping as an error of parsing. */
+const fullMapping = /Limit of (total|nested) fields/;
+
+/** The statuses of a request about a mapping after which documents can still be written. */
+const optional = [400, 403, 404, 405];
 
 /** The part of the REST API that OpenSearch and Elasticsearch have in common. */
 export class SearchClient {
@@ -55,7 +65,7 @@ export class SearchClient {
       const text = actions.map(({ lines }) => lines).join('');
       const { status, body } = await this.#request('POST', path, text, [413]);
       if (status !== 413) return this.#refusalsOf(actions, body.items);
-      if (actions.length === 1) return [{ action: first, isOutdated: false, reason: 'it is too large' }];
+      if (actions.length === 1) return [{ action: first, kind: 'invalid', reason: 'it is too large' }];
     }
     const half = actions.length >> 1;
     return [...(await this.bulk(actions.slice(0, half))), ...(await this.bulk(actions.slice(half)))];
@@ -64,18 +74,30 @@ export class SearchClient {
   /** Creates the index, and sets its mapping unless it or its template has one. Returns why that failed. */
   async prepare(index: string, mapping: object | undefined): Promise<string | undefined> {
     const name = encodeURIComponent(index);
-    const tolerated = [400, 403, 404];
-    await this.#request('PUT', name, '{}', tolerated);
+    await this.#request('PUT', name, '{}', optional);
     let response = await this.#request(
       'GET',
       `${name}/_mapping?filter_path=*.mappings.properties`,
       undefined,
-      tolerated,
+      optional,
     );
     if (response.status === 200 && Object.keys(response.body).length === 0) {
-      response = await this.#request('PUT', `${name}/_mapping`, JSON.stringify(mapping), tolerated);
+      response = await this.#request('PUT', `${name}/_mapping`, JSON.stringify(mapping), optional);
     }
     return response.status === 200 ? undefined : reasonOf({ ...response.body, status: response.status });
+  }
+
+  /** Returns the `_meta` of the mapping, or undefined if the index is missing, forbidden, or an alias of several. */
+  async metaOf(index: string): Promise<Record<string, unknown> | undefined> {
+    const path = `${encodeURIComponent(index)}/_mapping`;
+    const { status, body } = await this.#request('GET', path, undefined, optional);
+    const [first, second] = Object.values(body) as ({ mappings?: { _meta?: object } } | null)[];
+    return status === 200 && first?.mappings && second === undefined ? { ...first.mappings._meta } : undefined;
+  }
+
+  async setMeta(index: string, _meta: object): Promise<boolean> {
+    const path = `${encodeURIComponent(index)}/_mapping`;
+    return (await this.#request('PUT', path, JSON.stringify({ _meta }), optional)).status === 200;
   }
 
   close(): void {
@@ -83,16 +105,18 @@ export class SearchClient {
   }
 
   #refusalsOf(actions: readonly Action[], items: unknown): Refusal[] {
-    return actions.flatMap((action, position) => {
+    return actions.flatMap((action, position): Refusal[] => {
       const [result] = Object.values<Result>((Array.isArray(items) && items[position]) || {});
       if (typeof result?.status !== 'number') {
         throw new ConnectError('the response is not that of OpenSearch or Elasticsearch: check connection.url');
       }
       const { status, error } = result;
+      if (status === 201 && action.isPartial) return [{ action, kind: 'incomplete', reason: '' }];
       if (error === undefined || (status === 404 && action.record.value === null)) return [];
       const isOutdated = status === 409 && this.#config['write.method'] === 'insert';
-      const isInvalid = status === 400 && !unavailable.test(error.type ?? '');
-      if (isOutdated || isInvalid) return [{ action, isOutdated, reason: reasonOf(result) }];
+      const reason = reasonOf(result);
+      const isInvalid = status === 400 && ofDocument.some((one) => one.test(reason)) && !fullMapping.test(reason);
+      if (isOutdated || isInvalid) return [{ action, kind: isOutdated ? 'outdated' : 'invalid', reason }];
       throw errorOf(`the index ${action.index}`, result);
     });
   }
@@ -129,8 +153,10 @@ function reasonOf({ status, error }: Result): string {
 }
 
 function errorOf(subject: string, result: Result): Error {
-  const { status, error } = result;
-  const isTransient = status >= 500 || [408, 409, 429].includes(status) || unavailable.test(error?.type ?? '');
-  const fix = status === 401 ? '; check connection.username and connection.password' : '';
+  const { status } = result;
+  const isTransient = status >= 500 || [408, 409, 429].includes(status) || unavailable.test(reasonOf(result));
+  let fix = status === 401 ? '; check connection.username and connection.password' : '';
+  if (/data.?stream/.test(reasonOf(result)))
+    fix = '; data streams are not supported, so name an index in topic.index.map';
   return new (isTransient ? RetriableError : ConnectError)(`${subject} refuses the request: ${reasonOf(result)}${fix}`);
 }

@@ -1,7 +1,15 @@
-import { type SinkConnector, type SinkContext, type SinkTask, sink } from '../../api/connector.ts';
+import {
+  type AssignedPartition,
+  type SinkConnector,
+  type SinkContext,
+  type SinkTask,
+  sink,
+} from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
+import { UnavailableValues } from '../unavailable-values.ts';
 import { type Action, actionOf, mappingOf } from './documents.ts';
+import { IndexOrigins, indexesMax } from './index-origins.ts';
 import { type Refusal, SearchClient } from './search-client.ts';
 import { type SearchConfig, searchSettings } from './settings.ts';
 
@@ -11,12 +19,10 @@ export const SearchSink: SinkConnector = sink({
   unsupported: {
     'data.stream.': 'data streams are not supported, so write to an index or an alias',
     'external.version.header': 'the version of a document is the offset of its record',
-    'index.write.method': 'use write.method',
     'kerberos.': 'use basic authentication, an API key or a client certificate',
     'proxy.': 'the connector connects directly, so set connection.url to a reverse proxy',
-    'topic.index.map': 'rename the topic with the transform RegexRouter',
-    'topic.to.external.resource.mapping': 'rename the topic with the transform RegexRouter',
   },
+  renamed: { 'index.write.method': 'write.method', 'topic.to.external.resource.mapping': 'topic.index.map' },
   validate({ 'connection.url': urls, 'elastic.security.protocol': protocol }) {
     const schemes = protocol === 'SSL' ? ['https'] : ['http', 'https'];
     const isValid = (url: string): boolean =>
@@ -27,18 +33,27 @@ export const SearchSink: SinkConnector = sink({
   start: (context) => new SearchTask(context),
 });
 
-/** A transform that routes by time creates new indexes without end. */
-const preparedMax = 10_000;
-
 class SearchTask implements SinkTask {
+  readonly isRepeatable = true;
   readonly #context: SinkContext<SearchConfig>;
   readonly #client: SearchClient;
   readonly #prepared = new Set<string>();
+  readonly #unavailable: UnavailableValues;
+  readonly #origins: IndexOrigins | undefined;
   #outdated = 0;
 
   constructor(context: SinkContext<SearchConfig>) {
     this.#context = context;
     this.#client = new SearchClient(context.config, context.signal);
+    this.#unavailable = new UnavailableValues(context);
+    const { config, log } = context;
+    const usesOffsets =
+      config['write.method'] === 'insert' || config['key.ignore'] || config['topic.key.ignore'].length > 0;
+    this.#origins = usesOffsets && config['external.version.enable'] ? new IndexOrigins(this.#client, log) : undefined;
+  }
+
+  open(partitions: readonly AssignedPartition[]): void {
+    this.#origins?.open(partitions);
   }
 
   async put(records: readonly SinkRecord[]): Promise<void> {
@@ -48,7 +63,7 @@ class SearchTask implements SinkTask {
     for (const [index, record] of records.entries()) {
       part = records[index - 1]?.origin === record.origin ? part + 1 : 0;
       try {
-        const action = actionOf(record, part, this.#context.config);
+        const action = actionOf(record, part, this.#context.config, this.#unavailable);
         if (action !== undefined) actions.push(action);
       } catch (error) {
         if (!(error instanceof DataError)) throw error;
@@ -56,8 +71,11 @@ class SearchTask implements SinkTask {
       }
     }
     await this.#prepareIndexes(actions);
+    await this.#origins?.check(actions, false);
+    const refusals = await this.#client.bulk(actions);
+    await this.#origins?.check(actions, true);
     // Reporting can fail the task, so the valid records are written first.
-    for (const refusal of await this.#client.bulk(actions)) this.#report(refusal);
+    for (const refusal of refusals) this.#report(refusal);
     for (const [record, error] of invalid) this.#context.errors.report(record, error);
   }
 
@@ -72,16 +90,17 @@ class SearchTask implements SinkTask {
       if (config['schema.ignore'] || config['topic.schema.ignore'].includes(record.topic)) continue;
       const reason = await this.#client.prepare(index, mappingOf(record.valueSchema));
       if (reason !== undefined) log.warn({ index, reason }, 'the mapping was not set, so the server infers it');
-      if (this.#prepared.size === preparedMax) this.#prepared.clear();
+      if (this.#prepared.size === indexesMax) this.#prepared.clear();
       this.#prepared.add(index);
     }
   }
 
-  #report({ action: { index, record }, isOutdated, reason }: Refusal): void {
+  #report({ action: { index, record }, kind, reason }: Refusal): void {
     const { config, errors, log } = this.#context;
     const { topic, partition, offset } = record.origin;
     const fields = { index, topic, partition, offset, reason };
-    if (isOutdated) {
+    if (kind === 'incomplete') this.#unavailable.warnOfMissing(record);
+    else if (kind === 'outdated') {
       this.#context.gauge('outdated_records', ++this.#outdated);
       if (!Number.isInteger(Math.log10(this.#outdated))) return;
       const advice = 'this is normal after a retry; if keys have changed partitions, set external.version.enable=false';

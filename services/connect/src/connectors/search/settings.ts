@@ -1,6 +1,7 @@
 import { sslSettings } from '@naru/config';
 import type { SslValues } from '@naru/runtime/certificates';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
+import { unavailableSettings } from '../unavailable-values.ts';
 
 const tlsPrefix = 'elastic.https.';
 const tlsSettings = Object.fromEntries(Object.entries(sslSettings).map(([key, one]) => [tlsPrefix + key, one])) as {
@@ -16,6 +17,15 @@ export const searchSettings = {
   'connection.username': { type: 'string', doc: 'The user for basic authentication.' },
   'connection.password': { type: 'string', isSecret: true, doc: 'The password for basic authentication.' },
   'connection.api.key': { type: 'string', isSecret: true, doc: 'An encoded API key of Elasticsearch.' },
+  'topic.index.map': {
+    type: 'list',
+    default: [],
+    refuse: (list: readonly string[]) =>
+      list.every((one) => /^[\w.-]+\s*:\s*[^-_+.:\s][^\\/*?"<>|\s#:]*$/.test(one))
+        ? undefined
+        : 'list pairs such as TOPIC:INDEX',
+    doc: 'Pairs TOPIC:INDEX for the topics whose index has another name.',
+  },
   'key.ignore': {
     type: 'boolean',
     default: false,
@@ -69,6 +79,7 @@ export const searchSettings = {
     anyCase: true,
     doc: 'With SSL, only https URLs are accepted. An https URL always uses TLS.',
   },
+  ...unavailableSettings,
   ...tlsSettings,
 } as const satisfies PluginSettings;
 
