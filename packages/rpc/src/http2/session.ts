@@ -41,6 +41,7 @@ const payloadBytes: Readonly<Record<number, number>> = {
   [frameTypes.ping]: 8,
   [frameTypes.windowUpdate]: 4,
 };
+const connectionFrames: readonly number[] = [frameTypes.settings, frameTypes.ping, frameTypes.goaway];
 const noBytes = new Uint8Array(0);
 
 /**
@@ -236,10 +237,12 @@ export class Http2Session implements ConnectionHandler, StreamOwner {
     },
     onControl: (type, flags, id, payload) => {
       this.#checkUnread();
-      if (payload.length !== (payloadBytes[type] ?? payload.length)) {
+      const isAck = (flags & frameFlags.ack) !== 0;
+      if (payload.length !== (type === frameTypes.settings && isAck ? 0 : (payloadBytes[type] ?? payload.length))) {
         throw new Http2Error('frameSizeError', `a frame of type ${type} has ${payload.length} bytes`);
       }
-      const isAck = (flags & frameFlags.ack) !== 0;
+      if (id !== 0 && connectionFrames.includes(type))
+        throw new Http2Error('protocolError', `a frame of type ${type} names stream ${id}`);
       if (type === frameTypes.windowUpdate) this.#growWindow(id, payload.readUInt32BE(0) & int31Max);
       else if (type === frameTypes.reset) this.#receivedReset(id, payload.readUInt32BE(0));
       else if (type === frameTypes.ping && !isAck) this.sendFrame(frameTypes.ping, frameFlags.ack, 0, payload);

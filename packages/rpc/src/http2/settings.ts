@@ -49,6 +49,8 @@ export function updateSettings(before: PeerSettings, payload: Buffer): PeerSetti
     if (id === settingIds.maxConcurrentStreams) settings.concurrentStreamsMax = value;
     else if (id === settingIds.initialWindowSize) settings.streamWindowBytes = value;
     else if (id === settingIds.maxFrameSize) settings.frameBytesMax = value;
+    else if (id === settingIds.enablePush && value > 1)
+      throw new Http2Error('protocolError', `ENABLE_PUSH is ${value}`);
   }
   if (settings.streamWindowBytes > int31Max) throw new Http2Error('flowControlError', 'the window is too large');
   if (settings.frameBytesMax < initialFrameBytesMax || settings.frameBytesMax > 0xff_ffff) {
