@@ -168,3 +168,20 @@ describe('reads from a new topic that arrive before its leader is ready', () => 
     expect(clock.monotonicMs() - startMs).toBeLessThan(leadershipWaitMsMax + 200);
   });
 });
+
+test.each([1, 2, 3])(
+  'the latest offset of a new topic excludes a record that arrived after the request (seed %i)',
+  async (seed) => {
+    const { cluster, leader, producer, setUpdates, create } = await started(seed);
+    const channel = await cluster.sim.complete(cluster.rpc.connect(cluster.addressOf(leader)));
+    setUpdates(false);
+    await create();
+    const partitions = [{ topic, partition: 0, timestamp: -1, currentLeaderEpoch: -1 }];
+    const listed = channel.call(brokerMethods.listOffsets, { partitions, isolationLevel: 0 });
+    await cluster.sim.runFor(10);
+    producer.send('first', 1);
+    await cluster.sim.runFor(10);
+    setUpdates(true);
+    expect((await cluster.sim.complete(listed)).partitions).toMatchObject([{ errorCode: 0, offset: 0 }]);
+  },
+);

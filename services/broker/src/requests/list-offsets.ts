@@ -37,6 +37,7 @@ export const listOffsetsRule: Rule<broker.ListOffsetsRequest, broker.ListOffsets
  * - The latest offset is the high watermark, or the last stable offset with read_committed. A new leader whose high
  *   watermark has not reached the start of its epoch may know a lower offset than clients have seen. It returns
  *   OFFSET_NOT_AVAILABLE, and the client retries (row 15, C10).
+ * - The latest offset excludes the records that arrive while the request waits, so that a consumer receives them.
  * - A leader that cannot confirm that it has no successor reports only the earliest offset (row 65).
  * - If no record has the timestamp or a later one, the result is offset -1 without an error.
  */
@@ -61,16 +62,34 @@ export class ListOffsetsHandler {
     };
   };
 
-  async #offsetOf(
+  #offsetOf(
     requested: broker.PartitionTimestamp,
     isolation: Isolation,
     searches: Searches,
   ): Promise<broker.PartitionOffset> {
-    await this.#replicas.leadership.settled(requested.topic, requested.partition);
+    const { leadership } = this.#replicas;
+    // The callback runs before the produce requests that wait behind this request.
+    if (leadership.isDue(requested.topic, requested.partition)) {
+      return new Promise((resolve) =>
+        leadership.add(requested.topic, requested.partition, () =>
+          resolve(this.#offsetNow(requested, isolation, searches)),
+        ),
+      );
+    }
+    return this.#offsetNow(requested, isolation, searches);
+  }
+
+  async #offsetNow(
+    requested: broker.PartitionTimestamp,
+    isolation: Isolation,
+    searches: Searches,
+  ): Promise<broker.PartitionOffset> {
     const found = this.#replicas.find(requested.topic, '', requested.partition);
     if (found.kind !== 'partition') return resultOf(requested, codeOf[found.kind]);
     const check = found.partition.checkLeader(requested.currentLeaderEpoch);
     if (check !== 'leader') return resultOf(requested, codeOf[check]);
+    const { logEndOffset } = found.partition.log;
+    const { leaderEpoch } = found.partition;
     if (requested.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {
       return resultOf(requested, codeOf['not-leader']);
     }
@@ -79,8 +98,11 @@ export class ListOffsetsHandler {
       // replica acknowledges it before the disk does.
       await found.partition.acknowledgedIsCommitted();
       const { partition } = found;
-      if (requested.timestamp === earliest || requested.timestamp === latest)
-        return await lookUp(requested, partition, isolation);
+      if (requested.timestamp === earliest || requested.timestamp === latest) {
+        const result = await lookUp(requested, partition, isolation);
+        if (partition.leaderEpoch !== leaderEpoch) return result;
+        return { ...result, offset: Math.min(result.offset, Math.max(logEndOffset, partition.logStartOffset)) };
+      }
       if (!searches.admits(partition)) return tooManySearches(requested);
       return await searches.add(async () =>
         partition.isLeader ? lookUp(requested, partition, isolation) : resultOf(requested, codeOf['not-leader']),
