@@ -50,7 +50,7 @@ function describe(values: Values) {
   const transactionalId = required(values, 'transactional-id', 'transactionalId');
   return async (admin: Admin): Promise<void> => {
     const found = await describeOne(admin, transactionalId);
-    const startedMs = found.startedAt?.getTime();
+    const startedMs = (found.startedAt ?? found.lastStartedAt)?.getTime();
     const header = ['CoordinatorId', 'TransactionalId', 'ProducerId', 'ProducerEpoch', 'TransactionState'];
     const ofOpen = ['TransactionTimeoutMs', 'CurrentTransactionStartTimeMs', 'TransactionDurationMs'];
     const row = [found.coordinator, transactionalId, found.producerId, found.producerEpoch, found.state];

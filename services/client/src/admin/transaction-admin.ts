@@ -218,6 +218,7 @@ function toDescription(found: transactions.DescribedTransaction, coordinator: nu
     producerEpoch: producer?.epoch ?? -1,
     timeoutMs,
     startedAt: startedMs < 0 ? undefined : new Date(startedMs),
+    ...(found.lastStartedMs > 0 && { lastStartedAt: new Date(found.lastStartedMs) }),
     partitions: topics.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition }))),
   };
 }

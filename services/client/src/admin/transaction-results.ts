@@ -38,6 +38,8 @@ export interface TransactionDescription extends TransactionListing {
   readonly timeoutMs: number;
   /** When the open transaction began; undefined when none is open. */
   readonly startedAt: Date | undefined;
+  /** When the open or the last transaction began. Brokers before release 0.4.0 do not report it over gRPC. */
+  readonly lastStartedAt?: Date;
   /** The partitions of the open transaction. */
   readonly partitions: readonly TopicPartition[];
 }

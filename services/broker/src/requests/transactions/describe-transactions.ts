@@ -17,21 +17,18 @@ export const describeTransactionsRule: Rule<
 
 /**
  * DescribeTransactions: `topics` lists all partitions that wait for a marker, including a marker of the previous
- * transaction. Tools consider any other open transaction to be hanging, and operators abort it. With
- * `showsLastStart`, the start time of a transaction is also returned after it has ended, as in Kafka.
+ * transaction. Tools consider any other open transaction to be hanging, and operators abort it.
  */
 export function describeTransactions(
   deps: TransactionDependencies,
   { transactionalIds }: transactions.DescribeTransactionsRequest,
-  showsLastStart = false,
 ): transactions.DescribeTransactionsResponse {
-  return { transactions: transactionalIds.map((id) => describe(deps, id, showsLastStart)) };
+  return { transactions: transactionalIds.map((id) => describe(deps, id)) };
 }
 
 function describe(
   { coordinator }: TransactionDependencies,
   transactionalId: string,
-  showsLastStart: boolean,
 ): transactions.DescribedTransaction {
   const found = coordinator.describe(transactionalId);
   if ('error' in found) return { ...wireError(found.error), ...nothingOf(transactionalId) };
@@ -42,12 +39,21 @@ function describe(
     transactionalId,
     state: stateNames[status],
     timeoutMs,
-    startedMs: showsLastStart || isOpen(status) ? startedMs : -1,
+    startedMs: isOpen(status) ? startedMs : -1,
+    lastStartedMs: startedMs,
     producer,
     topics: topics.map(({ name, partitions }) => ({ topic: name, partitions: [...partitions] })),
   };
 }
 
 function nothingOf(transactionalId: string) {
-  return { transactionalId, state: '', timeoutMs: 0, startedMs: -1, producer: undefined, topics: [] };
+  return {
+    transactionalId,
+    state: '',
+    timeoutMs: 0,
+    startedMs: -1,
+    lastStartedMs: -1,
+    producer: undefined,
+    topics: [],
+  };
 }

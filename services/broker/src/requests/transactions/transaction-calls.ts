@@ -22,9 +22,7 @@ export function transactionCalls(
       endTransaction(deps, request, protocol),
     ),
     listTransactions: check(listTransactionsRule, (request) => listTransactions(deps, request, nowMs())),
-    describeTransactions: check(describeTransactionsRule, (request, _, showsLastStart?: boolean) =>
-      describeTransactions(deps, request, showsLastStart),
-    ),
+    describeTransactions: check(describeTransactionsRule, (request) => describeTransactions(deps, request)),
     writeMarkers: check(writeMarkersRule, (request) => {
       return writeMarkers({ markers: deps.markers, publisher: groups.coordinator.publisher }, request);
     }),

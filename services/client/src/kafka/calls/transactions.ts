@@ -59,6 +59,7 @@ const describeTransactions = translate(transactionMethods.describeTransactions, 
     state: one.transactionState,
     timeoutMs: one.transactionTimeoutMs,
     startedMs: one.transactionStartTimeMs,
+    lastStartedMs: one.transactionStartTimeMs,
     producer: { id: one.producerId, epoch: one.producerEpoch },
     topics: one.topics.map(({ topic, partitions }) => ({ topic, partitions: [...partitions] })),
   }));

@@ -261,18 +261,14 @@ function describeApi(deps: KafkaDependencies): KafkaApi {
     onError: unexpected(deps.logger),
   } as const;
   return simpleApi(apis.describeTransactions, options, async ({ transactionalIds }, _, caller) => {
-    const { transactions } = await deps.calls.describeTransactions(
-      { transactionalIds: [...transactionalIds] },
-      caller,
-      true,
-    );
+    const { transactions } = await deps.calls.describeTransactions({ transactionalIds: [...transactionalIds] }, caller);
     return {
       transactionStates: transactions.map((described) => ({
         errorCode: described.errorCode,
         transactionalId: described.transactionalId,
         transactionState: described.state,
         transactionTimeoutMs: described.timeoutMs,
-        transactionStartTimeMs: described.startedMs,
+        transactionStartTimeMs: described.lastStartedMs,
         producerId: described.producer?.id ?? -1,
         producerEpoch: described.producer?.epoch ?? -1,
         topics: described.topics,

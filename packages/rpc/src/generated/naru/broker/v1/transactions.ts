@@ -89,6 +89,8 @@ export interface DescribedTransaction {
   startedMs: number;
   producer: Producer | undefined;
   topics: TransactionPartitions[];
+  /** The start of the open or the last transaction, in milliseconds since the epoch; 0 or -1: none is known. */
+  lastStartedMs: number;
 }
 
 export interface TransactionPartitions {
@@ -670,6 +672,7 @@ function createBaseDescribedTransaction(): DescribedTransaction {
     startedMs: 0,
     producer: undefined,
     topics: [],
+    lastStartedMs: 0,
   };
 }
 
@@ -698,6 +701,9 @@ export const DescribedTransaction: MessageFns<DescribedTransaction> = {
     }
     for (const v of message.topics) {
       TransactionPartitions.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.lastStartedMs !== 0) {
+      writer.uint32(72).int64(message.lastStartedMs);
     }
     return writer;
   },
@@ -777,6 +783,14 @@ export const DescribedTransaction: MessageFns<DescribedTransaction> = {
             }
 
             message.topics.push(TransactionPartitions.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.lastStartedMs = longToNumber(reader.int64());
             continue;
           }
         }
