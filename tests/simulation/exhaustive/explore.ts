@@ -22,7 +22,7 @@ export function explore(scope: Scope): Exploration {
       for (const [step, after] of stepsOf(world, scope)) {
         const violation = violationOf(after);
         if (violation !== undefined) return { statesCount: seen.size, failure: [...stepsTo(before), step, violation] };
-        if (after === world || after.state.leaderEpoch > scope.epochs) continue;
+        if (after === world) continue;
         const { size } = seen;
         if (seen.add(keyOf(after)).size > size) next.push([after, { step, before }]);
       }

@@ -4,6 +4,7 @@ import type { Scope } from './steps.ts';
 
 const scopes: readonly Scope[] = [
   { records: 2, epochs: 3, crashes: 1, hasRetention: false },
+  { records: 1, epochs: 2, crashes: 2, hasRetention: false },
   { records: 1, epochs: 1, crashes: 1, hasRetention: true },
 ];
 

@@ -24,7 +24,7 @@ import { currentEpoch, endOf, epochAt, ids, type Log, memberOf, replicaOf, type 
 
 export interface Scope {
   readonly records: number;
-  /** The highest leader epoch. */
+  /** From this leader epoch on, no crash or preferred election begins. Their consequences have no limit. */
   readonly epochs: number;
   readonly crashes: number;
   readonly hasRetention: boolean;
@@ -51,9 +51,10 @@ export function firstWorld({ records, crashes }: Scope): World {
 
 /** Every step that is possible in a world. */
 export function* stepsOf(world: World, scope: Scope): Generator<readonly [name: string, World]> {
-  const { state, fault, recordsLeft, crashesLeft, expired } = world;
+  const { state, fault, recordsLeft, expired } = world;
+  const crashesLeft = state.leaderEpoch < scope.epochs ? world.crashesLeft : 0;
   const leader = world.replicas[state.leader];
-  if (leader !== undefined && recordsLeft > 0) {
+  if (leader !== undefined && recordsLeft > 0 && state.leaderEpoch <= scope.epochs) {
     const epochs = [...leader.epochs, state.leaderEpoch];
     yield [
       `broker ${state.leader} appends in epoch ${state.leaderEpoch}`,
@@ -221,6 +222,7 @@ function fetch(world: World, id: number): World {
   const election = {
     uncleanEpoch: state.uncleanEpoch ?? -1,
     uncomparedEpoch: state.uncomparedEpoch,
+    abandonedEpochs: state.abandonedEpochs,
     isUnconfirmed,
     mayRefuse: true,
   };

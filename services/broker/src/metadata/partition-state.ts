@@ -102,3 +102,8 @@ export function sameMembers(a: readonly Member[], b: readonly Member[]): boolean
 export function awaitsMembers({ leader, isUnconfirmed, elr }: PartitionState): boolean {
   return leader === noLeader || (isUnconfirmed === true && elr.length > 0);
 }
+
+/** Whether no batch of this leader epoch can have been committed (row 81). */
+export function isAbandoned(leaderEpoch: number, abandoned: EpochRange | undefined): boolean {
+  return abandoned !== undefined && abandoned[0] <= leaderEpoch && leaderEpoch <= abandoned[1];
+}

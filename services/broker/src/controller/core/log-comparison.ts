@@ -1,7 +1,7 @@
 import { compareLogEnds, emptyLogEnd, type LogEnd } from '../../metadata/log-ends.ts';
 import { reportedLog } from '../../metadata/log-status.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { Member, PartitionState } from '../../metadata/partition-state.ts';
+import { isAbandoned, type Member, type PartitionState } from '../../metadata/partition-state.ts';
 
 /** A member of the ISR or the ELR whose broker has restarted with the same data directory. */
 interface ReturnedMember {
@@ -75,7 +75,7 @@ export function compareLogs(image: MetadataImage, compared: ComparedPartition): 
 
 function isOutdated({ leaderEpoch }: LogEnd, { abandonedEpochs, firstEpoch = 0 }: ComparedPartition): boolean {
   if (leaderEpoch >= 0 && leaderEpoch < firstEpoch) return true;
-  return abandonedEpochs !== undefined && abandonedEpochs[0] <= leaderEpoch && leaderEpoch <= abandonedEpochs[1];
+  return isAbandoned(leaderEpoch, abandonedEpochs);
 }
 
 function mostRecent(returned: readonly ReturnedMember[]): readonly Member[] {

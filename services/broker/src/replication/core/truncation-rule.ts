@@ -1,3 +1,5 @@
+import { type EpochRange, isAbandoned } from '../../metadata/partition-state.ts';
+
 /** A follower's log, and the offset from which the leader wants it removed. */
 export interface TruncationRequest {
   readonly to: number;
@@ -23,6 +25,7 @@ export interface LeaderElection {
   readonly isUnconfirmed: boolean;
   /** The leader epoch of the last election that did not compare two logs. */
   readonly uncomparedEpoch?: number | undefined;
+  readonly abandonedEpochs?: EpochRange | undefined;
   /** Whether all brokers support `truncation_refusal`. Otherwise an unclean election may not have been recorded. */
   readonly mayRefuse: boolean;
 }
@@ -40,10 +43,11 @@ export type TruncationVerdict = 'truncate' | 'quarantine' | 'refuse';
  * other replicas.
  *
  * A superseded follower does not refuse. Its own files may be faulty, and replacing the leader would remove records
- * that the leader has acknowledged.
+ * that the leader has acknowledged. Older records that were committed later supersede an abandoned epoch (row 81).
  */
 export function judgeTruncation(request: TruncationRequest, election: LeaderElection): TruncationVerdict {
-  const { to, logEndOffset, highWatermark, lastEpoch, isSuperseded } = request;
+  const { to, logEndOffset, highWatermark, lastEpoch } = request;
+  const isSuperseded = request.isSuperseded || isAbandoned(lastEpoch, election.abandonedEpochs);
   if (to >= logEndOffset) return 'truncate';
   if (election.uncleanEpoch > lastEpoch) return 'quarantine';
   const mayBeCommitted = to < highWatermark || election.isUnconfirmed;

@@ -60,7 +60,12 @@ export class EndGate {
 
   async #quarantine(log: PartitionLog, from: number, followed: FollowedLeader): Promise<void> {
     const { topic, partition, logEndOffset: to } = log;
-    const path = await quarantineSegments(this.#options.runtime, log, from);
+    const path = await quarantineSegments(this.#options.runtime, log, from).catch((error: unknown) => {
+      const reason = 'the leader lacks them, and their quarantine failed; check the disk and its free space';
+      this.#context.withheld.set(log, { reason });
+      throw error;
+    });
+    this.#context.withheld.delete(log);
     this.#options.logger.error(
       { topic, partition, ...followed, from, to, path },
       'quarantined records that the leader lacks and that may have been committed',
@@ -78,6 +83,7 @@ export class EndGate {
       // A batch from a later epoch than that of the leader shows that the metadata has lost an election.
       uncleanEpoch: request.lastEpoch > state.leaderEpoch ? Number.POSITIVE_INFINITY : (state.uncleanEpoch ?? -1),
       uncomparedEpoch: state.uncomparedEpoch,
+      abandonedEpochs: state.abandonedEpochs,
       isUnconfirmed: state.isUnconfirmed === true && isMember,
       mayRefuse: brokersWithout(image().brokers, 'truncation_refusal').length === 0,
     });
