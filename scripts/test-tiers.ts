@@ -25,6 +25,7 @@ const slow = [
   'tests/simulation/storage/interrupted-moves.test.ts',
   'tests/streams/takeover.test.ts',
   'tests/chaos/chaos.test.ts',
+  'tests/chaos/sequences.test.ts',
   'tests/package/naru.test.ts',
   'tests/package/toolchains.test.ts',
   'tests/processes/cluster-lifecycle.test.ts',

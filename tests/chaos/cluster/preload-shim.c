@@ -2,8 +2,9 @@
  * Preloaded into a node's process. It delays or fails syncs, skews the wall clock, and traces which data was
  * synced, so that a power loss can be simulated on the files after a kill.
  *
- * NARU_CHAOS_CONTROL  a file of three 32-bit numbers: 1 = every sync fails with EIO; additional milliseconds of a sync;
- *                     milliseconds that the wall clock is ahead. The monotonic clock is not changed
+ * NARU_CHAOS_CONTROL  a file of five 32-bit numbers: 1 = every sync fails with EIO; additional milliseconds of a sync;
+ *                     milliseconds that the wall clock is ahead. The monotonic clock is not changed; the inode of
+ *                     a file whose byte at position 500,000 cannot be read; 1 = such a read hangs instead of failing
  * NARU_CHAOS_DATA     the directory whose files are traced
  * NARU_CHAOS_TRACE    a directory for the file `events` (see power-loss.ts) and for a hard link to every traced file
  */
@@ -33,6 +34,8 @@ struct control {
   volatile int32_t fails;
   volatile int32_t delay_ms;
   volatile int32_t clock_ahead_ms;
+  volatile int32_t unreadable_inode;
+  volatile int32_t read_hangs;
 };
 
 static struct control *control;
@@ -202,6 +205,17 @@ ssize_t pwrite(int fd, const void *bytes, size_t length, off_t at) {
   return write_through(fd, &(struct iovec){(void *)bytes, length}, 1, at);
 }
 
+ssize_t pread(int fd, void *bytes, size_t length, off_t at) {
+  const off_t sector = 500000;
+  struct stat file;
+  if (control == NULL || control->unreadable_inode == 0 || at > sector || at + (off_t)length <= sector ||
+      fstat(fd, &file) != 0 || (int32_t)file.st_ino != control->unreadable_inode)
+    return syscall(SYS_pread64, fd, bytes, length, at);
+  while (control->read_hangs) sleep(1);
+  errno = EIO;
+  return -1;
+}
+
 int ftruncate(int fd, off_t size) {
   if (!is_traced(fd)) return syscall(SYS_ftruncate, fd, size);
   pthread_mutex_lock(&lock);
@@ -224,6 +238,7 @@ int open(const char *path, int flags, ...) {
 
 #ifdef __GLIBC__
 #define ALIAS_64(name) extern __typeof__(name##64) name##64 __attribute__((alias(#name)))
+ALIAS_64(pread);
 ALIAS_64(pwrite);
 ALIAS_64(pwritev);
 ALIAS_64(ftruncate);

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { closeSync, existsSync, mkdirSync, openSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { lastLine } from '../../harness/processes.ts';
@@ -72,9 +72,14 @@ export class ShimControl {
     this.#write(2, aheadMs);
   }
 
-  /** Resets syncs and clock to normal. */
+  /** Makes one byte of a file unreadable. A file that replaces it is not affected. */
+  spoilSector(path: string, how: 'fails' | 'hangs'): void {
+    this.#write(3, statSync(path).ino, how === 'hangs' ? 1 : 0);
+  }
+
+  /** Resets syncs, reads and clock to normal. */
   reset(): void {
-    this.#write(0, 0, 0, 0);
+    this.#write(0, 0, 0, 0, 0, 0);
   }
 
   #write(first: number, ...numbers: readonly number[]): void {
