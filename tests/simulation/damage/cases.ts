@@ -15,7 +15,7 @@ export const orders = ['first', 'last'] as const;
 /** Faults of one of two data directories. A failed or unmounted disk returns at a later restart. */
 export const volumeFaults = ['swapped', 'failed', 'unmounted'] as const;
 
-/** A segment has a bad sector, or the wall clock of the host is eight days ahead. */
+/** A segment has a bad sector, or the wall clock of the host is eight days ahead or behind. */
 export const machineFaults = ['unreadable', 'clock'] as const;
 
 export interface Situation {

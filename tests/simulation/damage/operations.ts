@@ -61,12 +61,7 @@ const apiOperations: Record<Exclude<Api, Reading | GroupMembership>, Operation |
   deleteRecords: async ({ writes }) => {
     for (const topic of ['reused', 'events']) await writes.deleteRecords(topic, 3);
   },
-  deleteTopics: async ({ machines, admin, ledger, writes, run }) => {
-    await run(admin.deleteTopics(['reused']).orThrow());
-    await machines.until('the topic is gone', () => !machines.metadata?.topics.has('reused'));
-    ledger.partitions.pop();
-    await writes.createTopic('reused', [[1, 2, 3]], segments);
-  },
+  deleteTopics: (stage) => createAgain(stage, 'reused', segments),
   createPartitions: ({ admin, run }) => run(admin.createPartitions([{ topic: 'events', count: 2 }]).orThrow()),
   alterConfigs: ({ writes }) => writes.configure('events', 'retention.bytes', '1000000'),
   electLeaders: ({ machines }) => lead(machines, [events], 2),
@@ -108,6 +103,12 @@ const history: Record<string, Operation | Api> = {
     await reassign(stage, ids);
   },
   ...apiOperations,
+  // No election and no new segment follows, so nothing else distinguishes the files of these two topics.
+  predecessor: async ({ writes, run }) => {
+    await writes.createTopic('young', [[1, 2, 3]]);
+    for (const value of ['gone', 'lost']) await run(writes.send({ successor: value }));
+  },
+  successor: (stage) => createAgain(stage, 'young'),
   restore: async (stage) => {
     const { machines } = stage;
     if (machines.directories === 1) return;
@@ -132,6 +133,18 @@ export async function operate(machines: Machines, ledger: Ledger): Promise<Map<s
     points.set(name, machines.save());
   }
   return points;
+}
+
+/** Replaces the topic that was created last. */
+async function createAgain(
+  { machines, admin, ledger, writes, run }: Stage,
+  topic: string,
+  configs = {},
+): Promise<void> {
+  await run(admin.deleteTopics([topic]).orThrow());
+  await machines.until('the topic is gone', () => !machines.metadata?.topics.has(topic));
+  ledger.partitions.pop();
+  await writes.createTopic(topic, [[1, 2, 3]], configs);
 }
 
 async function reassign({ machines, admin, run }: Stage, replicas: readonly number[]): Promise<void> {

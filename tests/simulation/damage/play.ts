@@ -71,7 +71,10 @@ export class DamageCases {
   async #listRollbacks(situation: Situation): Promise<{ cases: Case[]; skipped: Case[] }> {
     const { saved, targets } = await this.#rollbacksOf(situation);
     const seen = new Set([fingerprint(new Map(), new Map())]);
-    const [cases, skipped]: [Case[], Case[]] = [[{ ...situation, order: 'last', damage: 'clock', path: 'host' }], []];
+    const [cases, skipped]: [Case[], Case[]] = [
+      ['ahead', 'behind'].map((path) => ({ ...situation, order: 'last', damage: 'clock', path })),
+      [],
+    ];
     for (const [path, disks] of targets) {
       const changed = disks();
       const result = [...changed].map(([host, image]) => fingerprint(saved.disks.get(host) as DiskImage, image)).join();

@@ -59,7 +59,9 @@ export async function playRollback(
   { damage, path, order }: Case,
 ): Promise<void> {
   machines.settings = { ...operatedSettings, 'log.retention.check.interval.ms': 2_000 };
-  if (damage === 'clock') for (const host of victims) machines.node(host).setWallOffset(saved.elapsedMs + clockErrorMs);
+  if (damage === 'clock')
+    for (const host of victims)
+      machines.node(host).setWallOffset(saved.elapsedMs + (path === 'ahead' ? clockErrorMs : -clockErrorMs));
   else for (const [host, image] of (targets.get(path) as () => Disks)()) machines.node(host).disk.restore(image);
   if (order === 'first') {
     machines.start(victims);

@@ -10,6 +10,14 @@ export const faultyNodeMutants: readonly Mutant[] = [
     wrong: 'wallMs: own.wallMs,',
   },
   {
+    name: 'stamp-by-one-clock',
+    guard: 'row 78',
+    test: 'tests/simulation/storage/removal.test.ts',
+    file: 'services/broker/src/replication/removal/cleanup-witnesses.ts',
+    line: 'return floorMs;',
+    wrong: 'return ownMs;',
+  },
+  {
     name: 'follow-an-unrecorded-log-start',
     guard: 'row 78',
     test: 'tests/simulation/storage/removal.test.ts',
@@ -94,8 +102,16 @@ export const faultyNodeMutants: readonly Mutant[] = [
     guard: 'row 81',
     test: 'tests/simulation/exhaustive/exhaustive.test.ts',
     file: 'services/broker/src/controller/core/log-comparison.ts',
-    line: 'return abandonedEpochs !== undefined && abandonedEpochs[0] <= leaderEpoch && leaderEpoch <= abandonedEpochs[1];',
+    line: 'return isAbandoned(leaderEpoch, abandonedEpochs);',
     wrong: 'return false;',
+  },
+  {
+    name: 'defend-an-abandoned-log',
+    guard: 'row 81',
+    test: 'tests/simulation/exhaustive/exhaustive.test.ts',
+    file: 'services/broker/src/replication/core/truncation-rule.ts',
+    line: 'const isSuperseded = request.isSuperseded || isAbandoned(lastEpoch, election.abandonedEpochs);',
+    wrong: 'const { isSuperseded } = request;',
   },
   {
     name: 'commit-before-the-epochs-are-recorded',

@@ -1,6 +1,6 @@
 // Row 78: no single node can order a deletion.
 
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Operator } from '../coordinators/operator.ts';
 
 const settings = {
@@ -10,8 +10,8 @@ const settings = {
 };
 const values = ['a', 'b', 'c'];
 
-async function withRecords(): Promise<Operator> {
-  const operator = await Operator.start(1, settings);
+async function withRecords(brokerConfig = {}): Promise<Operator> {
+  const operator = await Operator.start(1, { ...settings, ...brokerConfig });
   await operator.create('t', [[1, 2, 3]]);
   for (const value of values) await operator.send('t', value);
   return operator;
@@ -74,6 +74,7 @@ test('retention waits for the coordinators, and says so', async () => {
   const { cluster } = operator;
   for (const id of cluster.coordinatorIds) cluster.crashCoordinator(id);
   for (const id of cluster.brokerIds) cluster.node(`b${id}`).setWallOffset(8 * 86_400_000);
+  await cluster.sim.runFor(3_000);
   expect(await cluster.untilCondition(1, 'removal-withheld')).toMatch('waits for the coordinators');
   for (const id of cluster.coordinatorIds) await cluster.restartCoordinator(id);
   await cluster.sim.runFor(8_000);
@@ -102,4 +103,93 @@ test.each([
   expect(cluster.notices.join()).toMatch(expected);
   expect(cluster.brokers).toHaveLength(delayMs < 0 ? 1 : 0);
   expect(cluster.node('b2').disk.files().get('/data/t-0/00000000000000000000.log')).toBeGreaterThan(0);
+});
+
+describe.each([
+  ['ahead', 8],
+  ['behind', -8],
+])('a broker whose clock is eight days %s', (_, days) => {
+  const partition = { topic: 't', partition: 0 };
+
+  test('expires no records, offsets, producers or transactional ids, even after a failover', async () => {
+    const operator = await withRecords({
+      'offsets.topic.num.partitions': 3,
+      'offsets.retention.check.interval.ms': 1_000,
+      'transaction.state.log.num.partitions': 3,
+      'transaction.abort.timed.out.transaction.cleanup.interval.ms': 1_000,
+    });
+    const { cluster, client } = operator;
+    await operator.create('stamped', [[1, 2, 3]], { 'message.timestamp.type': 'LogAppendTime' });
+    const names: string[] = [];
+    for (const offsetMs of [0, days * 86_400_000]) {
+      cluster.node('b1').setWallOffset(offsetMs);
+      // Consecutive names have different coordinators.
+      for (const name of [0, 1, 2].map((i) => `${offsetMs}-${i}`)) {
+        names.push(name);
+        await operator.admin((admin) => admin.alterGroupOffsets(name, [{ ...partition, offset: 1n }]).orThrow());
+        await operator.admin(async () => (await client.producer({ transactionalId: name }).transaction()).commit());
+      }
+    }
+    await operator.send('stamped', 'a');
+    await cluster.sim.runFor(5_000);
+    expect
+      .soft(await operator.admin((admin) => admin.describeProducers([{ ...partition, topic: 'stamped' }])))
+      .toMatchObject([{ producers: [{}] }]);
+    await cluster.sim.complete(cluster.closeBroker(1));
+    await cluster.sim.runFor(5_000);
+    expect.soft(cluster.logOf(2, 'stamped')?.logStartOffset).toBe(0);
+    expect.soft(await operator.admin((admin) => admin.listGroups())).toHaveLength(names.length);
+    expect.soft(await operator.admin((admin) => admin.listTransactions())).toHaveLength(names.length);
+  });
+});
+
+test('one clock does not shorten min.compaction.lag.ms', async () => {
+  const operator = await Operator.start(1, { ...settings, 'log.cleaner.backoff.ms': 500 });
+  const { cluster } = operator;
+  await operator.create('t', [[1, 2, 3]], {
+    'cleanup.policy': 'compact',
+    'min.compaction.lag.ms': '86400000',
+    'segment.ms': '100',
+  });
+  const producer = operator.client.producer();
+  for (const value of values) {
+    await cluster.sim.complete(producer.send({ topic: 't', key: 'k', value }));
+    await cluster.sim.runFor(500);
+  }
+  const sizeBytes = cluster.logOf(1, 't')?.sizeBytes;
+  for (const id of [1, 2]) {
+    expect(cluster.logOf(1, 't')?.sizeBytes).toBe(sizeBytes);
+    cluster.node(`b${id}`).setWallOffset(2 * 86_400_000);
+    await cluster.sim.runFor(5_000);
+  }
+  expect(cluster.logOf(1, 't')?.sizeBytes).toBeLessThan(sizeBytes ?? 0);
+});
+
+test('DeleteRecords times out while the deletion cannot be recorded', async () => {
+  const operator = await withRecords();
+  for (const id of operator.cluster.coordinatorIds) operator.cluster.crashCoordinator(id);
+  const deletion = operator.admin((admin) =>
+    admin.deleteRecords([{ topic: 't', partition: 0, beforeOffset: 2 }], { timeoutMs: 1_000 }).orThrow(),
+  );
+  await expect(deletion).rejects.toThrow(/timed out|no response within/);
+  expect(startsOf(operator)).toEqual([0, 0, 0]);
+});
+
+test('a follower behind an unrecorded log start quarantines its records, as soon as its disk has room', async () => {
+  const operator = await withRecords({ 'min.insync.replicas': 1 });
+  const { cluster } = operator;
+  for (const id of [2, 3]) await cluster.sim.complete(cluster.closeBroker(id));
+  for (const value of values) await operator.send('t', value);
+  await cluster.sim.complete(cluster.logOf(1, 't')?.lifecycle.deleteRecordsBefore(5) as Promise<void>);
+  const { disk } = cluster.node('b2');
+  cluster.crashBroker(2);
+  cluster.sim.network.cut('b1', 'b2');
+  await cluster.restartBroker(2);
+  const { sizeBytes } = cluster.logOf(2, 't') ?? {};
+  disk.fillUpAfter(1_500_000);
+  cluster.sim.network.heal('b1', 'b2');
+  expect(await cluster.untilCondition(2, 'removal-withheld')).toMatch(/t-0.*quarantine.*free/);
+  disk.fillUpAfter(Number.POSITIVE_INFINITY);
+  await cluster.sim.runUntil(() => cluster.isrOf('t', 0).includes(2));
+  expect([...disk.files()].filter(([path]) => /-stray.*log$/.test(path))).toEqual([[expect.any(String), sizeBytes]]);
 });

@@ -25,6 +25,20 @@ async function withSegments(replicas: number[], brokerConfig = {}) {
   return { operator, cluster, disk, whileStopped };
 }
 
+/** Returns the offset and the number of each record, up to the record `15`. */
+async function readCommitted({ client, cluster }: Operator): Promise<number[][]> {
+  const consumer = client.consumer({ autoOffsetReset: 'earliest', isolationLevel: 'read_committed' });
+  consumer.assign([{ topic: 't', partition: 0 }]);
+  const found: number[][] = [];
+  for (let poll = 0; poll < 30 && found.at(-1)?.[1] !== 15; poll++) {
+    for (const { offset, value } of await cluster.sim.complete(consumer.poll(200)))
+      found.push([Number(offset), Number.parseInt(`${Buffer.from(value ?? [])}`, 10)]);
+  }
+  return found;
+}
+
+const allExcept = (lost: number[]) => [...values.keys(), 15].filter((i) => !lost.includes(i)).map((i) => [i, i]);
+
 type Disk = SimulatedNode['disk'];
 const flip = (baseOffset: number) => (disk: Disk) => disk.flipBit(pathOf(baseOffset), 8 * 450_000);
 const lose = (baseOffset: number) => (disk: Disk) => disk.loseFile(pathOf(baseOffset));
@@ -58,27 +72,78 @@ describe('with other replicas', () => {
     expect([cluster.leaderOf('t', 0), cluster.failures]).toEqual([1, []]);
   });
 
-  test('a power failure at any point of a repair loses nothing', { timeout: 120_000 }, async () => {
-    const { cluster, disk } = await withSegments([1, 2, 3]);
-    const intact = Buffer.from(disk.contentOf(pathOf(6)));
-    const isRepaired = () => cluster.isrOf('t', 0).length === 3 && cluster.broker(1).replicas.damaged.length === 0;
-    for (let delayMs = 0, wasRepaired = false; !wasRepaired; delayMs += 3) {
-      flip(6)(disk);
-      await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(7, 1, 15)]));
-      await cluster.sim.runUntil(() => disk.files().has('/data/t-0/repair.cleaned'));
-      await cluster.sim.runFor(delayMs);
-      wasRepaired = isRepaired();
-      cluster.losePowerOfBroker(1);
-      await cluster.restartBroker(1);
-      await cluster.sim.runFor(1_000);
-      await cluster.sim.runUntil(isRepaired);
-      expect(intact.equals(disk.contentOf(pathOf(6)))).toBe(true);
-      expect(cluster.logOf(1, 't')).toMatchObject({ logStartOffset: 0, logEndOffset: 15 });
-    }
-  });
+  test.each([Number.POSITIVE_INFINITY, 1_500_000])(
+    'a power failure at any point of a repair loses nothing, with %d free bytes',
+    { timeout: 120_000 },
+    async (freeBytes) => {
+      const { cluster, disk } = await withSegments([1, 2, 3]);
+      const intact = Buffer.from(disk.contentOf(pathOf(6)));
+      const isRepaired = () => cluster.isrOf('t', 0).length === 3 && cluster.broker(1).replicas.damaged.length === 0;
+      for (let delayMs = 0, wasRepaired = false; !wasRepaired; delayMs += 3) {
+        flip(6)(disk);
+        disk.fillUpAfter(freeBytes);
+        await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(7, 1, 15)]));
+        await cluster.sim.runUntil(() => disk.files().has('/data/t-0/repair.cleaned'));
+        await cluster.sim.runFor(delayMs);
+        wasRepaired = isRepaired();
+        cluster.losePowerOfBroker(1);
+        await cluster.restartBroker(1);
+        await cluster.sim.runFor(1_000);
+        await cluster.sim.runUntil(isRepaired);
+        expect(intact.equals(disk.contentOf(pathOf(6)))).toBe(true);
+        expect(cluster.logOf(1, 't')).toMatchObject({ logStartOffset: 0, logEndOffset: 15 });
+      }
+    },
+  );
+});
+
+test.each([0, 2, -1])('the repair of segment %i keeps aborted records hidden', { timeout: 60_000 }, async (index) => {
+  const operator = await Operator.start(1, { ...settings, 'transaction.state.log.num.partitions': 1 });
+  const { cluster } = operator;
+  await operator.create('t', [[1, 2, 3]], { 'segment.bytes': `${segmentBytes}` });
+  const producer = operator.client.producer({ transactionalId: 'shop' });
+  // Every second segment ends inside a transaction.
+  for (let i = 0; i < 7; i++) {
+    const transaction = await cluster.sim.complete(producer.transaction());
+    for (const value of values.slice(2 * i, 2 * i + 2))
+      await cluster.sim.complete(transaction.send({ topic: 't', value }));
+    await cluster.sim.complete(i % 3 === 2 ? transaction.commit() : transaction.abort());
+  }
+  await operator.send('t', '15');
+  const { baseOffset = -1 } = cluster.logOf(1, 't')?.segments.at(index) ?? {};
+  flip(baseOffset)(cluster.node('b1').disk);
+  for (let offset = 0; offset < 22; offset++)
+    await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(offset, 1, 22)]));
+  await cluster.sim.runUntil(() => cluster.leaderOf('t', 0) === 2 && cluster.isrOf('t', 0).length === 3, 30_000);
+  await operator.admin((admin) => admin.electLeaders('preferred').orThrow());
+  expect((await readCommitted(operator)).map(([, value]) => value)).toEqual([4, 5, 10, 11, 15]);
+  expect(cluster.leaderOf('t', 0)).toBe(1);
 });
 
 describe('with a single replica', () => {
+  test('a power failure at any point of a salvage costs no intact record', { timeout: 120_000 }, async () => {
+    for (let delayMs = 0, wasSalvaged = false; !wasSalvaged; delayMs += 2) {
+      const { operator, cluster, disk, whileStopped } = await withSegments([1]);
+      await whileStopped(() => flip(6)(disk));
+      await cluster.sim.runFor(500);
+      await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(7, 1, 15)]));
+      await cluster.sim.runFor(500);
+      void operator.client
+        .admin()
+        .electLeaders('unclean')
+        .catch(() => {});
+      await cluster.sim.runUntil(() => disk.files().has('/data/t-0/repair.cleaned'));
+      await cluster.sim.runFor(delayMs);
+      wasSalvaged = cluster.logOf(1, 't') !== undefined && cluster.broker(1).replicas.damaged.length === 0;
+      cluster.losePowerOfBroker(1);
+      await cluster.restartBroker(1);
+      await cluster.sim.runFor(1_000);
+      await operator.admin((admin) => admin.electLeaders('unclean'));
+      await operator.send('t', '15');
+      expect(await readCommitted(operator), `${delayMs} ms`).toEqual(allExcept([7]));
+    }
+  });
+
   test.each<[string, (disk: Disk) => void, number[]]>([
     ['the first segment', lose(0), [0, 1, 2]],
     ['a middle segment', lose(6), [6, 7, 8]],
@@ -96,14 +161,7 @@ describe('with a single replica', () => {
       await operator.admin((admin) => admin.electLeaders('unclean').orThrow());
       await operator.send('t', '15');
       await whileStopped(() => {});
-      const consumer = operator.client.consumer({ 'auto.offset.reset': 'earliest' });
-      consumer.assign([{ topic: 't', partition: 0 }]);
-      const found: number[][] = [];
-      for (let poll = 0; poll < 30 && found.at(-1)?.[0] !== 15; poll++) {
-        for (const { offset, value } of await cluster.sim.complete(consumer.poll(200)))
-          found.push([Number(offset), Number.parseInt(`${Buffer.from(value ?? [])}`, 10)]);
-      }
-      expect(found).toEqual([...values.keys(), 15].filter((i) => !lost.includes(i)).map((i) => [i, i]));
+      expect(await readCommitted(operator)).toEqual(allExcept(lost));
     },
   );
 });

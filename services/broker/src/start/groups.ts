@@ -17,12 +17,12 @@ import type { Replication } from './replication.ts';
 export function coordinateGroups(
   context: BrokerContext,
   cluster: Cluster,
-  { replicas, leaders, deadlines, turnEnd, gate }: Replication,
+  { replicas, leaders, deadlines, turnEnd, witnesses }: Replication,
   control: Control,
 ): GroupDependencies {
   const { publisher } = cluster;
   const { config, runtime, logger, metrics, parts } = context;
-  const { clock, timers, random } = runtime;
+  const { timers, random } = runtime;
   const coordinator = new GroupCoordinator({
     brokerId: config['broker.id'],
     replicas,
@@ -30,8 +30,8 @@ export function coordinateGroups(
     settings: coordinatorSettings(config, publisher),
     isInternalTopic,
     hasAcls: config.access !== undefined,
-    clock,
-    agreedMs: () => gate.start.agreedMs(),
+    clock: witnesses.clock,
+    agreedMs: () => witnesses.agreedMs(),
     timers,
     deadlines,
     turnEnd,

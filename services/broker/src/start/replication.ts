@@ -45,7 +45,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   const gate = openGate(context, cluster, { logs, isrWriter, peers, witnesses }, turnEnd);
   const replicas = new ReplicaManager({
     brokerId,
-    clock,
+    clock: witnesses.clock,
     timers,
     deadlines,
     turnEnd,

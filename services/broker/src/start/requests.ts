@@ -90,7 +90,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       authorizer,
       replicas,
       deadlines,
-      clock,
+      clock: replication.witnesses.clock,
       timers: runtime.timers,
       workers: workersOf(runtime),
       scheduler,

@@ -37,7 +37,7 @@ export function coordinateTransactions(
 ): Transactions {
   const { config, runtime, logger, parts } = context;
   const { clock, timers } = runtime;
-  const { replicas, peers, deadlines, turnEnd } = replication;
+  const { replicas, peers, deadlines, turnEnd, witnesses } = replication;
   const { publisher } = cluster;
   const brokerId = config['broker.id'];
   const markers = new MarkerWriter(replicas, groups.coordinator.offsetMarkers);
@@ -45,6 +45,8 @@ export function coordinateTransactions(
   const sender = new MarkerSender({ ...shared, writeHere: markers.write });
   const coordinator = new TransactionCoordinator({
     ...shared,
+    clock: witnesses.clock,
+    agreedMs: () => witnesses.agreedMs(),
     replicas,
     settings: {
       timeoutMsMax: config['transaction.max.timeout.ms'],

@@ -12,6 +12,9 @@ export interface CleanupTerms {
   readonly retentionBytes: number;
 }
 
+/** Smaller differences between clocks are tolerated. */
+export const skewMsMax = 60_000;
+
 /** The latest time that two clocks have reached. */
 export function agreedTime(ownMs: number, witnesses: readonly CleanupTerms[]): number {
   return [ownMs, ...witnesses.map(({ wallMs }) => wallMs)].sort((a, b) => b - a)[1] ?? ownMs;

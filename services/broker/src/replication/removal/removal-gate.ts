@@ -30,6 +30,7 @@ export class RemovalGate {
   }
 
   metadataChanged(): void {
+    this.#context.options.witnesses.metadataChanged();
     this.end.metadataChanged();
     for (const { retry } of [...this.withheld.values()]) retry?.();
   }

@@ -100,7 +100,7 @@ export class RepairGate {
     if (next === undefined || range.later.every(({ isEmpty }) => isEmpty)) {
       if (range.isFirst) return undefined;
       // Replication fetches the end of the log.
-      if (needsSpace) await emptyRange(range);
+      if (needsSpace) await this.#empty(log, range);
       await writeReplacement(log, async () => true);
       const shortened = await this.#install(log, range, range.baseOffset);
       if (shortened.damage?.offset === range.baseOffset) await this.#truncate(shortened);
@@ -114,7 +114,7 @@ export class RepairGate {
     let firstOffset: number | undefined;
     await writeReplacement(log, async (append) => {
       firstOffset = await fetchRange({ peers, timers: runtime.timers, leader, isWanted }, request, async (batches) => {
-        if (needsSpace) await emptyRange(range);
+        if (needsSpace) await this.#empty(log, range);
         needsSpace = false;
         append(batches);
       });
@@ -141,6 +141,12 @@ export class RepairGate {
     const adopt = (directory: string): Promise<void> =>
       adoptSalvaged(runtime.disk, directory, movesStart ? endOffset : log.logStartOffset);
     return this.#install(log, range, movesStart ? endOffset : range.baseOffset, adopt);
+  }
+
+  #empty(log: PartitionLog, range: DamagedRange): Promise<void> {
+    const end = range.later[0]?.baseOffset ?? this.#options.logs.knownEndOf(log);
+    this.#context.announce(log, range.baseOffset, end, 'the segment is damaged, and its replacement needs the space');
+    return emptyRange(range);
   }
 
   #install(

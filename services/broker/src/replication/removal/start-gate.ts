@@ -11,6 +11,7 @@ import {
   hasLostStart,
   mayRecordDeletion,
   permittedStart,
+  skewMsMax,
 } from '../core/removal-rules.ts';
 import { writeState } from '../isr-change.ts';
 import { termsOf } from './cleanup-witnesses.ts';
@@ -18,8 +19,6 @@ import type { GateContext, GateOptions } from './gate-context.ts';
 
 /** Other replicas record the same deletion at about the same time. */
 const recordAttempts = 3;
-/** Smaller differences between clocks only delay a deletion until the next check. */
-const skewMsMax = 60_000;
 
 /** Removes old records: by retention, on request, after the leader, and by compaction. */
 export class StartGate implements CleanupGate {
@@ -36,7 +35,7 @@ export class StartGate implements CleanupGate {
   }
 
   agreedMs(): number {
-    return agreedTime(this.#options.runtime.clock.wallMs(), this.#options.witnesses.current());
+    return this.#options.witnesses.agreedMs();
   }
 
   compactionOf(log: PartitionLog): CompactionPermit | undefined {
@@ -120,7 +119,8 @@ export class StartGate implements CleanupGate {
   #termsOf(log: PartitionLog): CleanupTerms {
     const { runtime, witnesses, image } = this.#options;
     const topic = topicById(image(), log.topicId);
-    if (topic?.partitions[log.partition]?.replicas.length === 1) return termsOf(log.config, this.agreedMs());
+    if (topic?.partitions[log.partition]?.replicas.length === 1)
+      return termsOf(log.config, agreedTime(runtime.clock.wallMs(), witnesses.current()));
     const isCommitted = (setting: string): boolean => topic?.config.has(setting) ?? false;
     return agreedTerms(termsOf(log.config, runtime.clock.wallMs()), witnesses.current(), isCommitted);
   }

@@ -44,6 +44,8 @@ export interface TransactionCoordinatorOptions {
   readonly publisher: MetadataPublisher;
   readonly settings: TransactionSettings;
   readonly clock: Clock;
+  /** The time that a second clock has reached. Transactional ids expire by it. */
+  readonly agreedMs?: () => number;
   readonly timers: Timers;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
@@ -299,11 +301,12 @@ export class TransactionCoordinator {
   }
 
   #checkTimeouts(shard: TransactionShard): void {
-    const { settings, logger } = this.#options;
+    const { settings, logger, agreedMs } = this.#options;
+    const expirationMs = settings.expirationMs + this.#nowMs - (agreedMs?.() ?? this.#nowMs);
     for (const transactionalId of shard.transactions.keys()) {
       const transaction = shard.stateOf(transactionalId, this.#nowMs) as Transaction;
       const openMs = shard.openMs(transactionalId);
-      const action = checkTimeout(transaction, this.#nowMs, settings.expirationMs, openMs);
+      const action = checkTimeout(transaction, this.#nowMs, expirationMs, openMs);
       if (action.kind === 'keep' || shard.isChanging(transactionalId)) continue;
       const { startedMs, timeoutMs } = transaction;
       if (action.kind === 'expire') logger.info({ transactionalId }, 'removing an expired transactional id');
