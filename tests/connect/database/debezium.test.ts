@@ -50,6 +50,7 @@ it('writes the same keys, values, schemas and headers as Debezium', { timeout: i
         'topic.prefix': name,
         'slot.name': name,
         'skipped.operations': 'none',
+        'unavailable.value.reread': 'never',
         'key.converter': 'org.apache.kafka.connect.json.JsonConverter',
         'value.converter': 'org.apache.kafka.connect.json.JsonConverter',
       };

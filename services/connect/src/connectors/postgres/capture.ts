@@ -1,31 +1,51 @@
 import type pg from 'pg';
 import type { SourceContext } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
-import { fullName, readColumns, readTypes } from './catalog.ts';
+import { type Definition, fullName, type Named, readDefinitions } from './catalog.ts';
 import { connect } from './client.ts';
-import type { Relation } from './pgoutput.ts';
-import { type Config, loginOf, nameFilter } from './settings.ts';
-import { CapturedTable } from './table.ts';
+import { type Config, loginOf, nameFilter, settings } from './settings.ts';
 
 /** What the snapshot and the stream of one task share. */
 export interface Capture extends SourceContext<Config> {
+  /** The major version of the server. */
+  readonly version: number;
+  readonly heartbeatMs: number;
   /** Runs short queries on the session for the catalog, one caller at a time. */
   withCatalog<T>(work: (client: pg.Client) => Promise<T>): Promise<T>;
   /** Opens a session without time limits, which ends with the task at the latest. */
   connect(options?: { readonly replication: 'database' }): Promise<pg.Client>;
-  isSelected(table: Pick<Relation, 'schema' | 'name'>): boolean;
-  describe(relation: Relation): Promise<CapturedTable>;
+  isSelected(table: Named): boolean;
+  isIncluded(table: Named, column: string): boolean;
+  /** Returns the current definition of a table, unless it has been dropped. */
+  definitionOf(id: number): Promise<Definition | undefined>;
+  /** Warns of a lasting condition, which is found again and again. */
+  warnOnce(message: string): void;
 }
 
 /** The slot is queried regularly, so this limit also detects a server that has disappeared without a reset. */
 const queryTimeoutMs = 60_000;
+const warningsMax = 10_000;
+
+/** Without `row_security`, a policy that hides rows is an error. A missing publication is only a warning. */
+const sessionSettings = 'SET row_security = off; SET jit = off; SET client_min_messages = warning';
+/** The older versions lack some of these settings. */
+const noTimeouts = `SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN
+  ('statement_timeout', 'lock_timeout', 'transaction_timeout', 'idle_in_transaction_session_timeout')`;
+
+/** Whether the server has refused a statement, after which the session is still usable. */
+export const isRefusal = (error: unknown): error is pg.DatabaseError =>
+  (error as pg.DatabaseError).severity !== undefined && !/^(?:08|57P)/.test((error as pg.DatabaseError).code ?? '');
 
 export async function openCapture(context: SourceContext<Config>): Promise<Capture> {
-  const { config, signal } = context;
+  const { config, signal, log } = context;
   const catalog = await connect(loginOf(config), signal, { query_timeout: queryTimeoutMs });
+  const version = Number.parseInt((await catalog.query('SHOW server_version')).rows[0].server_version, 10);
+  if (version < 13) throw new ConnectError('change capture needs PostgreSQL 13 or later');
+  await catalog.query(sessionSettings);
   const hasSchema = nameFilter(config['schema.include.list'], config['schema.exclude.list']);
   const hasTable = nameFilter(config['table.include.list'], config['table.exclude.list']);
-  const tablesByTopic = new Map<string, string>();
+  const hasColumn = nameFilter(config['column.include.list'], config['column.exclude.list']);
+  const warnings = new Set<string>();
   let turn: Promise<unknown> = Promise.resolve();
   const withCatalog: Capture['withCatalog'] = (work) => {
     const result = turn.then(() => work(catalog));
@@ -34,22 +54,22 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
   };
   return {
     ...context,
+    version,
+    heartbeatMs: config['heartbeat.interval.ms'] || settings['heartbeat.interval.ms'].default,
     withCatalog,
     async connect(options) {
       const client = await connect(loginOf(config), signal, options);
-      await client.query('SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0');
+      await client.query(`${sessionSettings}; ${noTimeouts}`);
       return client;
     },
     isSelected: (table) => hasSchema(table.schema) && hasTable(fullName(table)),
-    async describe(relation) {
-      const types = await withCatalog((client) => readTypes(client, relation.columns));
-      const columns = await withCatalog((client) => readColumns(client, relation.id));
-      const table = new CapturedTable(context, relation, types, columns);
-      const name = fullName(relation);
-      const owner = tablesByTopic.get(table.topic) ?? name;
-      tablesByTopic.set(table.topic, owner);
-      if (owner === name) return table;
-      throw new ConnectError(`${owner} and ${name} would share the topic ${table.topic}: use a connector for each`);
+    isIncluded: (table, column) => hasColumn(`${fullName(table)}.${column}`),
+    definitionOf: async (id) =>
+      (await withCatalog((client) => readDefinitions(client, [id], config['publication.name'])))[0],
+    warnOnce(message) {
+      if (!warnings.has(message)) log.warn({}, message);
+      if (warnings.size >= warningsMax) warnings.clear();
+      warnings.add(message);
     },
   };
 }

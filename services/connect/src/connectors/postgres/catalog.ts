@@ -3,55 +3,142 @@ import { quoteName } from './client.ts';
 import type { Relation, RelationColumn } from './pgoutput.ts';
 import type { CatalogType } from './types.ts';
 
-export interface CatalogTable extends Omit<Relation, 'columns'> {
-  /** The partitioned table that this table belongs to, or its own id. */
-  readonly root: number;
+export type Named = Pick<Relation, 'schema' | 'name'>;
+
+/** A table and its relation to the publication. */
+export interface CatalogTable extends Named {
+  readonly id: number;
+  /** The partitioned tables that this table belongs to. */
+  readonly ancestors: readonly number[];
   readonly isPartitioned: boolean;
+  /** Whether it is a partition with rows that began as a table of its own. */
+  readonly isAttached: boolean;
+  /** Whether the publication lists the table. Its changes may still have the name of an ancestor or a partition. */
+  readonly isListed: boolean;
   readonly hasIdentity: boolean;
+  /** Whether the replica identity has a generated column that the publication omits, which PostgreSQL 18 refuses. */
+  readonly hidesIdentity: boolean;
   /** Null if the table is not in the publication. Column lists and row filters exist since PostgreSQL 15. */
   readonly published: { readonly attnames?: readonly string[]; readonly rowfilter?: string | null } | null;
 }
 
 export interface CatalogColumn extends RelationColumn {
+  /** Stays the same when the column is renamed, and is never used again. */
+  readonly number: number;
+  /** The transaction that altered the column last. */
+  readonly xid: string;
+  readonly sqlType: string;
+  readonly collation: number;
+  /** The labels of an enum, in the order of their creation. */
+  readonly labels: string;
+  /** The text of the value in the rows that are older than the column, until the table is rewritten. */
+  readonly initial: string | null;
   readonly isRequired: boolean;
   readonly isGenerated: boolean;
+  readonly isReadable: boolean;
   /** The position in the primary key. */
   readonly keyIndex: number | null;
+  /** The position in the unique index that orders a snapshot. */
+  readonly orderIndex: number | null;
 }
 
-type Named = Pick<Relation, 'schema' | 'name'>;
+export interface Definition extends Relation {
+  readonly columns: readonly CatalogColumn[];
+  readonly lastNumber: number;
+  readonly isPartitioned: boolean;
+  readonly isKeyDeferrable: boolean;
+  /** The transaction that created the primary key. */
+  readonly keyXid: string | null;
+  /** The file of the table or of each partition, by their ids. A rewrite and a truncate replace it. */
+  readonly files: Readonly<Record<string, string>>;
+  /** Changes when the table leaves and joins the publication, or when the published operations change. */
+  readonly membership: string | null;
+}
 
 export const fullName = ({ schema, name }: Named): string => `${schema}.${name}`;
 /** Names a table in SQL, with its partitions but without the tables that inherit from it. */
-export const sqlName = ({ schema, name, isPartitioned }: CatalogTable): string =>
+export const sqlName = ({ schema, name, isPartitioned }: CatalogTable | Definition): string =>
   `${isPartitioned ? '' : 'ONLY '}${quoteName(schema)}.${quoteName(name)}`;
+
+/** Returns the columns of an index in its order, or none unless `columns` has all of them. */
+export function indexed(
+  table: Definition,
+  index: 'keyIndex' | 'orderIndex',
+  columns: readonly CatalogColumn[],
+): CatalogColumn[] {
+  const all = table.columns.filter((one) => one[index] !== null).sort((a, b) => Number(a[index]) - Number(b[index]));
+  return all.every((one) => columns.includes(one)) ? all : [];
+}
 
 const identityIndex = `i.indrelid = c.oid AND i.indimmediate
   AND CASE c.relreplident WHEN 'd' THEN i.indisprimary ELSE i.indisreplident END`;
 const indexedColumns = (index: string): string => `(${index}.indkey::int2[])[0:${index}.indnkeyatts - 1]`;
+const isIdentity = `(c.relreplident = 'f' OR a.attnum = ANY (${indexedColumns('i')})) IS TRUE`;
 
-/** Returns the tables that a publication can contain. */
+/** Returns the tables that a publication can contain. It can wait for their locks. */
 export async function readTables(client: pg.Client, publication: string): Promise<CatalogTable[]> {
+  // ATTACH PARTITION updates all columns in the catalog except the system's, which have negative numbers.
   const sql = `
-    SELECT c.oid AS id, nspname AS schema, relname AS name, relreplident AS identity, to_json(p) AS published,
-      coalesce(pg_partition_root(c.oid)::oid, c.oid) AS root, relkind = 'p' AS "isPartitioned",
-      relreplident = 'f' OR EXISTS (SELECT FROM pg_index i WHERE ${identityIndex}) AS "hasIdentity"
-    FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-      LEFT JOIN pg_publication_tables p ON (pubname, schemaname, tablename) = ($1, nspname, relname)
+    WITH p AS MATERIALIZED (SELECT * FROM pg_publication_tables WHERE pubname = $1)
+    SELECT c.oid AS id, nspname AS schema, relname AS name, to_json(p) AS published, relkind = 'p' AS "isPartitioned",
+      ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS ancestors,
+      EXISTS (SELECT FROM pg_publication_rel WHERE (prpubid, prrelid) = (b.oid, c.oid)) AS "isListed",
+      relreplident = 'f' OR i.indrelid IS NOT NULL AS "hasIdentity",
+      current_setting('server_version_num')::int >= 180000 AND EXISTS (
+        SELECT FROM pg_attribute a WHERE attrelid = c.oid AND NOT attisdropped AND ${isIdentity}
+          AND attgenerated::text NOT IN ('', coalesce(to_json(b) ->> 'pubgencols', ''))) AS "hidesIdentity",
+      CASE WHEN relispartition AND b.pubviaroot AND NOT EXISTS (
+        SELECT FROM pg_attribute a JOIN pg_attribute s USING (attrelid)
+        WHERE attrelid = c.oid AND a.attnum > 0 AND s.attnum = -1 AND a.xmin = s.xmin AND a.cmin = s.cmin)
+        THEN pg_relation_size(c.oid) > 0 END IS TRUE AS "isAttached"
+    FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_index i ON ${identityIndex}
+      LEFT JOIN p ON (schemaname, tablename) = (nspname, relname) LEFT JOIN pg_publication b ON b.pubname = $1
     WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND nspname NOT IN ('pg_catalog', 'information_schema')
     ORDER BY nspname, relname`;
   return (await client.query<CatalogTable>(sql, [publication])).rows;
 }
 
-export async function readColumns(client: pg.Client, table: number): Promise<CatalogColumn[]> {
-  const sql = `
-    SELECT attname AS name, atttypid AS type, atttypmod AS modifier, attnotnull AS "isRequired",
-      attgenerated <> '' AS "isGenerated", array_position(${indexedColumns('k')}, attnum) AS "keyIndex",
-      (relreplident = 'f' OR attnum = ANY (${indexedColumns('i')})) IS TRUE AS "isIdentity"
-    FROM pg_class c JOIN pg_attribute ON attrelid = c.oid
-      LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary LEFT JOIN pg_index i ON ${identityIndex}
-    WHERE c.oid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`;
-  return (await client.query<CatalogColumn>(sql, [table])).rows;
+const columnsSql = `
+  SELECT attname AS name, atttypid::int8 AS type, atttypmod AS modifier, attnum AS number, a.xmin AS xid,
+    format_type(atttypid, atttypmod) AS "sqlType", attcollation::int8 AS collation, attnotnull AS "isRequired",
+    attgenerated <> '' AS "isGenerated", ${isIdentity} AS "isIdentity",
+    array_position(${indexedColumns('k')}, attnum) AS "keyIndex",
+    array_position(${indexedColumns('o')}, attnum) AS "orderIndex",
+    has_schema_privilege(n.oid, 'USAGE') AND has_column_privilege(c.oid, attnum, 'SELECT')
+      AND NOT row_security_active(c.oid) AS "isReadable",
+    (SELECT coalesce(string_agg(quote_literal(enumlabel) || ',', '' ORDER BY e.oid), '') FROM pg_type t
+      JOIN pg_enum e ON enumtypid IN (t.oid, typelem, typbasetype) WHERE t.oid = atttypid) AS labels,
+    (SELECT min(array_to_string(attmissingval, '')) FROM pg_attribute
+      WHERE attrelid = ANY (parts.ids) AND attname = a.attname AND atthasmissing) AS initial
+  FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped`;
+
+/** An index cannot order a snapshot if its operators are outside of the search path, where `>` would not find them. */
+const definitionsSql = `
+  SELECT c.oid AS id, nspname AS schema, relname AS name, relreplident AS identity, relnatts AS "lastNumber",
+    relkind = 'p' AS "isPartitioned", k.indimmediate IS FALSE AS "isKeyDeferrable", parts.files,
+    (SELECT xmin FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p') AS "keyXid",
+    (SELECT coalesce(json_agg(x ORDER BY number), '[]') FROM (${columnsSql}) x) AS columns,
+    (SELECT concat(b.oid, pubinsert, pubupdate, pubdelete, (SELECT min(oid) FROM pg_publication_rel
+      WHERE prpubid = b.oid AND prrelid = ANY (c.oid || ARRAY(SELECT pg_partition_ancestors(c.oid)::oid))))
+      FROM pg_publication b WHERE pubname = $2) AS membership
+  FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary LEFT JOIN pg_index i ON ${identityIndex}
+    LEFT JOIN pg_index o ON o.indexrelid = coalesce(k.indexrelid, i.indexrelid)
+      AND (SELECT bool_and(pg_opclass_is_visible(class)) FROM unnest(o.indclass::oid[]) class),
+    LATERAL (
+      WITH RECURSIVE tree(id) AS (
+        SELECT c.oid UNION ALL SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id WHERE c.relkind = 'p')
+      SELECT array_agg(id) AS ids, json_object_agg(id, (SELECT relfilenode FROM pg_class WHERE oid = id)) AS files
+      FROM tree) parts
+  WHERE c.oid = ANY ($1) ORDER BY nspname, relname`;
+
+/** Returns the definitions of those tables that exist. It takes no lock on them. */
+export async function readDefinitions(
+  client: pg.Client,
+  ids: readonly number[],
+  publication: string,
+): Promise<Definition[]> {
+  return (await client.query({ name: 'definitions', text: definitionsSql, values: [ids, publication] })).rows;
 }
 
 /** Returns the types of the columns. A type that has been dropped has an empty name. */

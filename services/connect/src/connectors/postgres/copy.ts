@@ -1,6 +1,8 @@
 import type pg from 'pg';
 
 const batchBytes = 256 * 1_024;
+/** Small rows are many, and the caller converts a batch without a pause. */
+const batchItems = 500;
 
 /**
  * Runs a statement that sends CopyData messages, which are `COPY TO` and `START_REPLICATION`, and yields them in
@@ -40,7 +42,8 @@ export async function* copyOut<T>(client: pg.Client, sql: string, decode: (bytes
       if (batch.length === 0) await new Promise<void>((resolve) => (wake = resolve));
       bytes = 0;
       connection.stream.resume();
-      yield batch.splice(0);
+      const items = batch.splice(0);
+      for (let at = 0; at < items.length; at += batchItems) yield items.slice(at, at + batchItems);
     }
     if (end.error !== undefined) throw end.error;
   } finally {

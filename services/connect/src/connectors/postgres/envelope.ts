@@ -8,7 +8,7 @@ import type { Config } from './settings.ts';
 export interface Origin {
   readonly timeUs: number;
   readonly xid: number | null;
-  readonly snapshot: 'true' | 'last' | 'false';
+  readonly snapshot: 'true' | 'last' | 'incremental' | 'false';
   /** The start of the commit record, which orders transactions. */
   readonly commitLsn: number | null;
 }
@@ -50,8 +50,8 @@ const source = struct('io.debezium.connector.postgresql.Source', 1, {
 
 const block = struct('event.block', 1, { id: string, total_order: long, data_collection_order: long });
 
-export function envelopeSchema(topic: string, row: Schema): Schema {
-  return struct(`${topic}.Envelope`, 2, {
+export function envelopeSchema(prefix: string, row: Schema): Schema {
+  return struct(`${prefix}.Envelope`, 2, {
     before: row,
     after: row,
     source,
@@ -85,7 +85,12 @@ export function sourceOf(config: Config, table: Relation, origin: Origin, lsn: n
   };
 }
 
-export function envelope(op: Change['op'], before: Fields | null, after: Fields | null, source: Fields): Fields {
-  const ms = Date.now();
+export function envelope(
+  op: Change['op'],
+  before: Fields | null,
+  after: Fields | null,
+  source: Fields,
+  ms: number,
+): Fields {
   return { before, after, source, transaction: null, op, ts_ms: ms, ts_us: ms * 1_000, ts_ns: BigInt(ms) * 1_000_000n };
 }

@@ -34,6 +34,8 @@ export const patterns = {
 
 export const defaultPlaceholder = '__debezium_unavailable_value';
 
+const adjustmentModes = ['none', 'avro', 'avro_unicode'] as const;
+
 export const settings = {
   'database.hostname': { type: 'string', required: true, doc: 'The host of the primary server.' },
   'database.port': { type: 'int', default: 5432, min: 1, max: 65_535, doc: 'The port of the server.' },
@@ -58,6 +60,11 @@ export const settings = {
     doc: 'The replication slot. Each connector of a server needs its own.',
     refuse: (text: string) => (/^[a-z\d_]{1,63}$/.test(text) ? undefined : "use 1 to 63 of a-z, 0-9 and '_'"),
   },
+  'slot.failover': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether standby servers can synchronize the slot. It needs PostgreSQL 17 or later.',
+  },
   'slot.drop.on.stop': {
     type: 'boolean',
     default: false,
@@ -69,7 +76,7 @@ export const settings = {
     type: 'string',
     default: 'all_tables',
     oneOf: ['all_tables', 'filtered', 'disabled'],
-    doc: 'How a missing publication is created. `filtered` adds the selected tables at every start.',
+    doc: 'How a missing publication is created. `filtered` also adds the tables that are selected or created later.',
   },
   'publish.via.partition.root': {
     type: 'boolean',
@@ -97,6 +104,38 @@ export const settings = {
     oneOf: ['initial', 'initial_only', 'when_needed', 'always', 'no_data', 'never'],
     anyCase: true,
     doc: 'When the existing rows are read. `never` is the same as `no_data`.',
+  },
+  'snapshot.on.schema.change': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether a table is read again after DDL that changes its rows without events. Otherwise a warning is logged.',
+  },
+  'incremental.snapshot.part.ms': {
+    type: 'int',
+    default: 5_000,
+    min: 0,
+    doc: 'How long a snapshot other than the initial one reads rows before the waiting changes are written.',
+  },
+  'signal.data.collection': { type: 'string', doc: 'The table whose new rows request snapshots, as `SCHEMA.TABLE`.' },
+  'signal.enabled.channels': {
+    type: 'list',
+    default: ['source'],
+    oneOf: ['source'],
+    doc: 'Where signals come from. `source` is that table.',
+  },
+  'schema.name.adjustment.mode': {
+    type: 'string',
+    default: 'none',
+    oneOf: adjustmentModes,
+    anyCase: true,
+    doc: 'Replaces the characters that Avro forbids in the names of schemas: `avro` with `_`, `avro_unicode` with `_uXXXX`.',
+  },
+  'field.name.adjustment.mode': {
+    type: 'string',
+    default: 'none',
+    oneOf: adjustmentModes,
+    anyCase: true,
+    doc: 'The same for the names of fields.',
   },
   format: {
     type: 'string',
@@ -140,11 +179,17 @@ export const settings = {
     default: defaultPlaceholder,
     doc: 'Stands for a large value that an update has not changed, and that the server therefore does not send.',
   },
+  'unavailable.value.reread': {
+    type: 'string',
+    default: 'needed',
+    oneOf: ['needed', 'always', 'never'],
+    doc: 'When such a value is read from the table. It is needed if the key is new or the type has no placeholder.',
+  },
   'heartbeat.interval.ms': {
     type: 'int',
     default: 10_000,
     min: 0,
-    doc: 'How often the position is stored and confirmed to the server, also without changes. 0 selects the default.',
+    doc: 'How often the position is stored and confirmed, and the catalog is checked for DDL. 0 selects the default.',
   },
   'provide.transaction.metadata': {
     type: 'boolean',
@@ -156,17 +201,19 @@ export const settings = {
 
 export type Config = PluginConfig<typeof settings>;
 
+export const takesSnapshots = ({ 'snapshot.mode': mode }: Config): boolean => mode !== 'no_data' && mode !== 'never';
+
 export const unsupported: Readonly<Record<string, string>> = {
   'column.mask.': 'use column.exclude.list, or format=row with the MaskField transform',
   'column.truncate.': 'use a transform',
   'snapshot.select.statement.overrides': 'give the publication a row filter',
   'snapshot.include.collection.list': 'a snapshot reads all captured tables',
-  'signal.': 'there are no incremental snapshots; reset the offsets to take a new snapshot',
+  'signal.kafka.': 'insert signals into the table of signal.data.collection',
   'replica.identity.autoset.values': 'run ALTER TABLE … REPLICA IDENTITY',
   'topic.naming.strategy': 'use the RegexRouter transform',
   'topic.delimiter': 'use the RegexRouter transform',
   converters: 'use a transform',
-  'post.processors': 'use REPLICA IDENTITY FULL to receive unchanged large values',
+  'post.processors': 'use unavailable.value.reread=always to receive unchanged large values',
   ...Object.fromEntries(
     ['schema', 'table', 'column'].flatMap((kind) => [
       [`${kind}.whitelist`, `use ${kind}.include.list`],

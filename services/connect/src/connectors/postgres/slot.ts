@@ -1,8 +1,8 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { ConnectError } from '../../api/errors.ts';
 import type { Capture } from './capture.ts';
-import { formatLsn } from './pgoutput.ts';
-import { hasPublication } from './publication.ts';
+import { quoteName } from './client.ts';
+import { formatLsn, parseLsn } from './pgoutput.ts';
+import { readPublication } from './publication.ts';
 
 export interface Slot {
   readonly confirmedLsn: number;
@@ -27,25 +27,47 @@ async function readSlot({ withCatalog, config }: Capture): Promise<Slot | undefi
 }
 
 export async function checkServer({ withCatalog, log }: Capture): Promise<void> {
-  const sql = "SELECT current_setting('wal_level') AS level, current_setting('max_slot_wal_keep_size', true) AS size";
-  const [{ level, size }] = (await withCatalog((client) => client.query(sql))).rows;
-  if (size === null) throw new ConnectError('change capture needs PostgreSQL 13 or later');
-  if (level !== 'logical')
-    throw new ConnectError(`wal_level is ${level}: run ALTER SYSTEM SET wal_level = logical, and restart PostgreSQL`);
+  const sql = `
+    SELECT current_setting('wal_level') AS level, current_setting('max_slot_wal_keep_size') AS size,
+      current_setting('rds.logical_replication', true) IS NOT NULL AS "isRds"`;
+  const [{ level, size, isRds }] = (await withCatalog((client) => client.query(sql))).rows;
+  const fix = isRds
+    ? 'set rds.logical_replication to 1 in the parameter group'
+    : 'run ALTER SYSTEM SET wal_level = logical';
+  if (level !== 'logical') throw new ConnectError(`wal_level is ${level}: ${fix}, and restart PostgreSQL`);
   if (size === '-1')
     log.warn({}, "set PostgreSQL's max_slot_wal_keep_size, or the slot can fill its disk while the connector is down");
 }
 
 /** Returns the slot if it exists. The server releases a slot shortly after its previous reader has disconnected. */
 export async function idleSlot(capture: Capture): Promise<Slot | undefined> {
-  for (const deadline = performance.now() + releaseMsMax; ; await delay(50, undefined, { signal: capture.signal })) {
+  const { clock } = capture;
+  for (const deadline = clock.monotonicMs() + releaseMsMax; ; await clock.sleep(50)) {
     const slot = await readSlot(capture);
     if (slot === undefined || (slot.isCompatible && slot.pid === null)) return slot;
-    if (slot.isCompatible && performance.now() < deadline) continue;
+    if (slot.isCompatible && clock.monotonicMs() < deadline) continue;
     const user = slot.isCompatible ? `the server process ${slot.pid}` : 'another database or plugin';
     const name = capture.config['slot.name'];
     throw new ConnectError(`the replication slot ${name} is used by ${user}: give each connector its own slot.name`);
   }
+}
+
+/** Creates the slot unless it is usable, and returns its position. */
+export async function ensureSlot(capture: Capture, slot: Slot | undefined): Promise<number> {
+  const name = capture.config['slot.name'];
+  const failsOver = capture.config['slot.failover'] && capture.version >= 17;
+  let lsn = slot?.isLost ? undefined : slot?.confirmedLsn;
+  if (lsn !== undefined && !failsOver) return lsn;
+  const client = await capture.connect({ replication: 'database' });
+  if (lsn === undefined) {
+    capture.log.info({ slot: name }, 'creating the replication slot, which waits for all running transactions');
+    if (slot) await client.query(`DROP_REPLICATION_SLOT ${quoteName(name)}`);
+    const create = `CREATE_REPLICATION_SLOT ${quoteName(name)} LOGICAL pgoutput NOEXPORT_SNAPSHOT`;
+    lsn = parseLsn((await client.query(create)).rows[0].consistent_point);
+  }
+  if (failsOver) await client.query(`ALTER_REPLICATION_SLOT ${quoteName(name)} (FAILOVER true)`);
+  await client.end();
+  return lsn;
 }
 
 /** Returns why the slot cannot deliver all changes after the stored position, or undefined if it can. */
@@ -55,13 +77,13 @@ export async function gapAfter(capture: Capture, slot: Slot | undefined, lsn: nu
   if (slot.isLost) return `the server has invalidated ${name}`;
   if (slot.confirmedLsn > lsn) return `${name} was recreated or advanced to ${formatLsn(slot.confirmedLsn)}`;
   if (slot.serverLsn < lsn) return `the server's log ends at ${formatLsn(slot.serverLsn)}, as after a restore`;
-  if (await hasPublication(capture)) return undefined;
+  if (await readPublication(capture)) return undefined;
   return `the publication ${capture.config['publication.name']} does not exist`;
 }
 
 /** Requests commits and reports the size of the slot. Rejects when the task ends or the server does not answer. */
-export async function watchSlot(capture: Capture, intervalMs: number): Promise<never> {
-  for (let warningBytes = firstWarningBytes; ; await delay(intervalMs, undefined, { signal: capture.signal })) {
+export async function watchSlot(capture: Capture): Promise<never> {
+  for (let warningBytes = firstWarningBytes; ; await capture.clock.sleep(capture.heartbeatMs)) {
     capture.requestCommit();
     const bytes = (await readSlot(capture))?.retainedBytes ?? 0;
     capture.gauge('slot_retained_bytes', bytes);

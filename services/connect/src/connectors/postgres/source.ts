@@ -2,12 +2,14 @@ import { type SourceConnector, type SourceItem, source } from '../../api/connect
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
 import { type Capture, openCapture } from './capture.ts';
-import { formatLsn, parseLsn } from './pgoutput.ts';
-import { hasPublication, preparePublication } from './publication.ts';
+import { formatLsn } from './pgoutput.ts';
+import { createPublication, extendPublication, readPublication } from './publication.ts';
+import { Roster } from './roster.ts';
+import { Rounds } from './rounds.ts';
 import { settings, unsupported } from './settings.ts';
-import { checkServer, gapAfter, idleSlot, watchSlot } from './slot.ts';
-import { openSnapshot, readSnapshot } from './snapshot.ts';
-import { type Position, partitionOf, readChanges } from './stream.ts';
+import { checkServer, ensureSlot, gapAfter, idleSlot, watchSlot } from './slot.ts';
+import { ChangeStream, type Position, partitionOf } from './stream.ts';
+import { type Survey, takeSurvey } from './survey.ts';
 
 /** Captures the rows and then the changes of PostgreSQL tables, as Debezium's connector does. */
 export const PostgresSource: SourceConnector<typeof settings> = source({
@@ -24,8 +26,7 @@ export const PostgresSource: SourceConnector<typeof settings> = source({
     try {
       const capture = await openCapture({ ...context, signal });
       await checkServer(capture);
-      const intervalMs = context.config['heartbeat.interval.ms'] || settings['heartbeat.interval.ms'].default;
-      watchSlot(capture, intervalMs).catch((cause: Error) =>
+      watchSlot(capture).catch((cause: Error) =>
         end.abort(new RetriableError(`PostgreSQL does not answer: ${cause.message}`, { cause })),
       );
       yield* readAll(capture);
@@ -37,28 +38,31 @@ export const PostgresSource: SourceConnector<typeof settings> = source({
   },
 });
 
-/** No offset is stored before a snapshot is complete, so an interrupted snapshot is repeated. */
 async function* readAll(capture: Capture): AsyncGenerator<SourceItem[]> {
-  const mode = capture.config['snapshot.mode'];
-  const partition = partitionOf(capture);
-  const stored = positionOf(capture.offsets.get(partition));
-  let start = mode === 'initial_only' ? stored : await prepareSlot(capture, stored);
-  if (start === undefined || mode === 'always' || (start !== stored && mode !== 'no_data' && mode !== 'never')) {
-    const snapshot = await openSnapshot(capture);
-    // The changes that the slot holds from before the snapshot come first, which keeps the order of each key. They
-    // include the deletes of rows that an interrupted snapshot has written.
-    if (start !== undefined) yield* readChanges(capture, start, snapshot.lsn);
-    yield* readSnapshot(capture, snapshot);
-    start = { lsn: snapshot.lsn, changes: 0 };
-  }
-  yield [{ partition, offset: start }];
-  capture.requestCommit();
-  if (mode !== 'initial_only') yield* readChanges(capture, start);
+  const { config, clock } = capture;
+  const mode = config['snapshot.mode'];
+  const offset = capture.offsets.get(partitionOf(capture));
+  const stored = positionOf(offset);
+  const isInSnapshot = offset?.__epoch !== undefined && offset.snapshot === true;
+  if (mode === 'initial_only' && stored && !isInSnapshot) return;
+  const found = await takeSurvey(capture);
+  const start =
+    mode === 'initial_only' ? (stored ?? { lsn: found.lsn, changes: 0 }) : await prepare(capture, stored, found);
+  const survey = await takeSurvey(capture);
+  const continues = start === stored && mode !== 'always';
+  const epoch = continues && offset?.__epoch;
+  const roster = new Roster(capture, Number(epoch || clock.wallMs()));
+  if (!continues || isInSnapshot) roster.load(survey, 'all');
+  else if (epoch) roster.load(survey, 'new');
+  // The offset of Debezium, an earlier version or an operator stands for the tables that were already published.
+  else roster.load(found, 'none');
+  yield* new Rounds(capture, roster, new ChangeStream(capture, roster, start)).run(survey);
 }
 
 /** Also reads Debezium's offsets, in which `lsn` is the last change and `lsn_commit` is the last commit. */
 function positionOf(offset: SourceFields | undefined): Position | undefined {
-  if (offset === undefined || (offset.snapshot && !offset.snapshot_completed && !offset.last_snapshot_record))
+  if (offset === undefined) return undefined;
+  if (offset.snapshot && !offset.__epoch && !offset.snapshot_completed && !offset.last_snapshot_record)
     return undefined;
   const lsn = Math.max(Number(offset.lsn), Number(offset.lsn_commit ?? 0));
   const changes = Number(offset.changes ?? 0);
@@ -67,7 +71,7 @@ function positionOf(offset: SourceFields | undefined): Position | undefined {
 }
 
 /** Returns the stored position itself if the slot continues from it, and otherwise the position of the slot. */
-async function prepareSlot(capture: Capture, stored: Position | undefined): Promise<Position> {
+async function prepare(capture: Capture, stored: Position | undefined, found: Survey): Promise<Position> {
   const { 'slot.name': name, 'snapshot.mode': mode } = capture.config;
   const slot = await idleSlot(capture);
   const gap = stored && (await gapAfter(capture, slot, stored.lsn));
@@ -77,18 +81,26 @@ async function prepareSlot(capture: Capture, stored: Position | undefined): Prom
     if (mode !== 'when_needed' && mode !== 'always') throw new ConnectError(`${problem}: ${fix}`);
     capture.log.warn({}, `${problem}; a new snapshot is taken, which cannot report the rows deleted in between`);
   }
+  if (capture.config['slot.failover'] && capture.version < 17) {
+    const problem = 'slot.failover needs PostgreSQL 17 or later, so a failover loses the slot: remove the setting';
+    if (stored === undefined) throw new ConnectError(problem);
+    capture.log.warn({}, problem);
+  }
+  const hasPublication = (await readPublication(capture)) !== undefined;
   // The server cannot decode changes that are older than the publication.
-  if (slot && !slot.isLost && !(await hasPublication(capture)))
+  if (slot && !slot.isLost && !hasPublication)
     throw new ConnectError(
       `the replication slot ${name} exists without the publication ${capture.config['publication.name']}: ` +
         'correct publication.name, drop the slot, or set another slot.name',
     );
-  await preparePublication(capture);
-  if (slot && !slot.isLost) return stored && !gap ? stored : { lsn: slot.confirmedLsn, changes: 0 };
-  capture.log.info({ slot: name }, 'creating the replication slot, which waits for all running transactions');
-  const client = await capture.connect();
-  if (slot) await client.query('SELECT pg_drop_replication_slot($1)', [name]);
-  const { rows } = await client.query("SELECT lsn FROM pg_create_logical_replication_slot($1, 'pgoutput')", [name]);
-  await client.end();
-  return { lsn: parseLsn(rows[0].lsn), changes: 0 };
+  if (!hasPublication) await createPublication(capture, found.all);
+  const refuse = (problem: string): never => {
+    throw new ConnectError(problem);
+  };
+  // A table that is added later must not stop the changes of the others.
+  const report = stored === undefined ? refuse : capture.warnOnce;
+  let tables = hasPublication ? found.all : (await takeSurvey(capture)).all;
+  while (await extendPublication(capture, tables, report)) tables = (await takeSurvey(capture)).all;
+  const lsn = await ensureSlot(capture, slot);
+  return stored && !gap ? stored : { lsn, changes: 0 };
 }

@@ -1,13 +1,18 @@
+import type pg from 'pg';
 import type { SourceItem } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
-import type { SourceFields } from '../../api/record.ts';
+import type { SourceFields, SourcePosition } from '../../api/record.ts';
 import type { Capture } from './capture.ts';
+import { fullName } from './catalog.ts';
 import { quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
 import type { Origin } from './envelope.ts';
-import { decodeMessage, formatLsn, type Message, statusUpdate } from './pgoutput.ts';
+import { type Change, decodeMessage, formatLsn, type Message, type Relation, statusUpdate } from './pgoutput.ts';
+import { publicationGap } from './publication.ts';
+import type { Roster } from './roster.ts';
+import { obeySignal } from './signals.ts';
 import { idleSlot } from './slot.ts';
-import type { CapturedTable } from './table.ts';
+import { type CapturedTable, describeTable } from './table.ts';
 
 /**
  * The transactions that committed before `lsn` are read, and so are the first `changes` of the one that commits at
@@ -20,73 +25,99 @@ export const partitionOf = ({ config }: Capture): SourceFields => ({ server: con
 /** Far below any usual `wal_sender_timeout`. The server's requests for a reply are not seen while the task waits. */
 const statusIntervalMs = 1_000;
 
-/**
- * Yields the changes after a position. With an `endLsn`, it yields only the transactions that commit before it, and no
- * offsets, because a snapshot is still to follow.
- */
-export async function* readChanges(capture: Capture, start: Position, endLsn?: number): AsyncGenerator<SourceItem[]> {
-  const { config } = capture;
-  await idleSlot(capture);
-  const client = await capture.connect({ replication: 'database' });
-  const connection = client.connection as typeof client.connection & { sendCopyFromChunk(bytes: Buffer): void };
-  let confirmedLsn = 0;
-  let timer: NodeJS.Timeout | undefined;
-  const confirm = (): void => connection.sendCopyFromChunk(statusUpdate(confirmedLsn, Date.now()));
-  connection.once('replicationStart', () => {
-    timer = setInterval(confirm, statusIntervalMs);
-  });
-  capture.offsets.onCommitted(({ offset }) => {
-    confirmedLsn = Number(offset.lsn);
-    if (timer !== undefined) confirm();
-  });
-  const options = `proto_version '1', publication_names ${quoteText(quoteName(config['publication.name']))}`;
-  const sql = `START_REPLICATION SLOT ${quoteName(config['slot.name'])} LOGICAL ${formatLsn(start.lsn)} (${options})`;
-  const reader = new TransactionReader(start);
-  const partition = partitionOf(capture);
-  const hasEnded = (): boolean => endLsn !== undefined && reader.position.lsn >= endLsn;
-  try {
-    for await (const messages of copyOut(client, sql, decodeMessage)) {
-      const items: SourceItem[] = [];
-      for (const message of messages) {
-        if (hasEnded()) break;
-        const previous = reader.position;
-        if (message.kind !== 'relation') reader.read(message, items);
-        else reader.tables.set(message.id, capture.isSelected(message) ? await capture.describe(message) : null);
-        if (endLsn === undefined && reader.position !== previous) items.push({ partition, offset: reader.position });
-      }
-      if (items.length > 0) yield items;
-      if (hasEnded()) return;
-    }
-    throw new RetriableError('the server has ended the replication');
-  } finally {
-    clearInterval(timer);
-    timer = undefined;
-    await client.end();
-  }
-}
-
-/** Follows the position through the messages, and leaves out the changes before it. */
-class TransactionReader {
+/** Reads the slot in stretches, between which snapshots are written. Its session ends with the task. */
+export class ChangeStream {
+  readonly #capture: Capture;
+  readonly #roster: Roster;
+  readonly #partition: SourceFields;
+  readonly #batches = this.#receive();
+  readonly #relations = new Map<number, Relation>();
   /** Null for a table that is not captured. */
-  readonly tables = new Map<number, CapturedTable | null>();
-  position: Position;
+  readonly #tables = new Map<number, CapturedTable | null>();
+  #messages: Message[] = [];
+  #position: Position;
   #transaction: Origin | undefined;
   #changes = 0;
+  #isInSnapshot = false;
+  #confirmedLsn = 0;
+  #sendStatus: (() => void) | undefined;
 
-  constructor(start: Position) {
-    this.position = start;
+  constructor(capture: Capture, roster: Roster, start: Position) {
+    this.#capture = capture;
+    this.#roster = roster;
+    this.#partition = partitionOf(capture);
+    this.#position = start;
+    capture.offsets.onCommitted(({ offset }) => {
+      if (offset.lsn === undefined || offset.snapshot) return;
+      this.#confirmedLsn = Number(offset.lsn);
+      this.#sendStatus?.();
+    });
   }
 
-  read(message: Message, items: SourceItem[]): void {
-    if (message.kind === 'change') {
-      if (++this.#changes <= this.position.changes) return;
-      for (const id of message.relations) {
-        const table = this.tables.get(id);
-        if (table === undefined || this.#transaction === undefined)
-          throw new ConnectError('the server sent a change without its table or its transaction');
-        table?.append(message, this.#transaction, items);
+  /** Takes over the changes of the roster, and returns all offsets that must be stored for them. */
+  checkpoint(): SourceItem[] {
+    const states = new Set(this.#roster.states);
+    this.#isInSnapshot = [...states].some(({ snapshot }) => snapshot === 'initial');
+    for (const [id, table] of this.#tables)
+      if (table && (!states.has(table.state) || table.versions.earlier !== table.state.memory.layout))
+        this.#tables.delete(id);
+    return this.#roster.drain([this.#offset()]);
+  }
+
+  /** Yields the transactions that commit before `endLsn`. It stops earlier when the monotonic clock reaches `endMs`. */
+  async *read(endLsn: number, endMs: number = Number.POSITIVE_INFINITY): AsyncGenerator<SourceItem[]> {
+    this.#sendStatus?.();
+    while (this.#position.lsn < endLsn && this.#capture.clock.monotonicMs() < endMs) {
+      if (this.#messages.length === 0) this.#messages = (await this.#batches.next()).value.reverse();
+      const items: SourceItem[] = [];
+      for (let hasWaited = false; !hasWaited && this.#messages.length > 0 && this.#position.lsn < endLsn; ) {
+        const message = this.#messages.pop() as Message;
+        const previous = this.#position;
+        if (message.kind !== 'change') this.#note(message);
+        else if (++this.#changes > previous.changes) {
+          for (const id of message.relations) {
+            if (!this.#tables.has(id)) await this.#describe(id);
+            const querying = this.#follow(id, message, items);
+            // The values that are read again can be much larger than their messages, so they end the poll.
+            hasWaited ||= querying !== undefined;
+            if (querying !== undefined) await querying;
+          }
+          this.#position = { lsn: previous.lsn, changes: this.#changes };
+        }
+        if (this.#position !== previous) this.#roster.drain(items).push(this.#offset());
       }
-      this.position = { lsn: this.position.lsn, changes: this.#changes };
+      if (items.length > 0) yield items;
+    }
+  }
+
+  /** Debezium and earlier versions of Naru take a new snapshot if they find the field `snapshot`. */
+  #offset(): SourcePosition {
+    const offset = { lsn: this.#position.lsn, changes: this.#position.changes, __epoch: this.#roster.epoch };
+    return { partition: this.#partition, offset: this.#isInSnapshot ? { ...offset, snapshot: true } : offset };
+  }
+
+  #follow(id: number, change: Change, items: SourceItem[]): Promise<void> | undefined {
+    if (this.#transaction === undefined) throw new ConnectError('the server sent a change without its transaction');
+    const signals = this.#capture.config['signal.data.collection'];
+    if (signals && change.op === 'c' && fullName(this.#relations.get(id) as Relation) === signals)
+      obeySignal(this.#capture, this.#roster, change.after ?? []);
+    return this.#tables.get(id)?.follow(change, this.#transaction, this.#changes === 1, items);
+  }
+
+  async #describe(id: number): Promise<void> {
+    const capture = this.#capture;
+    const relation = this.#relations.get(id);
+    if (relation === undefined) throw new ConnectError('the server sent a change without its table');
+    const state = this.#roster.observe(relation, this.#position.lsn);
+    const xid = this.#transaction?.xid ?? null;
+    const current = state && (await capture.definitionOf(id));
+    this.#tables.set(id, state ? await describeTable(capture, state, { relation, xid, current }) : null);
+  }
+
+  #note(message: Message): void {
+    if (message.kind === 'relation') {
+      this.#relations.set(message.id, message);
+      this.#tables.delete(message.id);
     } else if (message.kind === 'begin') {
       const { commitLsn, timeUs, xid } = message;
       this.#transaction = { timeUs, xid, snapshot: 'false', commitLsn };
@@ -100,6 +131,39 @@ class TransactionReader {
   }
 
   #advance(lsn: number): void {
-    if (lsn > this.position.lsn) this.position = { lsn, changes: 0 };
+    if (lsn > this.#position.lsn) this.#position = { lsn, changes: 0 };
+  }
+
+  async *#receive(): AsyncGenerator<Message[], never> {
+    const capture = this.#capture;
+    const { config, clock } = capture;
+    await idleSlot(capture);
+    const client = await capture.connect({ replication: 'database' });
+    const connection = client.connection as typeof client.connection & { sendCopyFromChunk(bytes: Buffer): void };
+    const sendStatus = (): void => connection.sendCopyFromChunk(statusUpdate(this.#confirmedLsn, clock.wallMs()));
+    const repeat = (): void => {
+      if (capture.signal.aborted) return;
+      this.#sendStatus = sendStatus;
+      sendStatus();
+      clock.after(Math.min(statusIntervalMs, capture.heartbeatMs), repeat);
+    };
+    connection.once('replicationStart', repeat);
+    // Since version 18, the server only warns of a missing publication, and leaves its changes out.
+    let hasGap = false;
+    client.on('notice', ({ code }) => {
+      hasGap ||= code === '55000';
+    });
+    const decode = (bytes: Buffer): Message => {
+      if (hasGap) throw publicationGap(capture);
+      return decodeMessage(bytes);
+    };
+    const options = `proto_version '1', publication_names ${quoteText(quoteName(config['publication.name']))}`;
+    const from = `${quoteName(config['slot.name'])} LOGICAL ${formatLsn(this.#position.lsn)}`;
+    try {
+      yield* copyOut(client, `START_REPLICATION SLOT ${from} (${options})`, decode);
+    } catch (error) {
+      throw (error as pg.DatabaseError).routine === 'get_publication_oid' ? publicationGap(capture) : error;
+    }
+    throw new RetriableError('the server has ended the replication');
   }
 }

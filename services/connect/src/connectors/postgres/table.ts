@@ -1,89 +1,197 @@
-import type { SourceContext, SourceItem } from '../../api/connector.ts';
+import type { SourceItem } from '../../api/connector.ts';
 import { ConnectError, DataError } from '../../api/errors.ts';
 import type { Header } from '../../api/record.ts';
 import type { Schema } from '../../data/schema.ts';
-import { type Fields, setField } from '../../data/values.ts';
-import { type CatalogColumn, fullName } from './catalog.ts';
+import { type Fields, problemOf, setField } from '../../data/values.ts';
+import type { Capture } from './capture.ts';
+import { readTypes } from './catalog.ts';
 import { envelope, envelopeSchema, type Origin, sourceOf } from './envelope.ts';
+import { identityOf, positionOf, primaryKey, recordKey, type Versions } from './keys.ts';
+import { adjusted } from './names.ts';
 import type { Change, Relation, Tuple } from './pgoutput.ts';
-import { type Config, customKeys, nameFilter } from './settings.ts';
+import { RowReader } from './reread.ts';
+import type { TableState } from './table-state.ts';
 import { type CatalogType, type ColumnType, columnType, placeholderOf } from './types.ts';
 
 interface Column extends ColumnType {
   readonly name: string;
+  readonly field: string;
   /** The position in a tuple. */
   readonly index: number;
   readonly isIdentity: boolean;
-  readonly keyIndex: number | null;
+  readonly placeholder: unknown;
+  readonly default?: unknown;
   isRequired: boolean;
 }
 
 const fullIdentity = 'set REPLICA IDENTITY FULL for later changes';
+const arrivalsMax = 10_000;
+
+export async function describeTable(
+  capture: Capture,
+  state: TableState,
+  versions: Pick<Versions, 'relation' | 'xid' | 'current'>,
+): Promise<CapturedTable> {
+  const types = await capture.withCatalog((client) => readTypes(client, versions.relation.columns));
+  const { definition, columns } = state.surveyed ?? {};
+  const omitted = new Set(definition?.columns.filter((one) => !columns?.includes(one)).map(({ number }) => number));
+  return new CapturedTable(capture, state, { ...versions, earlier: state.memory.layout, omitted }, types);
+}
 
 /** Turns the changes of one table into records. */
 export class CapturedTable {
-  readonly topic: string;
-  readonly #context: SourceContext<Config>;
+  readonly state: TableState;
+  readonly versions: Versions;
+  readonly #capture: Capture;
   readonly #relation: Relation;
   readonly #key: readonly Column[];
+  readonly #isKeyKnown: boolean;
+  readonly #isKeyDeferrable: boolean;
   readonly #columns: readonly Column[];
+  readonly #reader: RowReader;
+  /** The deferrable keys that rows have taken in a transaction. Undefined keys stand for any key. */
+  #arrivals: { readonly origin: Origin; keys: Set<string> | undefined } | undefined;
   #keySchema: Schema | undefined;
   #valueSchema: Schema | undefined;
 
-  /** `relation` describes the table at the time of its changes, and `current` describes it now. */
-  constructor(
-    context: SourceContext<Config>,
-    relation: Relation,
-    types: readonly CatalogType[],
-    current: readonly CatalogColumn[],
-  ) {
-    const { config } = context;
-    const table = fullName(relation);
+  constructor(capture: Capture, state: TableState, versions: Versions, types: readonly CatalogType[]) {
+    const { config } = capture;
+    const { relation, current } = versions;
+    const primary = primaryKey(versions);
+    const key = recordKey(relation, primary, config);
+    const unique = relation.identity === 'f' ? (primary ?? []) : identityOf(relation);
+    const catalog = new Map(current?.columns.map((column) => [positionOf(versions, column), column]));
+    const previous = state.memory.fields && new Map(state.memory.fields);
     const columns = relation.columns.map(({ name, isIdentity }, index): Column => {
-      const { isRequired = isIdentity, keyIndex = null } = current.find((column) => column.name === name) ?? {};
-      return { ...columnType(types[index] as CatalogType, config), name, index, isIdentity, isRequired, keyIndex };
+      const type = columnType(types[index] as CatalogType, config);
+      const isRequired = unique.includes(index) || (catalog.get(index)?.isRequired ?? previous?.get(name) ?? false);
+      const field = adjusted(name, config['field.name.adjustment.mode']);
+      const placeholder = placeholderOf(type.schema, config['unavailable.value.placeholder']);
+      return { ...type, name, field, index, isIdentity, isRequired, placeholder };
     });
-    const isIncluded = nameFilter(config['column.include.list'], config['column.exclude.list']);
-    this.topic = `${config['topic.prefix']}.${table}`.replace(/[^\w.-]/g, '_');
-    this.#context = context;
+    if (new Set(columns.map(({ field }) => field)).size < columns.length)
+      throw new ConnectError(
+        `columns of ${state.name} would share a name: set field.name.adjustment.mode=avro_unicode`,
+      );
+    this.state = state;
+    this.versions = versions;
+    this.#capture = capture;
     this.#relation = relation;
-    this.#key = keyColumns(relation, columns, config);
-    this.#columns = columns.filter(({ name }) => isIncluded(`${table}.${name}`));
+    this.#key = (key ?? []).map((index) => columns[index] as Column);
+    this.#isKeyKnown = key !== undefined;
+    this.#isKeyDeferrable = current?.isKeyDeferrable === true && String(key) === String(primary);
+    this.#reader = new RowReader(capture, versions, state, unique);
+    // A registry refuses a schema that cannot read the earlier records, as one with a newly required field cannot.
+    this.#columns = columns
+      .filter(({ name }) => capture.isIncluded(relation, name))
+      .map((column) => {
+        const now = catalog.get(column.index);
+        const value = now?.type === relation.columns[column.index]?.type ? defaultOf(column, now?.initial) : undefined;
+        const canRequire = previous === undefined || (previous.get(column.name) ?? value !== undefined);
+        return { ...column, default: value, isRequired: column.isRequired && canRequire };
+      });
     this.#defineSchemas();
+  }
+
+  /**
+   * Appends the records of a change from the log. It returns a promise only if it has to query the table. `isFirst`
+   * says that this is the first change of its transaction.
+   */
+  follow(change: Change, origin: Origin, isFirst: boolean, items: SourceItem[]): Promise<void> | undefined {
+    const { op, after } = change;
+    const isSkipped = (this.#capture.config['skipped.operations'] as readonly string[]).includes(op);
+    this.state.streamedRows += op === 'c' ? 1 : op === 'd' ? -1 : 0;
+    if (op === 't') {
+      this.state.remember({ isTruncated: true });
+      if (isSkipped || this.#capture.config.format === 'row')
+        this.state.warnOfRemains('TRUNCATE has an event only with skipped.operations=none and format=debezium');
+    }
+    if (isSkipped) return undefined;
+    const wasShared = this.#isKeyDeferrable && this.#leavesSharedKey(change, origin, isFirst);
+    if (wasShared || after?.includes(undefined)) return this.#complete(change, origin, wasShared, items);
+    this.append(change, origin, items);
+    return undefined;
   }
 
   /** Appends all records of a change, or reports why it has none. */
   append(change: Change, origin: Origin, items: SourceItem[]): void {
-    if ((this.#context.config['skipped.operations'] as readonly string[]).includes(change.op)) return;
     try {
       this.#append(change, origin, items);
-    } catch (error) {
-      if (!(error instanceof DataError)) throw error;
-      this.#context.errors.report(error);
+    } catch (cause) {
+      if (!(cause instanceof DataError)) throw cause;
+      const key = this.#key.map(({ name, index }) => `${name}=${(change.after ?? change.before)?.[index]}`).join(', ');
+      this.#capture.errors.report(key ? new DataError(`${cause.message} (in the row ${key.slice(0, 200)})`) : cause);
     }
   }
 
+  /** Two rows can have the same deferrable key within a transaction. The delete of one must not remove the other. */
+  #leavesSharedKey({ before, after }: Change, origin: Origin, isFirst: boolean): boolean {
+    // The earlier changes of the first transaction may have been read before a restart.
+    if (this.#arrivals?.origin !== origin)
+      this.#arrivals = { origin, keys: this.#arrivals !== undefined || isFirst ? new Set() : undefined };
+    const [from, to] = [before, after].map((row) => row && JSON.stringify(this.#key.map(({ index }) => row[index])));
+    if (from === to) return false;
+    if (to !== undefined && this.#arrivals.keys?.add(to).size === arrivalsMax) this.#arrivals.keys = undefined;
+    return from !== undefined && (this.#arrivals.keys?.has(from) ?? true);
+  }
+
+  async #complete(change: Change, origin: Origin, wasShared: boolean, items: SourceItem[]): Promise<void> {
+    const { before, lsn } = change;
+    this.append(
+      { ...change, after: change.after && (await this.#filled(before, change.after, origin)) },
+      origin,
+      items,
+    );
+    if (!wasShared || before === undefined) return;
+    const positions = [...this.#key, ...this.#columns].map(({ index }) => index);
+    const after = await this.#reader.read(before, positions, origin.xid);
+    if (after) this.append({ op: 'r', lsn, after }, origin, items);
+  }
+
+  /** Fills in the unchanged large values for which the placeholder does not suffice. */
+  async #filled(before: Tuple | undefined, after: Tuple, { xid }: Origin): Promise<Tuple> {
+    // The old row has the unchanged large values of the replica identity.
+    const next = after.map((text, i) => (text === undefined ? (before?.[i] ?? text) : text));
+    const mode = this.#capture.config['unavailable.value.reread'];
+    const needsAll = mode === 'always' || this.state.isPending || this.#changesKey(before, next);
+    const wanted = this.#columns.filter((one) => next[one.index] === undefined && (needsAll || !one.placeholder));
+    if (mode === 'never' || wanted.length === 0) return next;
+    const positions = wanted.map(({ index }) => index);
+    const row = await this.#reader.read(next, positions, xid);
+    if (row !== null) return row ?? next;
+    for (const { index, name, zero, isRequired } of wanted.filter(({ placeholder }) => placeholder === undefined)) {
+      next[index] = isRequired ? zero : null;
+      this.#capture.warnOnce(`${this.state.name}.${name} is empty in updates of rows deleted since; ${fullIdentity}`);
+    }
+    return next;
+  }
+
+  #changesKey(before: Tuple | undefined, after: Tuple | undefined): boolean {
+    if (before === undefined || after === undefined) return false;
+    return this.#key.some(({ index, isIdentity }) => isIdentity && before[index] !== after[index]);
+  }
+
   #append({ op, lsn, before, after }: Change, origin: Origin, items: SourceItem[]): void {
-    const { config } = this.#context;
+    const { config, clock } = this.#capture;
+    if (!this.#isKeyKnown)
+      throw new DataError(`the key of ${this.state.name} was altered after this change: set message.key.columns`);
     const absent = op === 'd' ? this.#key.find(({ isIdentity }) => !isIdentity) : undefined;
     if (absent) throw this.#error(absent, `a delete does not contain this key column; ${fullIdentity}`);
-    // The old row has the unchanged large values of the replica identity.
-    const next = before && after ? after.map((text, i) => (text === undefined ? (before[i] ?? text) : text)) : after;
     const oldRow = before ? this.#row(this.#columns, before, true) : null;
-    const newRow = next ? this.#row(this.#columns, next, false) : null;
+    const newRow = after ? this.#row(this.#columns, after, false) : null;
     const oldKey = before && this.#keySchema ? this.#row(this.#key, before, true) : null;
-    const newKey = next && this.#keySchema ? this.#row(this.#key, next, false) : null;
+    const newKey = after && this.#keySchema ? this.#row(this.#key, after, false) : null;
     const source = config.format === 'debezium' && sourceOf(config, this.#relation, origin, lsn);
     const add = (kind: Change['op'], key: Fields | null, headers?: Header[]): void => {
-      const { topic } = this;
+      const { topic } = this.state.memory;
       const keySchema = key === null ? undefined : this.#keySchema;
       const row = kind === 'd' ? null : newRow;
-      const value = source ? envelope(kind, kind === 'c' ? null : oldRow, row, source) : row;
+      const value = source ? envelope(kind, kind === 'c' ? null : oldRow, row, source, clock.wallMs()) : row;
       if (value !== null) items.push({ topic, key, keySchema, value, valueSchema: this.#valueSchema, headers });
       if (kind === 'd' && (value === null || (key !== null && config['tombstones.on.delete'])))
         items.push({ topic, key, keySchema, value: null, headers });
     };
-    if (before && next && this.#key.some(({ index, isIdentity }) => isIdentity && before[index] !== next[index])) {
+    if (this.#changesKey(before, after)) {
       add('d', oldKey, [{ key: '__debezium.newkey', value: newKey, schema: this.#keySchema }]);
       add('c', newKey, [{ key: '__debezium.oldkey', value: oldKey, schema: this.#keySchema }]);
     } else add(op, newKey ?? oldKey);
@@ -93,7 +201,7 @@ export class CapturedTable {
     const row: Fields = {};
     for (const column of columns) {
       try {
-        setField(row, column.name, this.#value(column, tuple[column.index], isOld));
+        setField(row, column.field, this.#value(column, tuple[column.index], isOld));
       } catch (error) {
         throw error instanceof DataError ? this.#error(column, error.message) : error;
       }
@@ -104,9 +212,9 @@ export class CapturedTable {
   #value(column: Column, text: Tuple[number], isOld: boolean): unknown {
     if (typeof text === 'string') return column.parse(text);
     if (text === undefined) {
-      const placeholder = placeholderOf(column.schema, this.#context.config['unavailable.value.placeholder']);
-      if (placeholder !== undefined) return placeholder;
-      throw new DataError(`its type has no placeholder for an unchanged large value; ${fullIdentity}`);
+      if (column.placeholder !== undefined) return column.placeholder;
+      const fix = 'decimal.handling.mode=string gives decimals one, and column.exclude.list leaves the column out';
+      throw new DataError(`an unchanged large value cannot be read again, and its type has no placeholder; ${fix}`);
     }
     if (!column.isRequired) return null;
     if (isOld && !column.isIdentity) return column.parse(column.zero);
@@ -116,32 +224,32 @@ export class CapturedTable {
     return null;
   }
 
+  /** An optional field has no default, because converters would write that in the place of null. */
   #defineSchemas(): void {
+    const { format, 'schema.name.adjustment.mode': mode } = this.#capture.config;
+    const prefix = this.state.memory.topic.replace(/[^.]+/g, (part) => adjusted(part, mode));
     const struct = (suffix: string, columns: readonly Column[]): Schema => ({
       type: 'struct',
-      name: `${this.topic}.${suffix}`,
-      fields: columns.map(({ name, schema, isRequired }) => ({ name, schema: { ...schema, optional: !isRequired } })),
+      name: `${prefix}.${suffix}`,
+      fields: columns.map(({ field, schema, isRequired, default: value }) => ({
+        name: field,
+        schema: { ...schema, optional: !isRequired, ...(isRequired && value !== undefined && { default: value }) },
+      })),
     });
     const row = { ...struct('Value', this.#columns), optional: true };
     this.#keySchema = this.#key.length === 0 ? undefined : struct('Key', this.#key);
-    this.#valueSchema = this.#context.config.format === 'row' ? row : envelopeSchema(this.topic, row);
+    this.#valueSchema = format === 'row' ? row : envelopeSchema(prefix, row);
+    this.state.remember({ fields: this.#columns.map(({ name, isRequired }) => [name, isRequired]) });
   }
 
   #error({ name }: Column, reason: string): DataError {
-    return new DataError(`the column ${fullName(this.#relation)}.${name} cannot be captured: ${reason}`);
+    return new DataError(`the column ${this.state.name}.${name} cannot be captured: ${reason}`);
   }
 }
 
-/** The key is the primary key, unless deletes identify their rows by other columns. */
-function keyColumns(relation: Relation, columns: readonly Column[], config: Config): Column[] {
-  const custom = customKeys(config['message.key.columns'])(fullName(relation))?.map((name) => {
-    const column = columns.find((one) => one.name === name);
-    if (column !== undefined) return column;
-    throw new ConnectError(`message.key.columns names the column ${name}, which ${fullName(relation)} does not have`);
-  });
-  const ordered = columns.toSorted((a, b) => (a.keyIndex ?? 0) - (b.keyIndex ?? 0));
-  const primary = ordered.filter(({ keyIndex }) => keyIndex !== null);
-  const identity = relation.identity === 'f' ? [] : ordered.filter(({ isIdentity }) => isIdentity);
-  const coversPrimary = relation.identity === 'i' && primary.length > 0 && primary.every((one) => one.isIdentity);
-  return custom ?? (identity.length === 0 || coversPrimary ? primary : identity);
+/** Returns the value of the text if the schemas of all formats can declare it as a default. */
+function defaultOf({ schema, parse }: ColumnType, text: string | null | undefined): unknown {
+  if (typeof text !== 'string' || schema.fields || schema.items || problemOf(() => parse(text))) return undefined;
+  const value = parse(text);
+  return typeof value === 'number' && !Number.isFinite(value) ? undefined : value;
 }

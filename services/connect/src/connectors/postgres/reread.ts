@@ -1,0 +1,83 @@
+import { type Capture, isRefusal } from './capture.ts';
+import { sqlName } from './catalog.ts';
+import { quoteName } from './client.ts';
+import { positionOf, type Versions } from './keys.ts';
+import type { Tuple } from './pgoutput.ts';
+import type { TableState } from './table-state.ts';
+
+const visibleMsMax = 30_000;
+const asText = { getTypeParser: () => String };
+
+/**
+ * Reads values that a change lacks from the table. They can be newer than the change, but then a later change has
+ * them too, so a copy ends up equal.
+ */
+export class RowReader {
+  readonly #capture: Capture;
+  readonly #versions: Versions;
+  readonly #state: TableState;
+  readonly #key: readonly number[];
+  /** The current name of each column of the tuples, unless it has been dropped or has another type. */
+  readonly #names = new Map<number, string>();
+  #visibleXid: number | null = null;
+  #failure: string | undefined;
+
+  constructor(capture: Capture, versions: Versions, state: TableState, key: readonly number[]) {
+    this.#capture = capture;
+    this.#versions = versions;
+    this.#state = state;
+    this.#key = key;
+    for (const column of versions.current?.columns ?? []) {
+      const position = positionOf(versions, column);
+      const { type, modifier } = versions.relation.columns[position] ?? {};
+      if (type === column.type && modifier === column.modifier) this.#names.set(position, quoteName(column.name));
+    }
+  }
+
+  /**
+   * Returns the tuple with the current values at the given positions, or null if a later change has removed its key.
+   * If the row cannot be read, the table becomes outdated and the result is undefined.
+   */
+  async read(tuple: Tuple, positions: readonly number[], xid: number | null): Promise<Tuple | null | undefined> {
+    const result = await this.#select(tuple, positions, xid).catch((error) => {
+      if (isRefusal(error)) return error.message;
+      throw error;
+    });
+    if (typeof result !== 'string') return result;
+    const { snapshot, after } = this.#state;
+    if (result !== this.#failure || snapshot === 'done' || after !== null)
+      this.#state.outdate(`a value that a change lacks cannot be read (${result})`);
+    this.#failure = result;
+    return undefined;
+  }
+
+  /** A string is the reason for a failure. */
+  async #select(tuple: Tuple, positions: readonly number[], xid: number | null): Promise<Tuple | null | string> {
+    const { current, relation } = this.#versions;
+    const names = this.#names;
+    if (current === undefined || this.#key.length === 0 || [...positions, ...this.#key].some((at) => !names.has(at)))
+      return 'the table has been altered since';
+    if (!(await this.#untilVisible(xid))) return 'its transaction still waits for a synchronous standby';
+    const types = positions.map((at) => `pg_typeof(${names.get(at)})::oid = ${relation.columns[at]?.type}`);
+    const key = this.#key.map((at, i) => `${names.get(at)} = $${i + 1}`);
+    const text = `SELECT ${positions.map((at) => names.get(at))}, ${types.join(' AND ')} FROM ${sqlName(current)}
+      WHERE ${key.join(' AND ')} AND (${this.#state.surveyed?.filter ?? true})`;
+    const query = { text, values: this.#key.map((at) => tuple[at]), rowMode: 'array' as const, types: asText };
+    const [row] = (await this.#capture.withCatalog((client) => client.query<Tuple>(query))).rows;
+    if (row === undefined) return null;
+    if (row.at(-1) !== 't') return 'the table has been altered since';
+    return tuple.map((value, at) => (positions.includes(at) ? row[positions.indexOf(at)] : value));
+  }
+
+  /** A commit is in the log before other sessions see it. The transaction holds the lock of its id until then. */
+  async #untilVisible(xid: number | null): Promise<boolean> {
+    const { clock, withCatalog } = this.#capture;
+    const sql = "SELECT FROM pg_locks WHERE transactionid = $1 AND mode = 'ExclusiveLock'";
+    for (const deadlineMs = clock.monotonicMs() + visibleMsMax; xid !== this.#visibleXid; ) {
+      if ((await withCatalog((client) => client.query(sql, [xid]))).rowCount === 0) this.#visibleXid = xid;
+      else if (clock.monotonicMs() > deadlineMs) return false;
+      else await clock.sleep(10);
+    }
+    return true;
+  }
+}

@@ -1,0 +1,174 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { SourceItem } from '../../api/connector.ts';
+import { ConnectError } from '../../api/errors.ts';
+import type { Capture } from './capture.ts';
+import { fullName } from './catalog.ts';
+import { disturbedBy, layoutOf, whyOutdated, whyRowsRemain } from './layout.ts';
+import { escapedTopic, plainTopic } from './names.ts';
+import type { Relation } from './pgoutput.ts';
+import { takesSnapshots } from './settings.ts';
+import type { Survey, SurveyedTable } from './survey.ts';
+import { TableState } from './table-state.ts';
+
+/** Knows the captured tables, and decides which of them need a snapshot. */
+export class Roster {
+  /** Identifies the last snapshot of all tables. The progress of a table belongs to one epoch. */
+  readonly epoch: number;
+  readonly #capture: Capture;
+  readonly #states = new Map<string, TableState>();
+  readonly #changed = new Set<TableState>();
+  /** The names whose stored offset has been looked up. */
+  readonly #loaded = new Set<string>();
+  /** The tables that have each topic, or that would have it under Debezium's rule. */
+  readonly #claims = new Map<string, Set<string>>();
+
+  constructor(capture: Capture, epoch: number) {
+    this.#capture = capture;
+    this.epoch = epoch;
+  }
+
+  get states(): TableState[] {
+    return [...this.#states.values()];
+  }
+
+  /**
+   * Loads the stored states. `all` asks for a snapshot of each table that has had none in this epoch, and `none`
+   * accepts the tables as they are. With `new`, the next reconciliation finds the tables that were added.
+   */
+  load(survey: Survey, snapshots: 'all' | 'none' | 'new'): void {
+    for (const table of survey.all) this.#find(fullName(table));
+    this.#claimAll(survey);
+    for (const table of survey.captured) {
+      const { definition, columns } = table;
+      const known = this.#find(fullName(definition));
+      if (known === undefined && snapshots === 'new') continue;
+      const state = known ?? this.#add(definition);
+      const isDue = snapshots !== 'none' && known?.storedEpoch !== this.epoch && takesSnapshots(this.#capture.config);
+      if (isDue || known === undefined) {
+        state.remember({ id: definition.id, layout: layoutOf(this.#capture, table), lsn: survey.lsn });
+        state.setSnapshot(isDue ? 'initial' : 'done');
+      } else if (state.snapshot === 'initial' && !takesSnapshots(this.#capture.config)) state.setSnapshot('done');
+      if (known === undefined && !isDue) state.remember({ fields: columns.map((one) => [one.name, one.isRequired]) });
+      if (state.storedEpoch !== this.epoch) this.#changed.add(state);
+      state.surveyed = table;
+    }
+  }
+
+  /** Appends the offsets of the tables whose state has changed. */
+  drain(items: SourceItem[]): SourceItem[] {
+    if (this.#changed.size === 0) return items;
+    for (const state of this.#changed)
+      items.push(this.#states.get(state.name) === state ? state.position : { ...state.position, offset: null });
+    this.#changed.clear();
+    return items;
+  }
+
+  /** Notes the form in which a table appears in the log. Returns its state if it is selected. */
+  observe(relation: Relation, lsn: number): TableState | undefined {
+    const name = this.#capture.isSelected(relation) ? fullName(relation) : undefined;
+    // This change misses the topic, and the table may be selected under its old name again before the next survey.
+    for (const state of this.#states.values()) {
+      const { id, layout, lsn: since } = state.memory;
+      if (id === relation.id && state.name !== name && layout && lsn >= since)
+        state.remember({ layout: { ...layout, membership: null } });
+    }
+    if (name === undefined) return undefined;
+    const state = this.#stateOf(relation);
+    const { layout, lsn: since } = state.memory;
+    if (layout && lsn >= since) state.remember({ layout: disturbedBy(this.#capture, relation, layout) });
+    state.noteColumns(relation.columns);
+    return state;
+  }
+
+  /** Compares the states with a survey, whose position the stream must have reached. */
+  reconcile(survey: Survey): void {
+    const missing = new Set(this.#states.values());
+    const attached = survey.all.filter(({ isAttached }) => isAttached).map(({ id }) => id);
+    this.#claimAll(survey);
+    for (const table of survey.captured) {
+      const state = this.#stateOf(table.definition);
+      missing.delete(state);
+      this.#compare(state, table, survey.lsn, attached);
+    }
+    for (const state of missing) {
+      // A table that only the stream has seen can be newer than this survey, but not than the next.
+      if (state.memory.layout === undefined && ++state.missedSurveys === 1) continue;
+      state.warnOfRemains('it was dropped, renamed, or removed from the selection or the publication');
+      this.#states.delete(state.name);
+      this.#changed.add(state);
+    }
+    this.#capture.gauge('outdated_tables', this.states.filter(({ snapshot }) => snapshot === 'outdated').length);
+    this.#capture.gauge('snapshot_pending_tables', this.states.filter(({ isPending }) => isPending).length);
+  }
+
+  #compare(state: TableState, table: SurveyedTable, lsn: number, attached: readonly number[]): void {
+    const { layout: old, isTruncated = false } = state.memory;
+    const layout = layoutOf(this.#capture, table, old);
+    state.surveyed = table;
+    state.noteColumns(table.columns);
+    if (state.snapshot === 'outdated' && this.#capture.config['snapshot.on.schema.change'])
+      state.setSnapshot('requested');
+    if (isDeepStrictEqual(old, layout)) return;
+    state.remember({ layout, lsn, isTruncated: false });
+    if (old === undefined) return;
+    const hasNewRows = attached.some((id) => id in layout.files && !(id in old.files));
+    const outdated = hasNewRows ? 'a partition was attached' : whyOutdated(old, layout, table.definition);
+    const remains = whyRowsRemain(old, layout, isTruncated);
+    if (outdated !== undefined) state.outdate(outdated);
+    if (remains !== undefined) state.warnOfRemains(remains);
+    if (!isDeepStrictEqual(old.order, layout.order)) state.setSnapshot(state.snapshot);
+  }
+
+  #stateOf(relation: Relation): TableState {
+    const { config, log } = this.#capture;
+    const known = this.#find(fullName(relation));
+    if (known?.memory.id === relation.id) return known;
+    known?.warnOfRemains('another table has taken its name');
+    const state = known ?? this.#add(relation);
+    state.remember({ id: relation.id, layout: undefined });
+    state.surveyed = undefined;
+    state.streamedRows = 0;
+    state.setSnapshot(takesSnapshots(config) ? 'new' : 'done');
+    const rows = state.isPending ? 'are missing until its snapshot' : 'are not read, because of snapshot.mode';
+    log.warn({ table: state.name }, `the table ${state.name} is captured from now on; any earlier rows ${rows}`);
+    return state;
+  }
+
+  #find(name: string): TableState | undefined {
+    if (!this.#loaded.has(name)) {
+      this.#loaded.add(name);
+      const state = new TableState(this.#capture, name, this.epoch, this.#changed);
+      if (state.restore()) {
+        this.#states.set(name, state);
+        this.#claim(state.memory.topic, name);
+      }
+    }
+    return this.#states.get(name);
+  }
+
+  /** A table keeps its topic, so only the newcomers to a shared name receive an escaped one. */
+  #add(relation: Relation): TableState {
+    const { config, log } = this.#capture;
+    const name = fullName(relation);
+    const plain = plainTopic(config, name);
+    const topic = this.#claim(plain, name) === 1 ? plain : escapedTopic(config, name);
+    const owner = this.#claim(topic, name) > 1 && this.states.find(({ memory }) => memory.topic === topic);
+    if (owner) throw new ConnectError(`${owner.name} and ${name} would share the topic ${topic}: exclude one of them`);
+    if (topic !== plain) log.warn({ table: name, topic }, `several tables would share ${plain}; the name is escaped`);
+    const state = new TableState(this.#capture, name, this.epoch, this.#changed);
+    state.remember({ topic });
+    this.#states.set(name, state);
+    return state;
+  }
+
+  #claimAll({ captured }: Survey): void {
+    for (const name of captured.map(({ definition }) => fullName(definition)))
+      this.#claim(plainTopic(this.#capture.config, name), name);
+  }
+
+  #claim(topic: string, name: string): number {
+    const names = this.#claims.get(topic) ?? new Set();
+    this.#claims.set(topic, names.add(name));
+    return names.size;
+  }
+}
