@@ -1,8 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import mysql from 'mysql2/promise';
+import { condaPrograms } from '../../harness/installed.ts';
 import { freePort } from '../../harness/ports.ts';
 import { obtainProgram } from '../harness/programs.ts';
 import { ServerProcess } from '../harness/server-process.ts';
@@ -10,39 +11,56 @@ import { PostgresServer } from './postgres-server.ts';
 
 export interface TestDatabase extends AsyncDisposable {
   readonly sqlSettings: Record<string, string>;
-  /** Runs one statement in a new session. Names are in double quotes. */
+  /** Runs statements in a new session, and returns the rows of the last. SQLite takes one. Names are in double quotes. */
   query<Row = Record<string, unknown>>(sql: string): Promise<Row[]>;
 }
 
-async function startMariaDb(): Promise<TestDatabase> {
-  const program = await obtainProgram('mariadbd', { debian: 'mariadb-server' });
-  const server = new ServerProcess('mariadb', { isUnprivileged: true });
+async function startMysql(isMariaDb: boolean): Promise<TestDatabase> {
+  // Debian's mysqld is MariaDB.
+  const program = isMariaDb
+    ? await obtainProgram('mariadbd', { debian: 'mariadb-server' })
+    : join(await condaPrograms('mysql-9', ['mysql-server=9']), 'mysqld');
+  const server = new ServerProcess(isMariaDb ? 'mariadb' : 'mysql', { isUnprivileged: true });
   const port = await freePort();
   const query = async <Row>(sql: string): Promise<Row[]> => {
-    const session = await mysql.createConnection({ host: '127.0.0.1', port, user: 'root', database: 'test' });
+    const session = await mysql.createConnection({ host: '127.0.0.1', port, user: 'root', multipleStatements: true });
     try {
-      await session.query("SET sql_mode = 'ANSI_QUOTES', time_zone = '+00:00'");
-      return (await session.query(sql))[0] as Row[];
+      const start = "SET sql_mode = 'ANSI_QUOTES', time_zone = '+00:00'; USE test";
+      return ((await session.query(`${start}; ${sql}`))[0] as Row[][]).at(-1)!;
     } finally {
       await session.end();
     }
   };
   try {
     const common = ['--no-defaults', `--datadir=${server.directory}/data`, `--tmpdir=${server.directory}`];
-    const storage = ['--innodb-log-file-size=16M', '--innodb-flush-log-at-trx-commit=2'];
-    const install = join(dirname(program), '../bin/mariadb-install-db');
-    await server.run([install, ...common, ...storage, '--auth-root-authentication-method=normal']);
+    const own = isMariaDb
+      ? ['--innodb-log-file-size=16M']
+      : [
+          '--innodb-redo-log-capacity=32M',
+          '--innodb-doublewrite=off',
+          '--mysqlx=off',
+          '--skip-log-bin',
+          '--performance-schema=off',
+        ];
+    const storage = [...own, '--innodb-flush-log-at-trx-commit=2', '--innodb-file-per-table=off'];
+    const install = isMariaDb ? join(dirname(program), '../bin/mariadb-install-db') : program;
+    const root = isMariaDb ? '--auth-root-authentication-method=normal' : '--initialize-insecure';
+    await server.run([install, ...common, ...storage, root]);
+    writeFileSync(join(server.directory, 'init.sql'), 'CREATE DATABASE IF NOT EXISTS test;\n');
+    common.push(`--init-file=${server.directory}/init.sql`);
     const network = [`--port=${port}`, '--bind-address=127.0.0.1', `--socket=${server.directory}/socket`];
     // The connectors must not depend on a strict mode or on the server's zone.
     const lax = ['--sql-mode=', '--default-time-zone=+09:00'];
     const isReady = async (): Promise<boolean> => (await query('SELECT 1')).length === 1;
     await server.start({ command: [program, ...common, ...storage, ...network, ...lax], isReady });
-    await query("GRANT ALL ON test.* TO naru@localhost IDENTIFIED BY 'pass-of-naru'");
+    await query("CREATE USER naru@localhost IDENTIFIED BY 'pass-of-naru'; GRANT ALL ON test.* TO naru@localhost");
   } catch (error) {
     await server[Symbol.asyncDispose]();
     throw error;
   }
-  const url = `jdbc:mysql://127.0.0.1:${port}/test?user=naru&password=pass-of-naru`;
+  // Without TLS, MySQL's first login needs the public key of the server.
+  const options = isMariaDb ? '' : '&useSSL=false&allowPublicKeyRetrieval=true';
+  const url = `jdbc:mysql://127.0.0.1:${port}/test?user=naru&password=pass-of-naru${options}`;
   return Object.assign(server, { query, sqlSettings: { 'connection.url': url } });
 }
 
@@ -74,11 +92,11 @@ export const products: readonly Product[] = [
     start: PostgresServer.start,
     types: { serial: 'serial', timestamp: 'timestamptz', bytes: 'bytea', text: 'text' },
   },
-  {
-    product: 'MariaDB',
-    start: startMariaDb,
+  ...['MariaDB', 'MySQL'].map((product) => ({
+    product,
+    start: () => startMysql(product === 'MariaDB'),
     types: { serial: 'serial', timestamp: 'timestamp(6) NULL', bytes: 'blob', text: 'char' },
-  },
+  })),
   {
     product: 'SQLite',
     start: startSqlite,

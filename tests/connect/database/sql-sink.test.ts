@@ -86,7 +86,11 @@ describe.for(products)('the sink for $product', ({ product, start, types }) => {
       [{ type: 'int64', name: 'io.debezium.time.MicroTimestamp' }, -1, '1969-12-31 23:59:59.999999'],
       [{ type: 'boolean' }, true, product === 'PostgreSQL' ? 'true' : '1'],
       [{ type: 'bytes' }, 'QUI=', product === 'PostgreSQL' ? '\\x4142' : 'AB'],
-      [{ type: 'array', items: { type: 'int32' } }, [1, 2], product === 'PostgreSQL' ? '{1,2}' : '[1,2]'],
+      [
+        { type: 'array', items: { type: 'int32' } },
+        [1, 2],
+        product === 'PostgreSQL' ? '{1,2}' : product === 'MySQL' ? '[1, 2]' : '[1,2]',
+      ],
     ] as const;
     const schema = { type: 'struct', fields: cases.map(([type], i) => ({ ...type, field: `f${i}` })) };
     const payload = Object.fromEntries(cases.map(([, value], i) => [`f${i}`, value]));
@@ -102,7 +106,7 @@ describe.for(products)('the sink for $product', ({ product, start, types }) => {
     const event = (op: string, after: unknown) => ({ before: null, after, source: { table: 'Notes' }, op });
     const settings = {
       'connector.class': 'io.debezium.connector.jdbc.JdbcSinkConnector',
-      'collection.name.format': product === 'MariaDB' ? 'test.notes' : `\${source.table}`,
+      'collection.name.format': product.startsWith('M') ? 'test.notes' : `\${source.table}`,
       'insert.mode': 'upsert',
       'primary.key.mode': 'record_key',
       'field.exclude.list': 'events:secret',
@@ -172,7 +176,7 @@ describe.for(products)('the sink for $product', ({ product, start, types }) => {
     await stage.cluster.client.admin().deleteTopics(['once']);
     topics.delete('once');
     await send('once', [[null, { n: 3 }]]);
-    expect(await stage.failureOf(await sink('once', settings))).toContain('reset the offsets');
+    expect(await stage.failureOf(await sink('once', settings))).toContain('the topic was created again');
     await stage.worker.worker.alterOffsets({ name: 'once', topics: 'once', ...configOf(settings) }, 'reset');
     await sink('once', settings);
     await untilCommitted('once', 1);

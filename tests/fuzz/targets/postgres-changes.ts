@@ -1,7 +1,8 @@
 import assert from 'node:assert';
 import { ConnectError, DataError } from '../../../services/connect/src/api/errors.ts';
 import { decodeMessage } from '../../../services/connect/src/connectors/postgres/pgoutput.ts';
-import { parseArray, parseInterval, parseMoment } from '../../../services/connect/src/connectors/postgres/text.ts';
+import { parseArray, parseInterval } from '../../../services/connect/src/connectors/postgres/text.ts';
+import { parseMoment } from '../../../services/connect/src/data/moment.ts';
 import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
 const zeros = (count: number): string => '\0'.repeat(count);

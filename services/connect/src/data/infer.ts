@@ -1,6 +1,6 @@
 import { DataError } from '../api/errors.ts';
 import { Decimal } from './decimal.ts';
-import { pathOf } from './physical.ts';
+import { exactDouble, isSameNumber, pathOf } from './physical.ts';
 import { type Field, logicalSchemas, logicalTypes, type Schema } from './schema.ts';
 import { checkDepth, type Fields, getField, isFields, kindOf, placeOf } from './values.ts';
 
@@ -10,17 +10,22 @@ export const undetermined: Schema = { type: 'string', optional: true };
 const string: Schema = { type: 'string', optional: true };
 const boolean: Schema = { type: 'boolean', optional: true };
 const integer: Schema = { type: 'int64', optional: true };
+/** Some values have more digits than a double holds. */
+const longInteger: Schema = { ...integer };
 const double: Schema = { type: 'double', optional: true };
 const bytes: Schema = { type: 'bytes', optional: true };
 const timestamp: Schema = { ...logicalSchemas.timestamp, optional: true };
 const fieldsMax = 10_000;
+/** The scale for doubles whose digits are no longer known. An `int64` with it has the 38 digits that readers allow. */
+const mixedScale = 18;
 
 /**
  * Infers the schema of a value that has none. Every part of it is optional, an object is a struct, an integer is an
  * `int64`, and a `Date` is a `Timestamp`.
  *
  * `previous` is an earlier result. It is returned itself if it describes the value, and is otherwise widened by new
- * fields, from `int64` to `double`, or to a larger scale. Throws a `DataError` if the types cannot be reconciled.
+ * fields, from `int64` to `double`, or to a `Decimal` for numbers that a double would change. Throws a `DataError` if
+ * the types cannot be reconciled.
  */
 export function inferSchema(value: unknown, previous: Schema = undetermined): Schema {
   return widened(previous, value, '', 0);
@@ -31,12 +36,10 @@ function widened(known: Schema, value: unknown, path: string, depth: number): Sc
   checkDepth(depth);
   const isNew = known === undetermined;
   const simple = simpleSchemaOf(value);
-  if (simple !== undefined) {
-    if (isNew || known === simple) return simple;
-    if ((known === integer && simple === double) || (known === double && simple === integer)) return double;
-  } else if (value instanceof Decimal && (isNew || known.name === logicalTypes.decimal)) {
-    if (value.scale <= Number(known.parameters?.scale)) return known;
-    return { ...logicalSchemas.decimal(Math.max(value.scale, 0)), optional: true };
+  if (simple !== undefined && (isNew || known === simple)) return simple;
+  if (typeof value === 'number' || typeof value === 'bigint' || value instanceof Decimal) {
+    const isNumeric = known.name === logicalTypes.decimal || [integer, longInteger, double].includes(known);
+    if (isNew || isNumeric) return widenedNumber(known, value, simple);
   } else if (Array.isArray(value) && (isNew || known.type === 'array')) {
     let items = known.items ?? undetermined;
     for (const item of value) items = widened(items, item, path, depth + 1);
@@ -55,13 +58,30 @@ function widened(known: Schema, value: unknown, path: string, depth: number): Sc
   throw new DataError(`${placeOf(path)} is ${kindOf(value)}, ${reason}`);
 }
 
+function widenedNumber(known: Schema, value: number | bigint | Decimal, own: Schema | undefined): Schema {
+  if (known.type === 'int64' && own?.type === 'int64') return longInteger;
+  if ([known, own].every((one) => one === integer || one === double)) return double;
+  const { scale } = value instanceof Decimal ? value : Decimal.parse(String(value));
+  if (scale <= Number(known.parameters?.scale)) return known;
+  if (own === double && scale > 2 * mixedScale)
+    throw new DataError('a tiny double cannot share a field with long numbers');
+  return { ...logicalSchemas.decimal(Math.max(scale, known === double ? mixedScale : 0)), optional: true };
+}
+
 function simpleSchemaOf(value: unknown): Schema | undefined {
   if (typeof value === 'string') return string;
   if (typeof value === 'boolean') return boolean;
-  if (typeof value === 'bigint' || Number.isSafeInteger(value)) return integer;
-  if (typeof value === 'number') return double;
+  if (Number.isSafeInteger(value)) return integer;
+  if (typeof value === 'bigint') return longInteger;
+  if (typeof value === 'number' || (value instanceof Decimal && isPrintedDouble(value))) return double;
   if (value instanceof Uint8Array) return bytes;
   return value instanceof Date ? timestamp : undefined;
+}
+
+/** Many programs print a double with 17 digits, as in 0.10000000000000001. */
+function isPrintedDouble(decimal: Decimal): boolean {
+  const number = exactDouble(decimal);
+  return number !== undefined && !isSameNumber(Decimal.parse(String(number)), decimal);
 }
 
 function widenedStruct(known: Schema, value: Fields, path: string, depth: number): Schema {

@@ -1,6 +1,7 @@
 // JSON without schemas. Unlike `JSON.parse` and `JSON.stringify`, these functions keep all digits of long numbers.
 import { DataError } from '../api/errors.ts';
 import { Decimal } from './decimal.ts';
+import { dateMsMax, isSameNumber } from './physical.ts';
 import { bufferOf, checkDepth, depthMax, type Fields, int64, isFields, kindOf } from './values.ts';
 
 /**
@@ -15,7 +16,7 @@ export function jsonText(value: unknown): string {
 /** Whether `JSON.stringify`, which is much faster than `textOf`, writes the value correctly. */
 function isPlain(value: unknown, depth: number): boolean {
   if (typeof value !== 'object')
-    return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
+    return typeof value === 'string' || typeof value === 'boolean' || (Number.isFinite(value) && !Object.is(value, -0));
   if (value === null) return true;
   checkDepth(depth);
   if (Array.isArray(value)) {
@@ -30,6 +31,7 @@ function isPlain(value: unknown, depth: number): boolean {
 function textOf(value: unknown, depth: number): string {
   if (value === null || value === undefined) return 'null';
   if (typeof value === 'string') return JSON.stringify(value);
+  if (Object.is(value, -0)) return '-0.0';
   if (typeof value === 'number') return Number.isFinite(value) ? String(value) : `"${value}"`;
   if (typeof value === 'boolean' || typeof value === 'bigint' || value instanceof Decimal) return String(value);
   if (value instanceof Uint8Array) return `"${bufferOf(value).toString('base64')}"`;
@@ -40,6 +42,7 @@ function textOf(value: unknown, depth: number): string {
     return textOf(hasNames ? Object.fromEntries(value) : [...value], depth);
   }
   if (value instanceof Date && Number.isNaN(value.getTime())) throw new DataError('the value has an invalid Date');
+  if (value instanceof Date && Math.abs(+value) === dateMsMax) return +value > 0 ? '"infinity"' : '"-infinity"';
   const { toJSON } = value as { toJSON?: unknown };
   if (typeof toJSON === 'function') return textOf(toJSON.call(value), depth + 1);
   if (!isFields(value)) throw new DataError(`${kindOf(value)} cannot be written as JSON`);
@@ -51,16 +54,15 @@ function textOf(value: unknown, depth: number): string {
   return `{${members}}`;
 }
 
-/** These find a number that a double may not hold exactly. A match inside a string costs only time. */
-const longInteger = /(?:^|[\s:,[])-?(?:9|\d\d)\d{15}/;
-const longNumber = /(?:^|[\s:,[])-?\d[\d.]{15}/;
-const longTokens = /(^|[\s:,[])([-\d][\d.eE+-]{15,})/g;
+/** Finds the numbers that a double may not hold. A match inside a string costs only time. */
+const longTokens = /(^|[\s:,[])(-?\d(?:[\d.]{15}|[\d.]{0,14}[eE][+-]?\d{3})[\d.eE+-]*)/g;
 const stringsAndNumbers = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const numberLengthMax = 1_000;
 
 /**
- * Parses JSON. An integer that is not safe becomes a bigint. With `keepsDecimals`, any other number with more than 15
- * digits becomes a `Decimal`. Throws a `DataError`, whose message does not quote the text.
+ * Parses JSON. An integer that is not safe becomes a bigint. Any other number becomes a `Decimal` if a double would
+ * change it, and with `keepsDecimals` if it has more than 15 digits. Throws a `DataError`, whose message does not
+ * quote the text.
  */
 export function parseJson(text: string, keepsDecimals = false): unknown {
   let value: unknown;
@@ -71,8 +73,13 @@ export function parseJson(text: string, keepsDecimals = false): unknown {
     throw new DataError(`the text is not valid JSON${position}`);
   }
   if (text.length > 2 * depthMax) checkNesting(value, 0);
-  if (!(keepsDecimals ? longNumber : longInteger).test(text)) return value;
-  return withExactNumbers(value, parseQuoted(text), keepsDecimals);
+  longTokens.lastIndex = 0;
+  for (let match = longTokens.exec(text); match !== null; match = longTokens.exec(text)) {
+    const number = Number(match[2]);
+    if (keepsDecimals || String(number) !== match[2] || Math.abs(number) > Number.MAX_SAFE_INTEGER)
+      return withExactNumbers(value, parseQuoted(text), keepsDecimals);
+  }
+  return value;
 }
 
 /** Node 20 does not pass the source text to a reviver, so valid JSON is parsed again with long numbers in quotes. */
@@ -93,11 +100,13 @@ function checkNesting(value: unknown, depth: number): void {
 }
 
 function withExactNumbers(value: unknown, source: unknown, keepsDecimals: boolean): unknown {
-  if (typeof value === 'number' && typeof source === 'string' && source.length > 15) {
+  if (typeof value === 'number' && typeof source === 'string' && (source.length > 15 || /e/i.test(source))) {
     const digits = source.length + Math.abs(Number(source.split(/e/i)[1] ?? 0));
     if (digits > numberLengthMax) throw new DataError(`a number has more than ${numberLengthMax} digits`);
     if (/^-?\d+$/.test(source)) return int64(BigInt(source));
-    return keepsDecimals ? Decimal.parse(source) : value;
+    const decimal = Decimal.parse(source);
+    const isExact = Number.isFinite(value) && isSameNumber(Decimal.parse(String(value)), decimal);
+    return isExact && !(keepsDecimals && source.length > 15) ? value : decimal;
   }
   if (typeof value !== 'object' || value === null) return value;
   const members = value as Fields;

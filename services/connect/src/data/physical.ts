@@ -9,6 +9,12 @@ export type Conversion<T = unknown> = (value: unknown) => T;
 
 /** The milliseconds of a day. */
 export const dayMs = 86_400_000;
+/** The last and the first `Date` stand for `infinity` and `-infinity`. */
+export const dateMsMax = 8.64e15;
+/** The physical values of `infinity` and `-infinity`, which Debezium takes from PostgreSQL's JDBC driver. */
+export const infiniteTimestamps = [9_223_372_036_825_200_000n, -9_223_372_036_832_400_000n] as const;
+/** The days of these dates, which keep their order. */
+export const infiniteDates = [2_147_483_647, -2_147_483_648] as const;
 /** PostgreSQL's largest scale. The cost of an operation on a decimal grows with its scale and its length. */
 const scaleMax = 16_383;
 const decimalBytesMax = 65_536;
@@ -31,6 +37,21 @@ export function withScale(decimal: Decimal, scale: number): Decimal | undefined 
 /** Gives a decimal the scale of its schema, unless that would lose digits or turn a short input into a huge number. */
 export function towardScale(decimal: Decimal, scale: number): Decimal {
   return (Math.abs(scale - decimal.scale) <= 100 && withScale(decimal, scale)) || decimal;
+}
+
+/** Whether two decimals are the same number. */
+export function isSameNumber(one: Decimal, other: Decimal): boolean {
+  return withScale(one, other.scale)?.unscaled === other.unscaled;
+}
+
+/** Returns the double that has the digits of a number when it is printed briefly or with 17 digits, if there is one. */
+export function exactDouble(value: Decimal | bigint): number | undefined {
+  const decimal = typeof value === 'bigint' ? new Decimal(value, 0) : value;
+  const double = Number(`${decimal.unscaled}e${-decimal.scale}`);
+  if (!Number.isFinite(double)) return undefined;
+  const texts = [String(double), double.toPrecision(17)];
+  const isExact = texts.some((text) => isSameNumber(Decimal.parse(text), decimal));
+  return isExact || (typeof value === 'bigint' && BigInt(double) === value) ? double : undefined;
 }
 
 /** Returns the shortest big-endian two's complement of an integer, as Java's `BigInteger.toByteArray` does. */
@@ -69,7 +90,12 @@ function primitive({ type }: Schema, path: string): Conversion {
       return (value) => (value instanceof Uint8Array ? bufferOf(value) : refuse(value));
     case 'float':
     case 'double':
-      return (value) => (typeof value === 'number' ? value : typeof value === 'bigint' ? Number(value) : refuse(value));
+      return (value) => {
+        if (typeof value === 'number') return value;
+        const double = typeof value === 'bigint' || value instanceof Decimal ? exactDouble(value) : refuse(value);
+        if (double !== undefined) return double;
+        throw new DataError(`${placeOf(path)} has more digits than a ${type} holds`);
+      };
     default: {
       const limit = 2 ** (Number(type.slice('int'.length)) - 1);
       return (value) => {
@@ -93,7 +119,9 @@ export function toPhysical(schema: Schema, path: string): Conversion {
   switch (logicalTypeOf(schema, path)) {
     case logicalTypes.decimal: {
       const scale = scaleOf(schema);
-      return (value) => {
+      return (given) => {
+        // JSON without a schema has a `Decimal` only where a number would lose digits.
+        const value = typeof given === 'bigint' || Number.isFinite(given) ? Decimal.parse(String(given)) : given;
         if (!(value instanceof Decimal)) throw mismatch(path, 'a Decimal', value);
         const scaled = withScale(value, scale);
         if (scaled !== undefined) return unscaledBytes(scaled.unscaled);
@@ -103,13 +131,17 @@ export function toPhysical(schema: Schema, path: string): Conversion {
     case logicalTypes.date:
       return (value) => {
         const days = millisecondsOf(value) / dayMs;
+        if (Math.abs(days) === dateMsMax / dayMs) return infiniteDates[days > 0 ? 0 : 1];
         if (Number.isInteger(days)) return days;
         throw new DataError(`${placeOf(path)} has the logical type Date, so its time must be midnight UTC`);
       };
     case logicalTypes.time:
       return (value) => timeOfDay(millisecondsOf(value), path);
     case logicalTypes.timestamp:
-      return millisecondsOf;
+      return (value) => {
+        const ms = millisecondsOf(value);
+        return Math.abs(ms) === dateMsMax ? infiniteTimestamps[ms > 0 ? 0 : 1] : ms;
+      };
     default:
       return primitive(schema, path);
   }
@@ -123,6 +155,8 @@ export function fromPhysical(schema: Schema, path: string): Conversion {
     if (Number.isNaN(date.getTime())) throw new DataError(`${placeOf(path)} is outside the range of a Date`);
     return date;
   };
+  const momentOf = (count: unknown, unitMs: number, ends: readonly unknown[]): Date =>
+    dateOf(count === ends[0] ? dateMsMax : count === ends[1] ? -dateMsMax : Number(count) * unitMs);
   switch (logicalTypeOf(schema, path)) {
     case logicalTypes.decimal: {
       const scale = scaleOf(schema);
@@ -130,11 +164,11 @@ export function fromPhysical(schema: Schema, path: string): Conversion {
       return (value) => decimalOfBytes(bytesOf(value), scale);
     }
     case logicalTypes.date:
-      return (value) => dateOf(Number(checked(value)) * dayMs);
+      return (value) => momentOf(checked(value), dayMs, infiniteDates);
     case logicalTypes.time:
       return (value) => dateOf(timeOfDay(Number(checked(value)), path));
     case logicalTypes.timestamp:
-      return (value) => dateOf(Number(checked(value)));
+      return (value) => momentOf(checked(value), 1, infiniteTimestamps);
     default:
       return schema.type === 'float' ? (value) => shortestFloat(checked(value) as number) : checked;
   }
@@ -144,7 +178,8 @@ export function fromPhysical(schema: Schema, path: string): Conversion {
 export function shortestFloat(value: number): number {
   const float = Math.fround(value);
   if (float === 0 || !Number.isFinite(float)) return float;
-  for (let digits = 6; ; digits++) {
+  // Only the tiniest floats are less precise than six digits.
+  for (let digits = Math.abs(float) < 1e-37 ? 1 : 6; ; digits++) {
     const candidate = Number(float.toPrecision(digits));
     if (Math.fround(candidate) === float) return candidate;
   }

@@ -10,7 +10,7 @@ type Codec = RollingConfig['avro.codec'];
 
 /** Readers split a file between its blocks. */
 const blockRows = 1_000;
-const options = { 'scrub.invalid.names': true, 'ignore.default.for.nullables': true };
+const options = { 'scrub.invalid.names': true, 'ignore.default.for.nullables': true, isForFiles: true };
 
 /** Returns the encoders of Avro's object container files. */
 export async function avroFiles(codec: Codec): Promise<(schema: Schema) => Promise<Encoder<Uint8Array>>> {

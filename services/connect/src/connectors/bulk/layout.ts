@@ -3,6 +3,10 @@ import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
 import { Decimal } from '../../data/decimal.ts';
 import { type DateFormat, javaDateFormat } from '../../data/java-date-format.ts';
+import { clockText, floorDivide, isoText } from '../../data/moment.ts';
+import type { Schema } from '../../data/schema.ts';
+import { TimeZone } from '../../data/time-zone.ts';
+import { decimalOf, nanosecondsOf, typeOf, unitNs } from '../../data/types.ts';
 import { getField, isFields, mismatch } from '../../data/values.ts';
 import { type RollingConfig, shortName } from './settings.ts';
 
@@ -17,17 +21,15 @@ export class Layout {
   readonly #config: RollingConfig;
   readonly #partitioner: string;
   readonly #dates: DateFormat;
-  readonly #zone: Intl.DateTimeFormat | undefined;
-  #zoneOffset = { minute: Number.NaN, ms: 0 };
+  readonly #zone: TimeZone;
 
   constructor(config: RollingConfig) {
-    const { timezone: timeZone } = config;
     this.#config = config;
     this.#partitioner = shortName(config['partitioner.class']);
     // In the patterns of Java's connectors, Y is the calendar year and not the year of the week.
     const pattern = config['path.format'].replace(/'[^']*'|Y/g, (token) => (token === 'Y' ? 'y' : token));
     this.#dates = javaDateFormat(patterns[this.#partitioner] ?? pattern);
-    if (timeZone !== 'UTC') this.#zone = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
+    this.#zone = new TimeZone(config.timezone);
   }
 
   journalOf(connector: string, { topic, partition }: TopicPartition): string {
@@ -50,7 +52,7 @@ export class Layout {
     const { 'timestamp.extractor': extractor, 'timestamp.field': field } = this.#config;
     if (extractor === 'Wallclock') return nowMs;
     const time = extractor === 'Record' ? record.timestamp : fieldOf(record.value, field);
-    const timeMs = millisecondsOf(time);
+    const timeMs = this.#millisecondsOf(time, extractor === 'Record' ? undefined : schemaAt(record.valueSchema, field));
     if (!Number.isNaN(timeMs)) return timeMs;
     if (extractor === 'Record') throw new DataError('the record has no timestamp: use another timestamp.extractor');
     throw mismatch(field, 'a Timestamp, milliseconds since 1970 or ISO 8601 text', time);
@@ -62,10 +64,20 @@ export class Layout {
     return intervalMs > 0 ? nowMs + intervalMs - (this.#localMs(nowMs) % intervalMs) : Number.POSITIVE_INFINITY;
   }
 
-  #partitionOf({ origin, value }: SinkRecord, timeMs: number): string {
+  /** A date or a timestamp without a zone names its directory as it is. */
+  #millisecondsOf(time: unknown, schema: Schema | undefined): number {
+    const type = schema && typeOf(schema);
+    if (type?.unit === undefined || time === null) return millisecondsOf(time);
+    const ns = nanosecondsOf(time, type);
+    if (typeof ns === 'string' || type.kind === 'time' || type.kind === 'duration') return Number.NaN;
+    const instant = type.kind === 'instant' ? ns : this.#zone.instantOf(ns);
+    return millisecondsOf(Number(floorDivide(instant, unitNs.milliseconds)));
+  }
+
+  #partitionOf({ origin, value, valueSchema }: SinkRecord, timeMs: number): string {
     if (this.#partitioner === 'default') return `partition=${origin.partition}`;
     if (this.#partitioner === 'field') {
-      return this.#config['partition.field.name'].map((name) => fieldDirectory(value, name)).join('/');
+      return this.#config['partition.field.name'].map((name) => fieldDirectory(value, valueSchema, name)).join('/');
     }
     const stepMs = this.#partitioner === 'timebased' ? Math.max(1, this.#config['partition.duration.ms']) : 1;
     const text = this.#dates.format(new Date(Math.floor(this.#localMs(timeMs) / stepMs) * stepMs));
@@ -74,12 +86,7 @@ export class Layout {
 
   /** Returns the time whose fields in UTC are those of `timeMs` in the time zone. */
   #localMs(timeMs: number): number {
-    const minute = Math.floor(timeMs / 60_000);
-    if (this.#zone !== undefined && minute !== this.#zoneOffset.minute) {
-      const [, sign, hours = 0, minutes = 0] = /GMT(.)(\d\d):(\d\d)/.exec(this.#zone.format(timeMs)) ?? [];
-      this.#zoneOffset = { minute, ms: (sign === '+' ? 60_000 : -60_000) * (Number(hours) * 60 + Number(minutes)) };
-    }
-    return timeMs + this.#zoneOffset.ms;
+    return timeMs + this.#zone.offsetMs(timeMs);
   }
 }
 
@@ -105,9 +112,24 @@ function fieldOf(value: unknown, path: string): unknown {
   return path.split('.').reduce((part, name) => (isFields(part) ? getField(part, name) : null), value);
 }
 
-function fieldDirectory(value: unknown, name: string): string {
+function schemaAt(schema: Schema | undefined, path: string): Schema | undefined {
+  const step = (part: Schema | undefined, name: string) => part?.fields?.find((one) => one.name === name)?.schema;
+  return step(schema, path) ?? path.split('.').reduce(step, schema);
+}
+
+/** A directory must have the value that the file has, because query engines let it replace the column. */
+function logicalText(field: unknown, schema: Schema | undefined): unknown {
+  if (schema === undefined || field === null || field instanceof Date) return field;
+  const type = typeOf(schema);
+  if (type.kind === 'decimal') return decimalOf(field);
+  if (type.unit === undefined || type.kind === 'duration') return field;
+  const ns = nanosecondsOf(field, type);
+  return typeof ns === 'string' ? ns : type.kind === 'time' ? clockText(ns) : isoText(ns, type.kind !== 'date');
+}
+
+function fieldDirectory(value: unknown, schema: Schema | undefined, name: string): string {
   if (!isFields(value)) throw mismatch('', 'an object for FieldPartitioner', value);
-  const field = fieldOf(value, name) ?? '__HIVE_DEFAULT_PARTITION__';
+  const field = logicalText(fieldOf(value, name), schemaAt(schema, name)) ?? '__HIVE_DEFAULT_PARTITION__';
   const scalar = field instanceof Date || field instanceof Decimal ? field.toJSON() : field;
   if (typeof scalar === 'object') throw mismatch(name, 'a string, a number, a boolean or a date', field);
   return `${escaped(name)}=${escaped(String(scalar))}`;

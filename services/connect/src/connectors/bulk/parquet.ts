@@ -1,43 +1,23 @@
 import { gzipSync } from 'node:zlib';
-import type { SchemaElement } from 'hyparquet-writer';
-import { DataError } from '../../api/errors.ts';
 import { jsonText } from '../../data/json.ts';
-import { type Conversion, decimalOfBytes, nullable, pathOf, scaleOf, toPhysical } from '../../data/physical.ts';
-import { logicalTypes, type Schema } from '../../data/schema.ts';
-import { entriesOf, type Fields, getField, isFields, mismatch, placeOf, setField } from '../../data/values.ts';
+import { type Conversion, nullable, pathOf } from '../../data/physical.ts';
+import type { Schema } from '../../data/schema.ts';
+import { typeOf } from '../../data/types.ts';
+import { entriesOf, type Fields, getField, isFields, mismatch, setField } from '../../data/values.ts';
 import { loadDriver } from '../driver.ts';
 import type { Encoder } from './encoder.ts';
+import { type Leaf, leaves, textElement, Unscaled } from './parquet-types.ts';
 import type { RollingConfig } from './settings.ts';
 
 /** A node of a Parquet schema, and the conversion of values to what the library expects there. */
-interface Node {
-  readonly element: Omit<SchemaElement, 'name'>;
+interface Node extends Leaf {
   /** The descendants in depth-first order. */
-  readonly below?: readonly SchemaElement[];
-  readonly convert: Conversion;
+  readonly below?: readonly Element[];
 }
 
+type Element = Leaf['element'] & { readonly name: string };
+
 const codecs = { none: 'UNCOMPRESSED', snappy: 'SNAPPY', gzip: 'GZIP' } as const;
-const physicalElements = {
-  int8: { type: 'INT32', converted_type: 'INT_8' },
-  int16: { type: 'INT32', converted_type: 'INT_16' },
-  int32: { type: 'INT32' },
-  int64: { type: 'INT64' },
-  float: { type: 'FLOAT' },
-  double: { type: 'DOUBLE' },
-  boolean: { type: 'BOOLEAN' },
-  string: { type: 'BYTE_ARRAY', converted_type: 'UTF8' },
-  bytes: { type: 'BYTE_ARRAY' },
-} as const;
-const logicalElements = new Map<string | undefined, Node['element']>([
-  [logicalTypes.date, { type: 'INT32', converted_type: 'DATE' }],
-  [logicalTypes.time, { type: 'INT32', converted_type: 'TIME_MILLIS' }],
-  [logicalTypes.timestamp, { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' }],
-]);
-/** The largest precision that Spark, Hive and Trino read. */
-const defaultPrecision = 38;
-/** The largest precision that Arrow reads. */
-const precisionMax = 76;
 
 /** Returns the encoders of Parquet files. A value that has no fields becomes the column `value`. */
 export async function parquetFiles(
@@ -50,21 +30,47 @@ export async function parquetFiles(
     return {
       extension: codec === 'none' ? '.parquet' : `.${codec === 'gzip' ? 'gz' : codec}.parquet`,
       row: (value) => convert(fields === schema.fields ? value : { value }) as Fields,
-      file: (rows) =>
-        new Uint8Array(
+      file(given) {
+        const { elements, rows } = settled(below, given);
+        return new Uint8Array(
           parquetWriteBuffer({
-            schema: [{ name: 'root', ...element }, ...below],
+            schema: [{ name: 'root', ...element }, ...elements],
             columnData: fields.map(({ name }) => ({ name, data: rows.map((row) => row[name]) })),
             codec: codecs[codec],
             compressors: { GZIP: (bytes) => gzipSync(bytes) },
             rowGroupSize: 100_000,
           }),
-        ),
+        );
+      },
     };
   };
 }
 
-function columnOf(name: string, schema: Schema, path: string): { elements: SchemaElement[]; convert: Conversion } {
+/** Decides for one file whether each column of decimals without a scale is a decimal or text. */
+function settled(
+  elements: readonly Element[],
+  rows: readonly Fields[],
+): { elements: readonly Element[]; rows: readonly Fields[] } {
+  if (!elements.some(({ unscaled }) => unscaled)) return { elements, rows };
+  const texts = new Set<unknown>();
+  const settle = (data: unknown): unknown => {
+    if (data instanceof Unscaled) {
+      if (data.digits === undefined) texts.add(data.column);
+      return texts.has(data.column) ? String(data.decimal) : data.digits;
+    }
+    if (Array.isArray(data)) return data.map(settle);
+    return isFields(data) ? Object.fromEntries(Object.entries(data).map(([name, part]) => [name, settle(part)])) : data;
+  };
+  const first = settle(rows);
+  return {
+    rows: (texts.size === 0 ? first : settle(rows)) as Fields[],
+    elements: elements.map((one) =>
+      texts.has(one.unscaled) ? { name: one.name, repetition_type: one.repetition_type!, ...textElement } : one,
+    ),
+  };
+}
+
+function columnOf(name: string, schema: Schema, path: string): { elements: Element[]; convert: Conversion } {
   const { element, below = [], convert } = nodeOf(schema, path);
   return {
     elements: [{ name, repetition_type: schema.optional ? 'OPTIONAL' : 'REQUIRED', ...element }, ...below],
@@ -73,21 +79,12 @@ function columnOf(name: string, schema: Schema, path: string): { elements: Schem
 }
 
 function nodeOf(schema: Schema, path: string): Node {
-  if (schema.type === 'struct') return structOf(schema, path);
-  if (schema.type === 'array') return listOf(schema, path);
-  if (schema.type === 'map') return mapOf(schema, path);
-  if (schema.name === logicalTypes.decimal) return decimalOf(schema, path);
-  const element = logicalElements.get(schema.name) ?? physicalElements[schema.type];
-  const physical = toPhysical(schema, path);
-  if (element.type === 'INT64') return { element, convert: (value) => BigInt(physical(value) as number) };
-  if (element === physicalElements.bytes)
-    return { element, convert: (value) => Buffer.from(physical(value) as Buffer) };
-  return { element, convert: physical };
+  return { ...leaves, struct: structOf, array: listOf, map: mapOf }[typeOf(schema).kind](schema, path);
 }
 
 function structOf({ fields = [] }: Schema, path: string): Node {
   // Parquet has no group without fields.
-  if (fields.length === 0) return { element: physicalElements.string, convert: jsonText };
+  if (fields.length === 0) return { element: textElement, convert: jsonText };
   const columns = fields.map(({ name, schema }) => ({ name, ...columnOf(name, schema, pathOf(path, name)) }));
   return {
     element: { num_children: columns.length },
@@ -123,25 +120,6 @@ function mapOf(schema: Schema, path: string): Node {
       const entries = entriesOf(map);
       if (entries === undefined) throw mismatch(path, 'a map', map);
       return entries.map(([key, value]) => ({ key: keys.convert(key), value: values.convert(value) }));
-    },
-  };
-}
-
-function decimalOf(schema: Schema, path: string): Node {
-  // Parquet requires a scale between 0 and the precision.
-  const scale = Math.max(0, scaleOf(schema));
-  const declared = Number(schema.parameters?.['connect.decimal.precision']) + scale - scaleOf(schema);
-  const isUsable = Number.isInteger(declared) && declared > 0 && declared <= precisionMax;
-  const precision = Math.max(scale, isUsable ? declared : defaultPrecision);
-  const physical = toPhysical({ ...schema, parameters: { scale: String(scale) } }, path);
-  // With a variable length, the library writes zero as no bytes, which other readers refuse.
-  const length = Math.ceil((precision * Math.log2(10) + 1) / 8);
-  return {
-    element: { type: 'FIXED_LEN_BYTE_ARRAY', type_length: length, converted_type: 'DECIMAL', scale, precision },
-    convert(value) {
-      const { unscaled } = decimalOfBytes(physical(value) as Buffer, scale);
-      if (String(unscaled).replace('-', '').length <= precision) return unscaled;
-      throw new DataError(`${placeOf(path)} has more than the ${precision} digits of its Parquet column`);
     },
   };
 }

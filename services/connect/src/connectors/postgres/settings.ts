@@ -2,6 +2,7 @@ import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import { javaPattern } from '../../data/java-regex.ts';
 import { problemOf } from '../../data/values.ts';
 import { type Login, sslModes } from './client.ts';
+import { typeSettings } from './type-settings.ts';
 
 /** Debezium matches the whole name and ignores case. */
 function matcher(patterns: readonly string[]): (name: string) => boolean {
@@ -174,6 +175,7 @@ export const settings = {
     oneOf: ['bytes', 'base64', 'hex'],
     doc: 'The representation of `bytea`.',
   },
+  ...typeSettings,
   'unavailable.value.placeholder': {
     type: 'string',
     default: defaultPlaceholder,

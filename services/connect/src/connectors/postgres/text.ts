@@ -1,5 +1,6 @@
-// The text forms of PostgreSQL's values. MySQL and SQLite write dates and times in the same way.
+// The text forms of PostgreSQL's values.
 import { DataError } from '../../api/errors.ts';
+import { Decimal } from '../../data/decimal.ts';
 
 const copyEscapes: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
@@ -29,36 +30,22 @@ export function parseArray(text: string): (string | null)[] {
   return items;
 }
 
-/** A time as the milliseconds since 1970 and the microseconds after them. */
-export interface Moment {
-  readonly ms: number;
-  readonly us: number;
+/** Changes the elements in the text of an array, which keeps its dimensions, its bounds and its nulls. */
+export function mapArrayText(text: string, change: (item: string) => string): string {
+  const start = text.indexOf('{');
+  if (start < 0) throw new DataError('the text is not an array');
+  const items = text
+    .slice(start)
+    .replace(/"([^"\\]*(?:\\.[^"\\]*)*)"?|[^ \t-\r{},"]+(?:[ \t-\r]+[^ \t-\r{},"]+)*/gs, (token, quoted?: string) => {
+      if (/^null$/i.test(token)) return token;
+      return `"${change((quoted ?? token).replace(/\\(.)/gs, '$1')).replace(/["\\]/g, '\\$&')}"`;
+    });
+  return text.slice(0, start) + items;
 }
 
-const date = /([+-]?\d{4,7})-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])/.source;
-const time = /(\d\d):(\d\d)(?::(\d\d)(?:\.(\d+))?)?(?:Z|([+-])(\d\d)(?::(\d\d))?(?::(\d\d))?)?/.source;
-const moment = new RegExp(`^(?=[^ ])(?:${date})?(?:[ T]?${time})?( BC)?$`);
-const fourCenturiesMs = 146_097 * 86_400_000;
-
-/** Parses a date, a time or both. The default date is 1970-01-01, and the default zone is UTC. */
-export function parseMoment(text: string): Moment {
-  const match = moment.exec(text);
-  if (match === null) throw new DataError('the value is not a date or a time');
-  const part = (index: number, absent = 0): number => Number(match[index] ?? absent);
-  const year = match[12] === undefined ? part(1, 1970) : 1 - part(1);
-  const us = Number(match[7]?.padEnd(6, '0').slice(0, 6) ?? 0);
-  const zoneMs = (part(9) * 3_600 + part(10) * 60 + part(11)) * (match[8] === '-' ? -1_000 : 1_000);
-  // The calendar repeats every 400 years. `Date.UTC` moves the years before 100, and ends before PostgreSQL's do.
-  const cycles = Math.floor(year / 400) - 5;
-  const ms = Date.UTC(year - cycles * 400, part(2, 1) - 1, part(3, 1), part(4), part(5), part(6));
-  return { ms: ms + cycles * fourCenturiesMs - zoneMs + Math.floor(us / 1_000), us: us % 1_000 };
-}
-
-/** Returns ISO 8601 text with six fractional digits and without a zone. */
-export function formatMoment({ ms, us }: Moment): string {
-  const value = new Date(ms);
-  if (Number.isNaN(value.getTime())) throw new DataError('the date is invalid or out of range');
-  return value.toISOString().slice(0, -1) + String(us).padStart(3, '0');
+/** Parses `money` in any locale. Its digits are always those of the stored integer. */
+export function parseMoney(text: string, scale: number): Decimal {
+  return new Decimal(BigInt(text.replace(/\D/g, '')) * (/[(−-]/.test(text) ? -1n : 1n), scale);
 }
 
 /** Parses an ISO 8601 interval into years, months, days, hours, minutes and seconds. */

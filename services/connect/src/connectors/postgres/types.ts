@@ -1,11 +1,15 @@
 // Debezium's representation of PostgreSQL's types.
 import { DataError } from '../../api/errors.ts';
 import { Decimal } from '../../data/decimal.ts';
+import { type LossHandler, lossHandler } from '../../data/loss.ts';
+import { isoText, parseMoment } from '../../data/moment.ts';
 import { dayMs, unscaledBytes, withScale } from '../../data/physical.ts';
-import { logicalSchemas, type Schema, type SchemaType } from '../../data/schema.ts';
-import { int64 } from '../../data/values.ts';
+import type { Schema, SchemaType } from '../../data/schema.ts';
+import { bitsMax, bitsOf, type LogicalId, logical, nanosecondsOf, schemaOf, temporalValue } from '../../data/types.ts';
 import type { Config } from './settings.ts';
-import { formatMoment, numericSize, parseArray, parseBytes, parseInt64, parseInterval, parseMoment } from './text.ts';
+import { numericSize, parseArray, parseBytes, parseInt64, parseInterval, parseMoney } from './text.ts';
+
+export { placeholderOf } from '../../data/placeholder.ts';
 
 /** A type of the catalog. A domain is replaced with its base type. */
 export interface CatalogType {
@@ -22,12 +26,11 @@ export interface ColumnType {
   readonly zero: string;
 }
 
-const named = (type: SchemaType, name: string, rest?: Partial<Schema>): Schema => ({
-  type,
-  name: `io.debezium.${name}`,
-  version: 1,
-  ...rest,
-});
+export interface ColumnScope {
+  readonly moneyScale: number;
+  readonly onLoss: LossHandler;
+}
+
 const numeric = (type: SchemaType): ColumnType => ({ schema: { type }, parse: Number, zero: '0' });
 const textual = (schema: Schema, zero = ''): ColumnType => ({ schema, parse: (text) => text, zero });
 const boolean: ColumnType = { schema: { type: 'boolean' }, parse: (text) => text === 't' || text === '1', zero: 'f' };
@@ -41,24 +44,29 @@ const plainTypes = new Map<string, ColumnType>([
   ['oid', numeric('int64')],
   ['float4', numeric('float')],
   ['float8', numeric('double')],
-  ['uuid', textual(named('string', 'data.Uuid'), '00000000-0000-0000-0000-000000000000')],
-  ['json', textual(named('string', 'data.Json'), '{}')],
-  ['jsonb', textual(named('string', 'data.Json'), '{}')],
-  ['xml', textual(named('string', 'data.Xml'))],
-  ['timetz', { schema: named('string', 'time.ZonedTime'), parse: zonedTime, zero: epoch }],
+  ['uuid', textual(schemaOf('uuid'), '00000000-0000-0000-0000-000000000000')],
+  ['json', textual(schemaOf('json'), '{}')],
+  ['jsonb', textual(schemaOf('json'), '{}')],
+  ['xml', textual(schemaOf('xml'))],
 ]);
 
 /** A type without a representation of its own is a string with PostgreSQL's text. */
-export function columnType({ name, modifier, element, labels }: CatalogType, config: Config): ColumnType {
-  if (element) return array(columnType(element, config));
-  if (labels) return textual(named('string', 'data.Enum', { parameters: { allowed: labels.join() } }));
+export function columnType(
+  type: CatalogType,
+  config: Config,
+  scope: ColumnScope = { moneyScale: 2, onLoss: lossHandler(config['lossy.conversions'], undefined) },
+): ColumnType {
+  const { name, modifier, element, labels } = type;
+  const { onLoss } = scope;
+  // The session prints money with two decimal places, whatever the currency has.
+  if (config['types.as.text'].includes(name) && (element ?? type).name !== 'money') return textual({ type: 'string' });
+  if (element) return array(name, columnType(element, config, scope), onLoss);
+  if (labels) return textual(schemaOf('enum', { allowed: labels.join() }));
   switch (name) {
     case 'numeric':
       return decimal(modifier < 0 ? {} : numericSize(modifier), config);
-    case 'money': {
-      const type = decimal({ scale: 2 }, config);
-      return { ...type, parse: (text) => type.parse(text.replace(/[$,]/g, '')) };
-    }
+    case 'money':
+      return money(config, scope);
     case 'bytea': {
       const mode = config['binary.handling.mode'];
       if (mode === 'bytes') return { schema: { type: 'bytes' }, parse: parseBytes, zero: '' };
@@ -66,37 +74,46 @@ export function columnType({ name, modifier, element, labels }: CatalogType, con
     }
     case 'bit':
     case 'varbit':
-      return modifier === 1 ? boolean : bits(modifier < 0 ? 2 ** 31 - 1 : modifier);
+      return bits(modifier < 0 ? bitsMax : modifier, name === 'varbit', onLoss);
     case 'date':
     case 'time':
     case 'timestamp':
-      return { ...temporal(name, modifier >= 0 && modifier <= 3, config), zero: epoch };
+      return temporal(temporalId(name, modifier >= 0 && modifier <= 3, config), name, onLoss);
     case 'timestamptz':
-      return { schema: named('string', 'time.ZonedTimestamp'), parse: (text) => zoned(text, modifier), zero: epoch };
+      return { schema: schemaOf('zonedTimestamp'), parse: (text) => zoned(text, modifier), zero: epoch };
+    case 'timetz':
+      return { schema: schemaOf('zonedTime'), parse: (text) => zonedTime(text, onLoss), zero: '00:00:00+00' };
     case 'interval':
       return config['interval.handling.mode'] === 'string'
-        ? { schema: named('string', 'time.Interval'), parse: intervalText, zero: 'P' }
-        : { schema: named('int64', 'time.MicroDuration'), parse: intervalUs, zero: 'P' };
+        ? { schema: schemaOf('interval'), parse: intervalText, zero: 'P' }
+        : { schema: schemaOf('microDuration'), parse: (text) => intervalUs(text, onLoss), zero: 'P' };
     default:
       return plainTypes.get(name) ?? textual({ type: 'string' });
   }
 }
 
-function array({ schema, parse }: ColumnType): ColumnType {
+const asText = (name: string): string => `add ${name} to types.as.text`;
+
+/** Adds the fix to the error for a value that its type in Connect cannot hold. */
+function advising<T>(fix: string, parse: () => T): T {
+  try {
+    return parse();
+  } catch (error) {
+    throw error instanceof DataError ? new DataError(`${error.message}: ${fix}`) : error;
+  }
+}
+
+function array(name: string, { schema, parse }: ColumnType, onLoss: LossHandler): ColumnType {
+  const fix = asText(name);
   return {
     schema: { type: 'array', items: { ...schema, optional: true } },
-    parse: (text) => parseArray(text).map((item) => (item === null ? null : parse(item))),
+    parse(text) {
+      if (text[0] === '[') onLoss(`an array loses its lower bound: ${fix}`);
+      return advising(fix, () => parseArray(text)).map((item) => (item === null ? null : parse(item)));
+    },
     zero: '{}',
   };
 }
-
-const variableScaleDecimal = named('struct', 'data.VariableScaleDecimal', {
-  doc: 'Variable scaled decimal',
-  fields: [
-    { name: 'scale', schema: { type: 'int32' } },
-    { name: 'value', schema: { type: 'bytes' } },
-  ],
-});
 
 function decimal({ precision, scale }: { precision?: number; scale?: number }, config: Config): ColumnType {
   const mode = config['decimal.handling.mode'];
@@ -107,43 +124,66 @@ function decimal({ precision, scale }: { precision?: number; scale?: number }, c
     const value = Decimal.parse(text);
     return scale === undefined ? { scale: value.scale, value: unscaledBytes(value.unscaled) } : withScale(value, scale);
   };
-  if (scale === undefined) return { schema: variableScaleDecimal, parse, zero: '0' };
+  if (scale === undefined) return { schema: schemaOf('variableDecimal'), parse, zero: '0' };
   const parameters = { scale: String(scale), ...(precision && { 'connect.decimal.precision': String(precision) }) };
-  return { schema: { ...logicalSchemas.decimal(scale), parameters }, parse, zero: '0' };
+  return { schema: schemaOf('decimal', parameters), parse, zero: '0' };
 }
 
-/** The bytes are little-endian. */
-function bits(length: number): ColumnType {
-  const parse = (text: string): Buffer => {
+function money(config: Config, { moneyScale }: ColumnScope): ColumnType {
+  const scale = config['money.fraction.digits'] ?? moneyScale;
+  const type = decimal({ scale }, config);
+  const parse = (text: string): unknown => {
+    const amount = withScale(parseMoney(text, moneyScale), scale);
+    if (amount !== undefined) return type.parse(String(amount));
+    throw new DataError(`the amount has more than ${scale} decimal places: set money.fraction.digits=${moneyScale}`);
+  };
+  return { ...type, parse };
+}
+
+/** The bytes are little-endian, and do not tell the number of bits. */
+function bits(length: number, isVarying: boolean, onLoss: LossHandler): ColumnType {
+  const schema = schemaOf('bits', {
+    length: String(length),
+    ...(isVarying && length < bitsMax && { varying: 'true' }),
+  });
+  const parse = (text: string): Buffer | boolean => {
     const digits = BigInt(`0b0${text}`).toString(16);
-    return Buffer.from(digits.padStart(2 * Math.ceil(text.length / 8), '0'), 'hex').reverse();
+    const bytes = Buffer.from(digits.padStart(2 * Math.ceil(text.length / 8), '0'), 'hex').reverse();
+    if (length === 1 ? text === '' : text[0] === '0' && bitsOf(bytes, schema) !== text)
+      onLoss(`a string of bits loses its length: ${asText(isVarying ? 'varbit' : 'bit')}`);
+    return length === 1 ? text === '1' : bytes;
   };
-  return { schema: named('bytes', 'data.Bits', { parameters: { length: String(length) } }), parse, zero: '' };
+  return length === 1 ? { ...boolean, parse, zero: '0' } : { schema, parse, zero: '' };
 }
 
-/** The values of `infinity` and `-infinity`, which Debezium takes from the JDBC driver. */
-export const infiniteTimestamps = [9_223_372_036_825_200_000n, -9_223_372_036_832_400_000n] as const;
-/** The days of these dates, which keep their order. */
-export const infiniteDates = [2_147_483_647, -2_147_483_648] as const;
-
-function temporal(name: 'date' | 'time' | 'timestamp', fitsMs: boolean, config: Config): Omit<ColumnType, 'zero'> {
+function temporalId(name: 'date' | 'time' | 'timestamp', fitsMs: boolean, config: Config): LogicalId {
   const mode = config['time.precision.mode'];
-  const ms = (text: string): number => parseMoment(text).ms;
-  const us = (text: string): number | bigint => {
-    const time = parseMoment(text);
-    const sum = time.ms * 1_000 + time.us;
-    return Number.isSafeInteger(sum) ? sum : BigInt(time.ms) * 1_000n + BigInt(time.us);
+  if (mode === 'connect') return name;
+  if (name === 'time') return fitsMs && mode === 'adaptive' ? 'milliTime' : 'microTime';
+  return name === 'date' ? 'days' : fitsMs ? 'milliTimestamp' : 'microTimestamp';
+}
+
+function temporal(id: LogicalId, name: string, onLoss: LossHandler): ColumnType {
+  const { unit } = logical[id];
+  const fix = asText(name);
+  const convert = (text: string): unknown => advising(fix, () => temporalValue(nanosecondsOf(text, logical[id]), id));
+  const parse = (text: string): unknown => {
+    if (text.endsWith('infinity')) return convert(text);
+    const { ms, us } = parseMoment(text);
+    if (us % 1_000 > 0 && unit === 'milliseconds')
+      onLoss('a time loses its microseconds: set time.precision.mode=adaptive');
+    // The centuries around 1970 need no arithmetic with bigints.
+    if (Math.abs(ms) > 9e12) return convert(text);
+    if (id === name) return new Date(ms);
+    return unit === 'days' ? ms / dayMs : unit === 'milliseconds' ? ms : ms * 1_000 + us;
   };
-  if (mode === 'connect') return { schema: logicalSchemas[name], parse: (text) => new Date(ms(text)) };
-  if (name === 'time')
-    return fitsMs && mode === 'adaptive'
-      ? { schema: named('int32', 'time.Time'), parse: ms }
-      : { schema: named('int64', 'time.MicroTime'), parse: us };
-  const [schema, finite, [last, first]] =
-    name === 'date'
-      ? [named('int32', 'time.Date'), (text: string) => ms(text) / dayMs, infiniteDates]
-      : [named('int64', fitsMs ? 'time.Timestamp' : 'time.MicroTimestamp'), fitsMs ? ms : us, infiniteTimestamps];
-  return { schema, parse: (text) => (text === 'infinity' ? last : text === '-infinity' ? first : finite(text)) };
+  return { schema: schemaOf(id), parse, zero: epoch };
+}
+
+/** Returns the time in UTC with six fractional digits. */
+function utcText(text: string): string {
+  const [whole, fraction = ''] = isoText(nanosecondsOf(text, logical.zonedTimestamp) as bigint).split('.');
+  return `${whole}.${fraction.padEnd(6, '0')}`;
 }
 
 function zoned(text: string, digits: number): string {
@@ -152,35 +192,31 @@ function zoned(text: string, digits: number): string {
   const full =
     text[4] === '-' && text.endsWith('+00')
       ? `${text.slice(0, 10)}T${text.slice(11, 19)}.${text.slice(20, -3).padEnd(6, '0')}`
-      : formatMoment(parseMoment(text));
+      : utcText(text);
   return `${digits < 0 ? full : full.slice(0, full.indexOf('.') + (digits === 0 ? 0 : digits + 1))}Z`;
 }
 
-function zonedTime(text: string): string {
-  const time = formatMoment(parseMoment(text)).slice(`${epoch}T`.length);
+function zonedTime(text: string, onLoss: LossHandler): string {
+  if (text.endsWith('+00')) return `${text.slice(0, -3)}Z`;
+  onLoss(`a time is converted to UTC and loses its zone: ${asText('timetz')}`);
+  const time = utcText(text).slice(`${epoch}T`.length);
   return `${time.replace(/\.?0*$/, '')}Z`;
 }
 
 function intervalText(text: string): string {
+  if (text.endsWith('infinity')) return text;
   const [years, months, days, hours, minutes, seconds] = parseInterval(text);
   return `P${years}Y${months}M${days}DT${hours}H${minutes}M${seconds}S`;
 }
 
 /** A year has 365.25 days, and a month is a twelfth of it. */
-const intervalUnitsUs = [31_557_600e6, 2_629_800e6, 86_400e6, 3_600e6, 60e6, 1e6];
+const intervalUnitsSeconds = [31_557_600n, 2_629_800n, 86_400n, 3_600n, 60n];
 
-function intervalUs(text: string): number | bigint {
-  const parts = parseInterval(text).map((part, i) => BigInt(Math.round(part * (intervalUnitsUs[i] as number))));
-  return int64(parts.reduce((sum, part) => sum + part));
-}
-
-/** Returns the value that marks an unchanged large value, or undefined if the type cannot hold a mark. */
-export function placeholderOf({ type, name, items }: Schema, text: string): unknown {
-  if (name?.startsWith('org.apache.kafka.')) return undefined;
-  if (type === 'string') return text;
-  if (type === 'bytes') return Buffer.from(text);
-  if (items === undefined) return undefined;
-  if (items.name === undefined && /^(?:int|float|double)/.test(items.type)) return [...Buffer.from(text)];
-  const item = placeholderOf(items, text);
-  return item === undefined ? undefined : [item];
+function intervalUs(text: string, onLoss: LossHandler): unknown {
+  const fix = 'set interval.handling.mode=string';
+  const parts = advising(fix, () => parseInterval(text));
+  if (parts[0] !== 0 || parts[1] !== 0) onLoss(`the months of an interval become 30.4375 days each: ${fix}`);
+  const seconds = intervalUnitsSeconds.reduce((sum, unit, i) => sum + unit * BigInt(parts[i]!), 0n);
+  const ns = seconds * 1_000_000_000n + BigInt(Math.round(parts[5]! * 1e9));
+  return advising(fix, () => temporalValue(ns, 'microDuration'));
 }

@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import type { ClientLogger } from '@naru/client';
 import { ConnectError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
+import { TimeZone } from '../../data/time-zone.ts';
 import { problemOf } from '../../data/values.ts';
 import { type Login, sslModes } from '../postgres/client.ts';
 import type { Database } from './database.ts';
@@ -9,11 +10,10 @@ import { openMysql } from './dialects/mysql.ts';
 import { openPostgresql } from './dialects/postgresql.ts';
 import { openSqlite } from './dialects/sqlite.ts';
 
-export const onlyUtc = {
+export const zoneSetting = {
   type: 'string' as const,
-  doc: 'The zone of times that are stored without one. Must be UTC.',
-  refuse: (zone: string): string | undefined =>
-    /^(?:Etc\/)?(?:UTC|GMT)$/.test(zone) ? undefined : 'only UTC is supported',
+  doc: 'The zone of times that are stored without one, such as `Asia/Seoul`. The default is UTC.',
+  refuse: (zone: string): string | undefined => problemOf(() => new TimeZone(zone)),
 };
 
 export const connectionSettings = {
@@ -27,14 +27,22 @@ export const connectionSettings = {
   'connection.user': { type: 'string', doc: 'The user, unless the URL has one.' },
   'connection.username': { type: 'string', doc: "Debezium's name for `connection.user`." },
   'connection.password': { type: 'string', isSecret: true, doc: 'The password, unless the URL has one.' },
-  'db.timezone': onlyUtc,
+  'db.timezone': zoneSetting,
 } as const satisfies PluginSettings;
 
 type Config = PluginConfig<typeof connectionSettings>;
 
+/** What replaces the date 0000-00-00, by the parameter `zeroDateTimeBehavior`. */
+type ZeroDate = string | null | undefined;
+const zeroDates = new Map<unknown, ZeroDate>([
+  ['converttonull', null],
+  ['round', '0001-01-01'],
+]);
+
 export type Address = { readonly unusedParameters: readonly string[] } & (
   | { readonly product: 'sqlite'; readonly path: string }
-  | { readonly product: 'postgresql' | 'mysql'; readonly login: Login; readonly searchPath: string | undefined }
+  | { readonly product: 'postgresql'; readonly login: Login; readonly searchPath: string | undefined }
+  | { readonly product: 'mysql'; readonly login: Login; readonly retrievesKey: boolean; readonly zeroDate: ZeroDate }
 );
 
 /** The modes of MySQL's and MariaDB's drivers. */
@@ -56,7 +64,7 @@ export function parseUrl(text: string): Address {
   // In JDBC, '#' is an ordinary character.
   const bare = text.replace(/^jdbc:/, '').replaceAll('#', '%23');
   const url = /^(?:postgres|postgresql|mysql|mariadb):\/\/[^/]/.test(bare) && URL.canParse(bare) && new URL(bare);
-  if (!url || /[,;]/.test(url.host + url.pathname) || !/^\/[^/@]+$/.test(url.pathname))
+  if (!url || /[,;]/.test(url.host + url.pathname) || !/^\/?[^/@]*$/.test(url.pathname))
     throw new ConnectError(
       'use jdbc:postgresql://HOST[:PORT]/DATABASE, the same with mysql or mariadb, or jdbc:sqlite:FILE',
     );
@@ -82,13 +90,19 @@ export function parseUrl(text: string): Address {
   // The driver would compare the certificate with the name localhost instead.
   if (!isPostgres && login.sslmode === 'verify-full' && isIP(login.host))
     throw new ConnectError("MySQL's driver cannot verify an IP address; use a host name, or sslmode=verify-ca");
-  const searchPath = isPostgres ? take('currentschema') : undefined;
+  const own = isPostgres
+    ? { product: 'postgresql' as const, searchPath: take('currentschema') }
+    : {
+        product: 'mysql' as const,
+        retrievesKey: /^(?:true|yes)$/i.test(take('allowpublickeyretrieval') ?? ''),
+        zeroDate: zeroDates.get(take('zerodatetimebehavior')?.toLowerCase().replaceAll('_', '')),
+      };
   // Text without a value may be the rest of a password that contains '&'.
   const unusedParameters = [...given].map(([name, value]) => (value === '' ? '(without a value)' : name));
   const unsafe = unusedParameters.find((name) => /ssl|store/.test(name));
   if (unsafe)
     throw new ConnectError(`the parameter ${unsafe} is not supported; use sslmode, sslrootcert, sslcert and sslkey`);
-  return { product: isPostgres ? 'postgresql' : 'mysql', login, searchPath, unusedParameters };
+  return { ...own, login, unusedParameters };
 }
 
 /** The older switches mean what they mean to the JDBC drivers, of which only MySQL's does not verify by default. */
@@ -125,5 +139,6 @@ export function openDatabase(config: Config, access: 'read' | 'write', signal: A
     user: address.login.user ?? (config['connection.user'] || config['connection.username']),
     password: address.login.password ?? config['connection.password'],
   };
-  return address.product === 'mysql' ? openMysql(login, signal) : openPostgresql(login, address.searchPath, signal);
+  if (address.product === 'mysql') return openMysql(login, address.retrievesKey, signal);
+  return openPostgresql({ ...login, database: login.database || (login.user ?? '') }, address.searchPath, signal);
 }

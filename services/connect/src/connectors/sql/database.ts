@@ -1,6 +1,8 @@
 // What the sink and the source need from a database. `dialects/` has one implementation for each product.
+import { DataError } from '../../api/errors.ts';
+import type { Kind as ValueKind } from '../../data/types.ts';
 
-/** The types that the connectors distinguish. */
+/** The types in the result of a query. */
 export type Kind =
   | 'boolean'
   | 'int16'
@@ -23,8 +25,36 @@ export interface SqlType {
   /** The fixed scale of a decimal. */
   readonly scale?: number | undefined;
   readonly precision?: number | undefined;
+  /** MySQL's `BIGINT UNSIGNED` exceeds an `int64`, and its `TIME` exceeds a day. */
+  readonly isWide?: boolean;
+}
+
+/** What a new or widened column must hold. */
+export interface ValueType extends Pick<SqlType, 'scale' | 'precision'> {
+  readonly kind: ValueKind;
   /** The kind of the elements if the value is an array. A database without arrays stores it as JSON. */
-  readonly items?: Kind | undefined;
+  readonly items?: ValueKind | undefined;
+}
+
+/** The limits of a column, or of its elements. The database alone checks the values of the kind `other`. */
+export interface ColumnType {
+  readonly kind:
+    | Exclude<Kind, `int${number}` | 'uuid'>
+    | ('integer' | 'year' | 'money' | 'affinity' | 'bits' | 'enum' | 'set' | 'timetz' | 'interval' | 'other');
+  readonly isArray?: boolean | undefined;
+  /** Integers are below 2 to this power. */
+  readonly bits?: number | undefined;
+  readonly isUnsigned?: boolean;
+  readonly precision?: number | undefined;
+  /** The digits after the decimal point of a number or of seconds. */
+  readonly scale?: number | undefined;
+  /** The characters, bytes or bits. */
+  readonly length?: number | undefined;
+  readonly isFixed?: boolean;
+  readonly byteLength?: number;
+  readonly labels?: readonly string[];
+  /** How many of years, months, days, hours, minutes and seconds are kept. */
+  readonly intervalFields?: number;
 }
 
 export interface TableName {
@@ -36,11 +66,33 @@ export interface TableName {
 export interface TableColumn {
   readonly name: string;
   readonly isKey: boolean;
-  /** For a column that holds only integers: its values are below 2 to this power. */
-  readonly integerBits?: number | undefined;
-  readonly isArray?: boolean;
+  readonly isRequired: boolean | undefined;
+  /** The type in the words of the database. */
+  readonly declared: string;
+  readonly type: ColumnType;
+  /** An identity accepts a value only in a new row, and an expression never. */
+  readonly generation?: 'identity' | 'expression' | undefined;
   /** Returns the clause of ALTER TABLE that changes the type and nothing else, if there is one. */
-  readonly retype?: ((type: string) => string) | undefined;
+  readonly widen?: ((type: ValueType) => string | undefined) | undefined;
+  /** The clause after which a key no longer ignores trailing spaces. */
+  readonly unpad?: string | undefined;
+  /** Wraps a parameter that the database would misread. */
+  readonly cast?: ((mark: string) => string) | undefined;
+  /** Wraps each side of a comparison in which the collation would equate different texts. */
+  readonly exact?: ((sql: string) => string) | undefined;
+}
+
+/** A row refers to a row that is missing, or another row refers to a deleted one. */
+export class ForeignKeyError extends DataError {}
+
+/** A column that must have a value has none. */
+export class NullError extends DataError {
+  readonly column: string | undefined;
+
+  constructor(message: string, column: string | undefined) {
+    super(message);
+    this.column = column;
+  }
 }
 
 /** Rows with the values of the driver: text, numbers, bigints, bytes or null. */
@@ -52,11 +104,15 @@ export interface Rows {
 /** A session. It throws a `DataError` if a row is refused, and a `RetriableError` if a new session may succeed. */
 export interface Database {
   readonly dialect: Dialect;
+  /** The zone of the sessions of other clients, as a name or an offset. This session is in UTC. */
+  readonly timeZone?: string;
   /** Returns the number of rows that the statement has matched. */
   run(sql: string, values?: readonly unknown[]): Promise<number>;
   select(sql: string, values?: readonly unknown[]): Promise<unknown[][]>;
   /** Reads a result of any size outside of a transaction. A caller that stops early must close the session. */
   stream(sql: string, values: readonly unknown[], batchRows: number): AsyncIterable<Rows>;
+  /** Returns the columns of a query that has no rows. */
+  describe(sql: string): Promise<Rows['columns']>;
   /** Returns nothing if the table does not exist. */
   columns(table: TableName): Promise<TableColumn[]>;
   /** Also rolls back an open transaction. */
@@ -70,20 +126,24 @@ export interface Dialect {
   fold(name: string): string;
   /** The placeholder of a parameter, counted from 1. */
   parameter(number: number): string;
-  typeName(type: SqlType, isKey: boolean): string;
-  /** The clause that makes an INSERT replace the columns of an existing row. The names are quoted. */
-  onConflict(keys: readonly string[], columns: readonly string[]): string;
+  typeName(type: ValueType, isKey: boolean): string;
+  /** The clause that makes an INSERT replace the columns of an existing row. `isExact` refuses a row with another key. */
+  onConflict(keys: readonly TableColumn[], columns: readonly TableColumn[], isExact: boolean): string;
+  /** The words before the rows of an INSERT. */
+  readonly values: string;
+  /** Turns off the checks of foreign keys for the session. */
+  readonly ignoreForeignKeys: string;
   readonly begin: string;
   /** The clause that locks the selected rows. */
   readonly forUpdate: string;
   /** Selects the schema, the name, and `TABLE` or `VIEW` for the tables of users. */
   readonly tables: string;
-  /** Makes a column of times comparable with `time` and `wholeSecondBefore`. */
+  /** Makes a column of times comparable with `time`. */
   timeOf(column: string): string;
   /** The parameter for milliseconds since 1970. */
   time(ms: number): string | number;
-  /** An expression for the database's time minus a delay, rounded down to a second. */
-  wholeSecondBefore(delayMs: number): string;
+  /** Selects the whole seconds since 1970. */
+  readonly now: string;
 }
 
 export function quoteTable({ quote }: Dialect, { schema, name }: TableName): string {
@@ -91,7 +151,10 @@ export function quoteTable({ quote }: Dialect, { schema, name }: TableName): str
 }
 
 /** Prefers the exact name to one that differs in case. */
-export function findColumn(columns: readonly TableColumn[], name: string): TableColumn | undefined {
+export function findColumn<Column extends { readonly name: string }>(
+  columns: readonly Column[],
+  name: string,
+): Column | undefined {
   return (
     columns.find((one) => one.name === name) ?? columns.find((one) => one.name.toLowerCase() === name.toLowerCase())
   );

@@ -1,8 +1,11 @@
 // Confluent's converter writes a value without a schema as a record that has an optional field for each type.
 import { DataError } from '../../api/errors.ts';
+import { Decimal } from '../../data/decimal.ts';
+import { toPhysical } from '../../data/physical.ts';
 import { bufferOf, checkDepth, entriesOf, type Fields, kindOf } from '../../data/values.ts';
 import { type Binding, indescribable } from '../registry/binding.ts';
 
+const doubleOf = toPhysical({ type: 'double' }, '');
 const simple = ['boolean', 'bytes', 'double', 'float', 'int', 'long', 'string'];
 const field = (name: string, type: unknown = name): Fields => ({ name, type: ['null', type], default: null });
 const entry = {
@@ -38,7 +41,7 @@ function write(value: unknown, depth: number): Fields {
   if (value === null || value === undefined) return {};
   if (typeof value === 'string' || typeof value === 'boolean') return { [typeof value]: { [typeof value]: value } };
   if (typeof value === 'bigint' || Number.isSafeInteger(value)) return { long: { long: value } };
-  if (typeof value === 'number') return { double: { double: value } };
+  if (typeof value === 'number' || value instanceof Decimal) return { double: { double: doubleOf(value) } };
   if (value instanceof Uint8Array) return { bytes: { bytes: bufferOf(value) } };
   if (Array.isArray(value)) return { array: { array: Array.from(value, (item) => write(item, depth + 1)) } };
   const array = entriesOf(value)?.map(([key, item]) => ({ key: write(key, depth + 1), value: write(item, depth + 1) }));

@@ -18,6 +18,7 @@ import {
 } from '../registry/binding.ts';
 import { identifier } from '../registry/conform.ts';
 import { anything } from './anything.ts';
+import { schemaOfAvro } from './logical.ts';
 import { type AvroOptions, avroNames, defaultPrecision, widened } from './schema.ts';
 
 interface Scope {
@@ -40,11 +41,6 @@ const primitives = new Map<unknown, SchemaType>([
   ['long', 'int64'],
   // Connect has no type for null alone.
   ['null', 'string'],
-]);
-const times = new Map([
-  ['int date', logicalSchemas.date],
-  ['int time-millis', logicalSchemas.time],
-  ['long timestamp-millis', logicalSchemas.timestamp],
 ]);
 
 const definitionOf = (type: unknown): Fields => (isFields(type) ? type : { type });
@@ -105,7 +101,9 @@ function bindScalar(json: Fields, name: string, annotations: Partial<Schema>, pa
   const type = avro === 'enum' ? 'string' : avro === 'fixed' ? 'bytes' : primitives.get(avro);
   if (type === undefined) throw new DataError(`the Avro schema uses the type ${name} before it defines that type`);
   const isDecimal = type === 'bytes' && logicalType === 'decimal';
-  const logical = isDecimal ? logicalSchemas.decimal(Number(json.scale ?? 0)) : times.get(`${avro} ${logicalType}`);
+  const logical = isDecimal
+    ? logicalSchemas.decimal(Number(json.scale ?? 0))
+    : schemaOfAvro(logicalType, type, annotations.name);
   const symbols = avro === 'enum' && (json.symbols as string[]).map((one): [string, string] => [one, one]);
   const parameters = {
     ...annotations.parameters,

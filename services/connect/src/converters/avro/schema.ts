@@ -3,9 +3,11 @@ import type { PluginConfig } from '../../api/plugin.ts';
 import { jsonText } from '../../data/json.ts';
 import { scaleOf, toPhysical } from '../../data/physical.ts';
 import { type Field, logicalTypes, type Schema } from '../../data/schema.ts';
+import { logicalIdOf } from '../../data/types.ts';
 import { checkDepth, entriesOf, type Fields } from '../../data/values.ts';
 import { entryFields, enumSymbols, hasTextKeys, precisionParameter, unusedName } from '../registry/annotations.ts';
 import { type ConformOptions, identifier, scrubSetting } from '../registry/conform.ts';
+import { avroLogicalTypes } from './logical.ts';
 
 export const avroSettings = {
   'connect.meta.data': {
@@ -21,7 +23,11 @@ export const avroSettings = {
   ...scrubSetting,
 } as const;
 
-export type AvroOptions = PluginConfig<typeof avroSettings> & ConformOptions;
+export type AvroOptions = PluginConfig<typeof avroSettings> &
+  ConformOptions & {
+    /** Whether Debezium's types also have Avro's logical types. In a registry, they have those of Confluent's converter. */
+    readonly isForFiles?: boolean;
+  };
 
 const namespace = 'io.confluent.connect.avro';
 export const avroNames = {
@@ -36,11 +42,6 @@ export const avroNames = {
 export const defaultPrecision = 64;
 
 const integers: Readonly<Record<string, string>> = { int8: 'int', int16: 'int', int32: 'int', int64: 'long' };
-const times = new Map<unknown, string>([
-  [logicalTypes.date, 'date'],
-  [logicalTypes.time, 'time-millis'],
-  [logicalTypes.timestamp, 'timestamp-millis'],
-]);
 
 interface Scope {
   readonly options: Partial<AvroOptions>;
@@ -72,6 +73,7 @@ function typeOf(schema: Schema, outer: Scope): unknown {
 function requiredTypeOf(schema: Schema, scope: Scope, branch?: string): unknown {
   const base = baseOf(schema, scope, branch);
   if (typeof base === 'string') return base;
+  const id = schema.name?.startsWith('io.debezium.') && !scope.options.isForFiles ? undefined : logicalIdOf(schema);
   const type = {
     ...base,
     ...(scope.options['connect.meta.data'] !== false && {
@@ -82,7 +84,7 @@ function requiredTypeOf(schema: Schema, scope: Scope, branch?: string): unknown 
       'connect.name': schema.name,
       'connect.type': schema.type === 'int8' || schema.type === 'int16' ? schema.type : undefined,
     }),
-    logicalType: schema.name === logicalTypes.decimal ? 'decimal' : times.get(schema.name),
+    logicalType: id && avroLogicalTypes[id],
   };
   return Object.values(type).filter((value) => value !== undefined).length === 1 ? base.type : type;
 }

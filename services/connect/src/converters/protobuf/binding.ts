@@ -1,6 +1,7 @@
 import type { ProtobufFormat } from '@naru/schema-registry/codecs';
+import type { LossHandler } from '../../data/loss.ts';
 import { pathOf } from '../../data/physical.ts';
-import { type Fields, getField, int64, isFields } from '../../data/values.ts';
+import { type Fields, getField, int64, isFields, placeOf } from '../../data/values.ts';
 import { enumParameters, precisionParameter } from '../registry/annotations.ts';
 import {
   annotated,
@@ -21,14 +22,15 @@ type Enum = Exclude<NonNullable<Field['resolvedType']>, Message>;
 
 interface Scope {
   readonly options: ProtobufOptions;
+  readonly onLoss: LossHandler;
   readonly messages: Map<Message, Binding>;
   /** The maps, by the messages of their entries. */
   readonly entries: Map<Message, Binding>;
 }
 
-export function bindProtobuf({ type }: ProtobufFormat, options: ProtobufOptions): Binding {
+export function bindProtobuf({ type }: ProtobufFormat, options: ProtobufOptions, onLoss: LossHandler): Binding {
   const unwrapped = options['wrapper.for.raw.primitives'] ? bindWrapper(type, '') : undefined;
-  return unwrapped ?? bindMessage(type, { options, messages: new Map(), entries: new Map() }, '');
+  return unwrapped ?? bindMessage(type, { options, onLoss, messages: new Map(), entries: new Map() }, '');
 }
 
 function nameOf({ name, fullName }: { name: string; fullName: string }, { options }: Scope): string {
@@ -49,7 +51,9 @@ function bindMessage(type: Message, scope: Scope, path: string): Binding {
       };
     });
     const others = membersOf(type.fieldsArray.filter(({ partOf }) => !oneofs.includes(partOf!)));
-    const struct = annotated(bindStruct([...unions, ...others], path), { name: nameOf(type, scope) });
+    const struct = annotated(checkingNulls(bindStruct([...unions, ...others], path), type, scope, path), {
+      name: nameOf(type, scope),
+    });
     if (unions.length === 0) return struct;
     return {
       schema: struct.schema,
@@ -65,6 +69,24 @@ function bindMessage(type: Message, scope: Scope, path: string): Binding {
       },
     };
   });
+}
+
+/** Reports a null for a field that readers cannot tell from zero or from an empty array. */
+function checkingNulls(struct: Binding, type: Message, { options, onLoss }: Scope, path: string): Binding {
+  const lossy = type.fieldsArray.flatMap(({ name, repeated, map, hasPresence, resolvedType }) => {
+    const place = placeOf(pathOf(path, name));
+    if (repeated || map)
+      return { name, problem: `${place} is null, which Protobuf writes as empty: use another converter` };
+    if (hasPresence || (resolvedType && 'fields' in resolvedType) || options['optional.for.nullables'] === false)
+      return [];
+    return { name, problem: `${place} is null, which Protobuf writes as zero or empty: give it the label optional` };
+  });
+  const write = (value: unknown): unknown => {
+    const message = struct.write(value);
+    for (const { name, problem } of lossy) if ((value as Fields)[name] === null) onLoss(problem);
+    return message;
+  };
+  return { ...struct, write };
 }
 
 function bindField(field: Field, scope: Scope, parent: string): Member {
@@ -106,11 +128,21 @@ function bindKey(type: string, path: string): Binding {
 const booleans = new Map([true, false].map((value) => [String(value), value]));
 
 function bindElement(field: Field, scope: Scope, path: string): Binding {
+  const { 'connect.name': name, 'connect.type': _, ...parameters } = parametersOf(field);
+  const binding = bindType(field, scope, path);
+  // Connect's own logical types have messages, and their values are not their physical form.
+  if (name === undefined || logicalMessages.some((one) => one.name === name)) return binding;
+  return annotated(binding, { name, version: 1, parameters: parameters as Record<string, string> });
+}
+
+function bindType(field: Field, scope: Scope, path: string): Binding {
   const { resolvedType: type } = field;
   const { 'connect.type': narrow, scale = '0', precision } = parametersOf(field);
   if (!type) return bindScalar(field.type, path, narrow);
   if ('values' in type) return bindEnum(type, scope);
-  const logical = logicalMessages.find(({ message }) => `.${message}` === type.fullName)?.bind(path, Number(scale));
+  const logical = logicalMessages
+    .find(({ message }) => `.${message}` === type.fullName)
+    ?.bind(path, Number(scale), scope.onLoss);
   if (logical) return annotated(logical, { parameters: precision ? { [precisionParameter]: precision } : undefined });
   const unwraps = scope.options['wrapper.for.nullables'] || scope.options['wrapper.for.raw.primitives'];
   return (unwraps && bindWrapper(type, path, narrow)) || bindMessage(type, scope, path);

@@ -1,17 +1,22 @@
 // Derives a .proto file from a Connect schema, with the names and annotations of Confluent's converter.
 import { DataError } from '../../api/errors.ts';
 import type { PluginConfig } from '../../api/plugin.ts';
+import { lossSetting } from '../../data/loss.ts';
 import { scaleOf } from '../../data/physical.ts';
 import { type Field, logicalTypes, type Schema } from '../../data/schema.ts';
+import { logicalIdOf } from '../../data/types.ts';
 import { checkDepth } from '../../data/values.ts';
 import { entryFields, enumSymbols, precisionParameter, unusedName } from '../registry/annotations.ts';
-import { identifier, scrubSetting } from '../registry/conform.ts';
+import { type ConformOptions, identifier, scrubSetting } from '../registry/conform.ts';
 import { logicalMessages, scalars, wrappers } from './well-known.ts';
 
 const flag = (byDefault: boolean, doc: string) => ({ type: 'boolean', default: byDefault, doc }) as const;
 
 export const protobufSettings = {
-  'optional.for.nullables': flag(false, 'Whether optional fields have the label `optional`, which preserves null.'),
+  'optional.for.nullables': {
+    type: 'boolean',
+    doc: 'Whether optional fields have the label `optional`, which preserves null. By default, those that need it do.',
+  },
   'wrapper.for.nullables': flag(
     false,
     'Whether optional fields have types such as `StringValue`, which preserve null.',
@@ -22,9 +27,10 @@ export const protobufSettings = {
   'flatten.unions': flag(false, 'Whether the fields of a `oneof` are read as fields of the message itself.'),
   'generate.index.for.unions': flag(true, 'Whether the name of a `oneof` is followed by its index, as in `payment_0`.'),
   ...scrubSetting,
+  ...lossSetting,
 } as const;
 
-export type ProtobufOptions = PluginConfig<typeof protobufSettings>;
+export type ProtobufOptions = PluginConfig<typeof protobufSettings> & ConformOptions;
 
 const namespace = 'io.confluent.connect.protobuf';
 export const protobufNames = {
@@ -37,10 +43,12 @@ export const protobufNames = {
 interface File {
   readonly options: ProtobufOptions;
   readonly imports: Set<string>;
+  readonly isPlain: boolean;
   unnamed: number;
 }
 
-export function protobufText(schema: Schema | undefined, options: ProtobufOptions): string {
+/** With `isPlain`, the text is that of Confluent's converter, which loses nulls and the names of logical types. */
+export function protobufText(schema: Schema | undefined, options: ProtobufOptions, isPlain = false): string {
   const start = 'syntax = "proto3";';
   if (schema === undefined) {
     throw new DataError(
@@ -54,7 +62,7 @@ export function protobufText(schema: Schema | undefined, options: ProtobufOption
     }
     return `${start}\npackage google.protobuf;\n\nmessage ${wrappers.get(scalar)} {\n  ${scalar} value = 1;\n}\n`;
   }
-  const file: File = { options, imports: new Set(), unnamed: 0 };
+  const file: File = { options, imports: new Set(), isPlain, unnamed: 0 };
   const parts = namePartsOf(schema, file);
   const message = block(`message ${parts.pop()}`, new MessageBody(schema.fields, file, 0).lines);
   const imports = Array.from(file.imports, (path) => `import "${path}";`);
@@ -113,7 +121,14 @@ class MessageBody {
     if (schema.type === 'array' && (element.type === 'array' || element.type === 'map')) {
       throw new DataError(`the field '${name}' is an array of ${element.type}s, which Protobuf cannot express`);
     }
-    const isOptional = schema.optional && !isBranch && options['optional.for.nullables'];
+    const isMessage =
+      schema.type === 'struct' ||
+      options['wrapper.for.nullables'] ||
+      logicalMessages.some((one) => one.name === schema.name);
+    const usesDefault = schema.default !== undefined && !options['ignore.default.for.nullables'];
+    // A field that was read from Protobuf is optional in Connect even if it cannot be null.
+    const needsLabel = !isMessage && !usesDefault && !this.#file.isPlain && Number.isNaN(tagOf(schema));
+    const isOptional = schema.optional && !isBranch && (options['optional.for.nullables'] ?? needsLabel);
     const label = schema.type === 'array' || schema.type === 'map' ? 'repeated ' : isOptional ? 'optional ' : '';
     const type = this.#type(element, element.optional === true && !isBranch && options['wrapper.for.nullables']);
     return `${label}${type} ${identifier(name, options)} = ${this.#tag(schema)}${this.#annotation(element)};`;
@@ -159,7 +174,11 @@ class MessageBody {
 
   #annotation(schema: Schema): string {
     const precision = Number(schema.parameters?.[precisionParameter]);
+    const id = this.#file.isPlain ? undefined : logicalIdOf(schema);
+    const { length, varying } = schema.parameters ?? {};
     const parameters = Object.entries({
+      ...(id && !(id in logicalTypes) && { 'connect.name': schema.name }),
+      ...(id === 'bits' && { length: Number(length), ...(varying && { varying: true }) }),
       ...((schema.type === 'int8' || schema.type === 'int16') && { 'connect.type': schema.type }),
       ...(schema.name === logicalTypes.decimal && { ...(precision > 0 && { precision }), scale: scaleOf(schema) }),
     }).map(([key, value]) => `{ key: "${key}", value: "${value}" }`);

@@ -1,8 +1,9 @@
 // The types of Protobuf that have a direct counterpart in Connect.
 import { Decimal } from '../../data/decimal.ts';
-import { dayMs, decimalOfBytes, scaleOf, towardScale, unscaledBytes } from '../../data/physical.ts';
+import type { LossHandler } from '../../data/loss.ts';
+import { dateMsMax, dayMs, decimalOfBytes, scaleOf, towardScale, unscaledBytes } from '../../data/physical.ts';
 import { logicalSchemas, logicalTypes, type Schema, type SchemaType } from '../../data/schema.ts';
-import { mismatch } from '../../data/values.ts';
+import { mismatch, placeOf } from '../../data/values.ts';
 import { type Binding, bindSimple } from '../registry/binding.ts';
 
 export const scalars = new Map<string, SchemaType>([
@@ -24,14 +25,24 @@ interface LogicalMessage {
   readonly name: string;
   readonly message: string;
   readonly file: string;
-  bind(path: string, scale: number): Binding;
+  bind(path: string, scale: number, onLoss: LossHandler): Binding;
 }
 
 /** `split` and `join` convert between the physical value and the fields of the message. */
 function time<Parts>(schema: Schema, message: string, split: (time: number) => Parts, join: (parts: Parts) => number) {
-  const bind = (path: string): Binding => {
+  const limit = dateMsMax / (schema === logicalSchemas.date ? dayMs : 1);
+  const bind: LogicalMessage['bind'] = (path, _, onLoss) => {
     const { read, write } = bindSimple(schema, path);
-    return { schema, read: (parts) => read(join(parts as Parts)), write: (value) => split(write(value) as number) };
+    return {
+      schema,
+      read(parts) {
+        if ((parts as { nanos: number }).nanos % 1e6)
+          onLoss(`${placeOf(path)} is shortened to milliseconds: use an integer field`);
+        return read(join(parts as Parts));
+      },
+      // Infinity becomes the last or the first `Date`.
+      write: (value) => split(Math.max(-limit, Math.min(Number(write(value)), limit))),
+    };
   };
   return { name: schema.name!, message, file: `${message.toLowerCase().replaceAll('.', '/')}.proto`, bind };
 }

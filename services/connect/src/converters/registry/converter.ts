@@ -61,6 +61,8 @@ export interface Mapping<T extends SchemaType> {
   readonly options?: FormatOptions;
   /** Returns the text to register for a schema, or for values without one. */
   schemaText(schema: Schema | undefined): string;
+  /** Returns the text that Confluent's converter and version 0.3 register, where that is less exact. */
+  plainText?(schema: Schema | undefined): string;
   bind(format: Formats[T]): Binding;
   /** These replace the encoding of the codec. */
   read?(reader: Reader<T>, bytes: Buffer): unknown;
@@ -86,8 +88,16 @@ export function registryConverter<T extends SchemaType>(
     const schema = describable(binding.schema);
     return (bytes: Buffer): SchemaAndValue => ({ schema, value: readPart(binding, read(reader, bytes), '') });
   });
-  const load = async (topic: string, text: string): Promise<Conversion<Buffer>> => {
-    const writer = await codecs.writer({ topic, part, schema: needsText ? { schema: text } : undefined }, config);
+  // A key keeps its registered schema, because another id would move it to another partition.
+  const keepsPlain = !usesStored && (part === 'key' || !config['auto.register.schemas']);
+  const lookUpOnly = { ...config, 'auto.register.schemas': false, 'use.latest.version': false, 'use.schema.id': -1 };
+  const load = async (topic: string, text: string, schema: Schema | undefined): Promise<Conversion<Buffer>> => {
+    const plain = (keepsPlain && mapping.plainText?.(schema)) || text;
+    const known =
+      plain !== text &&
+      (await codecs.writer({ topic, part, schema: { schema: plain } }, lookUpOnly).catch(unlessMissing));
+    const writer =
+      known || (await codecs.writer({ topic, part, schema: needsText ? { schema: text } : undefined }, config));
     const binding = mapping.bind(writer.format);
     return (value) => write(writer, binding.write(value));
   };
@@ -98,7 +108,7 @@ export function registryConverter<T extends SchemaType>(
     const conform = schema && conformer(schema, config);
     return (topic: string, given: unknown): Awaitable<Buffer> => {
       const value = conform === undefined ? given : conform(given);
-      const loaded = byTopic.get(topic, () => load(topic, text));
+      const loaded = byTopic.get(topic, () => load(topic, text, schema));
       return whenReady(loaded, (encode) => encode(value));
     };
   };
@@ -117,6 +127,10 @@ export function registryConverter<T extends SchemaType>(
         ? { value: null }
         : translating(() => whenReady(codecs.reader(bytes), (reader) => decoderOf(reader)(bytes))),
   };
+}
+
+function unlessMissing(error: unknown): undefined {
+  if (!(error instanceof SchemaRegistryError) || error.status !== 404) throw error;
 }
 
 function clientOf(config: RegistryConfig): SchemaRegistryClient {
@@ -142,6 +156,7 @@ function translate(cause: unknown): never {
   // Only the stack limits the depth of a value of a recursive type.
   if (cause instanceof SchemaError || cause instanceof RangeError) throw new DataError(cause.message, { cause });
   if (!(cause instanceof SchemaRegistryError)) throw cause;
-  const isRejected = cause.status === 409 || cause.errorCode === 42201 || cause.errorCode === 40403;
+  // An incompatible schema is not among them, because all later records have it too.
+  const isRejected = cause.errorCode === 42201 || cause.errorCode === 40403;
   throw new (cause.retriable ? RetriableError : isRejected ? DataError : ConnectError)(cause.message, { cause });
 }

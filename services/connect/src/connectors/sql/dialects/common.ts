@@ -1,4 +1,5 @@
 import { DataError } from '../../../api/errors.ts';
+import type { TableColumn } from '../database.ts';
 
 export function quoted(name: string, mark: string, isTooLong = false): string {
   if (name !== '' && !isTooLong && !/[\0\p{Surrogate}]/u.test(name))
@@ -7,9 +8,10 @@ export function quoted(name: string, mark: string, isTooLong = false): string {
   throw new DataError(`the name ${JSON.stringify(name.slice(0, 100))} is ${problem}: rename it with a transform`);
 }
 
-export function onConflict(keys: readonly string[], columns: readonly string[]): string {
-  const action = columns.length === 0 ? 'NOTHING' : `UPDATE SET ${columns.map((name) => `${name} = excluded.${name}`)}`;
-  return `ON CONFLICT (${keys}) DO ${action}`;
+export function onConflict(keys: readonly TableColumn[], columns: readonly TableColumn[]): string {
+  const names = (list: readonly TableColumn[]): string[] => list.map(({ name }) => quoted(name, '"'));
+  const changes = names(columns).map((name) => `${name} = excluded.${name}`);
+  return `ON CONFLICT (${names(keys)}) DO ${changes.length === 0 ? 'NOTHING' : `UPDATE SET ${changes}`}`;
 }
 
 export function timeText(ms: number): string {

@@ -2,79 +2,69 @@ import type mysql from 'mysql2';
 import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
 import { loadDriver } from '../../driver.ts';
 import { connectTimeoutMs, type Login, tlsOptions } from '../../postgres/client.ts';
-import type { Database, Dialect, Kind, Rows, TableColumn } from '../database.ts';
-import { batchesOf, quoted, timeText } from './common.ts';
+import { type Database, type Dialect, ForeignKeyError, NullError, type Rows } from '../database.ts';
+import { batchesOf, timeText } from './common.ts';
+import { columnsSql, type Flavor, quote, resultColumn, tableColumn, typeName } from './mysql-types.ts';
 
-/** The name of each type, and the protocol's codes of the types that are read as it. */
-const types: Readonly<Record<Kind, readonly [name: string, ...codes: number[]]>> = {
-  boolean: ['BOOLEAN'],
-  int16: ['SMALLINT', 1, 2, 13],
-  int32: ['INT', 3, 9],
-  int64: ['BIGINT', 8],
-  float: ['FLOAT', 4],
-  double: ['DOUBLE', 5],
-  decimal: ['DECIMAL(65,30)', 0, 246],
-  string: ['LONGTEXT CHARACTER SET utf8mb4'],
-  bytes: ['LONGBLOB'],
-  date: ['DATE', 10],
-  time: ['TIME(6)', 11],
-  timestamp: ['DATETIME(6)', 7, 12],
-  timestamptz: ['DATETIME(6)'],
-  json: ['JSON', 245, 255],
-  uuid: ['CHAR(36)'],
-};
-const kinds = new Map(
-  Object.entries(types).flatMap(([kind, [, ...codes]]) => codes.map((code) => [code, kind as Kind])),
-);
-
-const dialect: Dialect = {
-  quote: (name) => quoted(name, '`', name.length > 64),
+const dialect: Omit<Dialect, 'typeName'> = {
+  quote,
   fold: (name) => name,
   parameter: () => '?',
-  typeName({ kind, scale }, isKey) {
-    // The default collation would merge keys that differ in case or accents.
-    if (isKey && (kind === 'string' || kind === 'json')) return 'VARCHAR(255) COLLATE utf8mb4_bin';
-    if (isKey && kind === 'bytes') return 'VARBINARY(255)';
-    return scale !== undefined && scale < 30 ? `DECIMAL(65,${Math.max(scale, 0)})` : types[kind][0];
+  onConflict(keys, columns, isExact) {
+    // The conflict can also be one with another unique index, or with a key that only the collation finds equal. That
+    // row must not be overwritten, and the null makes the statement fail.
+    const guards = keys.map(({ name, isRequired, exact = String }) => {
+      const [old, given] = [quote(name), `VALUES(${quote(name)})`];
+      return `${old} = ${isExact && isRequired ? `IF(${exact(old)} = ${exact(given)}, ${old}, NULL)` : old}`;
+    });
+    return `ON DUPLICATE KEY UPDATE ${[...guards, ...columns.map(({ name }) => `${quote(name)} = VALUES(${quote(name)})`)]}`;
   },
-  onConflict: (keys, columns) =>
-    `ON DUPLICATE KEY UPDATE ${(columns.length > 0 ? columns : keys).map((name) => `${name} = VALUES(${name})`)}`,
+  values: 'VALUES',
+  ignoreForeignKeys: 'SET foreign_key_checks = 0',
   begin: 'BEGIN',
   forUpdate: 'FOR UPDATE',
   tables: `SELECT table_schema, table_name, IF(table_type = 'VIEW', 'VIEW', 'TABLE')
     FROM information_schema.tables WHERE table_schema = DATABASE()`,
   timeOf: (column) => column,
   time: timeText,
-  wholeSecondBefore: (delayMs) => `NOW() - INTERVAL ${Math.ceil(delayMs / 1_000)} SECOND`,
+  now: 'SELECT UNIX_TIMESTAMP()',
 };
 
+const serverSql = `SELECT VERSION(), TIME_FORMAT(TIMEDIFF(NOW(), UTC_TIMESTAMP()), '%H:%i'), MIN(collation_name)
+  FROM information_schema.collations WHERE collation_name IN ('utf8mb4_0900_bin', 'utf8mb4_nopad_bin')`;
 /** Without the strict mode, the server shortens values instead of refusing them. */
 const sessionSql = `SET time_zone = '+00:00', autocommit = 1,
   sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO')`;
-const columnsSql = `
-  SELECT column_name, column_key, column_type, is_nullable,
-    CONCAT(extra, column_comment, COALESCE(NULLIF(column_default, 'NULL'), ''))
-  FROM information_schema.columns WHERE table_schema = COALESCE(?, DATABASE()) AND table_name = ?`;
 
-/** Refusals without an SQLSTATE of their own: unusable column names, too large rows, missing or invalid values. */
-const refusals = new Set([1060, 1110, 1117, 1118, 1166, 1265, 1300, 1364, 1366, 3819]);
-/** A full disk, a lock timeout, a read-only server during a failover, a killed query or connection. */
-const transients = new Set([1021, 1114, 1205, 1290, 1317, 1927, 4031]);
+/** Refusals without an SQLSTATE of their own: unusable column names, too large rows, invalid values. */
+const refusals = new Set([1060, 1110, 1117, 1118, 1166, 1265, 1300, 1366, 1525, 3819, 3854, 3988]);
+/** A full disk, a lack of memory or connections, a lock timeout, a read-only server, a killed query or connection. */
+const transients = new Set([1021, 1114, 1037, 1041, 1203, 1226, 1205, 1290, 1792, 1836, 1317, 1927, 4031]);
+const [exhaustedCounter, foreignKeys, nulls] = [167, [1216, 1217, 1451, 1452], [1048, 1364]];
 
 function failure(error: unknown): ConnectError {
-  const { message, code, errno = 0, sqlState = '' } = error as mysql.QueryError;
+  const { message, code = '', errno = 0, sqlState = '' } = error as mysql.QueryError;
   const text = `MySQL: ${message || code}`;
-  if (code?.startsWith('HANDSHAKE_')) return new ConnectError(text);
+  if (/^(?:HANDSHAKE|AUTH|PUBLIC_KEY|MYSQL_CLEAR)_/.test(code) || errno === exhaustedCounter)
+    return new ConnectError(text);
   if (/^(?:$|08|40)/.test(sqlState) || transients.has(errno)) return new RetriableError(text);
+  if (foreignKeys.includes(errno)) return new ForeignKeyError(text);
+  if (nulls.includes(errno)) return new NullError(text, /'(.*)' /s.exec(message)?.[1]);
   return /^(?:2[23]|4[45])/.test(sqlState) || refusals.has(errno) ? new DataError(text) : new ConnectError(text);
 }
 
-async function connect(login: Login): Promise<mysql.Connection> {
+interface Session {
+  readonly connection: mysql.Connection;
+  readonly flavor: Flavor;
+  readonly timeZone: string;
+}
+
+async function connect(login: Login, allowPublicKeyRetrieval: boolean): Promise<Session> {
   const driver = (await loadDriver<{ default: typeof mysql }>('mysql2')).default;
   const { host, port, database, user = '', password = '', sslmode } = login;
   const ssl = { ...(await tlsOptions(login)), verifyIdentity: sslmode === 'verify-full' } as mysql.SslOptions;
   const connection = driver.createConnection({
-    ...{ host, port, database, user, password, ...(sslmode !== 'disable' && { ssl }) },
+    ...{ host, port, database, user, password, allowPublicKeyRetrieval, ...(sslmode !== 'disable' && { ssl }) },
     ...{ rowsAsArray: true, dateStrings: true, jsonStrings: true, supportBigNumbers: true, bigNumberStrings: true },
     connectTimeout: connectTimeoutMs,
     keepAliveInitialDelay: connectTimeoutMs,
@@ -83,12 +73,15 @@ async function connect(login: Login): Promise<mysql.Connection> {
   // The error of an idle session is reported by its next statement.
   connection.on('error', () => {});
   try {
+    const [rows] = await connection.promise().query(serverSql);
+    const [version = '', offset = '', collation] = (rows as unknown as string[][])[0]!;
     await connection.promise().query(sessionSql);
-    return connection;
+    const flavor = { exactCollation: collation, scaleMax: version.includes('MariaDB') ? 38 : 30 };
+    return { connection, flavor, timeZone: offset.replace(/^(?!-)/, '+') };
   } catch (error) {
     connection.destroy();
     const hasNoTls = (error as mysql.QueryError).code === 'HANDSHAKE_NO_SSL_SUPPORT';
-    if (hasNoTls && sslmode === 'prefer') return connect({ ...login, sslmode: 'disable' });
+    if (hasNoTls && sslmode === 'prefer') return connect({ ...login, sslmode: 'disable' }, allowPublicKeyRetrieval);
     throw failure(error);
   }
 }
@@ -97,8 +90,12 @@ async function connect(login: Login): Promise<mysql.Connection> {
 const bound = (values: readonly unknown[]) =>
   values.map((value) => (typeof value === 'number' || typeof value === 'bigint' ? String(value) : value)) as string[];
 
-export async function openMysql(login: Login, signal: AbortSignal): Promise<Database> {
-  const connection = await connect(login);
+export async function openMysql(
+  login: Login,
+  allowPublicKeyRetrieval: boolean,
+  signal: AbortSignal,
+): Promise<Database> {
+  const { connection, flavor, timeZone } = await connect(login, allowPublicKeyRetrieval);
   const promises = connection.promise();
   // Unlike the driver's own `destroy`, an error of the socket also fails the statement that is running.
   const { stream: socket } = connection as unknown as { stream: { destroy(error: Error): void } };
@@ -112,7 +109,13 @@ export async function openMysql(login: Login, signal: AbortSignal): Promise<Data
     }
   };
   return {
-    dialect,
+    dialect: { ...dialect, typeName: (type, isKey) => typeName(type, isKey, flavor) },
+    timeZone,
+    describe: (sql) =>
+      promises.query(sql).then(
+        ([, fields]) => fields.map(resultColumn),
+        (error) => Promise.reject(failure(error)),
+      ),
     run: async (sql, values) => (await query<mysql.ResultSetHeader>(sql, values)).affectedRows,
     select: query,
     async *stream(sql, values, batchRows) {
@@ -133,41 +136,12 @@ export async function openMysql(login: Login, signal: AbortSignal): Promise<Data
         connection.off('error', fail);
       }
     },
-    columns: async ({ schema = null, name }) => (await query<unknown[][]>(columnsSql, [schema, name])).map(tableColumn),
+    columns: async ({ schema = null, name }) =>
+      (await query<unknown[][]>(columnsSql, [schema, name])).map((row) => tableColumn(row, flavor)),
     async close() {
       signal.removeEventListener('abort', destroy);
       connection.end(() => {});
       destroy();
     },
   };
-}
-
-const integerBits: Readonly<Record<string, number>> = { tinyint: 7, smallint: 15, mediumint: 23, int: 31, bigint: 63 };
-
-function tableColumn(row: readonly unknown[]): TableColumn {
-  const [name = '', key, type = '', nullable, attributes] = row.map(String);
-  const bits = integerBits[type.replace(/\W.*/s, '')];
-  // MODIFY discards the attributes that it does not repeat.
-  const retype = (wider: string): string =>
-    `MODIFY ${dialect.quote(name)} ${wider}${nullable === 'NO' ? ' NOT NULL' : ''}`;
-  return {
-    name,
-    isKey: key === 'PRI',
-    integerBits: bits && bits + Number(type.includes('unsigned')),
-    retype: attributes === '' ? retype : undefined,
-  };
-}
-
-const [unsignedFlag, binaryCharacterSet, tinyType, bitType] = [32, 63, 1, 16];
-const unsignedKinds: Partial<Record<Kind, Kind>> = { int16: 'int32', int32: 'int64' };
-
-function resultColumn(field: mysql.FieldPacket): Rows['columns'][number] {
-  const { name, columnType = -1, columnLength = 0, decimals: scale } = field;
-  const isUnsigned = (Number(field.flags) & unsignedFlag) !== 0;
-  const kind = kinds.get(columnType) ?? (field.characterSet === binaryCharacterSet ? 'bytes' : 'string');
-  if (columnType === bitType && columnLength === 1) return { name, kind: 'boolean' };
-  // The length includes the sign and the decimal point.
-  if (kind === 'decimal')
-    return { name, kind, scale, precision: columnLength - Number(!isUnsigned) - Number(scale > 0) };
-  return { name, kind: (isUnsigned && columnType !== tinyType && unsignedKinds[kind]) || kind };
 }

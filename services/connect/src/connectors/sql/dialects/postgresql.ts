@@ -1,34 +1,19 @@
 import type pg from 'pg';
 import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
 import { connect, isTransient, type Login } from '../../postgres/client.ts';
-import { numericSize, parseBytes } from '../../postgres/text.ts';
-import { type Database, type Dialect, type Kind, quoteTable, type Rows } from '../database.ts';
+import { readDefaults } from '../../postgres/defaults.ts';
+import { mapArrayText, parseBytes, parseMoney } from '../../postgres/text.ts';
+import { type Database, type Dialect, ForeignKeyError, NullError, quoteTable } from '../database.ts';
 import { onConflict, quoted, timeText } from './common.ts';
-
-const types: Readonly<Record<Kind, readonly [name: string, oid: number]>> = {
-  boolean: ['boolean', 16],
-  int16: ['smallint', 21],
-  int32: ['integer', 23],
-  int64: ['bigint', 20],
-  float: ['real', 700],
-  double: ['double precision', 701],
-  decimal: ['numeric', 1700],
-  string: ['text', 25],
-  bytes: ['bytea', 17],
-  date: ['date', 1082],
-  time: ['time', 1083],
-  timestamp: ['timestamp', 1114],
-  timestamptz: ['timestamptz', 1184],
-  json: ['jsonb', 3802],
-  uuid: ['uuid', 2950],
-};
-const kinds = new Map(Object.entries(types).map(([kind, [, oid]]) => [oid, kind as Kind]));
+import { columnsSql, oids, resultColumn, tableColumn, typeName } from './postgresql-types.ts';
 
 const dialect: Dialect = {
   quote: (name) => quoted(name, '"', Buffer.byteLength(name) > 63),
   fold: (name) => name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()),
   parameter: (number) => `$${number}`,
-  typeName: ({ kind, items }) => (items ? `${types[items][0]}[]` : types[kind][0]),
+  typeName,
+  values: 'OVERRIDING SYSTEM VALUE VALUES',
+  ignoreForeignKeys: 'SET session_replication_role = replica',
   onConflict,
   // A deferred constraint would fail the commit without identifying its row.
   begin: 'BEGIN; SET CONSTRAINTS ALL IMMEDIATE',
@@ -38,33 +23,49 @@ const dialect: Dialect = {
     WHERE relkind IN ('r', 'p', 'f', 'v', 'm') AND NOT relispartition AND nspname !~ '^(pg_|information_schema$)'`,
   timeOf: (column) => column,
   time: timeText,
-  wholeSecondBefore: (delayMs) => `date_trunc('second', now() - interval '${delayMs} milliseconds')`,
+  now: 'SELECT floor(extract(epoch FROM now()))',
 };
-
-const columnsSql = `
-  SELECT attname, attnum = ANY (indkey), typcategory, CASE WHEN typname IN ('int2', 'int4', 'int8') THEN typlen END
-  FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_index ON indrelid = attrelid AND indisprimary
-  WHERE attrelid = to_regclass($1) AND attnum > 0`;
 
 /** Invalid data, a constraint, an exception of a trigger, an exceeded limit, or a reserved or repeated column name. */
 const refusal = /^(?:2[123]|44|P0001|54|42701)/;
+/** These routines use the same codes for a missing partition and for exhausted sequences and transaction ids. */
+const targetFault = /^(?:ExecFindPartition|nextval_internal|GetNewTransactionId|GetNewMultiXactId|mdextend)$/;
+const [moneyOid, moneyArrayOid] = [790, 791];
+
+/** The error is not kept as the cause, because its detail has the whole row. */
+function fail(error: pg.DatabaseError): never {
+  const { code = '', routine = '', where = '' } = error;
+  const text = `PostgreSQL: ${error.message}`;
+  // The input functions of some types report a violation of the protocol or a syntax error.
+  if (/^(?:08P01|42|0A|XX000)/.test(code) && /^[^\n"]*\$\d+(?: = |$)/.test(where)) throw new DataError(text);
+  if (isTransient(error)) throw new RetriableError(text);
+  if (code === '23503' || code === '23001') throw new ForeignKeyError(text);
+  if (code === '23502') throw new NullError(text, error.column);
+  throw refusal.test(code) && !targetFault.test(routine) ? new DataError(text) : new ConnectError(text);
+}
 
 export async function openPostgresql(
   login: Login,
   searchPath: string | undefined,
   signal: AbortSignal,
 ): Promise<Database> {
-  const getTypeParser = (oid: number) => (kinds.get(oid) === 'bytes' ? parseBytes : String);
+  const parsers = new Map<number, (text: string) => unknown>([[oids.bytes, parseBytes]]);
+  const getTypeParser = (oid: number) => parsers.get(oid) ?? String;
   const client = await connect(login, signal, { types: { getTypeParser } as pg.CustomTypesConfig });
   const query = (text: string, values: readonly unknown[] = []) =>
-    client.query({ text, values: [...values], rowMode: 'array' }).catch((error: pg.DatabaseError) => {
-      const Failure = isTransient(error) ? RetriableError : refusal.test(error.code ?? '') ? DataError : ConnectError;
-      // The error is not kept as the cause, because its detail has the whole row.
-      throw new Failure(`PostgreSQL: ${error.message}`);
-    });
+    client.query({ text, values: [...values], rowMode: 'array' }).catch(fail);
+  const { moneyScale, timeZone } = await readDefaults(client).catch(fail);
+  // The locale of the session has two decimal places.
+  if (moneyScale !== 2) {
+    await query('RESET lc_monetary');
+    const amount = (text: string): string => String(parseMoney(text, moneyScale));
+    parsers.set(moneyOid, amount).set(moneyArrayOid, (text) => mapArrayText(text, amount));
+  }
   if (searchPath) await query("SELECT set_config('search_path', $1, false)", [searchPath]);
   return {
     dialect,
+    timeZone,
+    describe: async (sql) => (await query(sql)).fields.map(resultColumn),
     run: async (sql, values) => (await query(sql, values)).rowCount ?? 0,
     select: async (sql, values) => (await query(sql, values)).rows,
     async *stream(sql, values, batchRows) {
@@ -73,25 +74,14 @@ export async function openPostgresql(
       for (let count = batchRows; count === batchRows; ) {
         const { fields, rows } = await query(`FETCH ${batchRows} FROM result`);
         count = rows.length;
-        if (count > 0) yield { columns: fields.map(columnOf), rows };
+        if (count > 0) yield { columns: fields.map(resultColumn), rows };
       }
       await query('COMMIT');
     },
     async columns(table) {
       const { rows } = await query(columnsSql, [quoteTable(dialect, table)]);
-      return rows.map(([name, isKey, category, bytes]) => ({
-        name,
-        isKey: isKey === 't',
-        isArray: category === 'A',
-        integerBits: bytes === null ? undefined : 8 * Number(bytes) - 1,
-        retype: (type) => `ALTER ${dialect.quote(name)} TYPE ${type}`,
-      }));
+      return rows.map((row) => tableColumn(row, moneyScale));
     },
     close: () => client.end(),
   };
-}
-
-function columnOf({ name, dataTypeID, dataTypeModifier }: pg.FieldDef): Rows['columns'][number] {
-  const kind = kinds.get(dataTypeID) ?? 'string';
-  return { name, kind, ...(kind === 'decimal' && dataTypeModifier >= 0 && numericSize(dataTypeModifier)) };
 }

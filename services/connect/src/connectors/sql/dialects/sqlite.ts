@@ -1,22 +1,26 @@
 import process from 'node:process';
 import type { SQLInputValue, StatementSync } from 'node:sqlite';
 import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
-import type { Database, Dialect, Kind } from '../database.ts';
+import type { Kind as ValueKind } from '../../../data/types.ts';
+import {
+  type ColumnType,
+  type Database,
+  type Dialect,
+  ForeignKeyError,
+  type Kind,
+  NullError,
+  type TableColumn,
+} from '../database.ts';
 import { batchesOf, onConflict, quoted } from './common.ts';
 
-/** Other kinds are TEXT. A numeric column would round a decimal to 15 digits. */
-const typeNames: Partial<Record<Kind, string>> = {
-  boolean: 'BOOLEAN',
-  int16: 'INTEGER',
-  int32: 'INTEGER',
-  int64: 'INTEGER',
-  float: 'REAL',
-  double: 'REAL',
-  bytes: 'BLOB',
-  date: 'DATE',
-  time: 'TIME',
-  timestamp: 'TIMESTAMP',
-  timestamptz: 'TIMESTAMP',
+/** A numeric column would round a decimal to 15 digits. */
+export const typeNames: Readonly<Record<ValueKind, string>> = {
+  ...{ int8: 'INTEGER', int16: 'INTEGER', int32: 'INTEGER', int64: 'INTEGER', boolean: 'BOOLEAN' },
+  ...{ float: 'REAL', double: 'REAL', decimal: 'TEXT' },
+  ...{ string: 'TEXT', uuid: 'TEXT', bytes: 'BLOB', bits: 'TEXT' },
+  ...{ date: 'DATE', time: 'TIME', zonedTime: 'TEXT', timestamp: 'TIMESTAMP', instant: 'TIMESTAMP' },
+  ...{ duration: 'INTEGER', interval: 'TEXT' },
+  ...{ json: 'TEXT', array: 'TEXT', map: 'TEXT', struct: 'TEXT' },
 };
 
 const declaredKinds: readonly (readonly [RegExp, Kind])[] = [
@@ -37,7 +41,9 @@ const dialect: Dialect = {
   quote: (name) => quoted(name, '"'),
   fold: (name) => name,
   parameter: () => '?',
-  typeName: ({ kind }) => typeNames[kind] ?? 'TEXT',
+  typeName: ({ kind }) => typeNames[kind],
+  values: 'VALUES',
+  ignoreForeignKeys: 'PRAGMA foreign_keys = OFF',
   onConflict,
   begin: 'BEGIN IMMEDIATE',
   forUpdate: '',
@@ -46,7 +52,7 @@ const dialect: Dialect = {
     `round(iif(typeof(${column}) = 'text', unixepoch(${column}, 'subsec') * 1000,
       ${column} * iif(abs(${column}) < ${secondsMax}, 1000, 1)))`,
   time: (ms) => ms,
-  wholeSecondBefore: (delayMs) => `(unixepoch() - ${Math.ceil(delayMs / 1_000)}) * 1000`,
+  now: 'SELECT unixepoch()',
 };
 
 /** SQLITE_BUSY, SQLITE_LOCKED and SQLITE_FULL. */
@@ -67,9 +73,12 @@ export async function openSqlite(path: string, readOnly: boolean): Promise<Datab
   if (!sqlite?.StatementSync.prototype.setReturnArrays) throw new ConnectError('SQLite needs Node 22.16 or later');
   const failure = (error: unknown): ConnectError => {
     const { message, errcode = 0 } = error as Error & { errcode?: number };
+    const text = `SQLite (${path}): ${message}`;
+    if (message.startsWith('FOREIGN KEY')) return new ForeignKeyError(text);
+    if (message.startsWith('NOT NULL')) return new NullError(text, message.slice(message.indexOf('.') + 1));
     const isRefusal = refusals.includes(errcode & 0xff) || /^(?:duplicate column|too many)/.test(message);
     const Failure = isRefusal ? DataError : transients.includes(errcode & 0xff) ? RetriableError : ConnectError;
-    return new Failure(`SQLite (${path}): ${message}`);
+    return new Failure(text);
   };
   const attempt = async <T>(work: () => T): Promise<T> => {
     try {
@@ -104,12 +113,29 @@ export async function openSqlite(path: string, readOnly: boolean): Promise<Datab
         throw failure(error);
       }
     },
-    async columns({ schema = 'main', name }) {
-      const rows = await select('SELECT name, pk FROM pragma_table_info(?, ?)', [name, schema]);
-      return rows.map(([column, key]) => ({ name: String(column), isKey: key !== 0n }));
-    },
+    describe: (sql) =>
+      attempt(() =>
+        prepare(sql)
+          .columns()
+          .map(({ name, type }) => ({ name, kind: kindOf(type, [], 0) })),
+      ),
+    columns: async ({ schema = 'main', name }) => (await select(columnsSql, [name, schema])).map(tableColumn),
     close: async () => file.close(),
   };
+}
+
+const columnsSql = 'SELECT name, type, pk, "notnull", hidden FROM pragma_table_xinfo(?, ?) WHERE hidden <> 1';
+
+function tableColumn(row: readonly unknown[]): TableColumn {
+  const [name = '', declared = '', key, required, hidden] = row.map(String);
+  const generation = hidden === '0' ? undefined : 'expression';
+  return { name, declared, type: affinityOf(declared), isKey: key !== '0', isRequired: required !== '0', generation };
+}
+
+function affinityOf(declared: string): ColumnType {
+  const kind = declaredKinds.find(([pattern]) => pattern.test(declared))?.[1];
+  if (kind === 'bytes' || declared === '' || declared === 'ANY') return { kind: 'other' };
+  return kind === 'string' ? { kind } : { kind: 'affinity', bits: kind === 'double' ? undefined : 63 };
 }
 
 /** An expression or a column without a known type has the type of its values. */

@@ -1,4 +1,5 @@
 import type { TopicPartition } from '@naru/client';
+import { DataError, RetriableError } from '../../../api/errors.ts';
 import type { TopicOffset } from '../../../api/record.ts';
 import type { Database } from '../database.ts';
 
@@ -16,16 +17,28 @@ export class OffsetsTable {
     this.#connector = connector;
   }
 
-  /** Needs no privilege to create tables if the table exists, and tolerates that another task creates it. */
-  async ensure(): Promise<void> {
+  /**
+   * Needs no privilege to create or alter tables if the table exists, and tolerates that another task creates it.
+   * Returns whether it has the column for the ids of topics, which version 0.3 did not create.
+   */
+  async ensure(): Promise<boolean> {
     const { dialect, columns, run } = this.#database;
-    const exists = async (): Promise<boolean> => (await columns({ name: this.#name })).length > 0;
-    if (await exists()) return;
+    const names = async (): Promise<string[]> => (await columns({ name: this.#name })).map(({ name }) => name);
+    const before = await names();
+    if (before.includes('topic_id')) return true;
     const text = dialect.typeName({ kind: 'string' }, true);
-    await run(`CREATE TABLE ${this.#table} (connector ${text}, topic ${text}, kafka_partition INTEGER,
-      next_offset BIGINT NOT NULL, PRIMARY KEY (connector, topic, kafka_partition))`).catch(async (error) => {
-      if (!(await exists())) throw error;
+    const create = `CREATE TABLE ${this.#table} (connector ${text}, topic ${text}, kafka_partition INTEGER,
+      next_offset BIGINT NOT NULL, topic_id ${text}, PRIMARY KEY (connector, topic, kafka_partition))`;
+    await run(before.length === 0 ? create : `ALTER TABLE ${this.#table} ADD topic_id ${text}`).catch(async (error) => {
+      if (error instanceof RetriableError || (await names()).length === 0) throw error;
     });
+    return (await names()).includes('topic_id');
+  }
+
+  async topicId({ topic, partition }: TopicPartition): Promise<string | undefined> {
+    const sql = `SELECT topic_id FROM ${this.#table} ${this.#where(1)}`;
+    const [row] = await this.#database.select(sql, [this.#connector, topic, partition]);
+    return row?.[0]?.toString();
   }
 
   /** Locks the offset until the end of the transaction. */
@@ -39,18 +52,22 @@ export class OffsetsTable {
    * Raises the offset and returns its previous value. If two tasks write the same records, the second one waits for
    * the lock and then finds them written, or it violates the primary key.
    */
-  async advance(next: TopicOffset): Promise<bigint> {
+  async advance(next: TopicOffset, topicId: string | undefined): Promise<bigint> {
     const { dialect, run } = this.#database;
     const stored = await this.read(next);
-    const values = [next.offset, this.#connector, next.topic, next.partition];
+    const changes = { next_offset: next.offset, ...(topicId && { topic_id: topicId }) };
+    const names = Object.keys(changes);
+    const values = [...Object.values(changes), this.#connector, next.topic, next.partition];
     const marks = values.map((_, i) => dialect.parameter(i + 1));
-    if (stored === undefined)
-      await run(
-        `INSERT INTO ${this.#table} (next_offset, connector, topic, kafka_partition) VALUES (${marks})`,
-        values,
-      );
-    else if (stored < next.offset)
-      await run(`UPDATE ${this.#table} SET next_offset = ${marks[0]} ${this.#where(2)}`, values);
+    if (stored === undefined) {
+      const sql = `INSERT INTO ${this.#table} (${names}, connector, topic, kafka_partition) VALUES (${marks})`;
+      await run(sql, values).catch((error) => {
+        throw error instanceof DataError ? new RetriableError(error.message) : error;
+      });
+    } else if (stored < next.offset) {
+      const assignments = names.map((name, i) => `${name} = ${marks[i]}`);
+      await run(`UPDATE ${this.#table} SET ${assignments} ${this.#where(names.length + 1)}`, values);
+    }
     return stored ?? 0n;
   }
 

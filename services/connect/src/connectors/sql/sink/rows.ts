@@ -1,9 +1,10 @@
-import { DataError } from '../../../api/errors.ts';
+import { ConnectError, DataError } from '../../../api/errors.ts';
 import type { SinkRecord } from '../../../api/record.ts';
+import { placeholderTest } from '../../../data/placeholder.ts';
 import type { Schema, SchemaAndValue } from '../../../data/schema.ts';
 import { type Fields, getField, isFields, kindOf } from '../../../data/values.ts';
 import type { TableName } from '../database.ts';
-import { type Cell, cellOf, placeholderTest } from './cells.ts';
+import { type Cell, cellOf } from './cells.ts';
 import { type Config, namePlaceholder } from './settings.ts';
 
 /** What a record does to a table. */
@@ -14,12 +15,21 @@ export interface Row {
   readonly keys: readonly Cell[];
   /** The columns that are not part of the key. */
   cells: readonly Cell[];
+  readonly isEvent: boolean;
+  /** Whether the key is only a part of the table's primary key. */
+  hasPartialKey: boolean;
+}
+
+/** If a table does not match a schema or the table of a change event, it fails all records alike and is at fault. */
+export function mismatchOf({ record, isEvent }: Row, message: string): ConnectError {
+  const schema = record.value === null ? record.keySchema : record.valueSchema;
+  return isEvent || schema?.type === 'struct' ? new ConnectError(message) : new DataError(message);
 }
 
 const coordinateNames = ['__connect_topic', '__connect_partition', '__connect_offset'];
 
 /** Returns a function that maps a record to its row, or to undefined if the settings skip it. It throws `DataError`. */
-export function rowMapper(config: Config): (record: SinkRecord) => Row | undefined {
+export function rowMapper(config: Config, warn: (message: string) => void): (record: SinkRecord) => Row | undefined {
   const { 'fields.whitelist': included, 'field.exclude.list': excluded } = config;
   const isPlaceholder = placeholderTest(config['unavailable.value.placeholder']);
   // The format is split first, so that a topic cannot select another schema.
@@ -33,6 +43,8 @@ export function rowMapper(config: Config): (record: SinkRecord) => Row | undefin
     const action = event?.op === 't' ? 'truncate' : content.value === null ? 'delete' : config['insert.mode'];
     if (action === 'delete' && config['delete.enabled'] === undefined)
       throw new DataError('the record deletes a row: set delete.enabled to true, or to false to skip such records');
+    if (action === 'truncate' && !config['truncate.enabled'])
+      warn(`the source of ${topic} was truncated, but its copy keeps its rows unless truncate.enabled=true`);
     if ((action === 'delete' || action === 'truncate') && !config[`${action}.enabled`]) return undefined;
     // The delete event before this tombstone has named the table and deleted the row.
     if (value === null && config['table.name.format'].includes('{source.')) return undefined;
@@ -41,16 +53,25 @@ export function rowMapper(config: Config): (record: SinkRecord) => Row | undefin
       schema: schemaFormat && expand(schemaFormat, topic, event),
       name: expand(nameFormat, topic, event),
     };
-    if (action === 'truncate') return { record, action, table, keys: [], cells: [] };
+    const rowOf = (keys: Cell[], cells: Cell[]): Row => ({
+      record,
+      action,
+      table,
+      keys,
+      cells,
+      isEvent: event !== undefined,
+      hasPartialKey: false,
+    });
+    if (action === 'truncate') return rowOf([], []);
     const keys = keyCells(record, content, config);
-    if (action === 'delete') return { record, action, table, keys, cells: [] };
+    if (action === 'delete') return rowOf(keys, []);
     const isIn = (list: readonly string[], name: string): boolean =>
       list.length > 0 && (list.includes(name) || list.includes(`${topic}:${name}`));
     const isWritten = (name: string): boolean =>
       (included.length === 0 || isIn(included, name)) &&
       !isIn(excluded, name) &&
       !keys.some((key) => key.name === name);
-    return { record, action, table, keys, cells: cellsOf(content, isWritten, isPlaceholder) };
+    return rowOf(keys, cellsOf(content, isWritten, isPlaceholder));
   };
 }
 
@@ -105,7 +126,7 @@ function keyCells({ key, keySchema, origin }: SinkRecord, content: SchemaAndValu
   const cells = cellsOf(holder, (name) => names.length === 0 || names.includes(name));
   const keys = (names.length > 0 ? names : cells.map(({ name }) => name)).map((name) => {
     const cell = cells.find((one) => one.name === name);
-    if (cell !== undefined && cell.value !== null) return cell;
+    if (cell !== undefined && cell.given !== null) return cell;
     throw new DataError(`the key field '${name}' is null or missing`);
   });
   if (keys.length === 0) throw new DataError('the key has no fields');

@@ -1,7 +1,8 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: table formats have such placeholders.
 import type { PluginConfig, PluginSettings, Properties } from '../../../api/plugin.ts';
+import { lossSetting } from '../../../data/loss.ts';
 import { defaultPlaceholder } from '../../postgres/settings.ts';
-import { connectionSettings, onlyUtc } from '../connection.ts';
+import { connectionSettings, zoneSetting } from '../connection.ts';
 
 export const namePlaceholder: RegExp = /\$\{(?:topic|source\.(db|schema|table))\}/g;
 
@@ -46,7 +47,13 @@ export const settings = {
     doc: 'Whether a truncate event deletes all rows or is skipped.',
   },
   'auto.create': { type: 'boolean', default: false, doc: 'Whether missing tables are created.' },
-  'auto.evolve': { type: 'boolean', default: false, doc: 'Whether columns are added, and integer columns widened.' },
+  'auto.evolve': { type: 'boolean', default: false, doc: 'Whether columns are added and widened.' },
+  'lossy.conversions': { ...lossSetting['lossy.conversions'], default: 'fail' },
+  'foreign.key.checks': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether the database checks foreign keys. In PostgreSQL, false also turns off the ordinary triggers.',
+  },
   'quote.sql.identifiers': {
     type: 'string',
     default: 'always',
@@ -76,8 +83,8 @@ export const settings = {
     doc: '`basic` enables `auto.create` and `auto.evolve`.',
   },
   'quote.identifiers': { type: 'boolean', doc: "Debezium's form of `quote.sql.identifiers`." },
-  'use.time.zone': onlyUtc,
-  'database.time_zone': onlyUtc,
+  'use.time.zone': { ...zoneSetting, doc: "Debezium's name for `db.timezone`." },
+  'database.time_zone': { ...zoneSetting, doc: "Debezium's name for `db.timezone`." },
 } as const satisfies PluginSettings;
 
 export type Config = PluginConfig<typeof settings>;
@@ -90,6 +97,7 @@ export function unified(config: Config, properties: Properties): Config {
   return {
     ...config,
     'table.name.format': config['collection.name.format'] ?? config['table.name.format'],
+    'db.timezone': config['use.time.zone'] ?? config['database.time_zone'] ?? config['db.timezone'],
     'pk.mode': config['primary.key.mode'] ?? config['pk.mode'],
     'pk.fields': config['primary.key.fields'] ?? config['pk.fields'],
     'fields.whitelist': config['field.include.list'] ?? config['fields.whitelist'],

@@ -1,16 +1,24 @@
-import type { TopicPartition } from '@naru/client';
-import { type SinkConnector, type SinkContext, type SinkTask, sink } from '../../../api/connector.ts';
+import {
+  type AssignedPartition,
+  type SinkConnector,
+  type SinkContext,
+  type SinkTask,
+  sink,
+  type TargetOffset,
+} from '../../../api/connector.ts';
 import { ConnectError, DataError } from '../../../api/errors.ts';
 import { partitionKey } from '../../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../../api/record.ts';
+import { lossHandler } from '../../../data/loss.ts';
+import { TimeZone } from '../../../data/time-zone.ts';
 import { connectTimeoutMs } from '../../postgres/client.ts';
 import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
-import type { Database } from '../database.ts';
+import { type Database, ForeignKeyError, NullError } from '../database.ts';
 import { OffsetsTable } from './offsets.ts';
-import { type Row, rowMapper } from './rows.ts';
+import { mismatchOf, type Row, rowMapper } from './rows.ts';
 import { type Config, settings, unified, validate } from './settings.ts';
 import { writeRows } from './statements.ts';
-import { Tables } from './tables.ts';
+import { type SinkScope, Tables } from './tables.ts';
 
 /** Writes records to the tables of PostgreSQL, MySQL or SQLite. */
 export const SqlSink: SinkConnector<typeof settings> = sink({
@@ -43,27 +51,37 @@ export const SqlSink: SinkConnector<typeof settings> = sink({
 
 /** Each batch is one transaction, so a task that fails again and again on a record does not repeat those before it. */
 class SqlSinkTask implements SinkTask {
+  readonly isRepeatable = true;
+  readonly #scope: SinkScope;
   readonly #context: SinkContext<Config>;
   readonly #rowOf: (record: SinkRecord) => Row | undefined;
   /** With `exactly.once`, the offsets from which the consumer reads. */
   readonly #positions = new Map<string, bigint>();
+  readonly #topicIds = new Map<string, string | undefined>();
   #database: Database | undefined;
-  #unmatched = 0;
+  readonly #counts = { unmatched_records: 0, incomplete_records: 0 };
 
   constructor(context: SinkContext<Config>) {
     this.#context = context;
-    this.#rowOf = rowMapper(context.config);
+    const { config, log } = context;
+    const [onLoss, warn] = [lossHandler(config['lossy.conversions'], log), lossHandler('warn', log)];
+    this.#scope = { config, log, zone: new TimeZone(config['db.timezone']), onLoss, warn };
+    this.#rowOf = rowMapper(config, warn);
   }
 
   /** Connects even without `exactly.once`, so that a wrong password is reported before the first record. */
-  open(partitions: readonly TopicPartition[]): Promise<TopicOffset[]> {
+  open(partitions: readonly AssignedPartition[]): Promise<TargetOffset[]> {
     return this.#connected(async (_, offsets) => {
-      await offsets?.ensure();
-      const stored: TopicOffset[] = [];
+      const hasIds = await offsets?.ensure();
+      if (hasIds === false)
+        this.#scope.warn('the table of offsets needs the text column topic_id to notice a recreated topic');
+      const stored: TargetOffset[] = [];
       for (const partition of partitions) {
         const offset = await offsets?.read(partition);
         this.#positions.set(partitionKey(partition), offset ?? 0n);
-        if (offset !== undefined) stored.push({ ...partition, offset });
+        this.#topicIds.set(partition.topic, hasIds ? partition.topicId : undefined);
+        if (offset !== undefined)
+          stored.push({ ...partition, offset, topicId: hasIds ? await offsets?.topicId(partition) : undefined });
       }
       return stored;
     });
@@ -76,7 +94,8 @@ class SqlSinkTask implements SinkTask {
       await database.run(database.dialect.begin);
       // Records are already written if the answer to a commit was lost, or if the partition's previous task was slow.
       const written = new Map<string, bigint | undefined>();
-      for (const end of ends) written.set(partitionKey(end), await offsets?.advance(end));
+      for (const end of ends)
+        written.set(partitionKey(end), await offsets?.advance(end, this.#topicIds.get(end.topic)));
       const isNew = ({ record: { origin } }: Row): boolean =>
         origin.offset >= (written.get(partitionKey(origin)) ?? 0n);
       await this.#write(database, offsets ? rows.filter(isNew) : rows);
@@ -94,8 +113,10 @@ class SqlSinkTask implements SinkTask {
 
   async #connected<T>(work: (database: Database, offsets: OffsetsTable | undefined) => Promise<T>): Promise<T> {
     const { config, signal, connector } = this.#context;
+    const isNew = this.#database === undefined;
     this.#database ??= await openDatabase(config, 'write', signal);
     try {
+      if (isNew && !config['foreign.key.checks']) await this.#database.run(this.#database.dialect.ignoreForeignKeys);
       const offsets = config['exactly.once']
         ? new OffsetsTable(this.#database, config['offsets.table'], connector)
         : undefined;
@@ -120,41 +141,88 @@ class SqlSinkTask implements SinkTask {
   }
 
   async #prepare(database: Database, records: readonly SinkRecord[]): Promise<Row[]> {
-    const { config, log, errors } = this.#context;
-    const tables = new Tables(database, config, log);
+    const tables = new Tables(database, this.#scope);
     const rows: Row[] = [];
     for (const record of records) {
       try {
         const row = this.#rowOf(record);
-        if (row !== undefined && (await tables.fit(row))) rows.push(row);
+        if (row === undefined || !(await tables.fit(row))) continue;
+        if (row.action === 'truncate') await this.#checkOrder(record.origin.topic);
+        rows.push(row);
       } catch (error) {
         if (!(error instanceof DataError)) throw error;
-        errors.report(record, error);
+        this.#context.errors.report(record, error);
       }
     }
-    return rows;
+    return tables.changes === 0
+      ? rows
+      : this.#prepare(
+          database,
+          rows.map(({ record }) => record),
+        );
   }
 
-  /** Warns at each power of ten. */
-  #countUnmatched(count: number): void {
-    for (let i = 0; i < count; i++)
-      if (Number.isInteger(Math.log10(++this.#unmatched)))
-        this.#context.log.warn({ records: this.#unmatched }, 'insert.mode=update skips records whose row is missing');
-    if (count > 0) this.#context.gauge('unmatched_records', this.#unmatched);
+  /** A truncate event is in one partition, and would delete the newer rows of the others. */
+  async #checkOrder(topic: string): Promise<void> {
+    const admin = this.#context.client.admin();
+    const found = (await admin.describeTopics([topic]).finally(() => admin.close()))[0]!;
+    if ('error' in found)
+      throw new ConnectError(`a truncate event needs the description of ${topic}: ${found.error.message}`);
+    const count = found.partitions.length;
+    if (count === 1) return;
+    throw new ConnectError(
+      `a truncate event has no order among the ${count} partitions of ${topic}: ` +
+        'use a topic with one partition, or set truncate.enabled=false and delete the old rows yourself',
+    );
+  }
+
+  #count({ action, table, cells }: Row): void {
+    const gauge = action === 'update' ? 'unmatched_records' : 'incomplete_records';
+    this.#context.gauge(gauge, ++this.#counts[gauge]);
+    const absent = cells.filter(({ isUnchanged }) => isUnchanged);
+    const result = absent.some(({ column }) => column?.isRequired) ? 'is skipped' : 'has null there';
+    this.#scope.warn(
+      action === 'update'
+        ? 'insert.mode=update skips records whose row is missing'
+        : `a new row of ${table.name} lacks the unchanged large value of ${absent.map(({ name }) => name)}, ` +
+            `and ${result}: set REPLICA IDENTITY FULL on the source table`,
+    );
   }
 
   /** Halves refused rows until the single rows that cause it are found. */
   async #write(database: Database, rows: readonly Row[]): Promise<void> {
     await database.run('SAVEPOINT part');
-    const result = await writeRows(database, rows, this.#context.config['batch.size']).catch(async (error) => {
+    const result = await writeRows(database, rows, this.#context.config).catch(async (error) => {
       if (!(error instanceof DataError)) throw error;
       await database.run('ROLLBACK TO SAVEPOINT part');
       return error;
     });
     await database.run('RELEASE SAVEPOINT part');
-    if (typeof result === 'number') return this.#countUnmatched(result);
-    if (rows.length === 1) return this.#context.errors.report((rows[0] as Row).record, result);
+    if (Array.isArray(result)) {
+      for (const row of result) this.#count(row);
+      return;
+    }
+    if (rows.length === 1) {
+      const error = explained(rows[0]!, result);
+      if (!(error instanceof DataError)) throw error;
+      return this.#context.errors.report(rows[0]!.record, error);
+    }
     await this.#write(database, rows.slice(0, rows.length >> 1));
     await this.#write(database, rows.slice(rows.length >> 1));
   }
+}
+
+/** Adds the fix to a refusal, and turns one that is not the fault of its record into a permanent error. */
+function explained(row: Row, error: DataError): ConnectError {
+  if (error instanceof ForeignKeyError) {
+    const message = `${error.message}; topics have no order among each other, so a copy needs foreign.key.checks=false`;
+    return mismatchOf(row, message);
+  }
+  if (!(error instanceof NullError) || error.column === undefined) return error;
+  if (row.keys.some(({ name }) => name === error.column))
+    return new DataError(
+      `the record would overwrite a row of ${row.table.name} with another value in the column ${error.column}: ` +
+        'give that column a binary collation without padding, and check the other unique indexes',
+    );
+  return row.cells.some(({ name }) => name === error.column) ? error : mismatchOf(row, error.message);
 }

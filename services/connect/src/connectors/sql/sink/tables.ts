@@ -1,63 +1,81 @@
 import type { ClientLogger } from '@naru/client';
 import { ConnectError, DataError } from '../../../api/errors.ts';
-import { jsonText } from '../../../data/json.ts';
-import { type Database, findColumn, type Kind, quoteTable, type SqlType, type TableColumn } from '../database.ts';
+import type { LossHandler } from '../../../data/loss.ts';
+import type { TimeZone } from '../../../data/time-zone.ts';
+import { type Database, findColumn, quoteTable, type TableColumn } from '../database.ts';
 import type { Cell } from './cells.ts';
-import type { Row } from './rows.ts';
+import { fit } from './fit.ts';
+import { Misfit, type Scope } from './misfit.ts';
+import { mismatchOf, type Row } from './rows.ts';
 import type { Config } from './settings.ts';
+
+/** What the batches of a task share. */
+export interface SinkScope {
+  readonly config: Config;
+  readonly log: ClientLogger;
+  readonly zone: TimeZone;
+  readonly onLoss: LossHandler;
+  /** Logs a recurring message at each power of ten. */
+  readonly warn: (message: string) => void;
+}
 
 /** Creates and widens tables. An instance serves one batch, so that it notices the changes that others make. */
 export class Tables {
+  /** The number of changes to existing tables. Each outdates the parameters of the rows before it. */
+  changes = 0;
   readonly #database: Database;
-  readonly #config: Config;
-  readonly #log: ClientLogger;
+  readonly #scope: SinkScope;
   readonly #columns = new Map<string, readonly TableColumn[]>();
 
-  constructor(database: Database, config: Config, log: ClientLogger) {
+  constructor(database: Database, scope: SinkScope) {
     this.#database = database;
-    this.#config = config;
-    this.#log = log;
+    this.#scope = scope;
   }
 
   /**
-   * Changes the table until it can hold the row, and gives the row the table's names. Returns false for a delete from
-   * a table that is yet to be created. It must run outside of a transaction, which MySQL would commit.
+   * Changes the table until it can hold the row, and gives the cells their columns and parameters. Returns false for a
+   * delete from a table that is yet to be created. It must run outside of a transaction, which MySQL would commit.
    */
   async fit(row: Row): Promise<boolean> {
     const { dialect } = this.#database;
+    const { config, log } = this.#scope;
     const all = [...row.keys, ...row.cells];
-    if (this.#config['quote.sql.identifiers'] === 'never') {
+    if (config['quote.sql.identifiers'] === 'never') {
       row.table = { schema: row.table.schema && dialect.fold(row.table.schema), name: dialect.fold(row.table.name) };
       for (const cell of all) cell.name = dialect.fold(cell.name);
     }
     const table = quoteTable(dialect, row.table);
     let columns = this.#columns.get(table) ?? (await this.#describe(table, row));
-    if (columns.length === 0 && !this.#config['auto.create'])
+    if (columns.length === 0 && !config['auto.create'])
       throw new ConnectError(`the table ${table} does not exist: create it, or set auto.create=true`);
     if (columns.length === 0 && (row.action === 'delete' || row.action === 'truncate')) return false;
-    for (let sql = this.#nextChange(table, columns, row); sql !== undefined; ) {
+    for (let sql = this.#place(table, columns, row, all); sql !== undefined; ) {
       const failure = await this.#database.run(sql).then(
-        () => this.#log.info({ sql }, 'changed a table'),
+        () => log.info({ sql }, 'changed a table'),
         (error: unknown) => error,
       );
+      if (columns.length > 0 && failure === undefined) this.changes++;
       // The statement fails harmlessly if another task has just made the same change.
       columns = await this.#describe(table, row);
-      const next = this.#nextChange(table, columns, row);
+      const next = this.#place(table, columns, row, all);
       if (next === sql) throw failure ?? new DataError(`the table does not fit the record after ${sql}`);
       sql = next;
     }
     const used = new Set<TableColumn>();
     const present = all.filter((cell) => {
-      const column = findColumn(columns, cell.name);
+      const { column } = cell;
       if (column === undefined) return false;
       if (used.has(column)) throw new DataError(`several fields belong to the column ${column.name} of ${table}`);
       used.add(column);
       cell.name = column.name;
-      if (Array.isArray(cell.value) && !column.isArray) cell.value = jsonText(cell.value);
-      return true;
+      if (column.generation !== 'expression' || row.keys.includes(cell)) return true;
+      this.#scope.warn(`the database computes the column ${column.name} of ${table}, so its field is not written`);
+      return false;
     });
     if (present.length === 0 && row.action !== 'truncate') throw new DataError('the record has no field to write');
     row.cells = present.slice(row.keys.length);
+    row.hasPartialKey =
+      row.keys.every(({ column }) => column?.isKey) && columns.filter(({ isKey }) => isKey).length > row.keys.length;
     return true;
   }
 
@@ -67,40 +85,53 @@ export class Tables {
     return columns;
   }
 
-  /** A null without a schema has no type, so its column is added with its first value. */
-  #nextChange(table: string, columns: readonly TableColumn[], { keys, cells }: Row): string | undefined {
+  /** Places each cell in its column, or returns the statement that must run first. */
+  #place(table: string, columns: readonly TableColumn[], row: Row, all: readonly Cell[]): string | undefined {
     const { quote, typeName } = this.#database.dialect;
-    const typed = [...keys, ...cells].filter(({ type }) => type !== undefined);
-    const define = (cell: Cell): string => `${quote(cell.name)} ${typeName(cell.type as SqlType, keys.includes(cell))}`;
-    if (columns.length === 0 && typed.length > 0) {
+    const { keys } = row;
+    const define = (cell: Cell): string => `${quote(cell.name)} ${typeName(cell.encoding!.type, keys.includes(cell))}`;
+    if (columns.length === 0) {
+      // A null without a schema has no type, so its column is added with its first value.
+      const typed = all.filter(({ encoding }) => encoding !== undefined);
       const key = keys.length === 0 ? '' : `, PRIMARY KEY (${keys.map(({ name }) => quote(name))})`;
-      return `CREATE TABLE ${table} (${typed.map(define).join(', ')}${key})`;
+      return typed.length === 0 ? undefined : `CREATE TABLE ${table} (${typed.map(define).join(', ')}${key})`;
     }
-    const evolves = this.#config['auto.evolve'];
-    const changes = typed.flatMap((cell) => {
-      const column = findColumn(columns, cell.name);
-      if (column === undefined) {
-        if (keys.includes(cell)) throw new DataError(`the table ${table} has no key column ${quote(cell.name)}`);
-        if (evolves) return [`ADD COLUMN ${define(cell)}`];
-        throw new DataError(`the table ${table} has no column ${quote(cell.name)}: add it, or set auto.evolve=true`);
-      }
-      const kind = widerKind(column, cell);
-      if (kind === undefined) return [];
-      if (evolves && kind !== 'string' && column.retype) return [column.retype(typeName({ kind }, false))];
-      throw new DataError(`the field '${cell.name}' does not fit the integer column of ${table}`);
-    });
-    return changes.length === 0 ? undefined : `ALTER TABLE ${table} ${changes[0]}`;
+    const scope = { zone: this.#scope.zone, isEvent: row.isEvent };
+    // A record that is refused must not change the table, so all cells are checked.
+    let change: string | undefined;
+    for (const cell of all) {
+      cell.column = findColumn(columns, cell.name);
+      if (cell.encoding === undefined) continue;
+      if (cell.column !== undefined) {
+        const clause = this.#bind(table, cell, cell.column, scope);
+        change ??= clause;
+      } else if (keys.includes(cell)) throw mismatchOf(row, `the table ${table} has no key column ${quote(cell.name)}`);
+      else if (this.#scope.config['auto.evolve']) change ??= `ADD COLUMN ${define(cell)}`;
+      else
+        throw mismatchOf(row, `the table ${table} has no column ${quote(cell.name)}: add it, or set auto.evolve=true`);
+    }
+    return change && `ALTER TABLE ${table} ${change}`;
   }
-}
 
-/** Returns the kind that a value needs if an integer column cannot hold it. MySQL would round it without an error. */
-function widerKind({ integerBits }: TableColumn, { type, value }: Cell): Kind | undefined {
-  if (integerBits === undefined || value === null || typeof value === 'boolean') return undefined;
-  if (Number.isInteger(value) && Math.abs(value as number) < 2 ** integerBits) return undefined;
-  const isNumeric = typeof value === 'bigint' || Number.isFinite(value) || type?.kind === 'decimal';
-  const digits = typeof value === 'object' ? undefined : /^-?\d{1,20}$/.exec(String(value))?.[0];
-  const fits = (bits: number): boolean =>
-    digits !== undefined && BigInt.asIntN(bits + 1, BigInt(digits)) === BigInt(digits);
-  if (fits(integerBits)) return undefined;
-  return isNumeric ? (fits(63) ? 'int64' : 'decimal') : 'string';
+  /** Sets the parameter of a cell, or returns the clause that widens its column. */
+  #bind(table: string, cell: Cell, column: TableColumn, scope: Scope): string | undefined {
+    if (cell.given === null || cell.isUnchanged) return undefined;
+    const { config, onLoss } = this.#scope;
+    const place = (): string => `the column ${column.name} (${column.declared}) of ${table}`;
+    try {
+      cell.value = fit(cell.given, cell.encoding!, column.type, scope);
+    } catch (error) {
+      throw error instanceof DataError ? new DataError(`${place()} cannot be written: ${error.message}`) : error;
+    }
+    if (!(cell.value instanceof Misfit))
+      return column.unpad && config['auto.evolve'] && String(cell.value).endsWith(' ') ? column.unpad : undefined;
+    const { problem, value, wider } = cell.value;
+    const clause = wider && column.widen?.(wider);
+    if (clause && config['auto.evolve']) return clause;
+    onLoss(
+      `the value for ${place()} ${problem}: ${clause ? 'set auto.evolve=true' : 'change the column or the value'}`,
+    );
+    cell.value = value;
+    return undefined;
+  }
 }

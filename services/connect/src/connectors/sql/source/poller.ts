@@ -1,13 +1,20 @@
 import type { SourceContext, SourceItem } from '../../../api/connector.ts';
 import { ConnectError } from '../../../api/errors.ts';
 import type { SourceFields } from '../../../api/record.ts';
+import { lossHandler } from '../../../data/loss.ts';
+import { TimeZone } from '../../../data/time-zone.ts';
+import { problemOf } from '../../../data/values.ts';
 import { parseInt64 } from '../../postgres/text.ts';
+import { parseUrl } from '../connection.ts';
 import { type Database, findColumn, parameters, quoteTable, type Rows, type TableName } from '../database.ts';
 import type { Config } from './settings.ts';
-import { type RowReader, rowReader } from './values.ts';
+import { type ReadScope, type RowReader, rowReader } from './values.ts';
 
 /** The expressions that order the rows, by the name of their field in an offset, the most significant first. */
 type Order = { timestamp?: string; incrementing?: string };
+
+const utc = new TimeZone();
+const halfYearMs = 183 * 86_400_000;
 
 export function topicOf(config: Config, table: TableName | undefined): string {
   return config['topic.prefix'] + (table?.name.replace(/[^\w.-]/g, '_') ?? '');
@@ -23,10 +30,22 @@ export class Poller {
   readonly #partition: SourceFields;
   /** The timestamp is kept as the database returns it, which preserves its precision. */
   #offset: SourceFields;
-  #reader: (RowReader & { readonly signature: string }) | undefined;
+  #reader: { readonly signature: string; readonly read: RowReader } | undefined;
+  readonly #scope: ReadScope;
+  /** Logs a recurring message at each power of ten. */
+  readonly #warn: (message: string) => void;
 
   constructor(context: SourceContext<Config>, database: Database, table?: TableName) {
-    const { query, mode, 'timestamp.initial': initial } = context.config;
+    const { config, log, clock } = context;
+    const { query, mode, 'timestamp.initial': initial } = config;
+    const address = parseUrl(config['connection.url']);
+    this.#scope = {
+      config,
+      zone: new TimeZone(config['db.timezone']),
+      zeroDate: address.product === 'mysql' ? address.zeroDate : undefined,
+      onLoss: lossHandler(config['lossy.conversions'], log),
+    };
+    this.#warn = lossHandler('warn', log);
     this.#context = context;
     this.#database = database;
     this.#table = table;
@@ -36,27 +55,28 @@ export class Poller {
     this.#partition = table ? { protocol: '1', table: `${table.schema}.${table.name}` } : { query: 'query' };
     const hasStart = initial !== undefined && mode.startsWith('timestamp');
     this.#offset =
-      context.offsets.get(this.#partition) ?? (hasStart ? { timestamp: initial < 0 ? Date.now() : initial } : {});
+      context.offsets.get(this.#partition) ??
+      (hasStart ? { timestamp: initial < 0 ? clock.wallMs() : initial, initial: true } : {});
   }
 
   async *poll(): AsyncGenerator<SourceItem[]> {
     const { config, errors } = this.#context;
     const topic = topicOf(config, this.#table);
-    const order = await this.#order();
+    const { order, zone } = await this.#order();
     const fields = Object.keys(order);
-    const { sql, values } = this.#statement(order);
+    const { sql, values } = await this.#statement(order, zone);
     const position = (): SourceItem => ({ partition: this.#partition, offset: this.#offset });
     // The start of `timestamp.initial` must survive a restart even if no row follows it yet.
     let hasAdvanced = typeof this.#offset.timestamp === 'number' && this.#reader === undefined;
     for await (const { columns, rows } of this.#database.stream(sql, values, config['batch.max.rows'])) {
-      const { schema: valueSchema, read } = this.#readerOf(columns.slice(0, columns.length - fields.length));
+      const read = this.#readerOf(columns.slice(0, columns.length - fields.length));
       const items: SourceItem[] = [];
       for (const row of rows) {
         const offset = this.#offsetOf(fields, row.slice(row.length - fields.length));
         // Rows can share a timestamp, so it is stored only after the last of them.
         if (hasAdvanced && !order.incrementing && offset.timestamp !== this.#offset.timestamp) items.push(position());
         try {
-          items.push({ topic, value: read(row), valueSchema });
+          items.push({ topic, ...read(row) });
         } catch (error) {
           errors.report(error);
         }
@@ -67,45 +87,77 @@ export class Poller {
       yield items;
     }
     if (hasAdvanced) yield [position()];
+    else if (config.mode === 'incrementing') await this.#checkCounter(order);
     if (config['validate.non.null']) await this.#refuseNulls(order);
   }
 
-  async #order(): Promise<Order> {
+  /** `zone` is that of the timestamp column. */
+  async #order(): Promise<{ order: Order; zone: TimeZone }> {
     const { mode, 'timestamp.column.name': times, 'incrementing.column.name': counter } = this.#context.config;
     const { dialect } = this.#database;
-    const columns = this.#table && (await this.#database.columns(this.#table));
+    const columns = mode === 'bulk' ? [] : await this.#database.describe(`SELECT * FROM ${this.#from} LIMIT 0`);
     const column = (name: string): string => {
-      const found = columns ? findColumn(columns, name)?.name : name;
+      const found = findColumn(columns, name)?.name;
       if (found !== undefined) return `t.${dialect.quote(found)}`;
+      if (this.#table === undefined) throw new ConnectError(`the query has no column ${name}: add it to the query`);
       throw new ConnectError(`the table ${this.#name} has no column ${name}: select the tables with table.whitelist`);
     };
     const order: Order = {};
     if (mode.startsWith('timestamp'))
       order.timestamp = dialect.timeOf(`${times.length > 1 ? 'COALESCE' : ''}(${times.map(column)})`);
     if (mode.endsWith('incrementing')) {
-      const [name, ...others] = counter ? [counter] : (columns ?? []).flatMap((one) => (one.isKey ? one.name : []));
+      const [name, ...others] = counter
+        ? [counter]
+        : (await this.#database.columns(this.#table!)).flatMap((one) => (one.isKey ? one.name : []));
       if (name === undefined || others.length > 0)
         throw new ConnectError(
           `the table ${this.#name} has no primary key of one column: set incrementing.column.name`,
         );
       order.incrementing = column(name);
     }
-    return order;
+    const isLocal = order.timestamp && times.every((name) => findColumn(columns, name)?.kind !== 'timestamptz');
+    if (isLocal) this.#checkZone();
+    return { order, zone: isLocal ? this.#scope.zone : utc };
   }
 
-  #statement(order: Order): { sql: string; values: unknown[] } {
+  #checkZone(): void {
+    const { timeZone: name } = this.#database;
+    if (name === undefined) return;
+    const theirs = problemOf(() => new TimeZone(name)) ? undefined : new TimeZone(name);
+    const nowMs = this.#context.clock.wallMs();
+    // An offset says nothing about the other season.
+    const instants = /^[+-]/.test(name) ? [nowMs] : [nowMs, nowMs + halfYearMs];
+    if (instants.every((ms) => theirs?.offsetMs(ms) === this.#scope.zone.offsetMs(ms))) return;
+    this.#warn(
+      `the database has the zone ${name}, unlike db.timezone: ` +
+        `if the times of ${this.#name} are in that zone, rows are missed or late until you set db.timezone`,
+    );
+  }
+
+  /** Deleting the last rows looks the same as starting again, so this is not an error. */
+  async #checkCounter({ incrementing }: Order): Promise<void> {
+    const { incrementing: last } = this.#offset;
+    if (last === undefined || this.#table === undefined) return;
+    const [highest] = (await this.#database.select(`SELECT max(${incrementing}) FROM ${this.#from}`)).flat();
+    if (!/^-?\d+$/.test(String(highest)) || BigInt(String(highest)) >= BigInt(String(last))) return;
+    this.#warn(`the ids of ${this.#name} end before the stored offset: if they have started again, reset the offsets`);
+  }
+
+  async #statement(order: Order, zone: TimeZone): Promise<{ sql: string; values: unknown[] }> {
     const { dialect } = this.#database;
     const { values, bind } = parameters(dialect);
     const { timestamp, incrementing } = order;
     const { timestamp: lastTime, incrementing: lastId } = this.#offset;
-    const time = (): string => bind(typeof lastTime === 'number' ? dialect.time(lastTime) : lastTime);
+    // Unlike the time of a row, `timestamp.initial` is an instant.
+    const shiftMs = typeof lastTime === 'number' && this.#offset.initial ? zone.offsetMs(lastTime) : 0;
+    const time = (): string => bind(typeof lastTime === 'number' ? dialect.time(lastTime + shiftMs) : lastTime);
     const laterId = incrementing && lastId !== undefined && (() => `${incrementing} > ${bind(BigInt(String(lastId)))}`);
     const conditions = incrementing ? [`${incrementing} IS NOT NULL`] : [];
     if (timestamp) {
       // A column with whole seconds can still receive the current second.
-      conditions.push(
-        `${timestamp} < ${dialect.wholeSecondBefore(this.#context.config['timestamp.delay.interval.ms'])}`,
-      );
+      const delay = Math.ceil(this.#context.config['timestamp.delay.interval.ms'] / 1_000);
+      const endMs = (Number((await this.#database.select(dialect.now)).flat()[0]) - delay) * 1_000;
+      conditions.push(`${timestamp} < ${bind(dialect.time(zone.earliestLocalMs(endMs)))}`);
       if (lastTime !== undefined) conditions.push(`${timestamp} ${laterId ? '>=' : '>'} ${time()}`);
       if (lastTime !== undefined && laterId) conditions.push(`(${timestamp} > ${time()} OR ${laterId()})`);
     } else if (laterId) conditions.push(laterId());
@@ -126,11 +178,11 @@ export class Poller {
   /** Keeps the schema object while the columns are the same, because converters cache by identity. */
   #readerOf(columns: Rows['columns']): RowReader {
     const signature = JSON.stringify(columns);
-    if (this.#reader?.signature === signature) return this.#reader;
+    if (this.#reader?.signature === signature) return this.#reader.read;
     if (new Set(columns.map(({ name }) => name)).size < columns.length)
       throw new ConnectError('several columns of the query have the same name: rename them with AS');
-    this.#reader = { signature, ...rowReader(this.#name, columns, this.#context.config['numeric.mapping']) };
-    return this.#reader;
+    this.#reader = { signature, read: rowReader(this.#name, columns, this.#scope) };
+    return this.#reader.read;
   }
 
   async #refuseNulls(order: Order): Promise<void> {

@@ -1,4 +1,5 @@
 import type { PluginConfig, PluginSettings } from '../../../api/plugin.ts';
+import { lossSetting } from '../../../data/loss.ts';
 import { patterns } from '../../postgres/settings.ts';
 import { connectionSettings } from '../connection.ts';
 
@@ -72,8 +73,21 @@ export const settings = {
     type: 'string',
     default: 'connect_logical',
     oneOf: ['connect_logical'],
-    doc: "Timestamps have Connect's logical type, with milliseconds.",
+    doc: 'For microseconds, use `time.precision.mode`.',
   },
+  'time.precision.mode': {
+    type: 'string',
+    default: 'connect',
+    oneOf: ['connect', 'adaptive'],
+    doc: "Whether times have Connect's logical types with milliseconds, or Debezium's with microseconds.",
+  },
+  'bigint.unsigned.handling.mode': {
+    type: 'string',
+    default: 'long',
+    oneOf: ['long', 'precise'],
+    doc: "Whether MySQL's `BIGINT UNSIGNED` is an `int64` or a decimal.",
+  },
+  ...lossSetting,
 } as const satisfies PluginSettings;
 
 export type Config = PluginConfig<typeof settings>;

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import { type SourceConnector, source } from '../../../api/connector.ts';
 import { ConnectError } from '../../../api/errors.ts';
 import { nameFilter } from '../../postgres/settings.ts';
@@ -29,7 +28,7 @@ export const SqlSource: SourceConnector<typeof settings> = source({
       createHash('sha256').update(name).digest().readUInt32BE() % taskCount === task;
     const pollers = new Map<string | undefined, Poller>();
     try {
-      for (; ; await delay(config['poll.interval.ms'], undefined, { signal }))
+      for (; ; await context.clock.sleep(config['poll.interval.ms']))
         for (const table of config.query ? [undefined] : (await selectedTables(database, config)).filter(isOwn)) {
           const poller = pollers.get(table?.name) ?? new Poller(context, database, table);
           pollers.set(table?.name, poller);

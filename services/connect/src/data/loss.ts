@@ -1,0 +1,32 @@
+import type { ClientLogger } from '@naru/client';
+import { DataError } from '../api/errors.ts';
+
+export const lossSetting = {
+  'lossy.conversions': {
+    type: 'string',
+    default: 'warn',
+    oneOf: ['fail', 'warn', 'allow'],
+    doc: 'Whether a value that would change is an error of its record, or is converted with or without a warning.',
+  },
+} as const;
+
+export type LossMode = (typeof lossSetting)['lossy.conversions']['oneOf'][number];
+
+/** Is told what a value loses and how to keep it, without the value itself. It throws unless the loss is allowed. */
+export type LossHandler = (problem: string) => void;
+
+/** Names in records can make the number of problems unlimited. */
+const problemsMax = 10_000;
+
+/** Warns of each problem at every power of ten. `place` is for the warning, because callers add it to errors. */
+export function lossHandler(mode: LossMode, log: ClientLogger | undefined, place?: string): LossHandler {
+  const counts = new Map<string, number>();
+  return (problem) => {
+    if (mode === 'allow') return;
+    if (mode === 'fail') throw new DataError(`${problem}, or accept the change with lossy.conversions=allow`);
+    if (counts.size === problemsMax) counts.clear();
+    const values = (counts.get(problem) ?? 0) + 1;
+    counts.set(problem, values);
+    if (Number.isInteger(Math.log10(values))) log?.warn({ values }, place ? `in ${place}, ${problem}` : problem);
+  };
+}
