@@ -22,10 +22,11 @@ export async function avroFiles(codec: Codec): Promise<(schema: Schema) => Promi
     return {
       extension: '.avro',
       row: encode,
-      file(rows) {
+      async file(rows, clock) {
         const marker = randomBytes(16);
         const parts = [Buffer.from('Obj\x01'), long(2), ...metadata, long(0), marker];
         for (let start = 0; start < rows.length; start += blockRows) {
+          await clock.yield();
           const block = rows.slice(start, start + blockRows);
           parts.push(long(block.length), ...withLength(compress(Buffer.concat(block))), marker);
         }

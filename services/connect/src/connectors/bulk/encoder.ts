@@ -1,9 +1,12 @@
+import type { Awaitable, TaskClock } from '../../api/connector.ts';
+
 /** Writes the files of one format and one schema. */
 export interface Encoder<Data = unknown> {
   readonly extension: string;
   /** Throws a `DataError` for every value that `file` could not write. The result shares no buffer with the value. */
   row(value: unknown): Data;
-  file(rows: readonly Data[]): Uint8Array;
+  /** Lets the thread's other work run while it encodes a large file. */
+  file(rows: readonly Data[], clock: Pick<TaskClock, 'yield'>): Awaitable<Uint8Array>;
 }
 
 /** Estimates the memory that a result of `row` occupies. */

@@ -1,5 +1,5 @@
-import { isDeepStrictEqual } from 'node:util';
-import { gzipSync } from 'node:zlib';
+import { isDeepStrictEqual, promisify } from 'node:util';
+import { gzip } from 'node:zlib';
 import type { Awaitable } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
@@ -35,7 +35,7 @@ export async function loadFormat(config: RollingConfig, isGzipped: boolean): Pro
       if (value instanceof Uint8Array) return Buffer.concat([value, newline]);
       throw mismatch('', 'text from StringConverter or bytes from ByteArrayConverter', value);
     },
-    file: (rows) => (isGzipped ? gzipSync(Buffer.concat(rows)) : Buffer.concat(rows)),
+    file: (rows) => (isGzipped ? promisify(gzip)(Buffer.concat(rows)) : Buffer.concat(rows)),
   };
   return (records) => records.map(({ value }) => attempt(() => ({ encoder, data: encoder.row(value) })));
 }

@@ -1,11 +1,12 @@
 import { gzipSync } from 'node:zlib';
+import type { TaskClock } from '../../api/connector.ts';
 import { jsonText } from '../../data/json.ts';
 import { type Conversion, nullable, pathOf } from '../../data/physical.ts';
 import type { Schema } from '../../data/schema.ts';
 import { typeOf } from '../../data/types.ts';
 import { entriesOf, type Fields, getField, isFields, mismatch, setField } from '../../data/values.ts';
 import { loadDriver } from '../driver.ts';
-import type { Encoder } from './encoder.ts';
+import { type Encoder, sizeOf } from './encoder.ts';
 import { type Leaf, leaves, textElement, Unscaled } from './parquet-types.ts';
 import type { RollingConfig } from './settings.ts';
 
@@ -18,39 +19,54 @@ interface Node extends Leaf {
 type Element = Leaf['element'] & { readonly name: string };
 
 const codecs = { none: 'UNCOMPRESSED', snappy: 'SNAPPY', gzip: 'GZIP' } as const;
+/** The library encodes a row group without a pause, so its size decides how long heartbeats wait. */
+const groupBytes = 4 << 20;
 
 /** Returns the encoders of Parquet files. A value that has no fields becomes the column `value`. */
 export async function parquetFiles(
   codec: RollingConfig['parquet.codec'],
 ): Promise<(schema: Schema) => Promise<Encoder<Fields>>> {
-  const { parquetWriteBuffer } = await loadDriver<typeof import('hyparquet-writer')>('hyparquet-writer');
+  const { ByteWriter, ParquetWriter } = await loadDriver<typeof import('hyparquet-writer')>('hyparquet-writer');
   return async (schema) => {
     const fields = schema.fields?.length ? schema.fields : [{ name: 'value', schema }];
     const { element, below = [], convert } = structOf({ type: 'struct', fields }, '');
     return {
       extension: codec === 'none' ? '.parquet' : `.${codec === 'gzip' ? 'gz' : codec}.parquet`,
       row: (value) => convert(fields === schema.fields ? value : { value }) as Fields,
-      file(given) {
-        const { elements, rows } = settled(below, given);
-        return new Uint8Array(
-          parquetWriteBuffer({
-            schema: [{ name: 'root', ...element }, ...elements],
-            columnData: fields.map(({ name }) => ({ name, data: rows.map((row) => row[name]) })),
-            codec: codecs[codec],
-            compressors: { GZIP: (bytes) => gzipSync(bytes) },
-            rowGroupSize: 100_000,
-          }),
-        );
+      async file(given, clock) {
+        const { elements, rows } = await settled(below, given, clock);
+        const writer = new ByteWriter();
+        const file = new ParquetWriter({
+          writer,
+          schema: [{ name: 'root', ...element }, ...elements],
+          codec: codecs[codec],
+          compressors: { GZIP: (bytes) => gzipSync(bytes) },
+        });
+        for (const group of groupsOf(rows)) {
+          await clock.yield();
+          const columnData = fields.map(({ name }) => ({ name, data: group.map((row) => row[name]) }));
+          await file.write({ columnData, rowGroupSize: group.length });
+        }
+        await file.finish();
+        return new Uint8Array(writer.getBuffer());
       },
     };
   };
 }
 
+function* groupsOf(rows: readonly Fields[]): Iterable<Fields[]> {
+  for (let start = 0, end = 0; start < rows.length; start = end) {
+    for (let bytes = 0; bytes < groupBytes && end < rows.length; end++) bytes += sizeOf(rows[end]);
+    yield rows.slice(start, end);
+  }
+}
+
 /** Decides for one file whether each column of decimals without a scale is a decimal or text. */
-function settled(
+async function settled(
   elements: readonly Element[],
   rows: readonly Fields[],
-): { elements: readonly Element[]; rows: readonly Fields[] } {
+  clock: Pick<TaskClock, 'yield'>,
+): Promise<{ elements: readonly Element[]; rows: readonly Fields[] }> {
   if (!elements.some(({ unscaled }) => unscaled)) return { elements, rows };
   const texts = new Set<unknown>();
   const settle = (data: unknown): unknown => {
@@ -61,9 +77,17 @@ function settled(
     if (Array.isArray(data)) return data.map(settle);
     return isFields(data) ? Object.fromEntries(Object.entries(data).map(([name, part]) => [name, settle(part)])) : data;
   };
-  const first = settle(rows);
+  const settleAll = async (): Promise<unknown[]> => {
+    const groups: unknown[] = [];
+    for (const group of groupsOf(rows)) {
+      await clock.yield();
+      groups.push(settle(group));
+    }
+    return groups.flat();
+  };
+  const first = await settleAll();
   return {
-    rows: (texts.size === 0 ? first : settle(rows)) as Fields[],
+    rows: (texts.size === 0 ? first : await settleAll()) as Fields[],
     elements: elements.map((one) =>
       texts.has(one.unscaled) ? { name: one.name, repetition_type: one.repetition_type!, ...textElement } : one,
     ),

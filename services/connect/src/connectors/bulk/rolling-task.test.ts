@@ -196,6 +196,13 @@ describe('formats', () => {
     expect(await Promise.all(contents.map(avroRows))).toEqual([values]);
   });
 
+  it('divides a large Parquet file into row groups', async () => {
+    const values = Array.from({ length: 50 }, (_, id) => ({ text: String(id).padEnd(100_000) }));
+    const [content] = (await write(values, { 'format.class': 'Parquet' })).contents as [Buffer];
+    expect(parquetMetadata(new Uint8Array(content).buffer).row_groups).toHaveLength(2);
+    expect(await parquetRows(content)).toEqual(values);
+  });
+
   it('widens an inferred schema within a file, and starts a new file for a conflicting type', async () => {
     const values = [{ a: 1 }, { a: 1.5, b: [{ c: true }, null], d: {} }, { a: 'text' }, 'scalar'];
     const { contents } = await write(values, { 'format.class': 'Parquet' });

@@ -203,7 +203,7 @@ export class RollingTask implements SinkTask {
         await this.#context.errors.flush();
         const files = batch.files.map((file) => ({
           path: this.#pathOf(partition, file),
-          content: () => file.encoder.file(file.rows),
+          content: () => file.encoder.file(file.rows, this.#context.clock),
         }));
         batch.staged ??= await partition.journal.stage(files, batch.next, partition.topicId);
         await partition.journal.commit(batch.staged);
