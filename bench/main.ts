@@ -40,6 +40,7 @@ import { benchThroughput } from './workloads/throughput.ts';
 import { benchTls } from './workloads/tls.ts';
 import { benchCommitRate, benchTransactions } from './workloads/transactions.ts';
 import { benchTransactionsBesideKafka } from './workloads/transactions-beside-kafka.ts';
+import { benchVerify } from './workloads/verify.ts';
 import { benchWorkerThreads } from './workloads/worker-threads.ts';
 
 const { values, tokens } = parseArgs({
@@ -113,6 +114,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   streams: () => benchStreams(),
   connect: () => benchConnect(scale),
   capture: () => benchCapture(scale),
+  verify: () => benchVerify(scale),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
   'node-clients': benchNodeClients,

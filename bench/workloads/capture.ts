@@ -11,7 +11,7 @@ import { ifKafkaIsAvailable } from '../systems.ts';
 import { costOf } from '../usage.ts';
 
 const rowsPerTransaction = 100;
-/** The share of each phase that is not measured, so that the compilers of both workers have warmed up. */
+/** The share of each phase that is not measured, because it includes the start of the task. */
 const warmUpShare = 1 / 3;
 const phases = ['snapshot', 'changes'] as const;
 
@@ -31,7 +31,7 @@ export async function benchCapture(scale: number): Promise<Figure[]> {
   const transactions = Math.ceil(2_000 * scale);
   await database.query(`CREATE PUBLICATION dbz_publication FOR ALL TABLES; CREATE TABLE orders (
     id bigserial PRIMARY KEY, customer int NOT NULL, total numeric(10,2), paid boolean, placed timestamptz, note text)`);
-  for (const slot of ['naru_changes', 'java_changes'])
+  for (const slot of ['naru_changes', 'java_changes', 'naru_warm_changes', 'java_warm_changes'])
     await database.query("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", [slot]);
   await database.query(`DO $$ BEGIN FOR t IN 1..${transactions} LOOP
     INSERT INTO orders (customer, total, paid, placed, note)
@@ -97,6 +97,9 @@ async function measure(
     assert.strictEqual(await count(), rows, `${topic} has more records than the table has rows`);
     return { rate: left / seconds, cpu: (cpuSeconds / left) * 1e6 };
   };
+  // The compilers of the worker warm up on the same work.
+  await capture(`${system}_warm_snapshot`, 'initial');
+  await capture(`${system}_warm_changes`, 'no_data');
   return {
     snapshot: await capture(`${system}_snapshot`, 'initial'),
     changes: await capture(`${system}_changes`, 'no_data'),

@@ -18,7 +18,7 @@ import { costOf, residentMebibytesOf } from '../usage.ts';
 const javaFileConnectors = `org.apache.kafka:connect-file:${javaVersion}`;
 const lineBytes = 100;
 const linesPerWrite = 10_000;
-/** The share of a transfer that is not measured, so that the compilers of both workers have warmed up. */
+/** The share of a transfer that is not measured, because it includes the start of the task. */
 const warmUpShare = 1 / 3;
 const idleConnectors = 50;
 
@@ -90,13 +90,19 @@ function ofJava(value: number | undefined): Figure['limit'] {
   return value === undefined ? undefined : { name: `Java ${javaVersion}`, value };
 }
 
+/** A whole transfer precedes the measured one, so that the compilers of the worker have warmed up. */
+async function measureFiles(setup: Setup, topic: string, command: readonly string[]) {
+  const startedAtMs = performance.now();
+  await using worker = await setup.start(command);
+  const readyMs = performance.now() - startedAtMs;
+  await transfer(setup, worker, `${topic}-warm-up`);
+  return { readyMs, ...(await transfer(setup, worker, topic)) };
+}
+
 /** Copies the input to a topic and then to a file, and checks the copy. */
-async function measureFiles({ client, input, lines, start }: Setup, topic: string, command: readonly string[]) {
+async function transfer({ client, input, lines }: Setup, worker: WorkerProcess, topic: string) {
   await createTopic(client, { name: topic, partitions: 1 });
   await using admin = client.admin();
-  const startedAtMs = performance.now();
-  await using worker = await start(command);
-  const readyMs = performance.now() - startedAtMs;
   const measure = async (count: () => Promise<number>): Promise<{ rate: number; cpu: number }> => {
     await worker.until('the transfer has warmed up', async () => (await count()) >= lines * warmUpShare);
     const left = lines - (await count());
@@ -109,11 +115,12 @@ async function measureFiles({ client, input, lines, start }: Setup, topic: strin
   const source = await measure(async () =>
     Number((await admin.listOffsets([{ topic, partition: 0, spec: 'latest' }]))[0]?.offset),
   );
-  const file = join(worker.directory, 'copy.txt');
+  const file = join(worker.directory, `${topic}.txt`);
   await worker.putConnector(`${topic}-sink`, { 'connector.class': 'FileStreamSink', file, topics: topic });
   const sink = await measure(async () => (statSync(file, { throwIfNoEntry: false })?.size ?? 0) / lineBytes);
   assert.strictEqual((await run('cmp', [input, file])).status, 0, `the copy through ${topic} differs`);
-  return { readyMs, source, sink };
+  for (const kind of ['source', 'sink']) await worker.request('DELETE', `/connectors/${topic}-${kind}`);
+  return { source, sink };
 }
 
 /** Half of the connectors are sources and half are sinks. Each has moved a record, so its connections are open. */

@@ -134,6 +134,7 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     summary: 'Run one Connect worker',
     load: () => import('./commands/connect.ts').then((m) => ({ command: m.connectCommand })),
   },
+  verify: { summary: 'Compare a cluster or an SQL table with its copy', load: () => import('./commands/verify.ts') },
   'schema-registry': {
     summary: 'Run one instance of the schema registry',
     load: () => import('./commands/connect.ts').then((m) => ({ command: m.schemaRegistryCommand })),

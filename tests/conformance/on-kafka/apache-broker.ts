@@ -9,14 +9,14 @@ export const reauthenticationMs = 4_000;
 export const authority = new CertificateAuthority();
 
 /** Starts one node of Apache Kafka with TLS and SASL listeners. Throws `Unavailable` if it cannot be installed. */
-export async function startApacheBroker(version: string): Promise<ApacheKafka> {
+export async function startApacheBroker(version: string, settings = ''): Promise<ApacheKafka> {
   const own = authority.issue({ subject: [['CN', 'broker']], names: ['127.0.0.1'] });
   return ApacheKafka.start({
     classPath: await mavenClassPath(`broker-${version}`, [`org.apache.kafka:kafka_2.13:${version}`]),
     javaOptions: ['-Xmx512M', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'],
     nodes: 1,
     protocols: ['SSL', 'SASL_SSL'],
-    properties,
+    properties: properties + settings,
     files: { 'broker.pem': `${own.key}\n${own.certificate}`, 'ca.pem': authority.certificate },
     formatArguments: ['--add-scram', `SCRAM-SHA-512=[name=${user.username},password=${user.password}]`],
   });

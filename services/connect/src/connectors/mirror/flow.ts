@@ -138,9 +138,10 @@ export async function offsetsAt(
   admin: Admin,
   partitions: readonly TopicPartition[],
   spec: 'earliest' | 'latest',
+  isolationLevel: 'read_committed' | 'read_uncommitted' = 'read_uncommitted',
 ): Promise<(partition: TopicPartition) => bigint> {
   const queries = partitions.map(({ topic, partition }) => ({ topic, partition, spec }));
-  const listed = queries.length === 0 ? [] : await admin.listOffsets(queries);
+  const listed = queries.length === 0 ? [] : await admin.listOffsets(queries, { isolationLevel });
   const offsets = new Map(listed.map((one) => [partitionKey(one), one.offset]));
   return (partition) => offsets.get(partitionKey(partition)) ?? 0n;
 }

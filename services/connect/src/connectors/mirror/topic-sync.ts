@@ -80,10 +80,12 @@ export class TopicSync {
         const current = copies.get(resource.name)?.find((entry) => entry.name === name);
         const override = current?.source === 'dynamic-topic' ? current.value : undefined;
         const isLimit = limits.includes(name) && this.#context.config['use.defaults.from'] !== 'target';
-        const isRaised = isLimit && original !== undefined && keepsLess(name, current?.value ?? original, original);
+        const byDefault = current && defaultOf(current);
+        const isLower =
+          byDefault === undefined ? override !== undefined : keepsLess(name, byDefault, original ?? byDefault);
+        const isRaised = isLimit && isLower;
         if (scope === 'limits' && (override !== undefined || !isRaised)) continue;
-        // Removing the override of a limit would expose the copy to a default that may be lower.
-        const value = wanted[name] ?? (isRaised || (isLimit && override !== undefined) ? original : undefined);
+        const value = wanted[name] ?? (isRaised ? original : undefined);
         if (value === override) continue;
         const change = value === undefined ? { remove: [name] } : { set: { [name]: value } };
         await this.#accepts(resource.name, name, target.incrementalAlterConfigs([{ resource, ...change }]).orThrow());
@@ -147,7 +149,16 @@ export class TopicSync {
   }
 }
 
-async function settingsOf(admin: Admin, topics: readonly string[]): Promise<Map<string, readonly ConfigEntry[]>> {
+/** Returns the value without the override of the topic, if the broker reports it in the same unit. */
+function defaultOf({ source, value, synonyms: [, next] }: ConfigEntry): string | undefined {
+  if (source !== 'dynamic-topic') return value;
+  return next && !/(hours|minutes)$/.test(next.name) ? next.value : undefined;
+}
+
+export async function settingsOf(
+  admin: Admin,
+  topics: readonly string[],
+): Promise<Map<string, readonly ConfigEntry[]>> {
   if (topics.length === 0) return new Map();
   const described = await admin.describeConfigs(topics.map((name) => ({ type: 'topic' as const, name }))).orThrow();
   return new Map(described.map(({ resource, entries }) => [resource.name, entries]));

@@ -1,0 +1,82 @@
+import type { Admin, TopicPartition } from '@naru/client';
+import { partitionKey } from '../api/partition-key.ts';
+import type { ClusterOptions, Patience } from './comparison.ts';
+import type { Mark } from './partition-pair.ts';
+
+interface GroupMark extends Mark, TopicPartition {
+  /** The offset of the copy. It was read before that of the source, from which it derives. */
+  readonly copied: bigint | undefined;
+}
+
+type Verdict = readonly [kind: 'difference' | 'remark', text: string];
+
+/** Checks that each consumer group would continue in the copy with the same record as in the source. */
+export class GroupComparison {
+  readonly #source: Admin;
+  readonly #target: Admin;
+  readonly #options: ClusterOptions;
+  readonly #byGroup = new Map<string, GroupMark[]>();
+  readonly #byPartition = new Map<string, GroupMark[]>();
+
+  constructor(source: Admin, target: Admin, options: ClusterOptions) {
+    this.#source = source;
+    this.#target = target;
+    this.#options = options;
+  }
+
+  /** Reads the offsets in these topics, and returns the number of groups that have any. */
+  async read(topics: ReadonlySet<string>): Promise<number> {
+    for (const { groupId, type } of await this.#source.listGroups()) {
+      if (type.toLowerCase() === 'share' || !this.#options.isGroup(groupId)) continue;
+      const copiedOf = await committed(this.#target, groupId, this.#options.prefix);
+      const marks = (await this.#source.listGroupOffsets(groupId)).flatMap(({ topic, partition, offset }) =>
+        offset !== undefined && topics.has(topic)
+          ? [{ topic, partition, offset, copied: copiedOf({ topic, partition }) }]
+          : [],
+      );
+      if (marks.length > 0) this.#byGroup.set(groupId, marks);
+      for (const mark of marks) this.#byPartition.set(partitionKey(mark), [...this.marksIn(mark), mark]);
+    }
+    return this.#byGroup.size;
+  }
+
+  marksIn(partition: TopicPartition): GroupMark[] {
+    return (this.#byPartition.get(partitionKey(partition)) ?? []).sort((a, b) => Number(a.offset - b.offset));
+  }
+
+  /** Must follow the comparison of the records, which places the marks. */
+  async check(patience: Patience): Promise<void> {
+    for (const [group, marks] of this.#byGroup) {
+      let verdicts: Verdict[];
+      do {
+        const copiedOf = await committed(this.#target, group, this.#options.prefix);
+        const currentOf = await committed(this.#source, group, '');
+        verdicts = marks.flatMap((mark) => this.#judge(mark, copiedOf(mark), currentOf(mark) !== mark.offset));
+      } while (verdicts.some(([kind]) => kind === 'difference') && (await patience.pause()));
+      for (const [kind, text] of verdicts) this.#options.findings[kind](`group ${group}, ${text}`);
+    }
+  }
+
+  #judge(mark: GroupMark, copiedNow: bigint | undefined, isActive: boolean): Verdict[] {
+    const { topic, partition, offset, low, high, isExact } = mark;
+    const { isMoved, allowsExtra } = this.#options;
+    // The partition was reported as missing.
+    if (low === undefined || high === undefined) return [];
+    const subject = `${topic}-${partition}: offset ${offset} corresponds to ${high} in the copy`;
+    if (copiedNow === undefined) return [['difference', `${subject}, where the group has no offset`]];
+    const copied = isActive ? (mark.copied ?? low) : copiedNow;
+    const text = `${subject}, where the group is at ${copied}`;
+    if (copied > high) return [isMoved ? ['remark', text] : ['difference', `${text} and would skip records`]];
+    if (copied >= low || isActive) return [];
+    return [[isExact && !allowsExtra ? 'difference' : 'remark', `${text} and would read records again`]];
+  }
+}
+
+async function committed(
+  admin: Admin,
+  group: string,
+  prefix: string,
+): Promise<(one: TopicPartition) => bigint | undefined> {
+  const offsets = new Map((await admin.listGroupOffsets(group)).map((one) => [partitionKey(one), one.offset]));
+  return (one) => offsets.get(prefix + partitionKey(one));
+}

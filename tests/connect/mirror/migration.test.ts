@@ -1,0 +1,113 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Client } from '@naru/client';
+import { expect, it } from 'vitest';
+import { authority, startApacheBroker, user } from '../../conformance/on-kafka/apache-broker.ts';
+import { ifAvailable, Unavailable } from '../../harness/installed.ts';
+import { writeProperties } from '../../harness/node-process.ts';
+import { freePort } from '../../harness/ports.ts';
+import { Program, run, runTool } from '../../harness/processes.ts';
+import { createTopic } from '../../harness/topics.ts';
+import { installTimeoutMs } from '../harness/programs.ts';
+import { ConnectCluster } from '../harness/worker-process.ts';
+import { readValues } from '../read-topic.ts';
+
+const cwd = join(import.meta.dirname, '../../..');
+const soon = <T>(read: () => T) => expect.poll(read, { timeout: 120_000, interval: 500 });
+
+async function fill(client: Client): Promise<void> {
+  await createTopic(client, { name: 'history', partitions: 1 });
+  await createTopic(client, { name: 'payments', partitions: 3, configs: { 'retention.bytes': 1 << 20 } });
+  await createTopic(client, { name: 'users', partitions: 1, configs: { 'cleanup.policy': 'compact' } });
+  const timestamp = Date.now() - 30 * 86_400_000;
+  await client
+    .producer({ compressionType: 'gzip', maxRequestSize: 4 << 20 })
+    .sendMany([
+      ...Array.from({ length: 1_000 }, (_, i) => ({ topic: 'history', value: `${i}`, timestamp })),
+      ...['1', '2', null, 'x'.repeat(2 << 20)].map((value, i) => ({ topic: 'users', key: `${i % 2}`, value })),
+    ]);
+  const producer = client.producer({ transactionalId: 'payments' });
+  await producer.initTransactions();
+  for (const value of ['paid', 'aborted', 'refunded', 'aborted']) {
+    await producer.beginTransaction();
+    await producer.sendMany([0, 1].map((partition) => ({ topic: 'payments', partition, value, headers: { a: 'b' } })));
+    await (value === 'aborted' ? producer.abortTransaction() : producer.commitTransaction());
+  }
+  const admin = client.admin();
+  await admin.alterGroupOffsets('connect-warehouse', [{ topic: 'history', partition: 0, offset: 400n }]).orThrow();
+  await admin
+    .alterGroupOffsets(
+      'billing',
+      [3n, 8n, 0n].map((offset, partition) => ({ topic: 'payments', partition, offset })),
+    )
+    .orThrow();
+}
+
+it('moves from Apache Kafka with the commands of the manual', { timeout: installTimeoutMs }, async ({ skip }) => {
+  const started = await ifAvailable(() => startApacheBroker('4.4.0', 'log.retention.hours=8760\n'));
+  if (started instanceof Unavailable) return skip(started.message);
+  await using kafka = started;
+  await using origin = new Client({ bootstrapServers: kafka.bootstrapServers, logger: false });
+  await using cluster = await ConnectCluster.start({ settings: { 'log.retention.check.interval.ms': 500 } });
+  const [naru, rest, admin] = [
+    cluster.brokers.bootstrapServers,
+    `127.0.0.1:${await freePort()}`,
+    cluster.client.admin(),
+  ];
+  await fill(origin);
+  const page = readFileSync(join(cwd, 'docs/connect/mirror.md'), 'utf8')
+    .replaceAll('kafka.example.com:9092', kafka.bootstrapServers)
+    .replaceAll('localhost:9092', naru)
+    .replaceAll('localhost:8083', rest);
+  const [start, create, lag, offsets, remove, verify] = Array.from(
+    page.matchAll(/```sh\n(.*?)\n```/gs),
+    ([, text]) => text,
+  );
+  const shell = (script: string | undefined) =>
+    run('bash', ['-ec', script as string], { cwd, timeoutMs: 120_000, env: { no_proxy: '*' } });
+  const addresses = `--override bootstrap.servers=${naru} --override listeners=http://${rest}`;
+  await using _worker = new Program('bash', ['-c', `exec ${start} ${addresses}`], { cwd });
+  await soon(async () => (await fetch(`http://${rest}/health`)).status).toBe(200);
+  expect((await shell(create)).stdout).not.toContain('error_code');
+  await soon(async () => (await shell(lag)).stdout.match(/\} 0$/gm)).toHaveLength(2);
+
+  const ca = join(kafka.directory, 'trusted.pem');
+  writeFileSync(ca, authority.certificate);
+  const secured = writeProperties(join(kafka.directory, 'client.properties'), {
+    'security.protocol': 'SASL_SSL',
+    'ssl.truststore.type': 'PEM',
+    'ssl.truststore.location': ca,
+    'sasl.mechanism': 'SCRAM-SHA-512',
+    'sasl.username': user.username,
+    'sasl.password': user.password,
+  });
+  const producer = origin.producer();
+  const traffic = setInterval(
+    () => producer.send({ topic: 'users', key: 'busy', value: `${Date.now()}` }, () => {}),
+    200,
+  );
+  const flags = ['--source', kafka.servers('SASL_SSL'), '--source-config', secured, '--target', naru, '--wait', '120'];
+  const during = await runTool('naru', ['verify', ...flags]).finally(() => clearInterval(traffic));
+  expect(during.stdout + during.stderr).toMatch(
+    /^No differences \(topics: 3, partitions: 5, offsets: \d+, groups: 2\)$/m,
+  );
+
+  await soon(async () => (await shell(offsets)).stdout).toContain('"upstreamOffset":400');
+  const [moved] = await admin.listGroupOffsets('connect-warehouse');
+  expect((await readValues(cluster.client, 'history', 0, moved?.offset))[0]).toBe('400');
+  await producer.close();
+  await soon(() => readValues(cluster.client, 'users')).toHaveLength((await readValues(origin, 'users')).length);
+  await cluster.client.producer().sendMany(['users', 'payments'].map((topic) => ({ topic, key: '1', value: 'new' })));
+  await shell(remove);
+  expect(await shell(verify)).toMatchObject({
+    status: 0,
+    stdout: expect.stringContaining('retention.bytes is 1048576, and -1'),
+  });
+  expect(await readValues(cluster.client, 'history')).toHaveLength(1_000);
+
+  await admin.deleteRecords([{ topic: 'history', partition: 0, beforeOffset: 1n }]).orThrow();
+  expect(await shell(verify)).toMatchObject({
+    status: 1,
+    stdout: expect.stringContaining('difference: history-0: the copy lacks the record at offset 0'),
+  });
+});
