@@ -9,6 +9,7 @@ import * as common from '../../services/connect/src/plugins/connector-settings.t
 import { workerSettings } from '../../services/connect/src/process/worker-config.ts';
 import { builtInPredicates, builtInTransforms } from '../../services/connect/src/transforms/built-in.ts';
 import { registrySettings } from '../../services/schema-registry/src/server/settings.ts';
+import { connectTypesPage } from './connect-types-page.ts';
 import { markdownTable } from './markdown-table.ts';
 import { withCode } from './setting-text.ts';
 import { page, table } from './settings-pages.ts';
@@ -17,6 +18,7 @@ import { page, table } from './settings-pages.ts';
 export async function connectPages(): Promise<ReadonlyMap<string, string>> {
   return new Map([
     ['docs/reference/connect-settings.md', workerPage()],
+    ['docs/reference/connect-types.md', connectTypesPage()],
     ['docs/reference/connector-settings.md', await connectorPage()],
     ['docs/reference/converter-settings.md', await converterPage()],
     ['docs/reference/transform-settings.md', await transformPage()],

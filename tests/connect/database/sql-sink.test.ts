@@ -126,6 +126,16 @@ describe.for(products)('the sink for $product', ({ product, start, types }) => {
     expect(await rows('SELECT * FROM notes')).toEqual([[1, 'c', 'long']]);
   });
 
+  it('fails on a truncate event in a topic with several partitions', async () => {
+    await query('CREATE TABLE spread AS SELECT 1 AS id');
+    await createTopic(stage.cluster.client, { name: 'spread', partitions: 3 });
+    topics.add('spread');
+    await send('spread', [[null, { before: null, after: null, source: {}, op: 't' }]]);
+    const task = await sink('spread', { ...keyed, ...tolerant('spread'), 'truncate.enabled': 'true' });
+    expect(await stage.failureOf(task)).toContain('use a topic with one partition');
+    expect(await rows('SELECT * FROM spread')).toEqual([[1]]);
+  });
+
   it('changes only existing rows with insert.mode=update', async () => {
     await query('CREATE TABLE known AS SELECT 1 AS id, 1 AS n');
     const records = [1, 2].map((id) => [null, { id, n: 7 }]);
@@ -164,6 +174,9 @@ describe.for(products)('the sink for $product', ({ product, start, types }) => {
 
   it('with exactly.once, skips what another task has written, and notices a recreated topic', async () => {
     const settings = { ...evolving, 'exactly.once': 'true' };
+    // This is the table of version 0.3.
+    await query(`CREATE TABLE naru_connect_offsets (connector varchar(255), topic varchar(255), kafka_partition integer,
+      next_offset bigint NOT NULL, PRIMARY KEY (connector, topic, kafka_partition))`);
     await deliver('once', settings, [[null, { n: 0 }]]);
     await query("UPDATE naru_connect_offsets SET next_offset = 2 WHERE connector = 'once'");
     await send(
@@ -181,6 +194,8 @@ describe.for(products)('the sink for $product', ({ product, start, types }) => {
     await sink('once', settings);
     await untilCommitted('once', 1);
     expect(await texts(['n'], 'once')).toEqual([['0'], ['2'], ['3']]);
+    await stage.stopTasks();
+    await query('DROP TABLE naru_connect_offsets');
   });
 
   it('keeps the contract without duplicates', { timeout: contractTimeoutMs }, async () => {

@@ -49,6 +49,8 @@ describe.for(products)('the polling source for $product', ({ product, start, typ
     await run('ALTER TABLE counted ADD v text', `INSERT INTO counted VALUES (${large + 2n}, 'x')`);
     const expected = [...[-5, 0, large, large + 1n].map((id) => ({ id })), { id: large + 2n, v: 'x' }];
     expect(await values('counted', 5)).toEqual(expected);
+    await run('DELETE FROM counted WHERE id > 0');
+    await stage.until(() => stage.worker.logs().includes('the ids of counted end before the stored offset'));
   });
 
   it.for(['timestamp', 'timestamp+incrementing'])('finds updates and equal times with mode=%s', async (mode) => {

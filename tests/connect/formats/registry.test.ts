@@ -97,6 +97,21 @@ test('skips no record while the registry is down, even with errors.tolerance=all
   expect(received).toMatchObject(orders);
 });
 
+test.each([
+  ['value', {}, 2],
+  ['value', { 'auto.register.schemas': 'false' }, 1],
+  ['key', {}, 1],
+] as const)('continues a Protobuf subject of version 0.3 for a %s with %o', async (part, settings, version) => {
+  const topic = `plain${version}`;
+  const text = 'syntax = "proto3";\n\nmessage Row {\n  int32 day = 1;\n  string note = 2;\n}\n';
+  await client.register(`${topic}-${part}`, { schemaType: 'PROTOBUF', schema: text });
+  const day = { type: 'int32', name: 'io.debezium.time.Date', optional: true } as const;
+  const schema = struct({ day, note: { type: 'string', optional: true } }, { name: 'Row' });
+  const converter = await configured('ProtobufConverter', { 'schema.registry.url': registry.url, ...settings }, part);
+  const bytes = Buffer.from((await converter.fromConnect(topic, { schema, value: { day: 1, note: 'a' } }))!);
+  expect(await client.version(`${topic}-${part}`)).toMatchObject({ version, id: bytes.readInt32BE(1) });
+});
+
 test('registers a compatible schema as a new version, and refuses an incompatible one', async () => {
   const converter = await avro({ 'value.subject.name.strategy': 'TopicRecordNameStrategy' });
   const withField = (name: string, optional: boolean) => ({
@@ -108,7 +123,7 @@ test('registers a compatible schema as a new version, and refuses an incompatibl
   });
   await converter.fromConnect('t', user);
   await converter.fromConnect('t', withField('rank', true));
-  await expect(converter.fromConnect('t', withField('size', false))).rejects.toMatchObject({ name: 'DataError' });
+  await expect(converter.fromConnect('t', withField('size', false))).rejects.toMatchObject({ name: 'ConnectError' });
   expect(await client.version('t-a.User')).toMatchObject({ version: 2 });
 });
 

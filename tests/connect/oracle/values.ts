@@ -3,6 +3,7 @@
  * them are values of a type, so a type that a later version adds is covered without a change here.
  */
 import { SeededRandom } from '@naru/runtime/simulated';
+import { problemOf } from '../../../services/connect/src/data/values.ts';
 import type { TestDatabase } from '../database/databases.ts';
 import type { PostgresServer } from '../database/postgres-server.ts';
 
@@ -145,9 +146,14 @@ const mysqlTypes = `
 const mysqlCategories: readonly (readonly [RegExp, Category])[] = [
   [/int$|^dec|float|double|year/, 'N'],
   [/date|time/, 'D'],
-  [/char|text|binary|blob/, 'S'],
+  [/char|text|binary|blob|vector/, 'S'],
   [/bit/, 'V'],
 ];
+
+/** Even INSERT IGNORE refuses invalid values of these types. A vector consists of floats. */
+function isAccepted(name: string, text: string): boolean {
+  return name === 'vector' ? /^(?:[ -~]{4}){1,5}$/.test(text) : name !== 'json' || !problemOf(() => JSON.parse(text));
+}
 
 /** The values are meant for INSERT IGNORE, which turns a text outside the range of a type into its nearest value. */
 export async function mysqlValues(server: TestDatabase, seed: number, count: number): Promise<TypeValues[]> {
@@ -161,7 +167,8 @@ export async function mysqlValues(server: TestDatabase, seed: number, count: num
       const [column] = await server.query<{ Type: string }>(sql).catch(() => []);
       const type = column && String(column.Type);
       if (type === undefined || (result.has(type) && category === 'U')) continue;
-      result.set(type, { type, category, values: candidates(category, random, count) });
+      const values = candidates(category, random, count).filter((text) => isAccepted(name, text));
+      result.set(type, { type, category, values });
     }
   }
   return [...result.values()];

@@ -57,6 +57,19 @@ it.each([
   expect(await fixture.server.documents(topic)).toEqual(documents);
 });
 
+it("indexes Debezium's times as dates, except in an index that has them as numbers", async () => {
+  await fixture.server.request('PUT', '/counted', { mappings: { properties: { at: { type: 'long' } } } });
+  const fields = [{ field: 'at', type: 'int64', name: 'io.debezium.time.MicroTimestamp' }];
+  const payload = { at: 1_714_979_289_000_001 };
+  const settings = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'true' };
+  for (const topic of ['dated', 'counted'])
+    await fixture.deliver(topic, settings, [['a', { schema: { type: 'struct', fields }, payload }]]);
+  expect(await fixture.server.documents('counted')).toEqual({ a: payload });
+  expect(await fixture.server.documents('dated')).toEqual({ a: { at: '2024-05-06T07:08:09.000001Z' } });
+  const query = { range: { at: { gte: '2024-05-06||/d', lte: '2024-05-06||/d' } } };
+  expect(await fixture.server.request('POST', '/dated/_count', { query })).toMatchObject({ count: 1 });
+});
+
 it('derives the mapping from the schema unless a template has one', async () => {
   const typed = (type: string) => ({ mappings: { properties: { price: { type } } } });
   await fixture.server.request('PUT', '/_index_template/own', { index_patterns: ['own'], template: typed('float') });

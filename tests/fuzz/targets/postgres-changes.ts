@@ -1,7 +1,7 @@
 import assert from 'node:assert';
 import { ConnectError, DataError } from '../../../services/connect/src/api/errors.ts';
 import { decodeMessage } from '../../../services/connect/src/connectors/postgres/pgoutput.ts';
-import { parseArray, parseInterval } from '../../../services/connect/src/connectors/postgres/text.ts';
+import { mapArrayText, parseArray, parseInterval } from '../../../services/connect/src/connectors/postgres/text.ts';
 import { parseMoment } from '../../../services/connect/src/data/moment.ts';
 import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
@@ -26,6 +26,7 @@ export const target: FuzzTarget = {
     if (message?.kind !== 'change') return message !== undefined;
     for (const text of message.after?.filter((value) => typeof value === 'string') ?? []) {
       assert.ok((decoded(() => parseArray(text), DataError)?.length ?? 0) <= text.length);
+      assert.ok((decoded(() => mapArrayText(text, String), DataError)?.length ?? 0) <= 4 * text.length);
       assert.ok(Number.isInteger(decoded(() => parseMoment(text), DataError)?.ms ?? 0));
       assert.ok(!decoded(() => parseInterval(text), DataError)?.some(Number.isNaN));
     }

@@ -2,9 +2,9 @@ import type { TaskContext } from '../api/connector.ts';
 import { DataError } from '../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../api/plugin.ts';
 import type { SinkRecord } from '../api/record.ts';
+import { placeholderTest } from '../data/placeholder.ts';
 import { type Fields, isFields } from '../data/values.ts';
 import { defaultPlaceholder } from './postgres/settings.ts';
-import { placeholderTest } from './sql/sink/cells.ts';
 
 export const unavailableSettings = {
   'unavailable.value.placeholder': {

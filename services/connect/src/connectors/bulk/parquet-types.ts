@@ -59,6 +59,8 @@ const temporal: Define = (schema, path) => {
   const { kind, unit = 'microseconds' } = source;
   const isShort = kind === 'date' || (kind === 'time' && unit === 'milliseconds');
   const limit = 2n ** (isShort ? 31n : 63n) - 1n;
+  // Readers convert milliseconds to microseconds, and fail on the whole file if one value overflows.
+  const range = !isShort && unit === 'milliseconds' ? limit / 1_000n : limit;
   const type = kind === 'time' ? 'TIME' : 'TIMESTAMP';
   const element: Leaf['element'] = {
     type: isShort ? 'INT32' : 'INT64',
@@ -72,7 +74,7 @@ const temporal: Define = (schema, path) => {
   const convert = (value: unknown): number | bigint => {
     const ns = nanosecondsOf(value, source);
     const count = ns === 'infinity' ? limit : ns === '-infinity' ? -limit : ns / unitNs[unit];
-    if (typeof ns === 'bigint' && (ns % unitNs[unit] !== 0n || count >= limit || count <= -limit))
+    if (typeof ns === 'bigint' && (ns % unitNs[unit] !== 0n || count >= range || count <= -range))
       throw new DataError(`${placeOf(path)} is not a number of ${unit} that its Parquet column holds`);
     return isShort ? Number(count) : count;
   };

@@ -2,10 +2,10 @@ import { isUtf8 } from 'node:buffer';
 import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
 import { jsonText, parseJson } from '../../data/json.ts';
-import { logicalTypes, type Schema, type SchemaType } from '../../data/schema.ts';
 import { bufferOf, type Fields, isFields, mismatch } from '../../data/values.ts';
 import { keyBytes } from '../key-bytes.ts';
 import type { UnavailableValues } from '../unavailable-values.ts';
+import { documentValue, type Mapping } from './mapping.ts';
 import type { SearchConfig } from './settings.ts';
 
 /** One operation of a bulk request. */
@@ -22,13 +22,14 @@ const idBytesMax = 512;
 
 /**
  * Returns the operation for a record, or undefined if it needs none. `part` counts the earlier records that a transform
- * has made of the same record. Throws a `DataError`.
+ * has made of the same record. `mapping` is that of the index, unless the schema is ignored. Throws a `DataError`.
  */
 export function actionOf(
   record: SinkRecord,
   part: number,
   config: SearchConfig,
   unavailable: UnavailableValues,
+  mapping: Mapping | undefined,
 ): Action | undefined {
   const { topic, partition, offset } = record.origin;
   const ignoresKey = config['key.ignore'] || config['topic.key.ignore'].includes(record.topic);
@@ -37,8 +38,7 @@ export function actionOf(
     if (onNull === 'fail') throw new DataError('the record is a tombstone: set behavior.on.null.values');
     if (onNull === 'ignore' || ignoresKey) return undefined;
   }
-  const pair = config['topic.index.map'].find((one) => one.split(':', 1)[0]?.trim() === record.topic);
-  const index = indexOf(pair?.split(':')[1]?.trim() ?? record.topic);
+  const index = indexOf(record, config);
   const id = ignoresKey ? `${topic}+${partition}+${offset}${part === 0 ? '' : `+${part}`}` : idOf(record.key);
   const isUpsert = config['write.method'] === 'upsert';
   // An equal version must be accepted, because the parts of a record have the same offset.
@@ -49,7 +49,10 @@ export function actionOf(
   const fields = documentOf(record.value);
   const isPartial = !ignoresKey && unavailable.find(fields) !== undefined;
   if (isPartial && !isUpsert) unavailable.refuse(fields, 'set write.method=upsert');
-  const document = jsonText(isPartial ? unavailable.without(fields) : fields);
+  const present = isPartial ? unavailable.without(fields) : fields;
+  const document = jsonText(
+    mapping && record.valueSchema ? documentValue(present, record.valueSchema, mapping) : present,
+  );
   const lines = isUpsert
     ? `{"update":${target}}\n{"doc":${document},"doc_as_upsert":true}\n`
     : `{"index":${target}}\n${document}\n`;
@@ -57,7 +60,9 @@ export function actionOf(
 }
 
 /** Refuses names that the server would read as a pattern, a list or an expression, or that are reserved for itself. */
-function indexOf(topic: string): string {
+export function indexOf(record: SinkRecord, config: SearchConfig): string {
+  const pair = config['topic.index.map'].find((one) => one.split(':', 1)[0]?.trim() === record.topic);
+  const topic = pair?.split(':')[1]?.trim() ?? record.topic;
   const index = topic.toLowerCase().replace(/^[-_+]+/, '');
   if (/^(?!\.)[^\\/*?"<>|\s,#:\p{C}]{1,255}$/u.test(index)) return index;
   throw new DataError(`the topic ${JSON.stringify(topic)} is not a valid index name: rename it with RegexRouter`);
@@ -76,23 +81,4 @@ function documentOf(value: unknown): Fields {
   const document = typeof text === 'string' ? parseJson(text, true) : text;
   if (isFields(document)) return document;
   throw mismatch('', 'an object', document);
-}
-
-const fieldTypes: Partial<Record<SchemaType, string>> = {
-  int8: 'byte',
-  int16: 'short',
-  int32: 'integer',
-  int64: 'long',
-  bytes: 'binary',
-};
-
-/** Returns the mapping of a schema. The server would take a `double` whose first value is 1 for an integer. */
-export function mappingOf({ type, name, items, fields = [] }: Schema): object | undefined {
-  if (name === logicalTypes.decimal) return { type: 'double' };
-  if (Object.values<string | undefined>(logicalTypes).includes(name)) return { type: 'date' };
-  if (type === 'string') return { type: 'text', fields: { keyword: { type: 'keyword', ignore_above: 256 } } };
-  if (type === 'array') return mappingOf(items as Schema);
-  if (type === 'map') return undefined;
-  if (type !== 'struct') return { type: fieldTypes[type] ?? type };
-  return { properties: Object.fromEntries(fields.map((field) => [field.name, mappingOf(field.schema)])) };
 }

@@ -6,6 +6,7 @@ import { bySchema, type Fields, getField, isFields, setField } from '../../data/
 /** The mapping of an index or of a field. */
 export interface Mapping {
   readonly type?: string;
+  readonly format?: string;
   readonly fields?: object;
   readonly properties?: Readonly<Record<string, Mapping | undefined>>;
 }
@@ -51,7 +52,7 @@ export function documentValue(value: unknown, schema: Schema, mapping: Mapping |
         setField(result, name, documentValue(getField(value, name), part, mapping?.properties?.[name]));
     return result;
   }
-  if (/long|integer|double|float/.test(mapping?.type ?? '')) return value;
+  if (/long|integer|double|float/.test(mapping?.type ?? '') || /^epoch_\w+$/.test(mapping?.format ?? '')) return value;
   const ns = nanosecondsOf(value, type);
   return typeof ns === 'string' ? ns : type.kind === 'date' ? isoText(ns, false) : `${isoText(ns)}Z`;
 }

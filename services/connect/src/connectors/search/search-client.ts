@@ -1,6 +1,7 @@
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import { basicAuthorization, HttpClient } from '../http/client.ts';
 import type { Action } from './documents.ts';
+import type { Mapping } from './mapping.ts';
 import { type SearchConfig, sslOf } from './settings.ts';
 
 interface Failure {
@@ -71,8 +72,8 @@ export class SearchClient {
     return [...(await this.bulk(actions.slice(0, half))), ...(await this.bulk(actions.slice(half)))];
   }
 
-  /** Creates the index, and sets its mapping unless it or its template has one. Returns why that failed. */
-  async prepare(index: string, mapping: object | undefined): Promise<string | undefined> {
+  /** Creates the index, and sets its mapping unless it or its template has one. `reason` says why that failed. */
+  async prepare(index: string, wanted: Mapping): Promise<{ mapping: Mapping; reason?: string }> {
     const name = encodeURIComponent(index);
     await this.#request('PUT', name, '{}', optional);
     let response = await this.#request(
@@ -81,10 +82,12 @@ export class SearchClient {
       undefined,
       optional,
     );
-    if (response.status === 200 && Object.keys(response.body).length === 0) {
-      response = await this.#request('PUT', `${name}/_mapping`, JSON.stringify(mapping), optional);
+    const [found] = Object.values(response.body) as { mappings?: Mapping }[];
+    if (response.status === 200 && found === undefined) {
+      response = await this.#request('PUT', `${name}/_mapping`, JSON.stringify(wanted), optional);
     }
-    return response.status === 200 ? undefined : reasonOf({ ...response.body, status: response.status });
+    if (response.status === 200) return { mapping: found?.mappings ?? wanted };
+    return { mapping: wanted, reason: reasonOf({ ...response.body, status: response.status }) };
   }
 
   /** Returns the `_meta` of the mapping, or undefined if the index is missing, forbidden, or an alias of several. */

@@ -8,8 +8,9 @@ import {
 import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
 import { UnavailableValues } from '../unavailable-values.ts';
-import { type Action, actionOf, mappingOf } from './documents.ts';
+import { type Action, actionOf, indexOf } from './documents.ts';
 import { IndexOrigins, indexesMax } from './index-origins.ts';
+import { type Mapping, mappingOf } from './mapping.ts';
 import { type Refusal, SearchClient } from './search-client.ts';
 import { type SearchConfig, searchSettings } from './settings.ts';
 
@@ -37,7 +38,8 @@ class SearchTask implements SinkTask {
   readonly isRepeatable = true;
   readonly #context: SinkContext<SearchConfig>;
   readonly #client: SearchClient;
-  readonly #prepared = new Set<string>();
+  /** The mappings of the indexes, by topic. */
+  readonly #mappings = new Map<string, Mapping>();
   readonly #unavailable: UnavailableValues;
   readonly #origins: IndexOrigins | undefined;
   #outdated = 0;
@@ -63,14 +65,16 @@ class SearchTask implements SinkTask {
     for (const [index, record] of records.entries()) {
       part = records[index - 1]?.origin === record.origin ? part + 1 : 0;
       try {
-        const action = actionOf(record, part, this.#context.config, this.#unavailable);
+        const mapping = this.#usesSchema(record)
+          ? (this.#mappings.get(record.topic) ?? (await this.#prepareIndex(record)))
+          : undefined;
+        const action = actionOf(record, part, this.#context.config, this.#unavailable, mapping);
         if (action !== undefined) actions.push(action);
       } catch (error) {
         if (!(error instanceof DataError)) throw error;
         invalid.set(record, error);
       }
     }
-    await this.#prepareIndexes(actions);
     await this.#origins?.check(actions, false);
     const refusals = await this.#client.bulk(actions);
     await this.#origins?.check(actions, true);
@@ -83,16 +87,24 @@ class SearchTask implements SinkTask {
     this.#client.close();
   }
 
-  async #prepareIndexes(actions: readonly Action[]): Promise<void> {
+  #usesSchema({ topic, value, valueSchema }: SinkRecord): boolean {
+    const { config } = this.#context;
+    return (
+      value !== null &&
+      valueSchema?.type === 'struct' &&
+      !config['schema.ignore'] &&
+      !config['topic.schema.ignore'].includes(topic)
+    );
+  }
+
+  async #prepareIndex(record: SinkRecord): Promise<Mapping> {
     const { config, log } = this.#context;
-    for (const { index, record } of actions) {
-      if (record.valueSchema?.type !== 'struct' || this.#prepared.has(index)) continue;
-      if (config['schema.ignore'] || config['topic.schema.ignore'].includes(record.topic)) continue;
-      const reason = await this.#client.prepare(index, mappingOf(record.valueSchema));
-      if (reason !== undefined) log.warn({ index, reason }, 'the mapping was not set, so the server infers it');
-      if (this.#prepared.size === indexesMax) this.#prepared.clear();
-      this.#prepared.add(index);
-    }
+    const index = indexOf(record, config);
+    const { mapping, reason } = await this.#client.prepare(index, mappingOf(record.valueSchema!) ?? {});
+    if (reason !== undefined) log.warn({ index, reason }, 'the mapping was not set, so the server infers it');
+    if (this.#mappings.size === indexesMax) this.#mappings.clear();
+    this.#mappings.set(record.topic, mapping);
+    return mapping;
   }
 
   #report({ action: { index, record }, kind, reason }: Refusal): void {

@@ -85,6 +85,9 @@ export interface TableColumn {
 /** A row refers to a row that is missing, or another row refers to a deleted one. */
 export class ForeignKeyError extends DataError {}
 
+/** An upsert conflicts with a row that has another key. */
+export class OtherKeyError extends DataError {}
+
 /** A column that must have a value has none. */
 export class NullError extends DataError {
   readonly column: string | undefined;
@@ -133,6 +136,7 @@ export interface Dialect {
   readonly values: string;
   /** Turns off the checks of foreign keys for the session. */
   readonly ignoreForeignKeys: string;
+  readonly hasNegativeZero: boolean;
   readonly begin: string;
   /** The clause that locks the selected rows. */
   readonly forUpdate: string;

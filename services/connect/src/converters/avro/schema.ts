@@ -103,6 +103,8 @@ function baseOf(schema: Schema, scope: Scope, branch: string | undefined): Field
   const symbols = enumSymbols(avroNames.enum, schema)?.map(([symbol]) => symbol);
   // As a string, an enum could collide with another branch.
   if (type === 'string' && symbols && (scope.options['enhanced.avro.schema.support'] || branch !== undefined)) {
+    // No registry checks the schema of a file.
+    if (scope.options.isForFiles) for (const symbol of symbols) identifier(symbol, {});
     return named('enum', parameters[avroNames.enum] ?? name, symbols, scope, () => ({ symbols }));
   }
   const decimal = name === logicalTypes.decimal && {

@@ -7,13 +7,14 @@ import { quoted } from './common.ts';
 export interface Flavor {
   /** A collation that tells all texts apart, also by their trailing spaces. MySQL has one since 8.0.17. */
   readonly exactCollation?: string | undefined;
-  readonly scaleMax: number;
+  readonly isMariaDb: boolean;
 }
 
 export const quote = (name: string): string => quoted(name, '`', name.length > 64);
 
 const text = 'LONGTEXT CHARACTER SET utf8mb4';
 const precisionMax = 65;
+const scaleMax = ({ isMariaDb }: Flavor): number => (isMariaDb ? 38 : 30);
 
 /** MySQL's JSON would round the numbers of a document, and reorder its names. */
 const typeNames: Readonly<Record<ValueKind, string>> = {
@@ -30,7 +31,7 @@ export function typeName({ kind, scale }: ValueType, isKey: boolean, flavor: Fla
   if (isKey && (name === text || name === 'JSON'))
     return `VARCHAR(255) COLLATE ${flavor.exactCollation ?? 'utf8mb4_bin'}`;
   if (isKey && kind === 'bytes') return 'VARBINARY(255)';
-  return scale === undefined ? name : `DECIMAL(${precisionMax},${Math.min(Math.max(scale, 0), flavor.scaleMax)})`;
+  return scale === undefined ? name : `DECIMAL(${precisionMax},${Math.min(Math.max(scale, 0), scaleMax(flavor))})`;
 }
 
 export const columnsSql = `
@@ -51,7 +52,7 @@ export function tableColumn(row: readonly unknown[], flavor: Flavor): TableColum
   const widerName = (wider: ValueType): string | undefined => {
     const { kind, scale = 0, precision = 0 } = wider;
     const isFloat = type.kind === 'float' || type.kind === 'double';
-    if (kind === 'decimal' && (isFloat || scale > flavor.scaleMax || precision > precisionMax)) return undefined;
+    if (kind === 'decimal' && (isFloat || scale > scaleMax(flavor) || precision > precisionMax)) return undefined;
     const result = type.kind === 'timestamptz' && kind === 'instant' ? 'TIMESTAMP(6)' : typeName(wider, false, flavor);
     // An index cannot have values of any length.
     if (kind === 'bits' || kind === 'zonedTime' || (key !== '' && result.startsWith('LONG'))) return undefined;

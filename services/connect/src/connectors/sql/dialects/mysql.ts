@@ -2,22 +2,22 @@ import type mysql from 'mysql2';
 import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
 import { loadDriver } from '../../driver.ts';
 import { connectTimeoutMs, type Login, tlsOptions } from '../../postgres/client.ts';
-import { type Database, type Dialect, ForeignKeyError, NullError, type Rows } from '../database.ts';
+import { type Database, type Dialect, ForeignKeyError, NullError, OtherKeyError, type Rows } from '../database.ts';
 import { batchesOf, timeText } from './common.ts';
 import { columnsSql, type Flavor, quote, resultColumn, tableColumn, typeName } from './mysql-types.ts';
 
-const dialect: Omit<Dialect, 'typeName'> = {
+const dialect: Omit<Dialect, 'typeName' | 'hasNegativeZero'> = {
   quote,
   fold: (name) => name,
   parameter: () => '?',
   onConflict(keys, columns, isExact) {
     // The conflict can also be one with another unique index, or with a key that only the collation finds equal. That
-    // row must not be overwritten, and the null makes the statement fail.
-    const guards = keys.map(({ name, isRequired, exact = String }) => {
-      const [old, given] = [quote(name), `VALUES(${quote(name)})`];
-      return `${old} = ${isExact && isRequired ? `IF(${exact(old)} = ${exact(given)}, ${old}, NULL)` : old}`;
-    });
-    return `ON DUPLICATE KEY UPDATE ${[...guards, ...columns.map(({ name }) => `${quote(name)} = VALUES(${quote(name)})`)]}`;
+    // row must not be overwritten, and an overflow is the only error that an expression can raise for any type.
+    const same = keys.map(({ name, exact = String }) => `${exact(quote(name))} <=> ${exact(`VALUES(${quote(name)})`)}`);
+    const first = quote(keys[0]!.name);
+    const guard = isExact ? `IF(EXP(IF(${same.join(' AND ')}, 0, 1000)), ${first}, ${first})` : first;
+    const changes = columns.map(({ name }) => `${quote(name)} = VALUES(${quote(name)})`);
+    return `ON DUPLICATE KEY UPDATE ${[`${first} = ${guard}`, ...changes]}`;
   },
   values: 'VALUES',
   ignoreForeignKeys: 'SET foreign_key_checks = 0',
@@ -48,6 +48,7 @@ function failure(error: unknown): ConnectError {
   if (/^(?:HANDSHAKE|AUTH|PUBLIC_KEY|MYSQL_CLEAR)_/.test(code) || errno === exhaustedCounter)
     return new ConnectError(text);
   if (/^(?:$|08|40)/.test(sqlState) || transients.has(errno)) return new RetriableError(text);
+  if (sqlState === '22003' && message.includes("'exp(if(")) return new OtherKeyError(text);
   if (foreignKeys.includes(errno)) return new ForeignKeyError(text);
   if (nulls.includes(errno)) return new NullError(text, /'(.*)' /s.exec(message)?.[1]);
   return /^(?:2[23]|4[45])/.test(sqlState) || refusals.has(errno) ? new DataError(text) : new ConnectError(text);
@@ -76,7 +77,7 @@ async function connect(login: Login, allowPublicKeyRetrieval: boolean): Promise<
     const [rows] = await connection.promise().query(serverSql);
     const [version = '', offset = '', collation] = (rows as unknown as string[][])[0]!;
     await connection.promise().query(sessionSql);
-    const flavor = { exactCollation: collation, scaleMax: version.includes('MariaDB') ? 38 : 30 };
+    const flavor = { exactCollation: collation, isMariaDb: version.includes('MariaDB') };
     return { connection, flavor, timeZone: offset.replace(/^(?!-)/, '+') };
   } catch (error) {
     connection.destroy();
@@ -109,7 +110,11 @@ export async function openMysql(
     }
   };
   return {
-    dialect: { ...dialect, typeName: (type, isKey) => typeName(type, isKey, flavor) },
+    dialect: {
+      ...dialect,
+      hasNegativeZero: !flavor.isMariaDb,
+      typeName: (type, isKey) => typeName(type, isKey, flavor),
+    },
     timeZone,
     describe: (sql) =>
       promises.query(sql).then(

@@ -12,6 +12,7 @@ const dialect: Dialect = {
   fold: (name) => name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()),
   parameter: (number) => `$${number}`,
   typeName,
+  hasNegativeZero: true,
   values: 'OVERRIDING SYSTEM VALUE VALUES',
   ignoreForeignKeys: 'SET session_replication_role = replica',
   onConflict,

@@ -42,6 +42,7 @@ const dialect: Dialect = {
   fold: (name) => name,
   parameter: () => '?',
   typeName: ({ kind }) => typeNames[kind],
+  hasNegativeZero: false,
   values: 'VALUES',
   ignoreForeignKeys: 'PRAGMA foreign_keys = OFF',
   onConflict,

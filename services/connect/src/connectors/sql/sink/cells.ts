@@ -9,8 +9,6 @@ import { bitsOf, decimalOf, type Kind, nanosecondsOf, schemaOf, typeOf } from '.
 import { arrayAt, bufferOf, bySchema } from '../../../data/values.ts';
 import type { TableColumn, ValueType } from '../database.ts';
 
-export { placeholderTest } from '../../../data/placeholder.ts';
-
 export interface Cell {
   name: string;
   /** Undefined for a null without a schema. */

@@ -13,7 +13,7 @@ import { lossHandler } from '../../../data/loss.ts';
 import { TimeZone } from '../../../data/time-zone.ts';
 import { connectTimeoutMs } from '../../postgres/client.ts';
 import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
-import { type Database, ForeignKeyError, NullError } from '../database.ts';
+import { type Database, ForeignKeyError, NullError, OtherKeyError } from '../database.ts';
 import { OffsetsTable } from './offsets.ts';
 import { mismatchOf, type Row, rowMapper } from './rows.ts';
 import { type Config, settings, unified, validate } from './settings.ts';
@@ -218,11 +218,12 @@ function explained(row: Row, error: DataError): ConnectError {
     const message = `${error.message}; topics have no order among each other, so a copy needs foreign.key.checks=false`;
     return mismatchOf(row, message);
   }
-  if (!(error instanceof NullError) || error.column === undefined) return error;
-  if (row.keys.some(({ name }) => name === error.column))
+  if (error instanceof OtherKeyError)
     return new DataError(
-      `the record would overwrite a row of ${row.table.name} with another value in the column ${error.column}: ` +
-        'give that column a binary collation without padding, and check the other unique indexes',
+      `the record would overwrite a row of ${row.table.name} that differs in the column ` +
+        `${row.keys.map(({ name }) => name).join(' or ')}: give a text key a binary collation without padding, ` +
+        'and check the other unique indexes',
     );
+  if (!(error instanceof NullError) || error.column === undefined) return error;
   return row.cells.some(({ name }) => name === error.column) ? error : mismatchOf(row, error.message);
 }

@@ -118,6 +118,9 @@ export class Tables {
     if (cell.given === null || cell.isUnchanged) return undefined;
     const { config, onLoss } = this.#scope;
     const place = (): string => `the column ${column.name} (${column.declared}) of ${table}`;
+    // The two zeros are equal in SQL, so this is not a reason to stop.
+    if (Object.is(cell.given, -0) && !this.#database.dialect.hasNegativeZero)
+      this.#scope.warn(`${place()} has no negative zero, and receives 0`);
     try {
       cell.value = fit(cell.given, cell.encoding!, column.type, scope);
     } catch (error) {

@@ -86,13 +86,20 @@ const readings: Readonly<Record<Kind, (type: SqlType, scope: ReadScope) => Readi
   float: () => [{ type: 'float' }, numberOf],
   double: () => [{ type: 'double' }, numberOf],
   decimal: (type, { config }) => decimalReading(type, config['numeric.mapping']),
-  bytes: () => [{ type: 'bytes' }, (raw) => (raw instanceof Uint8Array ? raw : Buffer.from(String(raw)))],
+  bytes: () => [{ type: 'bytes' }, bytesOf],
   date: (_, scope) => temporalReading('date', 'days', scope),
   time: ({ isWide }, scope) => temporalReading('time', isWide ? 'microDuration' : 'microTime', scope),
   timestamp: (_, scope) => temporalReading('timestamp', 'microTimestamp', scope),
   timestamptz: (_, scope) => temporalReading('timestamp', 'zonedTimestamp', scope),
   string: () => text,
-  json: () => text,
+  json: (_, { onLoss }) => [
+    text[0],
+    (raw) => {
+      if (typeof raw !== 'string')
+        onLoss('a geometry keeps only its coordinates: use a query with ST_AsText and ST_SRID');
+      return text[1](raw);
+    },
+  ],
   uuid: () => text,
 };
 
@@ -141,7 +148,17 @@ function decimalReading(
   if (scale !== 0 && (mapping === 'best_fit_eager_double' || (mapping === 'best_fit' && isShort)))
     return [{ type: 'double' }, numberOf];
   if (scale === undefined) return [{ type: 'string' }, String];
-  return [logicalSchemas.decimal(scale), (raw) => withScale(Decimal.parse(String(raw)), scale)];
+  const read = (raw: unknown): unknown => {
+    if (raw === 'NaN') throw new DataError('a Decimal cannot be NaN: cast the column to text in a query');
+    return withScale(Decimal.parse(String(raw)), scale);
+  };
+  return [logicalSchemas.decimal(scale), read];
+}
+
+/** The driver parses MySQL's VECTOR into an array. */
+function bytesOf(raw: unknown): Uint8Array {
+  if (Array.isArray(raw)) return Buffer.from(Float32Array.from(raw).buffer);
+  return raw instanceof Uint8Array ? raw : Buffer.from(String(raw));
 }
 
 function booleanOf(raw: unknown): boolean {
