@@ -83,6 +83,42 @@ export const changes: readonly string[] = [
 /** The numbers of records after the snapshot and after all changes. */
 export const counts = { snapshot: 4, all: 24 } as const;
 
+/** Tables whose events pass through Debezium's routers, and the topics that they arrive in. */
+export const routed = {
+  setup: `CREATE SCHEMA routed; CREATE TABLE routed.shard1 (id int PRIMARY KEY);
+    ALTER TABLE routed.shard1 ADD "1st 값" boolean NOT NULL DEFAULT false;
+    CREATE TABLE routed.outbox (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload json, type text);
+    CREATE TABLE routed.expanded (LIKE routed.outbox INCLUDING ALL)`,
+  changes: `INSERT INTO routed.outbox VALUES (1, 'order', 'a', '{}', 'placed');
+    UPDATE routed.outbox SET type = 'x'; DELETE FROM routed.outbox;
+    INSERT INTO routed.outbox VALUES (2, 'order', 'b', NULL, NULL), (3, 'order', 'c',
+      '{"a": 1, "b": 3000000000, "c": 1.5, "d": null, "e": {"f": [true]}, "g": [{"h": "값"}, {"i": 2}]}', 'paid');
+    INSERT INTO routed.expanded SELECT * FROM routed.outbox; INSERT INTO routed.shard1 VALUES (1)`,
+  topics: ['order', 'shards'],
+  count: 6,
+  settings: (name: string): Record<string, string> => ({
+    'schema.include.list': 'routed',
+    'field.name.adjustment.mode': 'avro_unicode',
+    transforms: 'outbox,expanded,shards',
+    predicates: 'outbox,expanded',
+    ...Object.fromEntries(
+      ['outbox', 'expanded'].flatMap((table) => [
+        [`predicates.${table}.type`, 'org.apache.kafka.connect.transforms.predicates.TopicNameMatches'],
+        [`predicates.${table}.pattern`, `.*${table}`],
+        [`transforms.${table}.predicate`, table],
+        [`transforms.${table}.type`, 'io.debezium.transforms.outbox.EventRouter'],
+        [`transforms.${table}.route.topic.replacement`, `${name}.public.\${routedByValue}`],
+      ]),
+    ),
+    'transforms.expanded.table.expand.json.payload': 'true',
+    'transforms.expanded.route.tombstone.on.empty.payload': 'true',
+    'transforms.expanded.table.fields.additional.placement': 'type:header,type:envelope:kind',
+    'transforms.shards.type': 'io.debezium.transforms.ByLogicalTableRouter',
+    'transforms.shards.topic.regex': '(.*)routed.shard.',
+    'transforms.shards.topic.replacement': '$1public.shards',
+  }),
+};
+
 export const variants: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   defaults: {},
   texts: {

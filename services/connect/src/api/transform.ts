@@ -1,3 +1,4 @@
+import type { ClientLogger } from '@naru/client';
 import type { Configurable, PluginConfig, PluginSettings } from './plugin.ts';
 import type { ConnectRecord } from './record.ts';
 
@@ -9,8 +10,8 @@ export type Predicate = (record: ConnectRecord) => boolean;
 
 /** A transform with its settings, which follow the prefix `transforms.ALIAS.`. */
 export interface TransformPlugin<S extends PluginSettings = PluginSettings> extends Configurable<S> {
-  /** Creates the transform of one task. */
-  create(config: PluginConfig<S>): Transform;
+  /** Creates the transform of one task. The worker passes the log of that task. */
+  create(config: PluginConfig<S>, log?: ClientLogger): Transform;
 }
 
 /** A predicate with its settings, which follow the prefix `predicates.ALIAS.`. */

@@ -55,7 +55,7 @@ export async function createPipeline({ converters, transforms }: Plan, log?: Cli
   };
   const steps = transforms.map(({ name, plugin, config, predicate, negate }): TransformStage => {
     const selects = predicate?.plugin.create(predicate.config);
-    return { stage: 'TRANSFORMATION', plugin: name, transform: plugin.create(config), predicate: selects, negate };
+    return { stage: 'TRANSFORMATION', plugin: name, transform: plugin.create(config, log), predicate: selects, negate };
   });
   return new Pipeline(await create('key'), await create('value'), await create('header'), steps);
 }

@@ -26,11 +26,13 @@ export const ReplaceField = variants({
       doc: 'The fields to rename, as `old:new` pairs.',
       refuse: (pairs) => (pairs.every((pair) => /^[^:]*:[^:]+$/.test(pair)) ? undefined : 'each item must be old:new'),
     },
+    blacklist: { type: 'list', default: [], doc: 'The name of `exclude` before Kafka 4.0.' },
+    whitelist: { type: 'list', default: [], doc: 'The name of `include` before Kafka 4.0.' },
     ...defaultSetting,
   },
-  unsupported: { blacklist: "Kafka 4.0 removed it: use 'exclude'", whitelist: "Kafka 4.0 removed it: use 'include'" },
   create(config) {
-    const [exclude, include] = [new Set(config.exclude), new Set(config.include)];
+    const exclude = new Set([...config.exclude, ...config.blacklist]);
+    const include = new Set(config.include.length > 0 ? config.include : config.whitelist);
     const renames = new Map(config.renames.map((pair) => pair.split(':') as [string, string]));
     const rename = (name: string): string | undefined =>
       exclude.has(name) || (include.size > 0 && !include.has(name)) ? undefined : (renames.get(name) ?? name);

@@ -49,7 +49,7 @@ const settings = {
 export const ExtractNewRecordState = transform({
   config: settings,
   unsupported: { 'drop.fields.header.name': 'fields cannot be dropped by a header: use ReplaceField' },
-  create(config) {
+  create(config, log) {
     const { onDelete, keepsTombstones } = modeOf(config);
     const fields = config['add.fields'].map((item) => new Metadata(item, config['add.fields.prefix']));
     const headers = config['add.headers'].map((item) => new Metadata(item, config['add.headers.prefix']));
@@ -63,7 +63,8 @@ export const ExtractNewRecordState = transform({
         return keepsTombstones ? { ...record, headers: [...record.headers, ...tombstoneHeaders] } : null;
       if (!isEvent(event, valueSchema)) return record;
       const isDelete = getField(event, 'after') === null;
-      // An event without any row is a truncation.
+      if (event.op === 't')
+        log?.warn({ topic: record.topic }, 'a truncate event is dropped, so copies keep their rows');
       if (isDelete && (onDelete === 'drop' || getField(event, 'before') === null)) return null;
       const side = isDelete ? 'before' : 'after';
       const row = requireFields(event[side], undefined);
@@ -90,7 +91,7 @@ function modeOf(config: Config): { readonly onDelete: string; readonly keepsTomb
 }
 
 /** Debezium recognizes events only by the name of their schema. Here, plain JSON is recognized by its fields. */
-function isEvent(value: unknown, schema: Schema | undefined): value is Fields {
+export function isEvent(value: unknown, schema: Schema | undefined): value is Fields {
   if (!isFields(value)) return false;
   if (schema !== undefined) return schema.name?.endsWith('.Envelope') === true;
   return typeof value.op === 'string' && isFields(value.source) && ('after' in value || 'before' in value);

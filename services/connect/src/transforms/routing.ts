@@ -6,12 +6,18 @@ import { javaPattern, javaReplacer } from '../data/java-regex.ts';
 import { problemOf } from '../data/values.ts';
 import { notEmpty } from './parts.ts';
 
-const patternSetting = {
+export const patternSetting = {
   type: 'string',
   required: true,
   doc: "A regular expression in Java's syntax that must match the whole name of the topic.",
   refuse: (pattern: string) => notEmpty(pattern) ?? problemOf(() => javaPattern(pattern)),
 } as const;
+
+/** Validates the setting whose name is the prefix and `replacement`. */
+export function replacementProblem(prefix: string, regex: string, replacement: string): Record<string, string> {
+  const problem = problemOf(() => javaReplacer(javaPattern(regex), replacement));
+  return problem === undefined ? {} : { [`${prefix}replacement`]: problem };
+}
 
 /** Kafka's `RegexRouter`. */
 export const RegexRouter = transform({
@@ -19,10 +25,7 @@ export const RegexRouter = transform({
     regex: patternSetting,
     replacement: { type: 'string', required: true, doc: 'The new topic, in which `$1` stands for the first group.' },
   },
-  validate({ regex, replacement }) {
-    const problem = problemOf(() => javaReplacer(javaPattern(regex), replacement));
-    return problem === undefined ? {} : { replacement: problem };
-  },
+  validate: ({ regex, replacement }) => replacementProblem('', regex, replacement),
   create({ regex, replacement }) {
     const pattern = javaPattern(regex);
     const replace = javaReplacer(pattern, replacement);

@@ -2,6 +2,7 @@ import { DataError } from '../api/errors.ts';
 import { type DateFormat, javaDateFormat } from '../data/java-date-format.ts';
 import { dayMs } from '../data/physical.ts';
 import { logicalSchemas, type Schema } from '../data/schema.ts';
+import { nanosecondsOf, typeOf } from '../data/types.ts';
 import { int64, kindOf, problemOf } from '../data/values.ts';
 import { defaultSetting, editFields, type Replacement, replaceWhole, variants } from './parts.ts';
 
@@ -31,7 +32,7 @@ export const TimestampConverter = variants({
       type: 'string',
       default: 'milliseconds',
       oneOf: ['seconds', 'milliseconds', 'microseconds', 'nanoseconds'],
-      doc: 'The unit in which numbers are read and written. Fractions of a millisecond are discarded.',
+      doc: 'The unit in which numbers without a logical type are read and written. Fractions of a millisecond are discarded.',
     },
     ...defaultSetting,
   },
@@ -78,7 +79,19 @@ function unixTime(date: Date, unit: bigint): number | bigint {
   return int64(time);
 }
 
-function dateOf(value: unknown, schema: Schema | undefined, format: DateFormat | undefined, unit: bigint): Date {
+/** Reads a time. The logical types of change capture have their own unit, and `unit` is that of other numbers. */
+export function dateOf(
+  value: unknown,
+  schema: Schema | undefined,
+  format?: DateFormat,
+  unit: bigint = nanosecondsIn.milliseconds,
+): Date {
+  const type = schema && !(value instanceof Date) ? typeOf(schema) : undefined;
+  if (type && (type.unit !== undefined || (type.kind === 'instant' && format === undefined))) {
+    const nanoseconds = nanosecondsOf(value, type);
+    if (typeof nanoseconds === 'string') throw new DataError(`the time ${nanoseconds} cannot be converted`);
+    return dateOf(nanoseconds, undefined, undefined, 1n);
+  }
   if (typeof value === 'string') {
     if (format === undefined) throw new DataError("the timestamp is a string: set 'format' to its pattern");
     return format.parse(value);
