@@ -12,6 +12,7 @@ import { aimsOf, type Figure, formatTable, type Run } from './report.ts';
 import { benchAccess } from './workloads/access.ts';
 import { benchAuthentication } from './workloads/authentication.ts';
 import { benchCapture } from './workloads/capture.ts';
+import { benchCaptureMemory } from './workloads/capture-memory.ts';
 import { benchConnect } from './workloads/connect.ts';
 import { benchConsole } from './workloads/console.ts';
 import { benchConsoleCost } from './workloads/console-cost.ts';
@@ -115,6 +116,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   connect: () => benchConnect(scale),
   capture: () => benchCapture(scale),
   verify: () => benchVerify(scale),
+  'capture-memory': () => benchCaptureMemory(scale),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
   'node-clients': benchNodeClients,

@@ -3,12 +3,14 @@ import type { SourceContext } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
 import { type Definition, fullName, type Named, readDefinitions } from './catalog.ts';
 import { connect } from './client.ts';
+import { readDefaults } from './defaults.ts';
 import { type Config, loginOf, nameFilter, settings } from './settings.ts';
 
 /** What the snapshot and the stream of one task share. */
 export interface Capture extends SourceContext<Config> {
   /** The major version of the server. */
   readonly version: number;
+  readonly moneyScale: number;
   readonly heartbeatMs: number;
   /** Runs short queries on the session for the catalog, one caller at a time. */
   withCatalog<T>(work: (client: pg.Client) => Promise<T>): Promise<T>;
@@ -18,12 +20,15 @@ export interface Capture extends SourceContext<Config> {
   isIncluded(table: Named, column: string): boolean;
   /** Returns the current definition of a table, unless it has been dropped. */
   definitionOf(id: number): Promise<Definition | undefined>;
+  /** A commit is in the log before other sessions see it. Returns false if that takes too long. */
+  untilVisible(xid: number | null): Promise<boolean>;
   /** Warns of a lasting condition, which is found again and again. */
   warnOnce(message: string): void;
 }
 
 /** The slot is queried regularly, so this limit also detects a server that has disappeared without a reset. */
 const queryTimeoutMs = 60_000;
+const visibleMsMax = 10_000;
 const warningsMax = 10_000;
 
 /** Without `row_security`, a policy that hides rows is an error. A missing publication is only a warning. */
@@ -37,7 +42,7 @@ export const isRefusal = (error: unknown): error is pg.DatabaseError =>
   (error as pg.DatabaseError).severity !== undefined && !/^(?:08|57P)/.test((error as pg.DatabaseError).code ?? '');
 
 export async function openCapture(context: SourceContext<Config>): Promise<Capture> {
-  const { config, signal, log } = context;
+  const { config, signal, log, clock } = context;
   const catalog = await connect(loginOf(config), signal, { query_timeout: queryTimeoutMs });
   const version = Number.parseInt((await catalog.query('SHOW server_version')).rows[0].server_version, 10);
   if (version < 13) throw new ConnectError('change capture needs PostgreSQL 13 or later');
@@ -46,6 +51,7 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
   const hasTable = nameFilter(config['table.include.list'], config['table.exclude.list']);
   const hasColumn = nameFilter(config['column.include.list'], config['column.exclude.list']);
   const warnings = new Set<string>();
+  let last = { xid: null as number | null, isVisible: true };
   let turn: Promise<unknown> = Promise.resolve();
   const withCatalog: Capture['withCatalog'] = (work) => {
     const result = turn.then(() => work(catalog));
@@ -55,6 +61,7 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
   return {
     ...context,
     version,
+    moneyScale: (await readDefaults(catalog)).moneyScale,
     heartbeatMs: config['heartbeat.interval.ms'] || settings['heartbeat.interval.ms'].default,
     withCatalog,
     async connect(options) {
@@ -66,6 +73,15 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
     isIncluded: (table, column) => hasColumn(`${fullName(table)}.${column}`),
     definitionOf: async (id) =>
       (await withCatalog((client) => readDefinitions(client, [id], config['publication.name'])))[0],
+    async untilVisible(xid) {
+      const sql = "SELECT FROM pg_locks WHERE transactionid = $1 AND mode = 'ExclusiveLock'";
+      for (const deadlineMs = clock.monotonicMs() + visibleMsMax; xid !== last.xid; ) {
+        const isVisible = (await withCatalog((client) => client.query(sql, [xid]))).rowCount === 0;
+        if (isVisible || clock.monotonicMs() > deadlineMs) last = { xid, isVisible };
+        else await clock.sleep(10);
+      }
+      return last.isVisible;
+    },
     warnOnce(message) {
       if (!warnings.has(message)) log.warn({}, message);
       if (warnings.size >= warningsMax) warnings.clear();

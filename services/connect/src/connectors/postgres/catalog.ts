@@ -51,6 +51,8 @@ export interface Definition extends Relation {
   readonly keyXid: string | null;
   /** The file of the table or of each partition, by their ids. A rewrite and a truncate replace it. */
   readonly files: Readonly<Record<string, string>>;
+  /** The transaction that altered all of these last, if it was the same one. */
+  readonly filesXid: string | null;
   /** Changes when the table leaves and joins the publication, or when the published operations change. */
   readonly membership: string | null;
 }
@@ -104,8 +106,8 @@ const columnsSql = `
     attgenerated <> '' AS "isGenerated", ${isIdentity} AS "isIdentity",
     array_position(${indexedColumns('k')}, attnum) AS "keyIndex",
     array_position(${indexedColumns('o')}, attnum) AS "orderIndex",
-    has_schema_privilege(n.oid, 'USAGE') AND has_column_privilege(c.oid, attnum, 'SELECT')
-      AND NOT row_security_active(c.oid) AS "isReadable",
+    (has_schema_privilege(n.oid, 'USAGE') AND has_column_privilege(c.oid, attnum, 'SELECT')
+      AND NOT row_security_active(c.oid)) IS NOT FALSE AS "isReadable",
     (SELECT coalesce(string_agg(quote_literal(enumlabel) || ',', '' ORDER BY e.oid), '') FROM pg_type t
       JOIN pg_enum e ON enumtypid IN (t.oid, typelem, typbasetype) WHERE t.oid = atttypid) AS labels,
     (SELECT min(array_to_string(attmissingval, '')) FROM pg_attribute
@@ -116,6 +118,8 @@ const columnsSql = `
 const definitionsSql = `
   SELECT c.oid AS id, nspname AS schema, relname AS name, relreplident AS identity, relnatts AS "lastNumber",
     relkind = 'p' AS "isPartitioned", k.indimmediate IS FALSE AS "isKeyDeferrable", parts.files,
+    (SELECT min(xmin::text) FROM pg_class WHERE oid = ANY (parts.ids) AND relkind = 'r'
+      HAVING count(DISTINCT xmin::text) = 1) AS "filesXid",
     (SELECT xmin FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p') AS "keyXid",
     (SELECT coalesce(json_agg(x ORDER BY number), '[]') FROM (${columnsSql}) x) AS columns,
     (SELECT concat(b.oid, pubinsert, pubupdate, pubdelete, (SELECT min(oid) FROM pg_publication_rel

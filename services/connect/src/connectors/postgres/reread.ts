@@ -5,7 +5,6 @@ import { positionOf, type Versions } from './keys.ts';
 import type { Tuple } from './pgoutput.ts';
 import type { TableState } from './table-state.ts';
 
-const visibleMsMax = 30_000;
 const asText = { getTypeParser: () => String };
 
 /**
@@ -19,7 +18,6 @@ export class RowReader {
   readonly #key: readonly number[];
   /** The current name of each column of the tuples, unless it has been dropped or has another type. */
   readonly #names = new Map<number, string>();
-  #visibleXid: number | null = null;
   #failure: string | undefined;
 
   constructor(capture: Capture, versions: Versions, state: TableState, key: readonly number[]) {
@@ -36,9 +34,9 @@ export class RowReader {
 
   /**
    * Returns the tuple with the current values at the given positions, or null if a later change has removed its key.
-   * If the row cannot be read, the table becomes outdated and the result is undefined.
+   * The result is also null if the row cannot be read, which makes the table outdated.
    */
-  async read(tuple: Tuple, positions: readonly number[], xid: number | null): Promise<Tuple | null | undefined> {
+  async read(tuple: Tuple, positions: readonly number[], xid: number | null): Promise<Tuple | null> {
     const result = await this.#select(tuple, positions, xid).catch((error) => {
       if (isRefusal(error)) return error.message;
       throw error;
@@ -48,7 +46,7 @@ export class RowReader {
     if (result !== this.#failure || snapshot === 'done' || after !== null)
       this.#state.outdate(`a value that a change lacks cannot be read (${result})`);
     this.#failure = result;
-    return undefined;
+    return null;
   }
 
   /** A string is the reason for a failure. */
@@ -57,7 +55,7 @@ export class RowReader {
     const names = this.#names;
     if (current === undefined || this.#key.length === 0 || [...positions, ...this.#key].some((at) => !names.has(at)))
       return 'the table has been altered since';
-    if (!(await this.#untilVisible(xid))) return 'its transaction still waits for a synchronous standby';
+    if (!(await this.#capture.untilVisible(xid))) return 'its transaction still waits for a synchronous standby';
     const types = positions.map((at) => `pg_typeof(${names.get(at)})::oid = ${relation.columns[at]?.type}`);
     const key = this.#key.map((at, i) => `${names.get(at)} = $${i + 1}`);
     const text = `SELECT ${positions.map((at) => names.get(at))}, ${types.join(' AND ')} FROM ${sqlName(current)}
@@ -67,17 +65,5 @@ export class RowReader {
     if (row === undefined) return null;
     if (row.at(-1) !== 't') return 'the table has been altered since';
     return tuple.map((value, at) => (positions.includes(at) ? row[positions.indexOf(at)] : value));
-  }
-
-  /** A commit is in the log before other sessions see it. The transaction holds the lock of its id until then. */
-  async #untilVisible(xid: number | null): Promise<boolean> {
-    const { clock, withCatalog } = this.#capture;
-    const sql = "SELECT FROM pg_locks WHERE transactionid = $1 AND mode = 'ExclusiveLock'";
-    for (const deadlineMs = clock.monotonicMs() + visibleMsMax; xid !== this.#visibleXid; ) {
-      if ((await withCatalog((client) => client.query(sql, [xid]))).rowCount === 0) this.#visibleXid = xid;
-      else if (clock.monotonicMs() > deadlineMs) return false;
-      else await clock.sleep(10);
-    }
-    return true;
   }
 }

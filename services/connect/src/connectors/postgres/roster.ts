@@ -102,18 +102,18 @@ export class Roster {
   }
 
   #compare(state: TableState, table: SurveyedTable, lsn: number, attached: readonly number[]): void {
-    const { layout: old, isTruncated = false } = state.memory;
+    const { layout: old, truncateXid } = state.memory;
     const layout = layoutOf(this.#capture, table, old);
     state.surveyed = table;
     state.noteColumns(table.columns);
     if (state.snapshot === 'outdated' && this.#capture.config['snapshot.on.schema.change'])
       state.setSnapshot('requested');
     if (isDeepStrictEqual(old, layout)) return;
-    state.remember({ layout, lsn, isTruncated: false });
+    state.remember({ layout, lsn });
     if (old === undefined) return;
     const hasNewRows = attached.some((id) => id in layout.files && !(id in old.files));
     const outdated = hasNewRows ? 'a partition was attached' : whyOutdated(old, layout, table.definition);
-    const remains = whyRowsRemain(old, layout, isTruncated);
+    const remains = whyRowsRemain(old, layout, truncateXid === table.definition.filesXid);
     if (outdated !== undefined) state.outdate(outdated);
     if (remains !== undefined) state.warnOfRemains(remains);
     if (!isDeepStrictEqual(old.order, layout.order)) state.setSnapshot(state.snapshot);

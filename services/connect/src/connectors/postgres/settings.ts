@@ -185,7 +185,7 @@ export const settings = {
     type: 'string',
     default: 'needed',
     oneOf: ['needed', 'always', 'never'],
-    doc: 'When such a value is read from the table. It is needed if the key is new or the type has no placeholder.',
+    doc: 'When such a value is read from the table. It is needed after a change of the key, and before a snapshot.',
   },
   'heartbeat.interval.ms': {
     type: 'int',

@@ -96,13 +96,17 @@ export class Snapshot {
   }
 
   /** A table that was published while it was empty has as many rows as its events have left, and needs no snapshot. */
-  async #isStreamed({ snapshot, streamedRows }: TableState, { definition, filter }: SurveyedTable): Promise<boolean> {
+  async #isStreamed(state: TableState, { definition, filter }: SurveyedTable): Promise<boolean> {
+    const { streamedRows } = state;
+    if (state.after !== null || streamedRows <= 0) return false;
+    const rows = `SELECT FROM ${sqlName(definition)} WHERE ${filter} LIMIT ${streamedRows + 1}`;
+    const count = Number((await this.#client.query(`SELECT count(*) FROM (${rows}) t`)).rows[0].count);
+    if (count < streamedRows) state.warnOfRemains('it has fewer rows than its events have left');
     const isAsCreated =
+      !state.hadOtherColumns &&
       definition.columns.length === definition.lastNumber &&
       Object.entries(definition.files).every(([id, file]) => file === id || file === '0');
-    if (snapshot !== 'new' || !isAsCreated || !(streamedRows > 0)) return false;
-    const rows = `SELECT FROM ${sqlName(definition)} WHERE ${filter} LIMIT ${streamedRows + 1}`;
-    return Number((await this.#client.query(`SELECT count(*) FROM (${rows}) t`)).rows[0].count) === streamedRows;
+    return state.snapshot === 'new' && isAsCreated && count === streamedRows;
   }
 
   /** Returns whether the table is complete. One without a key has no place to continue from, and is read whole. */

@@ -110,6 +110,7 @@ export class ChangeStream {
     if (relation === undefined) throw new ConnectError('the server sent a change without its table');
     const state = this.#roster.observe(relation, this.#position.lsn);
     const xid = this.#transaction?.xid ?? null;
+    if (state) await capture.untilVisible(xid);
     const current = state && (await capture.definitionOf(id));
     this.#tables.set(id, state ? await describeTable(capture, state, { relation, xid, current }) : null);
   }

@@ -18,8 +18,8 @@ interface Memory {
   readonly layout?: Layout | undefined;
   /** The position from which the layout applies. */
   readonly lsn: number;
-  /** Whether the log has had a truncate since then. */
-  readonly isTruncated?: boolean;
+  /** The transaction of the last truncate in the log. */
+  readonly truncateXid?: string;
   /** The columns of the last schema of values. */
   readonly fields?: readonly (readonly [name: string, isRequired: boolean])[];
 }
@@ -34,8 +34,10 @@ export class TableState {
   storedEpoch: unknown;
   surveyed: SurveyedTable | undefined;
   missedSurveys = 0;
-  /** The inserts minus the deletes that this task has read. NaN if their events may be outdated. */
+  /** The inserts minus the deletes that this task has read while the table waits for its snapshot. */
   streamedRows = 0;
+  /** Whether those events had other columns than the table has now. */
+  hadOtherColumns = false;
   readonly #capture: Capture;
   readonly #partition: SourceFields;
   readonly #epoch: number;
@@ -84,6 +86,7 @@ export class TableState {
   setSnapshot(snapshot: SnapshotState): void {
     this.snapshot = snapshot;
     this.after = null;
+    if (!this.isPending) this.streamedRows = 0;
     this.#changed.add(this);
   }
 
@@ -93,7 +96,7 @@ export class TableState {
 
   noteColumns(columns: readonly RelationColumn[]): void {
     const text = JSON.stringify(columns.map(({ name, type }) => [name, type]));
-    if (text !== this.#columnsText && this.streamedRows !== 0) this.streamedRows = Number.NaN;
+    this.hadOtherColumns ||= text !== this.#columnsText && this.streamedRows !== 0;
     this.#columnsText = text;
   }
 

@@ -1,6 +1,8 @@
-import type { SourceItem } from '../../api/connector.ts';
+import type { Awaitable, SourceItem } from '../../api/connector.ts';
 import { ConnectError, DataError } from '../../api/errors.ts';
 import type { Header } from '../../api/record.ts';
+import { lossHandler } from '../../data/loss.ts';
+import { placeholderOf } from '../../data/placeholder.ts';
 import type { Schema } from '../../data/schema.ts';
 import { type Fields, problemOf, setField } from '../../data/values.ts';
 import type { Capture } from './capture.ts';
@@ -11,7 +13,7 @@ import { adjusted } from './names.ts';
 import type { Change, Relation, Tuple } from './pgoutput.ts';
 import { RowReader } from './reread.ts';
 import type { TableState } from './table-state.ts';
-import { type CatalogType, type ColumnType, columnType, placeholderOf } from './types.ts';
+import { type CatalogType, type ColumnType, columnType } from './types.ts';
 
 interface Column extends ColumnType {
   readonly name: string;
@@ -19,7 +21,6 @@ interface Column extends ColumnType {
   /** The position in a tuple. */
   readonly index: number;
   readonly isIdentity: boolean;
-  readonly placeholder: unknown;
   readonly default?: unknown;
   isRequired: boolean;
 }
@@ -63,11 +64,11 @@ export class CapturedTable {
     const catalog = new Map(current?.columns.map((column) => [positionOf(versions, column), column]));
     const previous = state.memory.fields && new Map(state.memory.fields);
     const columns = relation.columns.map(({ name, isIdentity }, index): Column => {
-      const type = columnType(types[index] as CatalogType, config);
+      const onLoss = lossHandler(config['lossy.conversions'], capture.log, `the column ${state.name}.${name}`);
+      const type = columnType(types[index] as CatalogType, config, { moneyScale: capture.moneyScale, onLoss });
       const isRequired = unique.includes(index) || (catalog.get(index)?.isRequired ?? previous?.get(name) ?? false);
       const field = adjusted(name, config['field.name.adjustment.mode']);
-      const placeholder = placeholderOf(type.schema, config['unavailable.value.placeholder']);
-      return { ...type, name, field, index, isIdentity, isRequired, placeholder };
+      return { ...type, name, field, index, isIdentity, isRequired };
     });
     if (new Set(columns.map(({ field }) => field)).size < columns.length)
       throw new ConnectError(
@@ -100,16 +101,18 @@ export class CapturedTable {
   follow(change: Change, origin: Origin, isFirst: boolean, items: SourceItem[]): Promise<void> | undefined {
     const { op, after } = change;
     const isSkipped = (this.#capture.config['skipped.operations'] as readonly string[]).includes(op);
-    this.state.streamedRows += op === 'c' ? 1 : op === 'd' ? -1 : 0;
+    if (this.state.isPending) this.state.streamedRows += op === 'c' ? 1 : op === 'd' ? -1 : 0;
     if (op === 't') {
-      this.state.remember({ isTruncated: true });
+      this.state.remember({ truncateXid: String(origin.xid) });
+      this.state.streamedRows = 0;
       if (isSkipped || this.#capture.config.format === 'row')
         this.state.warnOfRemains('TRUNCATE has an event only with skipped.operations=none and format=debezium');
     }
     if (isSkipped) return undefined;
     const wasShared = this.#isKeyDeferrable && this.#leavesSharedKey(change, origin, isFirst);
-    if (wasShared || after?.includes(undefined)) return this.#complete(change, origin, wasShared, items);
-    this.append(change, origin, items);
+    const filled = after?.includes(undefined) ? this.#filled(change.before, after, origin) : after;
+    if (wasShared || filled instanceof Promise) return this.#complete(change, filled, origin, wasShared, items);
+    this.append(filled === after ? change : { ...change, after: filled }, origin, items);
     return undefined;
   }
 
@@ -135,35 +138,30 @@ export class CapturedTable {
     return from !== undefined && (this.#arrivals.keys?.has(from) ?? true);
   }
 
-  async #complete(change: Change, origin: Origin, wasShared: boolean, items: SourceItem[]): Promise<void> {
+  async #complete(
+    change: Change,
+    filled: Awaitable<Tuple | undefined>,
+    origin: Origin,
+    wasShared: boolean,
+    items: SourceItem[],
+  ): Promise<void> {
     const { before, lsn } = change;
-    this.append(
-      { ...change, after: change.after && (await this.#filled(before, change.after, origin)) },
-      origin,
-      items,
-    );
+    this.append({ ...change, after: await filled }, origin, items);
     if (!wasShared || before === undefined) return;
     const positions = [...this.#key, ...this.#columns].map(({ index }) => index);
     const after = await this.#reader.read(before, positions, origin.xid);
     if (after) this.append({ op: 'r', lsn, after }, origin, items);
   }
 
-  /** Fills in the unchanged large values for which the placeholder does not suffice. */
-  async #filled(before: Tuple | undefined, after: Tuple, { xid }: Origin): Promise<Tuple> {
+  /** Fills in unchanged large values. The placeholder suffices only if a copy already has the row under this key. */
+  #filled(before: Tuple | undefined, after: Tuple, { xid }: Origin): Awaitable<Tuple> {
     // The old row has the unchanged large values of the replica identity.
     const next = after.map((text, i) => (text === undefined ? (before?.[i] ?? text) : text));
     const mode = this.#capture.config['unavailable.value.reread'];
-    const needsAll = mode === 'always' || this.state.isPending || this.#changesKey(before, next);
-    const wanted = this.#columns.filter((one) => next[one.index] === undefined && (needsAll || !one.placeholder));
-    if (mode === 'never' || wanted.length === 0) return next;
-    const positions = wanted.map(({ index }) => index);
-    const row = await this.#reader.read(next, positions, xid);
-    if (row !== null) return row ?? next;
-    for (const { index, name, zero, isRequired } of wanted.filter(({ placeholder }) => placeholder === undefined)) {
-      next[index] = isRequired ? zero : null;
-      this.#capture.warnOnce(`${this.state.name}.${name} is empty in updates of rows deleted since; ${fullIdentity}`);
-    }
-    return next;
+    const isNeeded = this.state.isPending || this.#changesKey(before, next);
+    if (mode === 'never' || (mode === 'needed' && !isNeeded)) return next;
+    const positions = this.#columns.map(({ index }) => index).filter((index) => next[index] === undefined);
+    return positions.length === 0 ? next : this.#reader.read(next, positions, xid).then((row) => row ?? next);
   }
 
   #changesKey(before: Tuple | undefined, after: Tuple | undefined): boolean {
@@ -212,9 +210,11 @@ export class CapturedTable {
   #value(column: Column, text: Tuple[number], isOld: boolean): unknown {
     if (typeof text === 'string') return column.parse(text);
     if (text === undefined) {
-      if (column.placeholder !== undefined) return column.placeholder;
-      const fix = 'decimal.handling.mode=string gives decimals one, and column.exclude.list leaves the column out';
-      throw new DataError(`an unchanged large value cannot be read again, and its type has no placeholder; ${fix}`);
+      const placeholder = placeholderOf(column.schema, this.#capture.config['unavailable.value.placeholder']);
+      if (placeholder !== undefined) return placeholder;
+      throw new DataError(
+        'its type has no placeholder for an unchanged large value; set unavailable.value.reread=always',
+      );
     }
     if (!column.isRequired) return null;
     if (isOld && !column.isIdentity) return column.parse(column.zero);
