@@ -11,7 +11,7 @@ import { PostgresServer } from './postgres-server.ts';
 
 export interface TestDatabase extends AsyncDisposable {
   readonly sqlSettings: Record<string, string>;
-  /** Runs statements in a new session, and returns the rows of the last. SQLite takes one. Names are in double quotes. */
+  /** Runs statements in a new session, and returns the rows of the last. Names are in double quotes. */
   query<Row = Record<string, unknown>>(sql: string): Promise<Row[]>;
 }
 

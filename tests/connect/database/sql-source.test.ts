@@ -85,6 +85,12 @@ describe.for(products)('the polling source for $product', ({ product, start, typ
     expect((await values('priced', 3)).map((row) => Object.values(row).join())).toEqual(['2,1.5,?', '4,2,?', '5,3,?']);
   });
 
+  it('gives tables with Korean names topics of their own', async () => {
+    await run('CREATE TABLE "주문" AS SELECT 1 AS id', 'CREATE TABLE "고객" AS SELECT 2 AS id');
+    await poll('korean', { 'table.whitelist': '주문,고객', mode: 'incrementing', 'incrementing.column.name': 'id' });
+    expect([await ids('_uc8fc_ubb38', 1), await ids('_uace0_uac1d', 1)]).toEqual([[1], [2]]);
+  });
+
   it('names a table that does not exist', async () => {
     expect(await stage.failureOf(await poll('absent', { mode: 'bulk' }))).toContain(
       'names absent, which does not exist',

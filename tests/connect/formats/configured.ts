@@ -1,5 +1,5 @@
 import { ConfigError, defineConfig, type Settings } from '@naru/config';
-import type { Configurable, Converter, Predicate, Properties, Transform } from '@naru/connect';
+import type { Configurable, Converter, ConverterPlugin, Predicate, Properties, Transform } from '@naru/connect';
 import { builtInConverters } from '../../../services/connect/src/converters/built-in.ts';
 import { builtInPredicates, builtInTransforms } from '../../../services/connect/src/transforms/built-in.ts';
 
@@ -15,5 +15,5 @@ export async function configured<T extends Converter | Transform | Predicate = C
   const missing = Object.keys(plugin.config).find((key) => plugin.config[key]!.required && !(key in properties));
   const invalid = missing ?? Object.keys((plugin as Configurable).validate?.(config, properties) ?? {})[0];
   if (invalid !== undefined) throw new ConfigError(invalid, `'${invalid}' is missing or invalid`);
-  return (await plugin.create(config, part, properties)) as T;
+  return (await (plugin as ConverterPlugin).create(config, part, properties)) as T;
 }

@@ -54,6 +54,10 @@ const postgresSame = `
   BEGIN
     IF num_nulls(a, b) > 0 OR texts[1] = texts[2] THEN RETURN num_nulls(a, b) <> 1; END IF;
     IF wide = '' OR pg_typeof(a) = pg_typeof(b) AND wide !~ 'interval' AND pg_typeof(a)::text !~ 'numeric' THEN RETURN false; END IF;
+    IF pg_typeof(a)::text ~ 'real' THEN wide := replace(wide, 'numeric', 'real'); END IF;
+    IF pg_typeof(a)::text ~ 'double' AND pg_typeof(b)::text ~ 'real' THEN
+      RETURN bool_and((x IS NOT DISTINCT FROM y OR x = y::text::float8) IS TRUE) FROM unnest(ARRAY[a], ARRAY[b]) t(x, y);
+    END IF;
     IF pg_typeof(a)::text ~ 'money' THEN EXECUTE format('SELECT $1::%s::text', wide) INTO wide_text USING a; texts[1] := wide_text; END IF;
     IF pg_typeof(b)::text ~ 'money' THEN EXECUTE format('SELECT $1::%s::text', wide) INTO wide_text USING b; texts[2] := wide_text; END IF;
     IF pg_typeof(b)::text ~ 'boolean' THEN texts[2] := translate(texts[2], 'tf', '10'); END IF;
@@ -177,7 +181,7 @@ function mysqlVerdicts(
     // A float stands for all numbers that round to it. It has at most nine digits.
     const asFloats =
       /float/.test(type + targets[i]) &&
-      `CAST(a.v AS FLOAT) = CAST(b.v AS FLOAT) AND (${type.startsWith('float')} OR ${digits} <= 9)`;
+      `IF(ABS(a.v + 0e0) < 3.4028235e38, CAST(a.v AS FLOAT) = CAST(LEAST(b.v, 3.40282346e38) AS FLOAT), FALSE) AND (${type.startsWith('float')} OR ${digits} <= 9)`;
     const isSame =
       category === 'D' || (category === 'N' && type === targets[i])
         ? 'a.v <=> b.v'

@@ -56,6 +56,8 @@ function textOf(value: unknown, depth: number): string {
 
 /** Finds the numbers that a double may not hold. A match inside a string costs only time. */
 const longTokens = /(^|[\s:,[])(-?\d(?:[\d.]{15}|[\d.]{0,14}[eE][+-]?\d{3})[\d.eE+-]*)/g;
+/** A quick test for the same numbers. V8 matches the repeated class several times faster than one with a count. */
+const mayBeLong = new RegExp(`${'[\\d.]'.repeat(16)}|\\d[eE][+-]?\\d\\d\\d`);
 const stringsAndNumbers = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const numberLengthMax = 1_000;
 
@@ -73,6 +75,7 @@ export function parseJson(text: string, keepsDecimals = false): unknown {
     throw new DataError(`the text is not valid JSON${position}`);
   }
   if (text.length > 2 * depthMax) checkNesting(value, 0);
+  if (!mayBeLong.test(text)) return value;
   longTokens.lastIndex = 0;
   for (let match = longTokens.exec(text); match !== null; match = longTokens.exec(text)) {
     const number = Number(match[2]);

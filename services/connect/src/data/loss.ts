@@ -1,4 +1,4 @@
-import type { ClientLogger } from '@naru/client';
+import type { TaskContext } from '../api/connector.ts';
 import { DataError } from '../api/errors.ts';
 
 export const lossSetting = {
@@ -19,7 +19,7 @@ export type LossHandler = (problem: string) => void;
 const problemsMax = 10_000;
 
 /** Warns of each problem at every power of ten. `place` is for the warning, because callers add it to errors. */
-export function lossHandler(mode: LossMode, log: ClientLogger | undefined, place?: string): LossHandler {
+export function lossHandler(mode: LossMode, log: TaskContext<unknown>['log'] | undefined, place?: string): LossHandler {
   const counts = new Map<string, number>();
   return (problem) => {
     if (mode === 'allow') return;

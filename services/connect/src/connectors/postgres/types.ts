@@ -1,15 +1,13 @@
 // Debezium's representation of PostgreSQL's types.
 import { DataError } from '../../api/errors.ts';
 import { Decimal } from '../../data/decimal.ts';
-import { type LossHandler, lossHandler } from '../../data/loss.ts';
+import type { LossHandler } from '../../data/loss.ts';
 import { isoText, parseMoment } from '../../data/moment.ts';
 import { dayMs, unscaledBytes, withScale } from '../../data/physical.ts';
 import type { Schema, SchemaType } from '../../data/schema.ts';
 import { bitsMax, bitsOf, type LogicalId, logical, nanosecondsOf, schemaOf, temporalValue } from '../../data/types.ts';
 import type { Config } from './settings.ts';
 import { numericSize, parseArray, parseBytes, parseInt64, parseInterval, parseMoney } from './text.ts';
-
-export { placeholderOf } from '../../data/placeholder.ts';
 
 /** A type of the catalog. A domain is replaced with its base type. */
 export interface CatalogType {
@@ -51,11 +49,7 @@ const plainTypes = new Map<string, ColumnType>([
 ]);
 
 /** A type without a representation of its own is a string with PostgreSQL's text. */
-export function columnType(
-  type: CatalogType,
-  config: Config,
-  scope: ColumnScope = { moneyScale: 2, onLoss: lossHandler(config['lossy.conversions'], undefined) },
-): ColumnType {
+export function columnType(type: CatalogType, config: Config, scope: ColumnScope): ColumnType {
   const { name, modifier, element, labels } = type;
   const { onLoss } = scope;
   // The session prints money with two decimal places, whatever the currency has.

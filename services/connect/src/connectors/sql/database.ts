@@ -130,7 +130,7 @@ export interface Dialect {
   /** The placeholder of a parameter, counted from 1. */
   parameter(number: number): string;
   typeName(type: ValueType, isKey: boolean): string;
-  /** The clause that makes an INSERT replace the columns of an existing row. `isExact` refuses a row with another key. */
+  /** The clause that makes an INSERT update an existing row. `isExact` refuses a row with another key. */
   onConflict(keys: readonly TableColumn[], columns: readonly TableColumn[], isExact: boolean): string;
   /** The words before the rows of an INSERT. */
   readonly values: string;

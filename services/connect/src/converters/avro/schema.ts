@@ -25,7 +25,7 @@ export const avroSettings = {
 
 export type AvroOptions = PluginConfig<typeof avroSettings> &
   ConformOptions & {
-    /** Whether Debezium's types also have Avro's logical types. In a registry, they have those of Confluent's converter. */
+    /** Whether Debezium's types also have Avro's logical types, unlike in Confluent's converter. */
     readonly isForFiles?: boolean;
   };
 

@@ -37,7 +37,7 @@ const sessionSql = `SET time_zone = '+00:00', autocommit = 1,
   sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO')`;
 
 /** Refusals without an SQLSTATE of their own: unusable column names, too large rows, invalid values. */
-const refusals = new Set([1060, 1110, 1117, 1118, 1166, 1265, 1300, 1366, 1525, 3819, 3854, 3988]);
+const refusals = new Set([1060, 1110, 1117, 1118, 1166, 1265, 1300, 1366, 1525, 3819, 3854, 3988, 6136]);
 /** A full disk, a lack of memory or connections, a lock timeout, a read-only server, a killed query or connection. */
 const transients = new Set([1021, 1114, 1037, 1041, 1203, 1226, 1205, 1290, 1792, 1836, 1317, 1927, 4031]);
 const [exhaustedCounter, foreignKeys, nulls] = [167, [1216, 1217, 1451, 1452], [1048, 1364]];

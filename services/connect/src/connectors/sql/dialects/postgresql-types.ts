@@ -41,9 +41,9 @@ export function tableColumn(row: readonly string[], moneyScale: number): TableCo
   const brackets = isArray ? '[]' : '';
   const widen = (wider: ValueType): string => {
     const target = typeName(wider, isKey) + brackets;
-    // The direct cast of a float keeps only 15 digits.
-    const isRounded = wider.kind === 'decimal' && base.startsWith('float');
-    return `ALTER ${quoteName(name)} TYPE ${target}${isRounded ? ` USING ${quoteName(name)}::text::${target}` : ''}`;
+    // The direct cast of a float keeps only 15 digits, and an oid has none.
+    const needsText = wider.kind === 'decimal' && /^(?:float|oid)/.test(base);
+    return `ALTER ${quoteName(name)} TYPE ${target}${needsText ? ` USING ${quoteName(name)}::text::${target}` : ''}`;
   };
   return {
     ...{ name, declared, type, isKey, isRequired },

@@ -1,8 +1,8 @@
 import { DataError } from '../../../api/errors.ts';
 import { Decimal } from '../../../data/decimal.ts';
-import { exactDouble, shortestFloat, withScale } from '../../../data/physical.ts';
+import { exactDouble, isSameNumber, shortestFloat, withScale } from '../../../data/physical.ts';
 import type { ColumnType, ValueType } from '../database.ts';
-import type { Encoding } from './cells.ts';
+import { type Encoding, inferred } from './cells.ts';
 import { type Fit, Misfit, notA, type Scope, textOf } from './misfit.ts';
 
 const anyNumber = /^\s*[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d{1,4})?\s*$/i;
@@ -64,12 +64,15 @@ export const fitFloat: Fit = (given, encoding, column, scope) => {
   const number = typeof given === 'number' ? given : numberOf(given, encoding, scope);
   if (typeof number === 'string' || number instanceof Misfit) return number;
   const double = number instanceof Decimal ? exactDouble(number) : number;
-  if (double === undefined)
+  // Without a schema, 17 digits can be the text of a double. Other numbers must be read back as they are.
+  const isStrict = number instanceof Decimal && !(given instanceof Decimal && encoding === inferred(given));
+  if (double === undefined || (isStrict && !isSameNumber(Decimal.parse(String(double)), number)))
     return new Misfit('has too many digits', String(number), decimalFor(number as Decimal, encoding, column));
   const text = given === '-0' ? given : textOf(double);
   if (!Number.isFinite(double)) return text;
   const isSingle = column.kind === 'float';
-  if (isSingle && encoding.kind !== 'float' && Math.fround(double) !== double && shortestFloat(double) !== double)
+  const wasSingle = encoding.kind === 'float' || (encoding.kind === 'double' && Math.fround(double) === double);
+  if (isSingle && !wasSingle && shortestFloat(double) !== double)
     return new Misfit('has too many digits', text, { kind: 'double' });
   if (
     column.scale !== undefined &&

@@ -52,7 +52,7 @@ export class Tables {
     for (let sql = this.#place(table, columns, row, all); sql !== undefined; ) {
       const failure = await this.#database.run(sql).then(
         () => log.info({ sql }, 'changed a table'),
-        (error: unknown) => error,
+        (error: Error) => Object.assign(error, { message: `${error.message}, in ${sql}` }),
       );
       if (columns.length > 0 && failure === undefined) this.changes++;
       // The statement fails harmlessly if another task has just made the same change.

@@ -16,10 +16,6 @@ type Order = { timestamp?: string; incrementing?: string };
 const utc = new TimeZone();
 const halfYearMs = 183 * 86_400_000;
 
-export function topicOf(config: Config, table: TableName | undefined): string {
-  return config['topic.prefix'] + (table?.name.replace(/[^\w.-]/g, '_') ?? '');
-}
-
 /** Reads the new rows of one table, or of the query. */
 export class Poller {
   readonly #context: SourceContext<Config>;
@@ -59,9 +55,8 @@ export class Poller {
       (hasStart ? { timestamp: initial < 0 ? clock.wallMs() : initial, initial: true } : {});
   }
 
-  async *poll(): AsyncGenerator<SourceItem[]> {
+  async *poll(topic: string): AsyncGenerator<SourceItem[]> {
     const { config, errors } = this.#context;
-    const topic = topicOf(config, this.#table);
     const { order, zone } = await this.#order();
     const fields = Object.keys(order);
     const { sql, values } = await this.#statement(order, zone);

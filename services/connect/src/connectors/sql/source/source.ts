@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto';
 import { type SourceConnector, source } from '../../../api/connector.ts';
 import { ConnectError } from '../../../api/errors.ts';
+import { lossHandler } from '../../../data/loss.ts';
 import { nameFilter } from '../../postgres/settings.ts';
 import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
 import type { Database, TableName } from '../database.ts';
-import { Poller, topicOf } from './poller.ts';
+import { Poller } from './poller.ts';
 import { type Config, settings, validate } from './settings.ts';
 
 /** Polls the tables of PostgreSQL, MySQL or SQLite for new and changed rows. */
@@ -26,13 +27,17 @@ export const SqlSource: SourceConnector<typeof settings> = source({
     // The owner of a table does not depend on the other tables, so new tables need no coordination.
     const isOwn = ({ name }: TableName): boolean =>
       createHash('sha256').update(name).digest().readUInt32BE() % taskCount === task;
+    const warn = lossHandler('warn', context.log);
     const pollers = new Map<string | undefined, Poller>();
     try {
       for (; ; await context.clock.sleep(config['poll.interval.ms']))
-        for (const table of config.query ? [undefined] : (await selectedTables(database, config)).filter(isOwn)) {
+        for (const [topic, table] of config.query
+          ? [[config['topic.prefix'], undefined] as const]
+          : byTopic(await selectedTables(database, config), config, warn)) {
+          if (table !== undefined && !isOwn(table)) continue;
           const poller = pollers.get(table?.name) ?? new Poller(context, database, table);
           pollers.set(table?.name, poller);
-          yield* poller.poll();
+          yield* poller.poll(topic);
         }
     } finally {
       await database.close();
@@ -55,11 +60,27 @@ async function selectedTables(database: Database, config: Config): Promise<Table
     .filter((table) => wanted.length === 0 || wanted.some((text) => isNamed(table, text)))
     .filter((table) => !unwanted.some((text) => isNamed(table, text)) && matches(`${table.schema}.${table.name}`));
   if (tables.length === 0) throw new ConnectError('the database has no table that the settings select');
-  const topics = new Set<string>();
-  for (const table of tables) {
-    const topic = topicOf(config, table);
-    if (topics.has(topic)) throw new ConnectError(`several tables would share the topic ${topic}: select one of them`);
-    topics.add(topic);
-  }
   return tables;
+}
+
+/** A character that a topic cannot have becomes an underscore, with its code if tables would share a topic. */
+function byTopic(
+  tables: readonly TableName[],
+  config: Config,
+  warn: (message: string) => void,
+): Map<string, TableName> {
+  const topicOf = ({ name }: TableName, hasCodes = false): string =>
+    config['topic.prefix'] +
+    name.replace(/[^\w.-]/g, (unit) => (hasCodes ? `_u${unit.charCodeAt(0).toString(16).padStart(4, '0')}` : '_'));
+  const plain = tables.map((table) => topicOf(table));
+  const topics = new Map<string, TableName>();
+  for (const table of tables) {
+    const usual = topicOf(table);
+    const topic = topicOf(table, plain.indexOf(usual) !== plain.lastIndexOf(usual));
+    if (topics.has(topic)) throw new ConnectError(`several tables would share the topic ${topic}: select one of them`);
+    if (topic !== usual)
+      warn(`the table ${table.name} has the topic ${topic}, because several tables would share ${usual}`);
+    topics.set(topic, table);
+  }
+  return topics;
 }

@@ -2,7 +2,7 @@ import { DataError } from '../../../api/errors.ts';
 import { Decimal } from '../../../data/decimal.ts';
 import { jsonText } from '../../../data/json.ts';
 import type { LossHandler } from '../../../data/loss.ts';
-import { hasZone, isoText, parseClock } from '../../../data/moment.ts';
+import { hasZone, isoText, parseClock, parseMoment } from '../../../data/moment.ts';
 import { withScale } from '../../../data/physical.ts';
 import { logicalSchemas, type Schema } from '../../../data/schema.ts';
 import type { TimeZone } from '../../../data/time-zone.ts';
@@ -40,9 +40,15 @@ const schemasMax = 100;
 
 /** A value outside of its column's type in Connect is the database's text, in a record whose schema says so. */
 export function rowReader(name: string, columns: Rows['columns'], scope: ReadScope): RowReader {
+  // They are reported after the row, so that an error for a loss is not taken for a value that must become text.
   const problems: string[] = [];
   const fields = columns.map((column, index) => {
-    const onLoss = (problem: string): void => void problems.push(`in the column ${column.name} of ${name}, ${problem}`);
+    // Every row can have the same loss, so its message is built once.
+    const messages: Record<string, string> = {};
+    const onLoss = (problem: string): void => {
+      messages[problem] ??= `in the column ${column.name} of ${name}, ${problem}`;
+      problems.push(messages[problem]);
+    };
     const [schema, read] = readings[column.kind](column, { ...scope, onLoss });
     return { field: column.name, index, schema, read, onLoss };
   });
@@ -108,6 +114,8 @@ function temporalReading(plain: LogicalId, exact: LogicalId, { config, zone, zer
   const { kind, unit = 'nanoseconds' } = logical[id];
   const isLocal = id === 'timestamp' && exact === 'microTimestamp';
   const fix = id === plain ? 'set time.precision.mode=adaptive' : 'cast the column to text in a query';
+  const shortened = `a time is shortened to ${unit}: ${fix}`;
+  const isPlain = id === 'timestamp' && !(isLocal && config['db.timezone']);
   const parse = (raw: unknown): Nanoseconds => {
     if (typeof raw !== 'string') {
       const number = numberOf(raw);
@@ -124,13 +132,19 @@ function temporalReading(plain: LogicalId, exact: LogicalId, { config, zone, zer
       if (zeroDate !== undefined) return zeroDate && read(zeroDate);
       throw new DataError('0000-00-00 is not a date: add zeroDateTimeBehavior=convertToNull to connection.url');
     }
+    // Most timestamps need no arithmetic with bigints.
+    if (isPlain && typeof raw === 'string' && raw[4] === '-') {
+      const { ms, us, ns } = parseMoment(raw);
+      if (us + ns > 0) onLoss(shortened);
+      return new Date(ms);
+    }
     const ns = parse(raw);
     if (id === 'zonedTimestamp') return typeof ns === 'string' ? ns : `${isoText(ns)}Z`;
     if (typeof ns === 'string') return temporalValue(ns, id);
     if (kind === 'time' && (ns < 0n || ns > unitNs.days)) throw new DataError(`it is not a time of day: ${fix}`);
     if (ns % unitNs[unit] !== 0n) {
       if (kind === 'date') throw new DataError('it has a time of day');
-      onLoss(`a time is shortened to ${unit}: ${fix}`);
+      onLoss(shortened);
     }
     return temporalValue(ns, id);
   };
