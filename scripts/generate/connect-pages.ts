@@ -110,17 +110,20 @@ function pluginSections(
   );
 }
 
-function section(title: string, { config, prefixes = [], unsupported = {} }: Configurable, introduction = ''): string {
+function section(title: string, plugin: Configurable, introduction = ''): string {
+  const { config, prefixes = [], unsupported = {}, renamed = {} } = plugin;
   const undocumented = Object.keys(config).find((name) => !config[name]!.doc);
   if (undocumented !== undefined) throw new Error(`the setting ${undocumented} of ${title} needs a doc`);
   const byReason = Map.groupBy(Object.keys(unsupported), (name) => unsupported[name]!);
   const refused = Array.from(byReason, ([reason, names]) => [codeList(names), withCode(reason)]);
+  const synonyms = Object.entries(renamed).map((names) => names.map((name) => codeList([name])));
   const parts = [
     `## ${title}`,
     introduction,
     Object.keys(config).length > 0 &&
       table(config as Settings, (name) => (config[name]!.required ? ' (required)' : '')),
     prefixes.length > 0 && `It also reads ${codeList(prefixes)}.`,
+    synonyms.length > 0 && markdownTable(['other name', 'setting'], synonyms),
     refused.length > 0 && markdownTable(['not supported', 'reason'], refused),
   ];
   return parts.filter(Boolean).join('\n\n');

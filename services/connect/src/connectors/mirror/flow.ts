@@ -18,6 +18,11 @@ export const internalTopic: RegExp = /^__|^(mm2|mirror)-.*internal$|.checkpoints
 export const flowDefinition = {
   defaults: byteConverters,
   prefixes: ['source.cluster.', 'source.consumer.', 'source.admin.', 'target.cluster.'],
+  renamed: {
+    'topics.blacklist': 'topics.exclude',
+    'groups.blacklist': 'groups.exclude',
+    'config.properties.blacklist': 'config.properties.exclude',
+  },
   unsupported: {
     'topic.filter.class': "use 'topics' and 'topics.exclude'",
     'group.filter.class': "use 'groups' and 'groups.exclude'",

@@ -33,7 +33,6 @@ type Context = SourceContext<PluginConfig<typeof settings>>;
 export const MirrorCheckpoint: SourceConnector = source({
   ...flowDefinition,
   config: settings,
-  renamed: { 'topics.blacklist': 'topics.exclude', 'groups.blacklist': 'groups.exclude' },
   async *read(context) {
     yield* new CheckpointTask(await Flow.open(context), context).read();
   },

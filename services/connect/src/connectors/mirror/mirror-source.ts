@@ -47,7 +47,6 @@ const pollMs = 250;
 export const MirrorSource: SourceConnector = source({
   ...flowDefinition,
   config: settings,
-  renamed: { 'topics.blacklist': 'topics.exclude', 'config.properties.blacklist': 'config.properties.exclude' },
   tasks: (_, max) => Array.from({ length: max }, () => ({})),
   supportsExactlyOnce: (config) => config['source.consumer.isolation.level'] === 'read_committed',
   async *read(context) {
