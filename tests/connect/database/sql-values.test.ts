@@ -63,11 +63,12 @@ describe('PostgreSQL', () => {
     ['bit(10)', '0000000101', 'bit(10)'],
     ['varbit', '101', 'varbit'],
     ['bit(1)', '1', 'bit(1)'],
-  ])('copies the %s %s through Protobuf', async ([type, text, target]) => {
+  ])('copies the %s %s through Avro and Protobuf', async ([type, text, target]) => {
     await fill(type!, text!);
     if (target) await sql(`CREATE TABLE b_0 (id int, v ${target})`);
-    await write(await route.convert(await route.capture(server(), 'a'), () => 'PROTOBUF'), evolving);
-    expect(await rows('SELECT v::text FROM b_0')).toEqual([text]);
+    const records = await route.capture(server(), 'a');
+    for (const name of ['AVRO', 'PROTOBUF'] as const) await write(await route.convert(records, () => name), evolving);
+    expect(await rows('SELECT v::text FROM b_0')).toEqual([text, text]);
   });
 
   it.for(['capture', 'poll'] as const)("keeps infinity with Connect's types in %s", async (source) => {
