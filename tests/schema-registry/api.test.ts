@@ -37,11 +37,22 @@ test('a schema has one id in all subjects and spellings', async () => {
   };
   expect(await add('a%2Fb', respelled)).toMatchObject({ id, version: 1 });
   expect(await add('__proto__', respelled)).toMatchObject({ id });
-  const version = { subject: 'a/b', version: 1, id, guid, ...schema };
+  const version = {
+    subject: 'a/b',
+    version: 1,
+    id,
+    guid,
+    schemaType: 'AVRO',
+    ...schema,
+    ts: expect.closeTo(Date.now(), -7),
+    deleted: false,
+  };
+  expect(await api(`GET /schemas/ids/${id}`)).toEqual({ ...version, id: undefined });
+  expect(await api(`GET /schemas/ids/${id}?subject=__proto__`)).toMatchObject({ subject: '__proto__' });
   expect(await api('POST /subjects/a%2Fb', respelled)).toEqual(version);
   expect(await api('GET /subjects/a%2Fb/versions/latest')).toEqual(version);
   expect(await api('GET /schemas?subjectPrefix=a/')).toEqual([version]);
-  expect(await api(`GET /schemas/guids/${guid}`)).toEqual({ guid, ...schema });
+  expect(await api(`GET /schemas/guids/${guid}`)).toEqual({ guid, schemaType: 'AVRO', ...schema });
   expect(await api(`GET /schemas/ids/${id}/schema`)).toEqual(JSON.parse(schema.schema));
   expect(await api(`GET /schemas/ids/${id}/subjects`)).toEqual(['a/b', '__proto__']);
   expect(await api(`GET /schemas/ids/${id}/versions?offset=1&limit=1`)).toEqual([{ subject: '__proto__', version: 1 }]);

@@ -2,7 +2,9 @@ import assert from 'node:assert';
 import { avroSerde, protobufSerde, type Schema, SchemaError, SchemaRegistryClient } from '@naru/schema-registry';
 import type { FuzzTarget } from '../target.ts';
 
-const avro = '{"type":"record","name":"R","fields":[{"name":"a","type":{"type":"map","values":["long","R"]}}]}';
+const branches = `"long","R","null","boolean","int","float","double","bytes",{"type":"array","items":"string"},
+  {"type":"enum","name":"E","symbols":["A"]},{"type":"fixed","name":"F","size":2}`;
+const avro = `{"type":"record","name":"R","fields":[{"name":"a","type":{"type":"map","values":[${branches}]}}]}`;
 const proto = 'syntax = "proto3"; message M { map<int64, M> a = 1; repeated sint64 b = 2; optional bytes c = 3; }';
 
 /** Has a Protobuf schema for each odd id, and an Avro schema for each even id. It sends no requests. */

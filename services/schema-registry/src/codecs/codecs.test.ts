@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SchemaType } from '../schema.ts';
 import { compileFormat } from './codecs.ts';
+import type { Format } from './format.ts';
 import { readFrame, writeFrame } from './framing.ts';
 
 const compile = <T extends SchemaType>(type: T, text: string) =>
@@ -60,4 +61,112 @@ test('a frame is read as it was written', () => {
     expect(readFrame(frame, true)).toEqual({ id, indexes, length: frame.length });
   });
   fc.assert(holds);
+});
+
+const roundTrip = (format: Format, value: unknown) => format.decode(Buffer.from(format.encode(value)));
+const proto3 = (body: string) =>
+  compile(
+    'PROTOBUF',
+    `syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "google/protobuf/struct.proto";
+    message M { ${body} }`,
+  );
+const enumOf = (name: string) => ({ type: 'enum', name, symbols: ['A'] });
+
+test.for<[writer: unknown, value: unknown, reader?: unknown, read?: unknown]>([
+  [['null', 'string', 'bytes'], Buffer.of(0xff, 0, 0x80)],
+  [['null', 'double', 'long'], { long: 9007199254740993n }],
+  [['null', 'double', 'long'], { long: 5n }],
+  ['long', -5e15, 'double'],
+  ['long', 2n ** 60n + 2n ** 36n + 1n, 'float', 2 ** 60 + 2 ** 37],
+  [enumOf('E'), 'A'],
+  [['null', enumOf('E')], 'A'],
+])('a later Avro version in another namespace reads %j', async ([type, value, next = type, read = value]) => {
+  const of = (name: string, ...fields: object[]) => compile('AVRO', JSON.stringify({ type: 'record', name, fields }));
+  const added = ['constructor', 'valueOf'].map((name) => ({ name, type: 'int', default: 1 }));
+  const [writer, reader] = [
+    await of('v1.R', { name: 'a', type }),
+    await of('v2.R', { name: 'a', type: next }, ...added),
+  ];
+  const expected = { a: read, constructor: 1, valueOf: 1 };
+  expect(reader.resolve(writer)(Buffer.from(writer.encode({ a: value })))).toEqual(expected);
+  expect(roundTrip(reader, { a: read })).toEqual(expected);
+});
+
+test('the names in a stored Avro schema are only text', async () => {
+  const name = '"}); throw 1; //\n`\\';
+  const format = await compile('AVRO', record({ [name]: ['string', enumOf(name)] }));
+  expect(roundTrip(format, { [name]: { [name]: 'A' } })).toEqual({ [name]: { [name]: 'A' } });
+});
+
+test.each([
+  ['int', 'ffffffff1f', '32 bits'],
+  ['long', 'ffffffffffffffffff03', '64 bits'],
+  ['boolean', '02', 'neither'],
+  ['string', '01', 'length'],
+  ['double', '00', 'truncated'],
+  [['null'], '02', 'index'],
+  [enumOf('E'), '01', 'no symbol'],
+  ['int', '0000', 'follow'],
+])('a damaged Avro %j is rejected', async (type, hex, problem) => {
+  const format = await compile('AVRO', JSON.stringify(type));
+  expect(() => format.decode(Buffer.from(hex, 'hex'))).toThrow(problem);
+});
+
+test.each(['AVRO', 'PROTOBUF'])(
+  '%s writes instances of classes, but none whose contents it cannot see',
+  async (type) => {
+    const types = { s: 'string', f: 'float', m: { type: 'map', values: 'int' }, l: { type: 'array', items: 'int' } };
+    const fields = Object.entries(types).map(([name, one]) => ({ name, type: ['null', one], default: null }));
+    const format = await (type === 'AVRO'
+      ? compile(type, JSON.stringify({ type: 'record', name: 'M', fields }))
+      : proto3('string s = 1; float f = 2; map<string, int32> m = 3; repeated int32 l = 4;'));
+    const withGetter = (name: string, value: unknown) =>
+      Object.create(Object.defineProperty(class {}.prototype, name, { get: () => value }));
+    const opaque = [
+      new Date(),
+      new Map([['s', 1]]),
+      new Set([1]),
+      Promise.resolve(),
+      /a/,
+      [],
+      Buffer.of(1),
+      withGetter('x', 1),
+    ];
+    const inexact = [{ s: '\ud83d' }, { m: { '\ud83d': 1 } }, { f: 1e39 }, { l: Array(1) }, withGetter('s', 1)];
+    for (const value of [...opaque, ...opaque.map((m) => ({ m })), ...inexact]) {
+      expect(() => format.encode(value)).toThrow(/must be|requires/);
+    }
+    for (const value of [
+      withGetter('s', 'a'),
+      Object.create({ s: 'a' }),
+      Object.assign(new (class {})(), { s: 'a' }),
+    ]) {
+      expect(roundTrip(format, value)).toMatchObject({ s: 'a' });
+    }
+  },
+);
+
+test('Protobuf writes a Date as its time, and nothing that a value has inherited', async () => {
+  const format = await proto3('google.protobuf.Timestamp t = 1; string constructor = 2;');
+  expect(roundTrip(format, { t: new Date(-1) })).toEqual({ t: { seconds: -1n, nanos: 999_000_000 }, constructor: '' });
+  expect(() => format.encode({ t: new Date(Number.NaN) })).toThrow('valid Date');
+  const closed = await compile('PROTOBUF', 'syntax = "proto2"; message M { optional E e = 1; } enum E { A = 0; }');
+  expect(() => closed.encode({ e: 5 })).toThrow('valid E');
+});
+
+test.each(['string_value', 'stringValue'])('a Value of Protobuf has the field %s', async (name) => {
+  const format = await proto3('google.protobuf.Value v = 1;');
+  const read = Object(roundTrip(format, { v: { [name]: 'a' } }));
+  expect([JSON.stringify(read), read.v[name], format.toJson(read)]).toEqual([
+    '{"v":{"string_value":"a"}}',
+    'a',
+    '{"v":"a"}',
+  ]);
+});
+
+test('every price is a multiple of 0.01', async () => {
+  const format = await compile('JSON', '{"items":{"type":"number","multipleOf":0.01}}');
+  const prices = [1e21, ...Array.from({ length: 10_000 }, (_, cents) => cents / 100)];
+  expect(roundTrip(format, prices)).toEqual(prices);
+  for (const price of [19.991, 0.1 + 0.2, 1e-30]) expect(() => format.encode([price])).toThrow('multiple of 0.01');
 });

@@ -36,16 +36,12 @@ export async function compileFormat<T extends SchemaType>(
 }
 
 /** Confluent's serdes write a value of the Avro schema "bytes" without its length. */
-const rawBytes: Pick<AvroFormat, 'encode' | 'decode' | 'resolve'> = {
+const rawBytes: Pick<AvroFormat, 'encode' | 'decode'> = {
   encode(value) {
     if (value instanceof Uint8Array) return value;
     throw new Error('it must be a Buffer');
   },
   decode: (payload) => Buffer.from(payload),
-  resolve(writer) {
-    if (!/^(bytes|string)$/.test(writer.type.typeName)) throw new Error('only a string can be read as bytes');
-    return (payload) => Buffer.from(writer.decode(payload) as string);
-  },
 };
 
 /** Writes the keys or values of one registered schema. */
@@ -153,7 +149,7 @@ export class Codecs<T extends SchemaType> {
     if (schemaType !== this.#type) throw new SchemaError(`${label} has the type ${schemaType}, not ${this.#type}`);
     const source = { text, dependencies: await this.#client.dependencies(schema), message };
     const format = await compileFormat(this.#type, source, this.#options, label);
-    return 'resolve' in format && format.type.typeName === 'bytes' ? { ...format, ...rawBytes } : format;
+    return 'resolve' in format && format.type.kind === 'bytes' ? { ...format, ...rawBytes } : format;
   }
 
   async #createReader({ id, indexes, length: start }: Frame): Promise<Reader<T>> {

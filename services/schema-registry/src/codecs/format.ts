@@ -36,23 +36,3 @@ export interface FormatOptions {
    */
   readonly valuesMax?: number | undefined;
 }
-
-/** Returns a 64-bit integer in the representation that the option `longs` selects. */
-export function longOf(value: bigint, { longs }: FormatOptions): bigint | number {
-  const number = Number(value);
-  return longs !== 'bigint' && Number.isSafeInteger(number) ? number : value;
-}
-
-/** Whether the value is an exact integer that fits into this number of bits. */
-export function isInteger(value: unknown, bits: 32 | 64, isSigned: boolean): boolean {
-  if (!Number.isSafeInteger(value) && (typeof value !== 'bigint' || bits === 32)) return false;
-  const limit = 2 ** (isSigned ? bits - 1 : bits);
-  return (value as number) < limit && (value as number) >= (isSigned ? -limit : 0);
-}
-
-/** Describes the type of a value for an error message. The value itself may be confidential. */
-export function kindOf(value: unknown): string {
-  if (value === undefined) return 'missing';
-  if (value === null) return 'null';
-  return Array.isArray(value) ? 'an array' : typeof value === 'object' ? 'an object' : `a ${typeof value}`;
-}

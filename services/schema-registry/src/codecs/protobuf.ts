@@ -1,8 +1,10 @@
 import protobuf from 'protobufjs';
 import protojson from 'protobufjs/ext/protojson.js';
-import { isObject, type JsonObject } from '../formats/json-text.ts';
+import type { JsonObject } from '../formats/json-text.ts';
 import { allMessages, messagesOf, type ProtobufFile, parseProtobuf } from '../formats/protobuf-file.ts';
-import { type Format, type FormatOptions, isInteger, kindOf, longOf, type Source } from './format.ts';
+import type { Format, FormatOptions, Source } from './format.ts';
+import { isUnsigned, messageOf, nameInFile } from './protobuf-message.ts';
+import { longOf } from './values.ts';
 
 /**
  * One message of a .proto file. Values are plain objects with the field names of the file, and enums are names. A field
@@ -18,21 +20,17 @@ export interface ProtobufFormat extends Format {
 export function compile({ text, dependencies, message = [0] }: Source, options: FormatOptions): ProtobufFormat {
   const file = parseProtobuf(text, dependencies);
   const type = typeof message === 'string' ? messageNamed(file, message) : messageAt(file, message);
-  const messageOf = (value: unknown): protobuf.Message => {
-    checkMessage(type, value, 0);
-    return type.fromObject(value as JsonObject);
-  };
   return {
     type,
     name: type.fullName.slice(1),
     indexes: indexesOf(file, type),
     depth: depthOf(file.declared),
-    encode: (value) => type.encode(messageOf(value)).finish(),
+    encode: (value) => type.encode(messageOf(type, value)).finish(),
     decode(payload) {
       if (options.valuesMax !== undefined) countFields(type, protobuf.Reader.create(payload), options.valuesMax);
       return plainMessage(type, type.decode(payload), options);
     },
-    toJson: (value) => protojson.toJsonString(type, messageOf(value)),
+    toJson: (value) => protojson.toJsonString(type, messageOf(type, value)),
   };
 }
 
@@ -88,8 +86,8 @@ function indexesOf(file: ProtobufFile, type: protobuf.Type): number[] {
 function plainMessage(type: protobuf.Type, message: object, options: FormatOptions): JsonObject {
   const result: Record<string, unknown> = {};
   for (const field of type.fieldsArray) {
-    const { name } = field;
-    const value = (message as JsonObject)[name];
+    const name = nameInFile(field);
+    const value = (message as JsonObject)[field.name];
     if (field.map) {
       const isLong = (field as unknown as protobuf.MapField).keyType.endsWith('64');
       const entries = Object.entries(value ?? {});
@@ -98,17 +96,29 @@ function plainMessage(type: protobuf.Type, message: object, options: FormatOptio
       );
     } else if (field.repeated) {
       result[name] = ((value ?? []) as unknown[]).map((item) => plainValue(field, item, options));
-    } else if (Object.hasOwn(message, name) || !(field.hasPresence || field.resolvedType instanceof protobuf.Type)) {
+    } else if (
+      Object.hasOwn(message, field.name) ||
+      !(field.hasPresence || field.resolvedType instanceof protobuf.Type)
+    ) {
       result[name] = plainValue(field, value ?? field.defaultValue, options);
     }
+    if (name !== field.name && name in result) addAlias(result, field.name, name);
   }
   return result;
 }
 
-/** protobufjs represents a 64-bit key of a map by its eight bytes. */
+/** Programs for releases up to 0.3.0 use `stringValue` for `string_value`, and so does `ProtobufFormat.type`. */
+function addAlias(message: Record<string, unknown>, alias: string, name: string): void {
+  Object.defineProperty(message, alias, {
+    get: () => message[name],
+    set: (value) => Reflect.set(message, name, value),
+  });
+}
+
+/** protobufjs represents a 64-bit key of a map by its eight bytes, and an omitted key by '0'. */
 function longKey(field: protobuf.Field, key: string): string {
-  const isUnsigned = /^[uf]/.test((field as unknown as protobuf.MapField).keyType);
-  return String(protobuf.util.longFromKey(key, isUnsigned));
+  const { keyType } = field as unknown as protobuf.MapField;
+  return key.length === 8 ? String(protobuf.util.longFromHash(key, isUnsigned(keyType))) : key;
 }
 
 function plainValue({ resolvedType, type }: protobuf.Field, value: unknown, options: FormatOptions): unknown {
@@ -116,66 +126,4 @@ function plainValue({ resolvedType, type }: protobuf.Field, value: unknown, opti
   if (resolvedType) return resolvedType.valuesById[value as number] ?? value;
   if (type === 'bytes') return Buffer.isBuffer(value) ? value : Buffer.from(value as Uint8Array);
   return type.endsWith('64') ? longOf(BigInt(String(value)), options) : value;
-}
-
-/** protobufjs would coerce values of the wrong type, and would drop unknown fields and unknown names of enums. */
-function checkMessage(type: protobuf.Type, value: unknown, depth: number): void {
-  const fail: (problem: string) => never = (problem) => {
-    throw new Error(`${type.fullName.slice(1)} ${problem}`);
-  };
-  if (!isObject(value)) fail(`is ${kindOf(value)}, but it must be an object`);
-  if (depth > protobuf.util.recursionLimit) fail('is circular or nested too deeply');
-  for (const name of Object.keys(value)) if (!Object.hasOwn(type.fields, name)) fail(`has no field '${name}'`);
-  const isSet = (name: string): boolean => Object.hasOwn(value, name) && value[name] != null;
-  for (const { name, oneof } of type.oneofsArray) {
-    if (oneof.length > 1 && oneof.filter(isSet).length > 1) fail(`may have only one field of the oneof '${name}'`);
-  }
-  for (const field of type.fieldsArray) {
-    const part = value[field.name];
-    if (!isSet(field.name)) {
-      if (field.required) fail(`requires the field '${field.name}'`);
-    } else if (!field.map && !field.repeated) checkValue(field, part, depth);
-    else if (field.map ? isObject(part) && !(part instanceof Map) : Array.isArray(part)) {
-      for (const item of Object.values(part as object)) checkValue(field, item, depth);
-      if (
-        field instanceof protobuf.MapField &&
-        !Object.keys(part as object).every((key) => isKey(field.keyType, key))
-      ) {
-        fail(`requires keys of the type ${field.keyType} in the field '${field.name}'`);
-      }
-    } else fail(`requires ${field.map ? 'a plain object' : 'an array'} in the field '${field.name}'`);
-  }
-}
-
-function checkValue(field: protobuf.Field, value: unknown, depth: number): void {
-  const { resolvedType, type } = field;
-  if (resolvedType instanceof protobuf.Type) checkMessage(resolvedType, value, depth + 1);
-  else if (resolvedType ? !isEnumValue(resolvedType, value) : !isScalar(type, value)) {
-    throw new Error(`the field '${field.fullName.slice(1)}' is ${kindOf(value)}, but it must be a valid ${type}`);
-  }
-}
-
-function isEnumValue({ values }: protobuf.Enum, value: unknown): boolean {
-  return typeof value === 'string' ? Object.hasOwn(values, value) : isInteger(value, 32, true);
-}
-
-function isKey(type: string, key: string): boolean {
-  if (type === 'bool') return key === 'true' || key === 'false';
-  return type === 'string' || (/^-?\d+$/.test(key) && isScalar(type, longOf(BigInt(key), {})));
-}
-
-function isScalar(type: string, value: unknown): boolean {
-  switch (type) {
-    case 'string':
-      return typeof value === 'string';
-    case 'bool':
-      return typeof value === 'boolean';
-    case 'bytes':
-      return value instanceof Uint8Array;
-    case 'float':
-    case 'double':
-      return typeof value === 'number';
-    default:
-      return isInteger(value, type.endsWith('64') ? 64 : 32, type[0] !== 'u' && type[0] !== 'f');
-  }
 }

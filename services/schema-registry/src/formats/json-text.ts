@@ -4,8 +4,22 @@ import { schemaLimits } from '../schema.ts';
 /** A JSON object. */
 export type JsonObject = { readonly [key: string]: unknown };
 
+/** A number with its spelling. JavaScript would round a default such as 9223372036854775807. */
+export class JsonNumber {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+
+  get isInteger(): boolean {
+    return /^-?\d+$/.test(this.text);
+  }
+}
+
+/** Tests a part of parsed JSON. For the values of an application, see `isRecord`. */
 export function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof JsonNumber);
 }
 
 /** Checks the size of a schema, and removes the byte-order mark with which some editors save files. */
@@ -30,20 +44,43 @@ export function checkNesting(value: unknown, depth = 1): void {
 }
 
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-/** Begins a string that stands for a number. It is a noncharacter, which Unicode reserves for such internal use. */
-const numberMark = '\uFDD0';
 
-/**
- * Returns the JSON text without white space, after `change` has rearranged its value. Numbers keep their spelling,
- * because JavaScript would round a default such as 9223372036854775807. `change` receives them as opaque strings.
- */
-export function rewriteJson(text: string, change: (json: unknown) => unknown): string {
-  parseJson(text);
-  const marked = schemaText(text).replace(stringOrNumber, (token) =>
-    token.startsWith('"') ? token : `"${numberMark}${token}"`,
+/** Like `parseJson`, but each number is a `JsonNumber`. */
+export function parseExactJson(text: string): unknown {
+  const restore = (value: unknown, source: unknown): unknown => {
+    if (typeof value === 'number') return new JsonNumber(source as string);
+    if (Array.isArray(value)) return value.map((item, index) => restore(item, (source as unknown[])[index]));
+    return isObject(value) ? mapValues(value, (part, key) => restore(part, (source as JsonObject)[key])) : value;
+  };
+  // Node 20 does not pass the source text to a reviver, so the text is parsed again with its numbers in quotes.
+  const quote = (token: string): string => (token.startsWith('"') ? token : `"${token}"`);
+  return restore(parseJson(text), JSON.parse(schemaText(text).replace(stringOrNumber, quote)));
+}
+
+/** Prints the result of `parseExactJson` without white space. */
+export function printJson(value: unknown, spell = (number: JsonNumber): string => number.text): string {
+  if (value instanceof JsonNumber) return spell(value);
+  if (Array.isArray(value)) return `[${value.map((item) => printJson(item, spell))}]`;
+  if (!isObject(value)) return JSON.stringify(value);
+  const entries = Object.entries(value).filter(([, part]) => part !== undefined);
+  return `{${entries.map(([key, part]) => `${JSON.stringify(key)}:${printJson(part, spell)}`)}}`;
+}
+
+/** Returns one spelling for numbers that are equal in Java, where 0.00 is 0.0, but not 0. */
+export function numberIdentity({ text, isInteger }: JsonNumber): string {
+  if (isInteger) return text === '-0' ? '0' : text;
+  return (text.startsWith('-') ? '-' : '') + Math.abs(Number(text)).toExponential();
+}
+
+/** Replaces the comments of an Avro or Protobuf schema by spaces, so that the positions in errors remain right. */
+export function withoutComments(text: string): string {
+  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"?|'[^'\\]*(?:\\.[^'\\]*)*'?|\/\/.*|\/\*[\s\S]*?(?:\*\/|$)/g, (token) =>
+    token.startsWith('//') || (token.startsWith('/*') && token.endsWith('*/')) ? token.replace(/./g, ' ') : token,
   );
-  if (/\uFDD0|\\ufdd0/i.test(text)) throw new SchemaError('it contains the noncharacter U+FDD0');
-  return JSON.stringify(change(JSON.parse(marked))).replace(/"\uFDD0([^"]*)"/g, '$1');
+}
+
+export function mapValues<T>(object: JsonObject, change: (value: unknown, key: string) => T): Record<string, T> {
+  return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, change(value, key)]));
 }
 
 /** Returns a copy in which the properties of all objects are sorted. */

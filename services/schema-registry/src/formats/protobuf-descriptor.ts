@@ -1,33 +1,52 @@
+import { isUtf8 } from 'node:buffer';
 import protobuf from 'protobufjs';
-import { isObject, type JsonObject, sortedKeys } from './json-text.ts';
+import { isObject, type JsonObject } from './json-text.ts';
 import { isMapEntry, messagesOf, type ProtobufFile, parseProtobuf } from './protobuf-file.ts';
 
-export const descriptorFile = 'google/protobuf/descriptor.proto';
+const descriptorFile = 'google/protobuf/descriptor.proto';
 export const descriptorType: protobuf.Type = parseProtobuf(`import "${descriptorFile}";`, new Map()).root.lookupType(
   'FileDescriptorProto',
 );
 
 /** Returns the `FileDescriptorProto` in base64. It has the standard options, but no custom options. */
 export function serialize(file: ProtobufFile): string {
-  const descriptor = describeFile(file, { normalize: false, options: standardOptions });
+  const descriptor = describeFile(file, { normalize: false, regroup: false, options: standardOptions });
   return Buffer.from(descriptorType.encode(descriptorType.fromObject(descriptor)).finish()).toString('base64');
 }
 
-/** Ignores layout, comments and the qualification of names, and with `normalize` the order of fields and imports. */
-export function identityOf(file: ProtobufFile, normalize: boolean): string {
-  return JSON.stringify(describeFile(file, { normalize, options: (list) => list.map(canonicalOption).sort() }));
+/** Ignores layout, comments and the qualification of names. */
+export function identityOf(file: ProtobufFile, order: Omit<Style, 'options'>): string {
+  const text = JSON.stringify(describeFile(file, { ...order, options: (list) => assignmentsOf(list, '') }));
+  // The parser makes a character of each escaped byte, although "\303\251" means "é".
+  return text.replace(/[\x80-\xff]+/g, (run) => {
+    const bytes = Buffer.from(run, 'latin1');
+    return isUtf8(bytes) ? bytes.toString() : run;
+  });
 }
 
 interface Style {
+  /** Whether fields and imports are sorted. */
   readonly normalize: boolean;
+  /**
+   * Whether declarations are in the order in which Confluent's registry prints them: oneofs follow the other fields,
+   * and public imports the other imports. With `normalize`, it also sorts reservations and the values of enums.
+   */
+  readonly regroup: boolean;
   options(statements: readonly JsonObject[]): unknown;
 }
 
-function canonicalOption(statement: JsonObject): string {
-  // A list with one item may be written without brackets.
-  return JSON.stringify(sortedKeys(statement), (_, value) =>
-    Array.isArray(value) && value.length === 1 ? value[0] : value,
+/** Flattens options, because `(a).(b).c = 1` means `(a) = { [b] { c: 1 } }`, and a repeated option means a list. */
+function assignmentsOf(parts: readonly JsonObject[], path: string): string[] {
+  const values = new Map<string, unknown[]>();
+  for (const [key, value] of parts.flatMap(Object.entries)) values.set(key, [values.get(key) ?? [], value].flat());
+  const assignments = [...values].flatMap(([key, items]) =>
+    items.flatMap((item, index) => {
+      const place = `${path}.${key.replace(/[[(]\.?/g, '(').replaceAll(']', ')')}${index > 0 ? `#${index}` : ''}`;
+      if (isObject(item) && Object.keys(item).length > 0) return assignmentsOf([item], place);
+      return `${place}=${typeof item === 'number' ? item : JSON.stringify(item)}`;
+    }),
   );
+  return assignments.sort();
 }
 
 function standardOptions(statements: readonly JsonObject[]): JsonObject | undefined {
@@ -41,7 +60,8 @@ function standardOptions(statements: readonly JsonObject[]): JsonObject | undefi
 // `toDescriptor` of protobufjs cannot be used: other libraries reject its map entries and its relative names.
 function describeFile(file: ProtobufFile, style: Style): JsonObject {
   const { declared, edition, publicImports } = file;
-  const dependency = style.normalize ? file.imports.toSorted() : file.imports;
+  const dependency = style.normalize ? file.imports.toSorted() : [...file.imports];
+  if (style.regroup) dependency.sort((a, b) => Number(publicImports.includes(a)) - Number(publicImports.includes(b)));
   const services = declared.filter((object) => object instanceof protobuf.Service);
   return {
     name: 'default',
@@ -76,8 +96,8 @@ function describeScope(objects: readonly protobuf.ReflectionObject[], style: Sty
     extension: extensions.map((field) => describeField(field, style)),
     enumType: enums.map((type) => ({
       ...describeObject(type, style),
-      ...describeReserved(type.reserved, 0),
-      value: Object.entries(type.values).map(([name, number]) => {
+      ...describeReserved(type.reserved, 0, style),
+      value: valuesOf(type, style).map(([name, number]) => {
         const options = type.valuesOptions?.[name];
         return { name, number, options: style.options(options ? [options] : []) };
       }),
@@ -85,9 +105,16 @@ function describeScope(objects: readonly protobuf.ReflectionObject[], style: Sty
   };
 }
 
+function valuesOf(type: protobuf.Enum, style: Style): [string, number][] {
+  const values = Object.entries(type.values);
+  return style.normalize && style.regroup ? values.sort(([, a], [, b]) => a - b) : values;
+}
+
 function describeMessage(message: protobuf.Type, style: Style): JsonObject {
   const fields = message.fieldsArray.filter((field) => !field.declaringField);
   if (style.normalize) fields.sort((a, b) => a.id - b.id);
+  const rank = ({ partOf }: protobuf.Field): number => (partOf && !partOf.isProto3Optional ? 1 : 0);
+  if (style.regroup) fields.sort((a, b) => rank(a) - rank(b));
   // The synthetic oneofs of optional fields must come last.
   const oneofs = [...new Set(fields.flatMap((field) => field.partOf ?? []))];
   oneofs.sort((a, b) => Number(a.isProto3Optional) - Number(b.isProto3Optional));
@@ -96,7 +123,7 @@ function describeMessage(message: protobuf.Type, style: Style): JsonObject {
   return {
     ...describeObject(message, style),
     ...describeScope(message.nestedArray, style),
-    ...describeReserved(message.reserved, 1),
+    ...describeReserved(message.reserved, 1, style),
     field: fields.map((field) => ({
       ...describeField(field, style),
       oneofIndex: field.partOf ? oneofs.indexOf(field.partOf) : undefined,
@@ -104,12 +131,17 @@ function describeMessage(message: protobuf.Type, style: Style): JsonObject {
     // The entries of maps come last, so that they do not change the indexes of the nested messages.
     nestedType: [...nested.map((type) => describeMessage(type, style)), ...maps.map(describeEntry)],
     oneofDecl: oneofs.map((oneof) => describeObject(oneof, style)),
-    extensionRange: describeReserved(message.extensions, 1).reservedRange,
+    extensionRange: describeReserved(message.extensions, 1, style).reservedRange,
   };
 }
 
 /** The end of a range is exclusive in a message, and inclusive in an enum. */
-function describeReserved(reserved: readonly (number[] | string)[] | undefined, beyond: 0 | 1): JsonObject {
+function describeReserved(
+  written: readonly (number[] | string)[] | undefined,
+  beyond: 0 | 1,
+  style: Style,
+): JsonObject {
+  const reserved = style.normalize && style.regroup ? written?.toSorted() : written;
   const ranges = reserved?.filter((range) => typeof range !== 'string');
   return {
     reservedName: reserved?.filter((name) => typeof name === 'string'),

@@ -1,8 +1,9 @@
+import { isUtf8 } from 'node:buffer';
 import protobuf from 'protobufjs';
 import { asSchemaError } from '../errors.ts';
 import type { Dependencies } from '../schema.ts';
 import { schemaText } from './json-text.ts';
-import { descriptorFile, descriptorType } from './protobuf-descriptor.ts';
+import { descriptorType } from './protobuf-descriptor.ts';
 import { parseProtobuf } from './protobuf-file.ts';
 
 /** A decoded message of descriptor.proto. The fields that are not set have their defaults in its prototype. */
@@ -14,7 +15,16 @@ const labels = ['', 'optional ', 'required ', 'repeated '];
 
 /** Returns the text of the .proto file that a `FileDescriptorProto` in base64 describes. */
 export function printDescriptor(base64: string, dependencies: Dependencies): string {
-  const file = decode(Buffer.from(schemaText(base64), 'base64'), dependencies);
+  const bytes = Buffer.from(schemaText(base64), 'base64');
+  const file = asSchemaError('it is neither a .proto file nor a descriptor', () => descriptorType.decode(bytes));
+  const text = printFile(file);
+  if (file.dependency.length === 0) return text;
+  // Custom options are extensions of descriptor.proto, so they are known only when the file and its imports are parsed.
+  const extended = parseProtobuf(text, dependencies).root.lookup(descriptorType.fullName);
+  return extended instanceof protobuf.Type ? printFile(extended.decode(bytes)) : text;
+}
+
+function printFile(file: Descriptor): string {
   const syntax: string = file.syntax || 'proto2';
   const imports = (file.dependency as string[]).map(
     (name, index) => `import ${file.publicDependency.includes(index) ? 'public ' : ''}${JSON.stringify(name)};`,
@@ -29,15 +39,6 @@ export function printDescriptor(base64: string, dependencies: Dependencies): str
     ...each(file.service, (service) => block('service', service, each(service.method, printMethod))),
   ];
   return `${lines.join('\n')}\n`;
-}
-
-function decode(bytes: Buffer, dependencies: Dependencies): Descriptor {
-  const file = asSchemaError('it is neither a .proto file nor a descriptor', () => descriptorType.decode(bytes));
-  const imports = (file.dependency as string[]).filter((name) => !name.startsWith('google/protobuf/'));
-  if (imports.length === 0) return file;
-  // Custom options are extensions of descriptor.proto, which the imported files declare.
-  const text = [descriptorFile, ...imports].map((name) => `import ${JSON.stringify(name)};`).join('');
-  return parseProtobuf(text, dependencies).root.lookupType(descriptorType.fullName).decode(bytes);
 }
 
 function each(descriptors: readonly Descriptor[], print: (descriptor: Descriptor) => string | string[]): string[] {
@@ -99,11 +100,11 @@ function printReserved({ reservedRange, reservedName }: Descriptor, beyond: 0 | 
 function printField(field: Descriptor, type: string): string {
   const { name, number, jsonName, defaultValue } = field;
   const options = optionsOf(field);
-  if (jsonName && jsonName !== protobuf.util.jsonName(name)) options.push(`json_name = ${JSON.stringify(jsonName)}`);
+  if (jsonName && jsonName !== protobuf.util.jsonName(name)) options.push(`json_name = ${quoted(jsonName)}`);
   if (Object.hasOwn(field, 'defaultValue')) {
     // The default of bytes is escaped already.
     const literal = typeOf(field) === 'bytes' ? `"${defaultValue}"` : defaultValue;
-    options.push(`default = ${typeOf(field) === 'string' ? JSON.stringify(defaultValue) : literal}`);
+    options.push(`default = ${typeOf(field) === 'string' ? quoted(defaultValue) : literal}`);
   }
   return `${type} ${name} = ${number}${bracketed(options)};`;
 }
@@ -143,13 +144,26 @@ function assignments(message: Descriptor, operator: string): string[] {
     const literal = (value: unknown): string => {
       if (resolvedType instanceof protobuf.Type) return `{ ${assignments(value as Descriptor, ': ').join(', ')} }`;
       if (resolvedType) return resolvedType.valuesById[value as number] ?? String(value);
-      return /string|bytes/.test(field.type) ? JSON.stringify(String(value)) : String(value);
+      return /string|bytes/.test(field.type)
+        ? quoted(value as string)
+        : String(value).replace('Infinity', 'inf').toLowerCase();
     };
     const value = message[name];
     if (name === 'features' && operator === ' = ') return assignments(value, operator).map((one) => `features.${one}`);
     const literals = field.map
-      ? Object.entries(value).map(([key, part]) => `{ key: ${JSON.stringify(key)}, value: ${literal(part)} }`)
+      ? Object.entries(value).map(([key, part]) => `{ key: ${quoted(key)}, value: ${literal(part)} }`)
       : [value].flat().map(literal);
-    return literals.map((text) => `${declaringField ? `(${name.slice(1)})` : protoName}${operator}${text}`);
+    const extension = operator === ' = ' ? `(${name.slice(1)})` : `[${name.slice(1)}]`;
+    return literals.map((text) => `${declaringField ? extension : protoName}${operator}${text}`);
   });
+}
+
+/** Returns a string literal. Control characters, and bytes that are not UTF-8, have octal escapes. */
+function quoted(value: string | Uint8Array): string {
+  const bytes = Buffer.from(value);
+  const octal = (character: string): string => `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`;
+  const text = bytes
+    .toString(isUtf8(bytes) ? 'utf8' : 'latin1')
+    .replace(/["\\\n\r\t]/g, (one) => JSON.stringify(one).slice(1, -1));
+  return `"${text.replace(isUtf8(bytes) ? /[^ -\uffff]/g : /[^ -~]/g, octal)}"`;
 }

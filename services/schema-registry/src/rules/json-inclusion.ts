@@ -1,4 +1,4 @@
-import type { JsonSchema } from '../formats/json-draft.ts';
+import type { JsonSchema } from '../formats/json-schema.ts';
 import { isObject, type JsonObject } from '../formats/json-text.ts';
 import {
   declarationsOf,

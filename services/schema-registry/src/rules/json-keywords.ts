@@ -1,4 +1,5 @@
-import type { JsonSchema } from '../formats/json-draft.ts';
+import { compilePattern } from '../formats/json-pattern.ts';
+import type { JsonSchema } from '../formats/json-schema.ts';
 import { isObject, type JsonObject, sortedKeys } from '../formats/json-text.ts';
 
 /** The types of JSON Schema, made disjoint: here, `number` excludes the integers. */
@@ -70,7 +71,7 @@ export const guarantees: Readonly<Partial<Record<Kind, Readonly<Record<string, G
   string: {
     ...sizeBounds('Length'),
     pattern: (schema, pattern) =>
-      schema.pattern === pattern || (typeof schema.const === 'string' && new RegExp(pattern).test(schema.const)),
+      schema.pattern === pattern || (typeof schema.const === 'string' && compilePattern(pattern).test(schema.const)),
   },
   array: {
     ...sizeBounds('Items'),
@@ -84,7 +85,7 @@ export const guarantees: Readonly<Partial<Record<Kind, Readonly<Record<string, G
 /** Returns the schemas of `properties` and `patternProperties` that apply to a name. */
 export function declarationsOf({ properties, patternProperties }: JsonObject, name: string): JsonSchema[] {
   const matching = entriesOf(patternProperties).flatMap(([pattern, part]) =>
-    new RegExp(pattern).test(name) ? [part] : [],
+    compilePattern(pattern).test(name) ? [part] : [],
   );
   return isObject(properties) && Object.hasOwn(properties, name)
     ? [properties[name] as JsonSchema, ...matching]

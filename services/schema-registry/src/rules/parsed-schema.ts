@@ -13,7 +13,21 @@ const rules: Readonly<Record<SchemaType, Rules>> = { JSON: jsonRules, PROTOBUF: 
 
 export const schemaTypes = Object.keys(rules) as readonly SchemaType[];
 
-/** A valid schema of any format. The constructor and all methods throw `SchemaError`. */
+const digestOf = (parts: readonly unknown[]): string =>
+  createHash('sha256').update(JSON.stringify(parts)).digest('base64');
+
+/** Returns a cheap digest of a stored text. Schemas with different outlines need not be compared. */
+export function outlineOf({ schemaType = 'AVRO', schema }: Schema): string {
+  return digestOf([schemaType, rules[schemaType].outline(schema)]);
+}
+
+/** Returns a text that is equal for equal lists of references. */
+export function targetsOf({ references = [] }: Schema, normalize: boolean): string {
+  const targets = references.map(({ name, subject, version }) => [name, subject, version]);
+  return JSON.stringify(normalize ? targets.sort() : targets);
+}
+
+/** A schema of any format. The constructor and all methods throw `SchemaError`. */
 export class ParsedSchema {
   readonly source: Schema;
   readonly #type: SchemaType;
@@ -27,23 +41,32 @@ export class ParsedSchema {
     this.#parsed = this.#limited(() => this.#rules.parse(source.schema, dependencies));
   }
 
+  /** Checks what is demanded of a new schema, but not of a stored one. `isStrict` is `validateNewSchemas`. */
+  checked(isStrict = true): this {
+    this.#limited(() => this.#rules.check(this.#parsed, isStrict));
+    return this;
+  }
+
   /** Returns the text that the registry stores. */
   text(normalize: boolean): string {
     return this.#limited(() => this.#rules.text(this.#parsed, normalize));
   }
 
-  /** Returns a digest that is equal for the schemas that share an id. */
+  /** Returns a digest that is equal for all texts that count as the same schema. */
   fingerprint(normalize: boolean): string {
-    const { references = [], metadata, ruleSet } = this.source;
-    const { identity = this.#rules.text } = this.#rules;
-    const text = this.#limited(() => identity(this.#parsed, normalize));
-    const targets = references.map(({ name, subject, version }) => [name, subject, version]);
-    const parts = [this.#type, text, normalize ? targets.sort() : targets, sortedKeys([metadata, ruleSet])];
-    return createHash('sha256').update(JSON.stringify(parts)).digest('base64');
+    return digestOf([this.#type, this.#limited(() => this.#rules.identity(this.#parsed, normalize))]);
   }
 
-  serialized(): string {
-    return this.#limited(() => this.#rules.serialized?.(this.#parsed) ?? this.source.schema);
+  /** Returns a digest that also depends on how the schema, its references and its contract are written. */
+  spelling(normalize: boolean): string {
+    const { spelling = this.#rules.text } = this.#rules;
+    const { metadata, ruleSet } = this.source;
+    const text = this.#limited(() => spelling(this.#parsed, normalize));
+    return digestOf([text, targetsOf(this.source, normalize), sortedKeys([metadata, ruleSet])]);
+  }
+
+  formatted(format: 'serialized' | 'resolved'): string {
+    return this.#limited(() => this.#rules.formats?.[format]?.(this.#parsed) ?? this.source.schema);
   }
 
   /** Returns the reasons why this schema cannot read all data that was written with `writer`. */

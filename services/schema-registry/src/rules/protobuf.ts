@@ -1,4 +1,5 @@
 import protobuf from 'protobufjs';
+import { withoutComments } from '../formats/json-text.ts';
 import { identityOf, serialize } from '../formats/protobuf-descriptor.ts';
 import { allMessages, isMapEntry, type ProtobufFile, parseProtobuf } from '../formats/protobuf-file.ts';
 import { printDescriptor } from '../formats/protobuf-printer.ts';
@@ -9,17 +10,26 @@ export const protobufRules: Rules<ProtobufFile> = {
   parse(text, dependencies) {
     // Confluent's clients for other languages than Java send a descriptor in base64.
     const isDescriptor = /^[A-Za-z0-9+/]+=*$/.test(text);
-    const file = parseProtobuf(isDescriptor ? printDescriptor(text, dependencies) : text, dependencies);
+    return parseProtobuf(isDescriptor ? printDescriptor(text, dependencies) : text, dependencies);
+  },
+  check(file) {
     for (const { id, fullName } of allMessages(file.declared).flatMap((message) => message.fieldsArray)) {
       if (id < 1 || id >= 2 ** 29 || (id >= 19_000 && id < 20_000)) {
         throw new Error(`Protobuf does not permit the number ${id} of the field ${fullName.slice(1)}`);
       }
     }
-    return file;
   },
   text: (file) => file.text,
-  identity: identityOf,
-  serialized: serialize,
+  spelling: (file, normalize) => identityOf(file, { normalize, regroup: false }),
+  identity: (file, normalize) => identityOf(file, { normalize, regroup: true }),
+  // These are the names of the fields. Spelling out the entry of a map can change the indexes of messages.
+  outline: (text) =>
+    String(
+      withoutComments(text)
+        .match(/(?<=[\s>{;])\w+(?=\s*=\s*\d\w*\s*[;[])/g)
+        ?.sort(),
+    ),
+  formats: { serialized: serialize },
   compare,
 };
 

@@ -10,7 +10,7 @@ function parse(schemaType: SchemaType, schema: unknown): ParsedSchema {
   return new ParsedSchema(
     { schemaType, schema: schemaType === 'PROTOBUF' ? String(schema) : JSON.stringify(schema) },
     new Map(),
-  );
+  ).checked();
 }
 
 function problemsOf(type: SchemaType, writer: unknown, reader: unknown): string[] {
@@ -78,7 +78,7 @@ describe('Protobuf', () => {
     `${[...builtInFiles.keys()].map((name) => `import public "${name}";`).join('')} message M {}`,
   ])('a file and its descriptor are the same schema: %#', (text) => {
     const file = parse('PROTOBUF', text);
-    expect(parse('PROTOBUF', file.serialized()).fingerprint(false)).toBe(file.fingerprint(false));
+    expect(parse('PROTOBUF', file.formatted('serialized')).fingerprint(false)).toBe(file.fingerprint(false));
   });
 
   test('the order of fields matters only without normalization, and options always matter', () => {

@@ -1,12 +1,13 @@
 import { HttpError, type HttpRequest, type Method } from '@naru/http';
 import { version as release } from '@naru/observability/version';
 import { schemaTypes } from '../rules/parsed-schema.ts';
-import type { SubjectVersion } from '../schema.ts';
+import type { Schema } from '../schema.ts';
 import * as changes from './changes.ts';
-import { findSame, incompatibilities, parse, serializedText } from './comparison.ts';
+import { findSame, formattedText, incompatibilities, parse } from './comparison.ts';
+import { guidOf } from './contracts.ts';
 import { fail } from './errors.ts';
 import { latest, readConfig, readMode, readSchema, readSubject, readVersion } from './input.ts';
-import { guidOf, type Scope, type StoredVersion, schemaFields } from './records.ts';
+import { type Scope, type StoredVersion, schemaFields } from './records.ts';
 import type { State } from './state.ts';
 
 /** A request together with the state on which it runs. */
@@ -70,16 +71,21 @@ export const queries: Endpoints<unknown> = {
     const versions = subjectsOf(call).flatMap((subject) => call.state.versions(subject, call.deleted).slice(first));
     return call.page(versions).map((stored) => versionBody(call, stored));
   },
-  'GET /schemas/ids/:id': (call) => ({
-    ...schemaBody(call, usesOf(call, true)[0]!),
-    maxId: call.flag('fetchMaxId') ? call.state.lastId : undefined,
-  }),
+  'GET /schemas/ids/:id'(call) {
+    const uses = usesOf(call, true).sort((a, b) => Number(a.deleted) - Number(b.deleted));
+    const { id, ...body } = versionBody(
+      call,
+      uses.find(({ subject }) => subject === call.query.get('subject')) ?? uses[0]!,
+    );
+    return { ...body, maxId: call.flag('fetchMaxId') ? call.state.lastId : undefined };
+  },
   'GET /schemas/ids/:id/schema': (call) => textOf(call, usesOf(call, true)[0]!),
   'GET /schemas/ids/:id/subjects': (call) => call.page([...new Set(usesOf(call).map(({ subject }) => subject))]),
   'GET /schemas/ids/:id/versions': (call) =>
     call.page(usesOf(call).map(({ subject, version }) => ({ subject, version }))),
   'GET /schemas/guids/:guid'(call) {
-    const found = call.state.schemas().find(({ guid }) => guid === call.params.guid?.toLowerCase());
+    const wanted = call.params.guid!.toLowerCase();
+    const found = call.state.schemas().find(({ guid, formerGuid }) => guid === wanted || formerGuid === wanted);
     return schemaBody(call, found ?? fail('schemaNotFound', `Schema ${call.params.guid} not found`));
   },
   'GET /subjects': (call) => call.page(subjectsOf(call)),
@@ -113,7 +119,8 @@ export const queries: Endpoints<unknown> = {
   },
   'POST /compatibility/subjects/:subject/versions/:version?'(call) {
     const { state, subject } = call;
-    const messages = incompatibilities(state, subject, parse(state, readSchema(call.body)), comparedVersions(call));
+    const schema = parse(state, readSchema(call.body)).checked(state.effectiveConfig(subject).validateNewSchemas);
+    const messages = incompatibilities(state, subject, schema, comparedVersions(call));
     return { is_compatible: messages.length === 0, messages: call.flag('verbose') ? messages : undefined };
   },
   'GET /config/:subject?'(call) {
@@ -139,13 +146,16 @@ export const commands: Endpoints<changes.Change<unknown>> = {
     changes.deleteVersion(call.state, call.subject, call.version, call.flag('permanent')),
   'PUT /config/:subject?'({ state, scope, body }) {
     const update = readConfig(body, (field) =>
-      fail('invalidConfig', `The field '${field}' is not supported: a config has 'compatibility' and 'normalize'`),
+      fail(
+        'invalidConfig',
+        `The field '${field}' is not supported: a config has 'compatibility', 'normalize' and 'validateNewSchemas'`,
+      ),
     );
     return changes.updateConfig(state, scope, update);
   },
   'DELETE /config/:subject?': ({ state, scope }) => changes.deleteConfig(state, scope),
   'PUT /mode/:subject?': (call) => changes.setMode(call.state, call.scope, readMode(call.body), call.flag('force')),
-  'DELETE /mode/:subject?': ({ state, scope }) => changes.deleteMode(state, scope),
+  'DELETE /mode/:subject?': (call) => changes.deleteMode(call.state, call.scope, call.flag('recursive')),
 };
 
 function subjectsOf(call: Call): string[] {
@@ -179,15 +189,15 @@ function comparedVersions(call: Call): StoredVersion[] {
 
 function textOf({ state, query }: Call, stored: StoredVersion): string {
   const format = query.get('format');
-  if (format === 'resolved' && stored.references?.length) throw new HttpError(400, 'format=resolved is not supported');
-  return format === 'serialized' ? serializedText(state, stored) : stored.schema;
+  const isDerived = format === 'serialized' || (format === 'resolved' && stored.references?.length);
+  return isDerived ? formattedText(state, stored, format) : stored.schema;
 }
 
-function schemaBody(call: Call, stored: StoredVersion): { readonly guid: string; readonly schema: string } {
-  return { guid: stored.guid, ...schemaFields(stored), schema: textOf(call, stored) };
+function schemaBody(call: Call, stored: StoredVersion): Schema & { readonly guid: string } {
+  return { guid: stored.guid, ...schemaFields(stored), schemaType: stored.schemaType, schema: textOf(call, stored) };
 }
 
-function versionBody(call: Call, stored: StoredVersion): SubjectVersion {
-  const { subject, version, id, deleted } = stored;
-  return { subject, version, id, ...schemaBody(call, stored), ...(deleted && { deleted }) };
+function versionBody(call: Call, stored: StoredVersion): StoredVersion {
+  const { subject, version, id, ts, deleted } = stored;
+  return { subject, version, id, ...schemaBody(call, stored), ts, deleted };
 }

@@ -1,6 +1,7 @@
 import type { ParsedSchema } from '../rules/parsed-schema.ts';
 import type { SubjectVersion } from '../schema.ts';
 import { findId, findSame, incompatibilities, parse } from './comparison.ts';
+import { statedVersion, withVersion } from './contracts.ts';
 import { fail } from './errors.ts';
 import { int32Max, latest, type SchemaInput } from './input.ts';
 import {
@@ -28,12 +29,12 @@ export function register(
   input: SchemaInput,
   normalize: boolean,
 ): Change<SubjectVersion> {
-  const schema = parse(state, withInheritedContract(state, subject, input));
+  const given = parse(state, withInheritedContract(state, subject, input));
   const candidates = state
     .versions(subject)
     .filter(({ id, version }) => id === (input.id ?? id) && version === (input.version ?? version));
   // Producers register their schemas at each start, which must work in every mode.
-  const existing = findSame(state, candidates, schema, normalize);
+  const existing = findSame(state, candidates, given, normalize);
   if (existing !== undefined) return { records: [], result: existing };
   checkWritable(state, subject);
   if ((state.effectiveMode(subject) === 'IMPORT') !== (input.id !== undefined)) {
@@ -43,6 +44,10 @@ export function register(
     );
   }
   const next = (state.find(subject, latest, true)?.version ?? 0) + 1;
+  const numbered = withInheritedContract(state, subject, input, next);
+  const schema = statedVersion(numbered) === statedVersion(given.source) ? given : parse(state, numbered);
+  // An imported schema is not new: records have been written with it.
+  schema.checked(input.id === undefined && state.effectiveConfig(subject).validateNewSchemas !== false);
   const { version = next, id = findId(state, schema, normalize) ?? state.lastId + 1 } = input;
   if (Math.max(id, version) > int32Max) fail('notPermitted', `Ids and versions cannot exceed ${int32Max}`);
   const [known] = state.withId(id);
@@ -59,10 +64,19 @@ export function register(
   return { records: [versionRecord(result, false)], result };
 }
 
-/** A schema without metadata or rules inherits those of the latest version, so that a producer cannot drop them. */
-export function withInheritedContract(state: State, subject: string, input: SchemaInput): SchemaInput {
+/**
+ * A schema without metadata or rules inherits those of the latest version, so that a producer cannot drop them. If that
+ * metadata states a version, `version` replaces it.
+ */
+export function withInheritedContract(
+  state: State,
+  subject: string,
+  input: SchemaInput,
+  version?: number,
+): SchemaInput {
   const previous = input.id === undefined ? state.find(subject, latest) : undefined;
-  return { ...input, metadata: input.metadata ?? previous?.metadata, ruleSet: input.ruleSet ?? previous?.ruleSet };
+  const metadata = previous && statedVersion(previous) ? withVersion(previous.metadata, version) : previous?.metadata;
+  return { ...input, metadata: input.metadata ?? metadata, ruleSet: input.ruleSet ?? previous?.ruleSet };
 }
 
 function checkCompatible(state: State, subject: string, schema: ParsedSchema): void {
@@ -113,7 +127,8 @@ function removal(state: State, targets: readonly StoredVersion[], permanent: boo
 export function updateConfig(state: State, scope: Scope, update: SubjectConfig): Change<object> {
   checkWritable(state, scope);
   const records = [scopeRecord('CONFIG', scope, { ...state.configs.get(scope), ...update })];
-  return { records, result: { compatibility: update.compatibilityLevel, normalize: update.normalize } };
+  const { compatibilityLevel: compatibility, ...flags } = update;
+  return { records, result: { compatibility, ...flags } };
 }
 
 export function deleteConfig(state: State, scope: Scope): Change<SubjectConfig> {
@@ -132,9 +147,11 @@ export function setMode(state: State, scope: Scope, mode: Mode, force: boolean):
   return { records: [...removal(state, state.versions(scope, true), true), ...records], result: { mode } };
 }
 
-export function deleteMode(state: State, scope: Scope): Change<{ mode: Mode }> {
+export function deleteMode(state: State, scope: Scope, recursive: boolean): Change<{ mode: Mode }> {
   if (scope !== undefined && !state.modes.has(scope)) fail('subjectNotFound', `Subject '${scope}' has no mode`);
-  return { records: [scopeRecord('MODE', scope, null)], result: { mode: state.modes.get(scope) ?? 'READWRITE' } };
+  const scopes = new Set([scope, ...(recursive && scope === undefined ? state.modes.keys() : [])]);
+  const records = [...scopes].map((one) => scopeRecord('MODE', one, null));
+  return { records, result: { mode: state.modes.get(scope) ?? 'READWRITE' } };
 }
 
 function checkWritable(state: State, scope: Scope): void {

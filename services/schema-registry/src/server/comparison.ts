@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto';
 import { asSchemaError, SchemaError } from '../errors.ts';
-import { ParsedSchema } from '../rules/parsed-schema.ts';
+import { outlineOf, ParsedSchema, targetsOf } from '../rules/parsed-schema.ts';
 import { type Schema, type SchemaReference, schemaLimits } from '../schema.ts';
+import { hasContractOf, statedVersion } from './contracts.ts';
 import type { StoredVersion } from './records.ts';
 import type { State } from './state.ts';
 
@@ -42,11 +42,14 @@ function remembered(stored: StoredVersion, name: string, compute: () => string):
   return results[name];
 }
 
-export function serializedText(state: State, stored: StoredVersion): string {
-  return remembered(stored, 'serialized', () => parse(state, stored, true).serialized());
+export function formattedText(state: State, stored: StoredVersion, format: 'serialized' | 'resolved'): string {
+  return remembered(stored, format, () => parse(state, stored, true).formatted(format));
 }
 
-/** Returns the last of the candidates that has this schema, in any spelling. */
+/**
+ * Returns the last of the candidates that has this schema. If several spellings of it are stored, each keeps its own
+ * version: an id is part of a key's bytes, so another id would move the key to another partition.
+ */
 export function findSame(
   state: State,
   candidates: readonly StoredVersion[],
@@ -63,15 +66,34 @@ export function findSame(
     }
   };
   const wanted = schema.fingerprint(normalize);
-  return candidates.findLast((one) => remembered(one, `fingerprint ${normalize}`, () => fingerprintOf(one)) === wanted);
+  const { source } = schema;
+  // Java's Avro serializer sends no references, but defines their types in the schema.
+  const hasReferencesOf = (one: Schema): boolean =>
+    !source.references?.length || targetsOf(one, normalize) === targetsOf(source, normalize);
+  const isSame = (one: StoredVersion): boolean =>
+    hasReferencesOf(one) &&
+    remembered(one, `fingerprint ${normalize}`, () => fingerprintOf(one)) === wanted &&
+    hasContractOf(source, one);
+  const spelling = schema.spelling(normalize);
+  const spellingOf = (one: StoredVersion): string =>
+    remembered(one, `spelling ${normalize}`, () => parse(state, one, true).spelling(normalize));
+  return candidates.findLast((one) => isSame(one) && spellingOf(one) === spelling) ?? candidates.findLast(isSame);
 }
 
-/** Returns the id that the schema has in any subject. Only texts that are equal apart from white space are parsed. */
+/** Returns the id that the schema has in any subject, with the same references and the same stated version. */
 export function findId(state: State, schema: ParsedSchema, normalize: boolean): number | undefined {
-  const digestOf = (text: string): string => createHash('sha256').update(text.replace(/\s+/g, '')).digest('base64');
-  const wanted = digestOf(schema.text(normalize));
-  const similar = state.schemas().filter((one) => remembered(one, 'digest', () => digestOf(one.schema)) === wanted);
-  return findSame(state, similar, schema, normalize)?.id;
+  const { source } = schema;
+  const text = schema.text(normalize);
+  const outline = outlineOf({ ...source, schema: text });
+  const similar = state
+    .schemas()
+    .filter((one) => remembered(one, 'outline', () => outlineOf(one)) === outline)
+    .filter(
+      (one) =>
+        targetsOf(one, normalize) === targetsOf(source, normalize) && statedVersion(one) === statedVersion(source),
+    );
+  const identical = similar.filter((one) => one.schema === text);
+  return (findSame(state, identical, schema, normalize) ?? findSame(state, similar, schema, normalize))?.id;
 }
 
 /** Returns why the compatibility level of a subject does not permit the schema after these versions. */

@@ -82,14 +82,16 @@ function readObject(field: string, value: unknown): object | undefined {
 
 /** Calls `onUnsupported` with the name of each field that asks for another feature. */
 export function readConfig(body: unknown, onUnsupported: (field: string) => void): SubjectConfig {
-  const { compatibilityLevel, compatibility = compatibilityLevel, normalize, subject, ...others } = fieldsOf(body);
-  for (const [field, value] of Object.entries(others)) if (value) onUnsupported(field);
-  if (normalize !== undefined && typeof normalize !== 'boolean') {
-    fail('invalidConfig', "The field 'normalize' must be true or false");
+  const { compatibilityLevel, compatibility = compatibilityLevel, subject, ...others } = fieldsOf(body);
+  const flags: Record<string, boolean> = {};
+  for (const [field, value] of Object.entries(others)) {
+    if (field === 'normalize' || field === 'validateNewSchemas') {
+      flags[field] =
+        typeof value === 'boolean' ? value : fail('invalidConfig', `The field '${field}' must be true or false`);
+    } else if (value) onUnsupported(field);
   }
-  if (normalize !== undefined && compatibility === undefined) return { normalize };
-  const level = oneOf(compatibilityLevels, compatibility, 'compatibility', 'invalidConfig');
-  return { compatibilityLevel: level, ...(normalize !== undefined && { normalize }) };
+  if (compatibility === undefined && Object.keys(others).length > 0) return flags;
+  return { compatibilityLevel: oneOf(compatibilityLevels, compatibility, 'compatibility', 'invalidConfig'), ...flags };
 }
 
 export function readMode(body: unknown): Mode {

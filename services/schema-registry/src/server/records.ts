@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import type { CompatibilityLevel, Schema, SubjectVersion } from '../schema.ts';
 
 /** A record of the topic `_schemas` in Confluent's format. Compaction compares bytes, so the order in keys matters. */
@@ -9,6 +8,11 @@ export interface StoreRecord {
 
 export interface StoredVersion extends SubjectVersion {
   readonly guid: string;
+  readonly formerGuid?: string | undefined;
+  /** The GUID in base64, if Confluent's registry has stored it. */
+  readonly md5?: string | undefined;
+  /** The timestamp of the record in the topic. */
+  readonly ts?: number | undefined;
   readonly deleted: boolean;
 }
 
@@ -18,6 +22,7 @@ export type Mode = (typeof modes)[number];
 export interface SubjectConfig {
   readonly compatibilityLevel?: CompatibilityLevel;
   readonly normalize?: boolean;
+  readonly validateNewSchemas?: boolean;
 }
 
 /** A subject, or undefined for the global config or mode. */
@@ -30,9 +35,9 @@ export function lastIdRecord(lastId: number): StoreRecord {
   return { key: { keytype: 'NOOP', magic: 0, purpose: 'lastId' }, value: { lastId } };
 }
 
-export function versionRecord(stored: SubjectVersion, deleted: boolean): StoreRecord {
-  const { subject, version, id } = stored;
-  return { ...tombstoneOf(stored), value: { subject, version, id, ...schemaFields(stored), deleted } };
+export function versionRecord(stored: SubjectVersion & Pick<StoredVersion, 'md5'>, deleted: boolean): StoreRecord {
+  const { subject, version, id, md5 } = stored;
+  return { ...tombstoneOf(stored), value: { subject, version, id, md5, ...schemaFields(stored), deleted } };
 }
 
 export function tombstoneOf({ subject, version }: SubjectVersion): StoreRecord {
@@ -52,14 +57,4 @@ export function schemaFields({ schemaType, references, metadata, ruleSet, schema
     ruleSet,
     schema,
   };
-}
-
-/** Returns the same GUID as Confluent's registry, unless the schema has metadata or rules. */
-export function guidOf({ schema, references = [], metadata, ruleSet }: Schema): string {
-  const hash = createHash('md5').update(schema);
-  for (const { name, subject, version } of references) {
-    hash.update(name + subject).update(version.toString(16).padStart(8, '0'), 'hex');
-  }
-  if (metadata || ruleSet) hash.update(JSON.stringify([metadata, ruleSet]));
-  return hash.digest('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }

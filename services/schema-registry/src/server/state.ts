@@ -1,7 +1,8 @@
 import type { CompatibilityLevel, SubjectVersion } from '../schema.ts';
+import { formerGuidOf, guidOf } from './contracts.ts';
 import { fail } from './errors.ts';
 import { latest, readConfig, readMode, readSchema, readSubject, readVersion } from './input.ts';
-import { guidOf, type Mode, type Scope, type StoredVersion, type SubjectConfig } from './records.ts';
+import type { Mode, Scope, StoredVersion, SubjectConfig } from './records.ts';
 
 /** The contents of the topic `_schemas`. The methods that look something up fail with Confluent's errors. */
 export class State {
@@ -18,7 +19,7 @@ export class State {
   }
 
   /** Applies a record. Throws if the record is invalid, or if it needs an unsupported feature. */
-  apply(keyText: string, valueText: string | undefined): void {
+  apply(keyText: string, valueText: string | undefined, ts?: number): void {
     const key = JSON.parse(keyText);
     const value = JSON.parse(valueText ?? 'null');
     // Even the id of a schema that cannot be used must not be assigned again.
@@ -27,7 +28,7 @@ export class State {
     const scope = key.subject == null ? undefined : readSubject(key.subject);
     switch (key.keytype) {
       case 'SCHEMA':
-        this.#applySchema(readSubject(scope), readVersion(key.version), value);
+        this.#applySchema(readSubject(scope), readVersion(key.version), value, ts);
         break;
       case 'CONFIG':
         this.#applyConfig(scope, value);
@@ -112,14 +113,16 @@ export class State {
     return global === 'READONLY_OVERRIDE' ? global : (this.modes.get(scope) ?? global);
   }
 
-  #applySchema(subject: string, version: number, value: { readonly deleted?: unknown } | null): void {
+  #applySchema(subject: string, version: number, value: Readonly<Record<string, unknown>> | null, ts?: number): void {
     if (value === null) {
       this.#remove({ subject, version });
       return;
     }
     const { id, ...schema } = readSchema(value);
     if (id === undefined) throw new Error('the schema has no id');
-    this.#put({ ...schema, subject, version, id, guid: guidOf(schema), deleted: value.deleted === true });
+    const md5 = typeof value.md5 === 'string' ? value.md5 : undefined;
+    const guids = { md5, guid: guidOf({ ...schema, md5 }), formerGuid: formerGuidOf(schema) };
+    this.#put({ ...schema, ...guids, subject, version, id, ts, deleted: value.deleted === true });
   }
 
   #applyConfig(scope: Scope, value: unknown): void {

@@ -104,9 +104,9 @@ export class StoreReader {
     this.#consumer.seekToBeginning();
   }
 
-  #apply({ key, value, offset }: ConsumerRecord): void {
+  #apply({ key, value, offset, timestamp }: ConsumerRecord): void {
     try {
-      this.#loading.apply(String(key), value?.toString());
+      this.#loading.apply(String(key), value?.toString(), Number(timestamp));
     } catch (error) {
       this.#invalidRecords.add();
       const fields = { ...this.#partition, offset: String(offset), reason: (error as Error).message };
