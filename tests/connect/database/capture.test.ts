@@ -216,6 +216,9 @@ it.for([
         await query(`INSERT INTO ${name} SELECT * FROM json_populate_recordset(NULL::${name}, $1)`, [
           JSON.stringify(items),
         ]);
+        // The order of different rows is promised only after the snapshot, so the first kill waits for its end.
+        ready ??= untilConfirmed(name);
+        await ready;
       },
       decode: ({ value }) => JSON.parse(String(value)).after as Item,
     });

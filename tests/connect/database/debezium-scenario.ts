@@ -92,7 +92,7 @@ export const routed = {
   changes: `INSERT INTO routed.outbox VALUES (1, 'order', 'a', '{}', 'placed');
     UPDATE routed.outbox SET type = 'x'; DELETE FROM routed.outbox;
     INSERT INTO routed.outbox VALUES (2, 'order', 'b', NULL, NULL), (3, 'order', 'c',
-      '{"a": 1, "b": 3000000000, "c": 1.5, "d": null, "e": {"f": [true]}, "g": [{"h": "값"}, {"i": 2}]}', 'paid');
+      '{"a": 1, "b": 3000000000, "c": 1.5, "d": null, "e": {"f": [true]}, "g": [{"h": "값"}, {"h": ""}]}', 'paid');
     INSERT INTO routed.expanded SELECT * FROM routed.outbox; INSERT INTO routed.shard1 VALUES (1)`,
   topics: ['order', 'shards'],
   count: 6,

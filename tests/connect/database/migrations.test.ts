@@ -174,6 +174,29 @@ describe.each(postgresVersions)('PostgreSQL %i', (version) => {
       await untilLogged('"warn".*public.warned may keep rows .* TRUNCATE');
     });
 
+    it('that gives a time its zone does the same in the copy', async () => {
+      await create('zoned', "timestamp DEFAULT '2024-05-06 09:00'");
+      const converter = { 'value.converter': 'JsonConverter' };
+      await follow('zoned', { ...converter, 'snapshot.on.schema.change': 'true' });
+      const sink = {
+        'connector.class': 'SqlSink',
+        'insert.mode': 'upsert',
+        'pk.mode': 'record_key',
+        'schema.evolution': 'basic',
+      };
+      await stage.start({
+        name: 'copy',
+        topics: 'db.public.zoned',
+        ...sink,
+        ...converter,
+        ...stage.database.sqlSettings,
+      });
+      await untilLogged('CREATE TABLE.*db_public_zoned');
+      const inSeoul = (sql: string) => query(`SET timezone = 'Asia/Seoul'; ${sql}`);
+      await inSeoul("ALTER TABLE zoned ALTER v TYPE timestamptz USING v + '1 minute'");
+      await stage.until(async () => (await inSeoul('TABLE zoned EXCEPT TABLE db_public_zoned')).length === 0);
+    });
+
     it('keeps Avro schemas compatible, also with a dash in the prefix', async () => {
       await using registry = await startRegistry(stage.cluster.brokers.bootstrapServers);
       await create('avro');

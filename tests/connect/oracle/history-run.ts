@@ -1,9 +1,9 @@
 // Plays many histories at once through one worker, with a capture connector and a sink for each converter.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { orThrow } from '@naru/client';
 import { SeededRandom } from '@naru/runtime/simulated';
 import type pg from 'pg';
-import { createTopic } from '../../harness/topics.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import { call, startRegistry } from '../../schema-registry/harness.ts';
 import type { PostgresServer } from '../database/postgres-server.ts';
@@ -26,7 +26,7 @@ const patienceMs = 30_000;
 
 const laneOf = (seed: number): string => lanes[seed % lanes.length] as string;
 const topicOf = ({ table }: History): string => `my-db.${table}`;
-/** A history that may stop its sink has one of its own. */
+/** A history that may stop its sink has one of its own, which starts at the end. */
 const isAlone = ({ features }: History): boolean => features.has('rename-key') || features.has('truncate-spread');
 const sinkOf = (history: History): string => `copy-${isAlone(history) ? history.seed : laneOf(history.seed)}`;
 
@@ -40,17 +40,15 @@ export async function runHistories(
     (seed) => new History(seed, laneOf(seed), laneOf(seed) === 'protobuf' ? [...without, 'arrays'] : without),
   );
   const random = new SeededRandom(`run ${seeds[0]}`);
-  await using cluster = await ConnectCluster.start({ settings: { 'group.initial.rebalance.delay.ms': 0 } });
+  await using cluster = await ConnectCluster.start();
   await using registry = await startRegistry(cluster.brokers.bootstrapServers);
   await call(registry.url, 'PUT /config', { compatibility: 'NONE' });
-  for (const history of histories) {
+  const named = histories.filter(({ features }) => !features.has('korean'));
+  const topics = named.map((one) => ({ name: topicOf(one), partitions: one.features.has('spread') ? 3 : 1 }));
+  orThrow(await cluster.client.admin().createTopics(topics));
+  for (const history of named) {
     const { seed, features } = history;
-    if (features.has('spread')) await createTopic(cluster.client, { name: topicOf(history), partitions: 3 });
-    if (
-      laneOf(seed) === 'avro' &&
-      !['incompatible', 'korean'].some((one) => features.has(one)) &&
-      !without.includes('backward')
-    )
+    if (laneOf(seed) === 'avro' && !features.has('incompatible') && !without.includes('backward'))
       await call(registry.url, `PUT /config/${topicOf(history)}-value`, { compatibility: 'BACKWARD' });
   }
   await server.query(`ALTER DATABASE postgres SET timezone = 'Asia/Seoul'; CREATE SCHEMA copy`);
@@ -68,30 +66,35 @@ export async function runHistories(
     });
   await play(0);
   const connectors = formats.flatMap((format) => connectorsOf(format, histories, server, registry.url));
-  await using worker = await cluster.startWorker({ connectors, settings: { 'offset.flush.interval.ms': 500 } });
+  await using worker = await cluster.startWorker({
+    connectors: connectors.filter((one) => !one.topics),
+    settings: { 'offset.flush.interval.ms': 1_000 },
+  });
   const run = { server, cluster, worker, histories };
   const crash = async (meanwhile: () => Promise<void>): Promise<void> => {
     await worker.kill();
     await meanwhile();
-    for (const sink of new Set(histories.map(sinkOf))) await cluster.expireMembers(`connect-${sink}`);
+    for (const lane of lanes) await cluster.expireMembers(`connect-copy-${lane}`);
     await worker.start();
   };
   // The first kill falls into the snapshots. The second follows a round at once, and takes the server with it.
-  await worker.until('the snapshots have begun', async () =>
-    (await endOffsets(run)).some(({ offset = 0n }) => offset > 0),
-  );
+  const hasBegun = async (): Promise<boolean> => (await endOffsets(run)).some(({ offset = 0n }) => offset > 0);
+  await waitUntil(hasBegun, patienceMs, 500);
   await Promise.all([play(1), crash(async () => {})]);
   const missed = 3 + random.nextInt(rounds - 3);
   for (let round = 2; round < rounds; round++) {
     if (round === missed) await crash(() => server.kill().then(() => server.start().then(() => play(round))));
     else await untilCaptured(run).then(() => play(round));
   }
+  await untilCaptured(run);
+  for (const sink of connectors.filter((one) => one.topics)) await worker.putConnector(String(sink.name), sink);
   return await settle(run);
 }
 
 function connectorsOf(format: string, all: readonly History[], server: PostgresServer, url: string): Settings[] {
   const lane = format.toLowerCase();
   const histories = all.filter(({ seed }) => laneOf(seed) === lane);
+  const paceMs = 300 + 15 * all.length;
   const common: Record<string, string> = { 'errors.tolerance': 'all', 'errors.log.enable': 'true' };
   for (const part of ['key', 'value']) {
     common[`${part}.converter`] = `${format}Converter`;
@@ -113,8 +116,8 @@ function connectorsOf(format: string, all: readonly History[], server: PostgresS
     'lossy.conversions': 'fail',
     'skipped.operations': 'none',
     'snapshot.on.schema.change': 'true',
-    'incremental.snapshot.part.ms': 300,
-    'heartbeat.interval.ms': 500,
+    'incremental.snapshot.part.ms': paceMs,
+    'heartbeat.interval.ms': paceMs,
   };
   const alone = histories.filter(isAlone).map(({ name }) => name);
   const sinks = [...Map.groupBy(histories, sinkOf)].map(([name, [first]]) => ({
@@ -122,8 +125,12 @@ function connectorsOf(format: string, all: readonly History[], server: PostgresS
     ...server.sqlSettings,
     name,
     'connector.class': 'SqlSink',
-    'topics.regex': first && isAlone(first) ? topicOf(first) : `my-db.${lane}[.](?!(?:${alone.join('|')})$).*`,
-    'consumer.override.metadata.max.age.ms': 2_000,
+    ...(first && isAlone(first)
+      ? { topics: topicOf(first) }
+      : {
+          'topics.regex': `my-db.${lane}[.](?!(?:${alone.join('|')})$).*`,
+          'consumer.override.metadata.max.age.ms': 2 * paceMs,
+        }),
     'table.name.format': `copy.\${source.table}`,
     'insert.mode': 'upsert',
     'pk.mode': 'record_key',
@@ -190,12 +197,12 @@ export const isAcceptable = ({ history, difference, report }: Outcome): boolean 
 
 /** DDL is noticed with a delay, so the tables are compared until the outcomes are acceptable or nothing moves. */
 async function settle(run: Run): Promise<Outcome[]> {
-  await untilCaptured(run);
   let outcomes: Outcome[] = [];
-  let moved = { written: -1n, atMs: 0 };
+  let moved = { mark: '', atMs: 0 };
   const isSettled = async (): Promise<boolean> => {
     const { written, isIdle, failures } = await progressOf(run);
-    if (written !== moved.written) moved = { written, atMs: performance.now() };
+    const mark = `${written} ${run.worker.output.length}`;
+    if (mark !== moved.mark) moved = { mark, atMs: performance.now() };
     const isOver = performance.now() > moved.atMs + patienceMs;
     if (!isIdle && !isOver) return false;
     const lines = readFileSync(join(run.worker.directory, 'output.txt'), 'utf8').split('\n');

@@ -1,7 +1,6 @@
 import { transform } from '../api/transform.ts';
-import { adjusted } from '../connectors/postgres/names.ts';
-import { settings } from '../connectors/postgres/settings.ts';
 import { javaPattern, javaReplacer } from '../data/java-regex.ts';
+import { adjustedNamespace, adjustmentSetting } from '../data/name-adjustment.ts';
 import type { Schema } from '../data/schema.ts';
 import { bySchema } from '../data/values.ts';
 import { fieldsOf, requireFields, structLike } from './parts.ts';
@@ -34,7 +33,7 @@ export const ByLogicalTableRouter = transform({
       doc: 'A regular expression for the old topic.',
     },
     'key.field.replacement': { type: 'string', default: '$0', doc: 'The value of the field if that matches.' },
-    'schema.name.adjustment.mode': settings['schema.name.adjustment.mode'],
+    'schema.name.adjustment.mode': adjustmentSetting,
   },
   validate: (config) => ({
     ...replacementProblem('topic.', config['topic.regex'], config['topic.replacement']),
@@ -46,7 +45,7 @@ export const ByLogicalTableRouter = transform({
     const { 'key.enforce.uniqueness': isUnique, 'key.field.name': field } = config;
     const added = isUnique ? [{ name: field, schema: { type: 'string' } as const }] : [];
     const renamerOf = (topic: string): Record<'key' | 'value', (schema: Schema) => Schema> => {
-      const prefix = topic.replace(/[^.]+/g, (part) => adjusted(part, config['schema.name.adjustment.mode']));
+      const prefix = adjustedNamespace(topic, config['schema.name.adjustment.mode']);
       const envelope = (schema: Schema): Schema => ({
         ...schema,
         name: `${prefix}.Envelope`,

@@ -1,14 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { SourceItem } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
+import { escapedUnit } from '../../data/name-adjustment.ts';
 import type { Capture } from './capture.ts';
 import { fullName } from './catalog.ts';
 import { disturbedBy, layoutOf, whyOutdated, whyRowsRemain } from './layout.ts';
-import { escapedTopic, plainTopic } from './names.ts';
 import type { Relation } from './pgoutput.ts';
-import { takesSnapshots } from './settings.ts';
+import { type Config, takesSnapshots } from './settings.ts';
 import type { Survey, SurveyedTable } from './survey.ts';
 import { TableState } from './table-state.ts';
+
+/** Debezium's name of a topic, which several tables can share. */
+const plainTopic = (config: Config, table: string): string =>
+  `${config['topic.prefix']}.${table}`.replace(/[^\w.-]/g, '_');
+const escapedTopic = (config: Config, table: string): string =>
+  `${config['topic.prefix']}.${table}`.replace(/[^\w.-]/g, escapedUnit);
 
 /** Knows the captured tables, and decides which of them need a snapshot. */
 export class Roster {

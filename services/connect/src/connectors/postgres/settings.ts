@@ -1,5 +1,6 @@
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import { javaPattern } from '../../data/java-regex.ts';
+import { adjustmentSetting } from '../../data/name-adjustment.ts';
 import { problemOf } from '../../data/values.ts';
 import { type Login, sslModes } from './client.ts';
 import { typeSettings } from './type-settings.ts';
@@ -34,8 +35,6 @@ export const patterns = {
 };
 
 export const defaultPlaceholder = '__debezium_unavailable_value';
-
-const adjustmentModes = ['none', 'avro', 'avro_unicode'] as const;
 
 export const settings = {
   'database.hostname': { type: 'string', required: true, doc: 'The host of the primary server.' },
@@ -124,20 +123,8 @@ export const settings = {
     oneOf: ['source'],
     doc: 'Where signals come from. `source` is that table.',
   },
-  'schema.name.adjustment.mode': {
-    type: 'string',
-    default: 'none',
-    oneOf: adjustmentModes,
-    anyCase: true,
-    doc: 'Replaces the characters that Avro forbids in the names of schemas: `avro` with `_`, `avro_unicode` with `_uXXXX`.',
-  },
-  'field.name.adjustment.mode': {
-    type: 'string',
-    default: 'none',
-    oneOf: adjustmentModes,
-    anyCase: true,
-    doc: 'The same for the names of fields.',
-  },
+  'schema.name.adjustment.mode': adjustmentSetting,
+  'field.name.adjustment.mode': { ...adjustmentSetting, doc: 'The same for the names of fields.' },
   format: {
     type: 'string',
     default: 'debezium',

@@ -2,6 +2,7 @@ import type { Awaitable, SourceItem } from '../../api/connector.ts';
 import { ConnectError, DataError } from '../../api/errors.ts';
 import type { Header } from '../../api/record.ts';
 import { lossHandler } from '../../data/loss.ts';
+import { adjustedName, adjustedNamespace } from '../../data/name-adjustment.ts';
 import { placeholderOf } from '../../data/placeholder.ts';
 import type { Schema } from '../../data/schema.ts';
 import { type Fields, problemOf, setField } from '../../data/values.ts';
@@ -9,7 +10,6 @@ import type { Capture } from './capture.ts';
 import { readTypes } from './catalog.ts';
 import { envelope, envelopeSchema, type Origin, sourceOf } from './envelope.ts';
 import { identityOf, positionOf, primaryKey, recordKey, type Versions } from './keys.ts';
-import { adjusted } from './names.ts';
 import type { Change, Relation, Tuple } from './pgoutput.ts';
 import { RowReader } from './reread.ts';
 import type { TableState } from './table-state.ts';
@@ -67,7 +67,7 @@ export class CapturedTable {
       const onLoss = lossHandler(config['lossy.conversions'], capture.log, `the column ${state.name}.${name}`);
       const type = columnType(types[index] as CatalogType, config, { moneyScale: capture.moneyScale, onLoss });
       const isRequired = unique.includes(index) || (catalog.get(index)?.isRequired ?? previous?.get(name) ?? false);
-      const field = adjusted(name, config['field.name.adjustment.mode']);
+      const field = adjustedName(name, config['field.name.adjustment.mode']);
       return { ...type, name, field, index, isIdentity, isRequired };
     });
     if (new Set(columns.map(({ field }) => field)).size < columns.length)
@@ -227,7 +227,7 @@ export class CapturedTable {
   /** An optional field has no default, because converters would write that in the place of null. */
   #defineSchemas(): void {
     const { format, 'schema.name.adjustment.mode': mode } = this.#capture.config;
-    const prefix = this.state.memory.topic.replace(/[^.]+/g, (part) => adjusted(part, mode));
+    const prefix = adjustedNamespace(this.state.memory.topic, mode);
     const struct = (suffix: string, columns: readonly Column[]): Schema => ({
       type: 'struct',
       name: `${prefix}.${suffix}`,

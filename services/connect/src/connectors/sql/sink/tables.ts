@@ -113,6 +113,14 @@ export class Tables {
     return change && `ALTER TABLE ${table} ${change}`;
   }
 
+  /** Whether a zoned time meets a column that could have a zone, and for which the settings name none. */
+  #losesZone({ encoding }: Cell, { type }: TableColumn): boolean {
+    if (type.kind !== 'timestamp' || (encoding?.type.items ?? encoding?.type.kind) !== 'instant') return false;
+    const { typeName } = this.#database.dialect;
+    const hasZonedType = typeName({ kind: 'instant' }, false) !== typeName({ kind: 'timestamp' }, false);
+    return hasZonedType && this.#scope.config['db.timezone'] === undefined;
+  }
+
   /** Sets the parameter of a cell, or returns the clause that widens its column. */
   #bind(table: string, cell: Cell, column: TableColumn, scope: Scope): string | undefined {
     if (cell.given === null || cell.isUnchanged) return undefined;
@@ -121,6 +129,10 @@ export class Tables {
     // The two zeros are equal in SQL, so this is not a reason to stop.
     if (Object.is(cell.given, -0) && !this.#database.dialect.hasNegativeZero)
       this.#scope.warn(`${place()} has no negative zero, and receives 0`);
+    if (scope.isEvent && this.#losesZone(cell, column)) {
+      if (config['auto.evolve'] && column.widen) return column.widen({ kind: 'instant' });
+      this.#scope.warn(`${place()} has no zone, and receives UTC: set auto.evolve=true or db.timezone`);
+    }
     try {
       cell.value = fit(cell.given, cell.encoding!, column.type, scope);
     } catch (error) {
