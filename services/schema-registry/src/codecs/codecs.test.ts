@@ -164,6 +164,12 @@ test.each(['string_value', 'stringValue'])('a Value of Protobuf has the field %s
   ]);
 });
 
+test('a map of proto2 must have valid UTF-8', async () => {
+  const format = await compile('PROTOBUF', 'syntax = "proto2"; package p; message M { map<string, int32> m = 1; }');
+  expect(format.decode(Buffer.from('0a030a0161', 'hex'))).toEqual({ m: { a: 0 } });
+  expect(() => format.decode(Buffer.from('0a030a01ff', 'hex'))).toThrow(/utf-?8/i);
+});
+
 test('every price is a multiple of 0.01', async () => {
   const format = await compile('JSON', '{"items":{"type":"number","multipleOf":0.01}}');
   const prices = [1e21, ...Array.from({ length: 10_000 }, (_, cents) => cents / 100)];

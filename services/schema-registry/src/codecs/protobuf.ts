@@ -19,6 +19,7 @@ export interface ProtobufFormat extends Format {
 
 export function compile({ text, dependencies, message = [0] }: Source, options: FormatOptions): ProtobufFormat {
   const file = parseProtobuf(text, dependencies);
+  verifyTextInMaps(file.root);
   const type = typeof message === 'string' ? messageNamed(file, message) : messageAt(file, message);
   return {
     type,
@@ -32,6 +33,14 @@ export function compile({ text, dependencies, message = [0] }: Source, options: 
     },
     toJson: (value) => protojson.toJsonString(type, messageOf(type, value)),
   };
+}
+
+/** Java rejects invalid UTF-8 in a map even in proto2. Replacing the invalid bytes could merge two keys. */
+function verifyTextInMaps(scope: protobuf.NamespaceBase): void {
+  for (const field of scope instanceof protobuf.Type ? scope.fieldsArray : []) {
+    if (field.map) Object.assign(field, { _features: { ...Object(field)._features, utf8_validation: 'VERIFY' } });
+  }
+  for (const inner of scope.nestedArray) if (inner instanceof protobuf.Namespace) verifyTextInMaps(inner);
 }
 
 /** An empty message has two bytes, but decodes to all fields of its type. Returns the remainder of `valuesLeft`. */
