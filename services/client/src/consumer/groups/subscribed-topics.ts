@@ -77,6 +77,10 @@ export class SubscribedTopics {
     this.#topics = await this.#matching(this.#pattern);
     if (this.#topics.length > 0) this.#cluster.problems.clear(missing);
     else this.#reportProblem(`no topic matches ${this.#pattern}; the group waits for one`);
+    this.#scheduleMatch();
+  }
+
+  #scheduleMatch(): void {
     this.#patternTimer?.cancel();
     this.#patternTimer = this.#cluster.runtime.timers.after(this.#options.maxAgeMs, () => void this.#matchAgain());
   }
@@ -175,7 +179,7 @@ export class SubscribedTopics {
       if (pattern !== this.#pattern) return;
       const isSame = found.length === this.#topics.length && found.every((topic) => this.#topics.includes(topic));
       if (!isSame) this.#options.onChange('the topics that match the pattern have changed');
-      else await this.resolve();
+      else this.#scheduleMatch();
     } catch (error) {
       if (!this.#options.signal.aborted)
         this.#cluster.logger.warn({ err: error }, 'could not look up the topics that match the pattern');
