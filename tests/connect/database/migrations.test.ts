@@ -246,7 +246,7 @@ describe.each(postgresVersions)('PostgreSQL %i', (version) => {
       ...(version >= 18 ? ['stored', 'virtual'].map((kind) => [kind, generated(kind)]) : []),
     ])('does not break the updates of a table that is %s', async ([name = '', definition]) => {
       await query(`CREATE TABLE ${name} ${definition}; INSERT INTO ${name} VALUES (1)`);
-      for (const mode of ['all_tables', 'filtered']) {
+      for (const mode of definition?.includes('GENERATED') ? ['all_tables', 'filtered'] : []) {
         const failure = await stage.failureOf(await capture(name, { 'publication.autocreate.mode': mode }));
         expect(failure).toContain(`refuses updates and deletes in public.${name}`);
       }
@@ -255,6 +255,22 @@ describe.each(postgresVersions)('PostgreSQL %i', (version) => {
       expect(await summary(`beside_${name}`, 1)).toBe('r1');
       await query(`UPDATE ${name} SET id = 2; DELETE FROM ${name}; DROP TABLE ${name}`);
     });
+
+    it.for(['all_tables', 'filtered'])(
+      'of the mode %s has only the inserts of a table until it has a key',
+      async (mode) => {
+        const name = `appended_${mode}`;
+        await query(`CREATE TABLE ${name} (id int); INSERT INTO ${name} VALUES (1)`);
+        await follow(name, { 'publication.autocreate.mode': mode });
+        await untilLogged(`not captured.*public.${name}`);
+        await query(`UPDATE ${name} SET id = 2; INSERT INTO ${name} VALUES (3)`);
+        await events(name, 2);
+        await query(`ALTER TABLE ${name} ADD PRIMARY KEY (id)`);
+        await untilLogged(`public.${name} may differ`);
+        await query(`UPDATE ${name} SET id = id WHERE id = 3`);
+        expect((await events(name, 3)).map(({ op, after }) => op + after.id)).toEqual(['r1', 'c3', 'u3']);
+      },
+    );
 
     it.runIf(version >= 18)('can have generated columns, which a snapshot then has too', async () => {
       await create('doubled', 'int GENERATED ALWAYS AS (2 * id) STORED');
@@ -279,9 +295,9 @@ describe.each(postgresVersions)('PostgreSQL %i', (version) => {
     });
   });
 
-  it('honors slot.failover or refuses it', async () => {
-    const task = await capture('standby', { 'slot.failover': 'true' });
+  it('honors slot.failover or warns', async () => {
+    await capture('standby', { 'slot.failover': 'true' });
     if (version >= 17) await untilSlot('standby', 'failover');
-    else expect(await stage.failureOf(task)).toContain('slot.failover needs PostgreSQL 17');
+    else await untilLogged('slot.failover needs PostgreSQL 17');
   });
 });

@@ -15,6 +15,8 @@ export interface CatalogTable extends Named {
   readonly isAttached: boolean;
   /** Whether the publication lists the table. Its changes may still have the name of an ancestor or a partition. */
   readonly isListed: boolean;
+  /** Whether only the publication of `insertsOf` has the table. */
+  readonly hasOnlyInserts: boolean;
   readonly hasIdentity: boolean;
   /** Whether the replica identity has a generated column that the publication omits, which PostgreSQL 18 refuses. */
   readonly hidesIdentity: boolean;
@@ -57,6 +59,9 @@ export interface Definition extends Relation {
   readonly membership: string | null;
 }
 
+/** Names the publication for tables whose updates and deletes would fail if they were published. */
+export const insertsOf = (publication: string): string => `${publication.slice(0, 50)}_naru_inserts`;
+
 export const fullName = ({ schema, name }: Named): string => `${schema}.${name}`;
 /** Names a table in SQL, with its partitions but without the tables that inherit from it. */
 export const sqlName = ({ schema, name, isPartitioned }: CatalogTable | Definition): string =>
@@ -81,8 +86,11 @@ const isIdentity = `(c.relreplident = 'f' OR a.attnum = ANY (${indexedColumns('i
 export async function readTables(client: pg.Client, publication: string): Promise<CatalogTable[]> {
   // ATTACH PARTITION updates all columns in the catalog except the system's, which have negative numbers.
   const sql = `
-    WITH p AS MATERIALIZED (SELECT * FROM pg_publication_tables WHERE pubname = $1)
+    WITH p AS MATERIALIZED (
+      SELECT DISTINCT ON (schemaname, tablename) * FROM pg_publication_tables WHERE pubname IN ($1, $2)
+      ORDER BY schemaname, tablename, pubname <> $1)
     SELECT c.oid AS id, nspname AS schema, relname AS name, to_json(p) AS published, relkind = 'p' AS "isPartitioned",
+      (p.pubname = $2) IS TRUE AS "hasOnlyInserts",
       ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS ancestors,
       EXISTS (SELECT FROM pg_publication_rel WHERE (prpubid, prrelid) = (b.oid, c.oid)) AS "isListed",
       relreplident = 'f' OR i.indrelid IS NOT NULL AS "hasIdentity",
@@ -97,7 +105,7 @@ export async function readTables(client: pg.Client, publication: string): Promis
       LEFT JOIN p ON (schemaname, tablename) = (nspname, relname) LEFT JOIN pg_publication b ON b.pubname = $1
     WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND nspname NOT IN ('pg_catalog', 'information_schema')
     ORDER BY nspname, relname`;
-  return (await client.query<CatalogTable>(sql, [publication])).rows;
+  return (await client.query<CatalogTable>(sql, [publication, insertsOf(publication)])).rows;
 }
 
 const columnsSql = `

@@ -1,6 +1,6 @@
 import { ConnectError } from '../../api/errors.ts';
 import { type Capture, isRefusal } from './capture.ts';
-import { type CatalogTable, fullName, sqlName } from './catalog.ts';
+import { type CatalogTable, fullName, insertsOf, sqlName } from './catalog.ts';
 import { quoteName, quoteText } from './client.ts';
 
 interface Publication {
@@ -8,6 +8,8 @@ interface Publication {
   readonly isViaRoot: boolean;
   readonly hasUpdates: boolean;
   readonly isComplete: boolean;
+  /** Whether the publication of `insertsOf` exists too. */
+  readonly hasCompanion: boolean;
   readonly comment: string | null;
 }
 
@@ -17,9 +19,11 @@ const substituteComment = 'Naru Connect adds the captured tables to this publica
 export async function readPublication({ withCatalog, config }: Capture): Promise<Publication | undefined> {
   const sql = `
     SELECT puballtables AS "hasAllTables", pubviaroot AS "isViaRoot", pubupdate OR pubdelete AS "hasUpdates",
-      pubinsert AND pubupdate AND pubdelete AS "isComplete", obj_description(oid, 'pg_publication') AS comment
+      pubinsert AND pubupdate AND pubdelete AS "isComplete", obj_description(oid, 'pg_publication') AS comment,
+      EXISTS (SELECT FROM pg_publication WHERE pubname = $2) AS "hasCompanion"
     FROM pg_publication WHERE pubname = $1`;
-  return (await withCatalog((client) => client.query<Publication>(sql, [config['publication.name']]))).rows[0];
+  const name = config['publication.name'];
+  return (await withCatalog((client) => client.query<Publication>(sql, [name, insertsOf(name)]))).rows[0];
 }
 
 /** The server decodes a change with the catalog of its time, so a new publication does not close this gap. */
@@ -37,7 +41,10 @@ export async function createPublication(capture: Capture, tables: readonly Catal
   if (mode === 'disabled')
     throw new ConnectError(`the publication ${name} does not exist: create it, or set publication.autocreate.mode`);
   const wanted = wantedTables(capture, tables);
-  const refusal = refusalOf(wanted, tables);
+  const refusal = refusalOf(
+    wanted,
+    tables.filter(({ hidesIdentity }) => hidesIdentity),
+  );
   if (refusal !== undefined) throw new ConnectError(refusal);
   const isNamedAlone = ({ id, isPartitioned }: CatalogTable): boolean =>
     isPartitioned && config['table.include.list'].length > 0 && !wanted.some((one) => one.ancestors.includes(id));
@@ -46,7 +53,16 @@ export async function createPublication(capture: Capture, tables: readonly Catal
   const scope = mode === 'all_tables' && harm === undefined ? ' FOR ALL TABLES' : '';
   const options = isViaRoot ? ' WITH (publish_via_partition_root)' : '';
   const comment = harm ? `; COMMENT ON PUBLICATION ${quoteName(name)} IS ${quoteText(substituteComment)}` : '';
-  const failure = await attempt(capture, `CREATE PUBLICATION ${quoteName(name)}${scope}${options}${comment}`);
+  // It must be older than the slot, so it cannot be created when a later table needs it.
+  const inserts = quoteName(insertsOf(name));
+  const companion = harmOf(wanted, tables)
+    ? `; DROP PUBLICATION IF EXISTS ${inserts}; CREATE PUBLICATION ${inserts} ` +
+      `WITH (publish = 'insert, truncate', publish_via_partition_root = ${isViaRoot})`
+    : '';
+  const failure = await attempt(
+    capture,
+    `CREATE PUBLICATION ${quoteName(name)}${scope}${options}${comment}${companion}`,
+  );
   if (failure !== undefined) throw new ConnectError(failure);
   if (harm) log.warn({}, `the publication ${name} has only the selected tables, because with all tables ${harm}`);
 }
@@ -66,14 +82,20 @@ export async function extendPublication(
   if (publication === undefined) throw publicationGap(capture);
   const isMaintained = mode === 'filtered' || (mode === 'all_tables' && publication.comment === substituteComment);
   const alter = `ALTER PUBLICATION ${quoteName(name)}`;
-  const wanted = wantedTables(capture, tables);
+  // A table that has received a replica identity moves to the complete publication.
+  const wanted = wantedTables(capture, tables).map((table) =>
+    table.hasOnlyInserts && !harmOf([table], tables) ? { ...table, published: null } : table,
+  );
   const added = new Set<number>();
   for (const table of unpublished(wanted)) {
     if (table.ancestors.some((id) => added.has(id))) continue;
     const add = `${alter} ADD TABLE ${sqlName(table)}`;
     const isMember = table.isListed || publication.hasAllTables;
     if (isMaintained && !isMember) {
-      const problem = (publication.hasUpdates && refusalOf([table], tables)) || (await attempt(capture, add));
+      const refusal = publication.hasUpdates && refusalOf([table], tables);
+      const addInserts = `ALTER PUBLICATION ${quoteName(insertsOf(name))} ADD TABLE ${sqlName(table)}`;
+      const problem =
+        refusal && !publication.hasCompanion ? refusal : await attempt(capture, refusal ? addInserts : add);
       if (problem === undefined) added.add(table.id);
       else report(problem);
     } else if (config['table.include.list'].length > 0 || !capture.isSelected(table)) {
@@ -83,7 +105,17 @@ export async function extendPublication(
   }
   if (added.size > 0) return true;
   const published = tables.filter((table) => table.published);
-  const harm = publication.hasUpdates && harmOf(published, tables);
+  const partial = harmOf(
+    wanted.filter(({ hasOnlyInserts }) => hasOnlyInserts),
+    tables,
+  );
+  if (partial) warnOnce(`updates and deletes of some tables are not captured, because otherwise ${partial}`);
+  const harm =
+    publication.hasUpdates &&
+    harmOf(
+      published.filter(({ hasOnlyInserts }) => !hasOnlyInserts),
+      tables,
+    );
   if (harm) warnOnce(`because of the publication ${name}, ${harm}`);
   if (!publication.isComplete) warnOnce(`the publication ${name} leaves out inserts, updates or deletes`);
   if (!published.some(capture.isSelected))

@@ -81,11 +81,8 @@ async function prepare(capture: Capture, stored: Position | undefined, found: Su
     if (mode !== 'when_needed' && mode !== 'always') throw new ConnectError(`${problem}: ${fix}`);
     capture.log.warn({}, `${problem}; a new snapshot is taken, which cannot report the rows deleted in between`);
   }
-  if (capture.config['slot.failover'] && capture.version < 17) {
-    const problem = 'slot.failover needs PostgreSQL 17 or later, so a failover loses the slot: remove the setting';
-    if (stored === undefined) throw new ConnectError(problem);
-    capture.log.warn({}, problem);
-  }
+  if (capture.config['slot.failover'] && capture.version < 17)
+    capture.log.warn({}, 'slot.failover needs PostgreSQL 17 or later, so a failover loses the slot');
   const hasPublication = (await readPublication(capture)) !== undefined;
   // The server cannot decode changes that are older than the publication.
   if (slot && !slot.isLost && !hasPublication)

@@ -3,12 +3,12 @@ import type { SourceItem } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { SourceFields, SourcePosition } from '../../api/record.ts';
 import type { Capture } from './capture.ts';
-import { fullName } from './catalog.ts';
+import { fullName, insertsOf } from './catalog.ts';
 import { quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
 import type { Origin } from './envelope.ts';
 import { type Change, decodeMessage, formatLsn, type Message, type Relation, statusUpdate } from './pgoutput.ts';
-import { publicationGap } from './publication.ts';
+import { publicationGap, readPublication } from './publication.ts';
 import type { Roster } from './roster.ts';
 import { obeySignal } from './signals.ts';
 import { idleSlot } from './slot.ts';
@@ -158,7 +158,9 @@ export class ChangeStream {
       if (hasGap) throw publicationGap(capture);
       return decodeMessage(bytes);
     };
-    const options = `proto_version '1', publication_names ${quoteText(quoteName(config['publication.name']))}`;
+    const name = config['publication.name'];
+    const names = (await readPublication(capture))?.hasCompanion ? [name, insertsOf(name)] : [name];
+    const options = `proto_version '1', publication_names ${quoteText(names.map((each) => quoteName(each)).join())}`;
     const from = `${quoteName(config['slot.name'])} LOGICAL ${formatLsn(this.#position.lsn)}`;
     try {
       yield* copyOut(client, `START_REPLICATION SLOT ${from} (${options})`, decode);
