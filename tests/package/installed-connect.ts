@@ -51,7 +51,13 @@ export async function checkInstalledConnect(naru: string, parent: string, node: 
     for (const format of ['Avro', 'Protobuf', 'JsonSchema']) {
       const hoist = { transforms: 'h', 'transforms.h.type': 'HoistField$Value', 'transforms.h.field': 'line' };
       await put('in', format, { 'connector.class': 'FileStreamSource', file: 'in.txt', topic: format, ...hoist });
-      await put('out', format, { 'connector.class': './own.mjs', topics: format });
+      const often = { 'consumer.override.metadata.max.age.ms': '200' };
+      // Node 20 mishandles a negated class in a repeated group.
+      await put('out', format, {
+        ...often,
+        'connector.class': './own.mjs',
+        'topics.regex': `(?:[^_]\\S)+${format.slice(2)}`,
+      });
       const log = (): Promise<string> => readFile(join(cwd, '.naru/connect/node.log'), 'utf8');
       await expect
         .poll(() => readFile(join(cwd, format), 'utf8').catch(log), { timeout: 60_000 })

@@ -46,10 +46,11 @@ export function javaPattern(pattern: string): JavaPattern {
     const isRange: boolean = depth > 0 && token === '-' && endsWithCharacter && !'[]'.includes(pattern[at] ?? '');
     const endsRange: boolean = source.endsWith('}-');
     // Each class is nested in another one, because JavaScript's && does not accept a range as an operand.
-    if (token[0] === '[') source += `${token.replace(']', '')}[${token.endsWith(']') ? literal(']') : ''}`;
+    // Node 20 loses the ^ of an outermost class in a repeated group, hence the third level.
+    if (token[0] === '[') source += `[${token.replace(']', '')}[${token.endsWith(']') ? literal(']') : ''}`;
     else if (isRange) source += '-';
     else if (token[0] === '\\') source += escaped(token, depth > 0);
-    else if (depth > 0) source += token === ']' ? ']]' : token === '&&' ? ']&&[' : literal(token);
+    else if (depth > 0) source += token === ']' ? ']]]' : token === '&&' ? ']&&[' : literal(token);
     else source += operator(token);
     if (token[0] === '[') depth++;
     else if (token === ']' && depth > 0) depth--;
@@ -98,9 +99,9 @@ function escaped(token: string, isInClass: boolean): string {
   if (letter === 'x' || letter === 'u') return `\\u{${argument}}`;
   if ('dDwW'.includes(letter)) return token;
   if ('tnrf'.includes(letter)) return literal(JSON.parse(`"${token}"`));
-  if ('sS'.includes(letter)) return `[${letter === 'S' ? '^' : ''}${namedClasses.Space}]`;
+  if ('sS'.includes(letter)) return `[[${letter === 'S' ? '^' : ''}${namedClasses.Space}]]`;
   if ('pP'.includes(letter)) {
-    if (Object.hasOwn(namedClasses, argument)) return `[${letter === 'P' ? '^' : ''}${namedClasses[argument]}]`;
+    if (Object.hasOwn(namedClasses, argument)) return `[[${letter === 'P' ? '^' : ''}${namedClasses[argument]}]]`;
     if (/^[LMNPSZC][a-z]?$/.test(argument)) return `\\${letter}{${argument}}`;
   }
   // Topic names and table names have no line breaks, before which Java's $ and \Z would also match.
