@@ -28,6 +28,7 @@ jobs:
           - docs
           - workflows
           - connect
+          - oracles
           - seeds
           - damage
           - conformance

@@ -63,8 +63,16 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
     {
       name: 'connect',
       // The files that need neither Java nor another server.
-      command: 'npm run test:connect -- tasks/ worker/rest worker/commands http/http registry/api registry/serdes',
+      command:
+        'npm run test:connect -- tasks/ worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
       minutesMax: 10,
+    },
+    {
+      name: 'oracles',
+      command:
+        "NARU_POSTGRES_VERSIONS=15 npm run test:connect -- oracle/values oracle/histories oracle/java -t '^(?!.*other databases)'",
+      minutesMax: 10,
+      programs: ['pg_ctlcluster', ...java],
     },
     // From 20 seeds on, a sweep also applies statistical checks, which a sample this small could fail by chance.
     { name: 'seeds', command: 'npm run sim -- --seeds 16 --from code', minutesMax: 5 },
@@ -81,7 +89,7 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
   nightly: [
     ...common,
     { name: 'exhaustive', command: 'npm run sim:exhaustive', minutesMax: 30 },
-    { name: 'slow', command: 'npm run test:slow', minutesMax: 60, programs: [...java, ...faults] },
+    { name: 'slow', command: 'npm run test:slow', minutesMax: 60, programs: ['chromium', ...java, ...faults] },
     {
       name: 'streams',
       command: 'NARU_SEEDS=100 NARU_INTERRUPTIONS=25 npm run test:streams',
@@ -90,8 +98,8 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
     },
     {
       name: 'connect',
-      command: 'npm run test:connect',
-      minutesMax: 60,
+      command: 'NARU_HISTORIES=500 NARU_ORACLE_VALUES=25 NARU_SERDE_VALUES=50000 npm run test:connect',
+      minutesMax: 90,
       programs: ['pg_ctlcluster', 'mariadbd', 'redis-server', 'openssl', ...java],
     },
     {

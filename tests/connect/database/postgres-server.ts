@@ -8,8 +8,10 @@ import { ServerProcess } from '../harness/server-process.ts';
 
 const login = { host: '127.0.0.1', user: 'naru', password: 'pass-of-naru', database: 'postgres' };
 
-/** The major versions that the oracles run on. */
-export const postgresVersions: readonly number[] = [15, 18];
+/** The major versions that the oracles run on. `NARU_POSTGRES_VERSIONS` lists others. */
+export const postgresVersions: readonly number[] = (process.env.NARU_POSTGRES_VERSIONS ?? '15,18')
+  .split(',')
+  .map(Number);
 
 /** Returns the directory of the programs. A version other than the system's comes from conda-forge. */
 async function programsOf(version: number | undefined): Promise<string> {

@@ -1,4 +1,5 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { rmSync } from 'node:fs';
+import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createLogger, Metrics } from '@naru/observability';
@@ -37,7 +38,8 @@ export interface TestWorker extends AsyncDisposable {
 
 export async function startTestWorker(options: TestWorkerOptions = {}): Promise<TestWorker> {
   const directory = await mkdtemp(join(tmpdir(), 'naru-worker-'));
-  const remove = (): Promise<void> => rm(directory, { recursive: true, force: true });
+  // Simulated time does not wait for the real disk.
+  const remove = (): void => rmSync(directory, { recursive: true, force: true });
   const lines: string[] = [];
   const metrics = new Metrics();
   const worker = await createWorker({
@@ -59,8 +61,8 @@ export async function startTestWorker(options: TestWorkerOptions = {}): Promise<
       aliases: [],
       load: async () => plugin,
     })),
-  }).catch(async (error) => {
-    await remove();
+  }).catch((error) => {
+    remove();
     throw error;
   });
   const start: TestWorker['start'] = async (config, assignment = {}) => {
