@@ -125,6 +125,19 @@ describe('a full disk (row 74)', () => {
     },
   );
 
+  test('a replica whose log could not be created gets its role without a change of the metadata', async () => {
+    const cluster = await SimulatedCluster.start({ seed: 1, brokers: 1, coordinators: 1 });
+    const { disk } = cluster.node('b1');
+    const isOpen = () => cluster.broker(1).replicas.find(topic, '', 0).kind === 'partition';
+    disk.fillUpAfter(0);
+    await cluster.createTopic(topic, 1, 1);
+    await cluster.sim.runFor(1_000);
+    expect(isOpen()).toBe(false);
+    cluster.sim.network.cut('b1', 'c1');
+    disk.fillUpAfter(Number.POSITIVE_INFINITY);
+    await cluster.sim.runUntil(isOpen, 1_500);
+  });
+
   test('a topic can be deleted to free disk space, and created again', async () => {
     const cluster = await SimulatedCluster.start({ seed: 4, coordinators: 1, brokerConfig });
     const { sim } = cluster;

@@ -96,9 +96,10 @@ test('row 45: a new coordinator sends the markers if its first record begins the
   await sim.runFor(1_000);
 
   // The new coordinator cannot write until the ISR has two members again, and the producer is faster than its retry.
-  for (const host of ['c1', `b${controller}`]) sim.network.cut(`b${one}`, host);
+  // A former coordinator that stayed alive could relay its own markers.
+  cluster.crashBroker(one);
   await sim.runUntil(() => status(controller) === 'prepare-commit');
-  for (const host of ['c1', `b${controller}`]) sim.network.heal(`b${one}`, host);
+  await cluster.restartBroker(one);
   await sim.runUntil(() => cluster.isrOf(states, 0).length === 2);
   expect(await sim.complete(calls.produce(firstBatch(producer)))).toBe(errorCodes.NONE);
   expect(stage.replica(topic, other).lastStableOffset, 'the first record and its marker').toBe(2);
