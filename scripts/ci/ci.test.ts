@@ -8,7 +8,7 @@ import { root } from './programs.ts';
 import { runStage } from './run-stage.ts';
 
 test('the nightly profile runs every tier', () => {
-  const commands = selectStages(['nightly']).map(({ command }) => command.replace(/^npm (?:run )?/, ''));
+  const commands = selectStages(['nightly']).map(({ command }) => command.replace(/^(?:\w+=\w+ )*npm (?:run )?/, ''));
   expect(commands).toEqual(expect.arrayContaining(Object.values(tiers).map(({ script }) => script)));
 });
 
