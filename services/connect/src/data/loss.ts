@@ -12,7 +12,7 @@ export const lossSetting = {
 
 export type LossMode = (typeof lossSetting)['lossy.conversions']['oneOf'][number];
 
-/** Is told what a value loses and how to keep it, without the value itself. It throws unless the loss is allowed. */
+/** Receives a description of a loss and its remedy, without the value. Throws unless the loss is allowed. */
 export type LossHandler = (problem: string) => void;
 
 /** Names in records can make the number of problems unlimited. */

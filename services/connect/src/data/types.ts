@@ -142,7 +142,7 @@ export function decimalOf(given: unknown): Decimal {
 /** The `length` of bits that have no limit. */
 export const bitsMax: number = 2 ** 31 - 1;
 
-/** Returns the digits of little-endian bits. Bits of varying length have the fewest digits that need so many bytes. */
+/** Returns little-endian bits as digits. A variable-length value has the minimum length for its number of bytes. */
 export function bitsOf(value: unknown, { parameters = {} }: Schema): string {
   if (!(value instanceof Uint8Array)) throw new DataError(`${kindOf(value)} is not a valid string of bits`);
   const length = Number(parameters.length);
