@@ -1,6 +1,6 @@
 /**
  * `node bench/publish.ts FILE...`: publishes the files that `npm run bench -- --json FILE` has saved. Each benchmark in
- * them replaces its section of the performance page, and `load` also replaces the README's figures and the chart.
+ * them replaces its section of the page of results, and `load` also replaces the README's figures and the chart.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -39,7 +39,7 @@ function publish(name: string, run: Run): void {
   const machine = `${cores} cores (${cpu}) with ${Math.round(memoryBytes / 2 ** 30)} GiB and Node ${node}`;
   const source = [`Measured by \`${command}\` on ${machine}.`, ...footnotesOf(run.figures)].join('\n');
   const withoutAims = run.figures.map((figure) => ({ ...figure, aim: undefined }));
-  replaceFigures('docs/concepts/performance.md', name, [source, markdownTable(cellsOf(withoutAims, run.kafka))]);
+  replaceFigures('docs/reference/benchmarks.md', name, [source, markdownTable(cellsOf(withoutAims, run.kafka))]);
 
   const headlines = run.figures.flatMap(({ headline, value, kafka = Number.NaN, unit }) =>
     headline && Number.isFinite(value + kafka) ? [[headline, formatValue(value, unit), formatValue(kafka, unit)]] : [],

@@ -5,7 +5,7 @@ import { invariants } from './invariants.ts';
 
 const root = join(import.meta.dirname, '..');
 
-/** Folders of the checkers, by the names that docs/internals/invariants.md gives them. */
+/** Folders of the checkers, by the names that docs/reference/invariants.md gives them. */
 const checkers: Readonly<Record<string, readonly string[]>> = {
   simulation: ['tests/simulation/checkers', 'tests/simulation/swarm'],
   chaos: ['tests/chaos/checker', 'tests/chaos/run'],
@@ -34,13 +34,13 @@ test('every invariant that a checker can report has a sentence', () => {
   expect([...names].filter((name) => invariants[name] === undefined)).toEqual([]);
 });
 
-test('docs/internals/invariants.md has every invariant with its sentence and its checkers', () => {
+test('docs/reference/invariants.md has every invariant with its sentence and its checkers', () => {
   const expected = Object.entries(invariants)
     .filter(([name]) => /^[LRCGZSTA]\d+$/.test(name))
     .map(([name, sentence]) => {
       const places = reported.filter(({ names }) => names.has(name)).map(({ place }) => place);
       return `| ${name} | ${sentence} | ${places.join(', ') || 'tests'} |`;
     });
-  const page = readFileSync(join(root, 'docs/internals/invariants.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/reference/invariants.md'), 'utf8');
   expect(page.split('\n').filter((line) => /^\| [LRCGZSTA]\d+ \|/.test(line))).toEqual(expected);
 });

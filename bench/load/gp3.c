@@ -1,5 +1,5 @@
 // A preloaded library that gives a process the limits of one gp3 volume, by delaying its syncs and its synchronous
-// writes. docs/concepts/performance.md describes the model.
+// writes. bench/README.md describes the model.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>

@@ -20,8 +20,8 @@ export interface CommandLine {
 
 const silent = /^$/;
 
-/** Every line that Naru runs, from the study notes on Kafka from which this project started. */
-export const notes: readonly CommandLine[] = [
+/** The commands of an introduction to Kafka, including the older forms with ZooKeeper. */
+export const introduction: readonly CommandLine[] = [
   {
     line: 'export KAFKA_HEAP_OPTS="-Xmx400m -Xms400m"; echo $KAFKA_HEAP_OPTS; bin/kafka-topics.sh --version',
     typo: 'one of two echo commands has KAFKA_HEAPS_OPTS',
@@ -128,11 +128,11 @@ export const notes: readonly CommandLine[] = [
     isEndless: true,
     prints: /^fed\n/,
   },
-  // The notes name this tool without any arguments.
+  // The introduction names this tool without any arguments.
   { line: 'kafka-reassign-partitions --zookeeper localhost:2181 --list', prints: /^No partition reassignments found/ },
 ];
 
-/** The other lines of the notes, by the reason why the test does not run them. */
+/** The other lines of the introduction, by the reason why the test does not run them. */
 export const notRun: Readonly<Record<string, readonly string[]>> = {
   'installs or unpacks Java, Kafka or other software': [
     'sudo amazon-linux-extras install -y ansible2',

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePort, freePortOffset } from '../../harness/ports.ts';
 import { launcher, type Output, Program, run } from '../../harness/processes.ts';
 import { waitUntil } from '../../harness/wait.ts';
-import { type CommandLine, notes, notRun, tutorials } from './command-lines.ts';
+import { type CommandLine, introduction, notRun, tutorials } from './command-lines.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-tutorials-'));
 const place = { cwd: folder, env: { PATH: `${launcher('')}${delimiter}${process.env.PATH}` } };
@@ -78,7 +78,7 @@ async function untilInterrupted({ line, prints, feed }: CommandLine): Promise<Ou
   return { status, stdout: program.stdout, stderr: program.stderr };
 }
 
-test.each([...notes, ...tutorials].map((one) => [one.line, one] as const))(
+test.each([...introduction, ...tutorials].map((one) => [one.line, one] as const))(
   '%s',
   async (line, one) => {
     const options = { ...place, input: one.input ?? '' };
