@@ -39,6 +39,12 @@ describe('names on the pages exist', () => {
     expect(calls.filter((call) => !(call in sdk.Admin.prototype))).toEqual([]);
   });
 
+  test("methods of the consumer that are listed as Java's", () => {
+    const methods = codeSpans(section('docs/clients/from-java.md', 'Consumer').split('\n|')[0] as string);
+    expect(methods.length).toBeGreaterThan(15);
+    expect(methods.filter((method) => !(method in sdk.Consumer.prototype))).toEqual([]);
+  });
+
   test('errors', () => {
     const errors = named.flatMap((span) => (/^[A-Z]\w+Error$/.test(span) ? [span] : []));
     expect(errors.length).toBeGreaterThan(20);
