@@ -1,6 +1,6 @@
 import { type Logger, silentLogger } from '@naru/observability';
 import { createRpcWith, type Rpc, coordinator as wire } from '@naru/rpc';
-import { type Address, formatAddress, formatMs, type Runtime, sleep } from '@naru/runtime';
+import { type Address, backoffMs, formatAddress, formatMs, type Runtime, sleep } from '@naru/runtime';
 import { coordinatorStatus } from './administration.ts';
 import { ClientWatch } from './client-watch.ts';
 import { KnownQuorum } from './known-quorum.ts';
@@ -213,7 +213,7 @@ class ClientSession implements CoordinatorSession {
       lastError = (await this.#attempt(round)) ?? lastError;
       if (this.#link !== undefined || this.#hasEnded()) break;
       if (!this.#servers.roundCompleted()) continue;
-      const waitMsMax = Math.min(retryMsMax, retryMsMin * 2 ** round);
+      const waitMsMax = backoffMs(round, retryMsMin, retryMsMax);
       const jitterMs = this.#runtime.random.nextFloat() * (waitMsMax - retryMsMin);
       const waitMs = round++ === 0 ? firstRetryMs : retryMsMin + jitterMs;
       await sleep(this.#runtime.timers, waitMs, this.#ended.signal).catch(() => {});

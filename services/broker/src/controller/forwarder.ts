@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { type RpcChannel, RpcError, type UnaryMethod } from '@naru/rpc';
-import { type Clock, sleep, type Timers } from '@naru/runtime';
+import { backoffMs, type Clock, sleep, type Timers } from '@naru/runtime';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Controller } from './controller.ts';
 
@@ -64,7 +64,7 @@ export class ControllerForwarder {
   ): Promise<Forwarded<Response>> {
     const { clock, timers } = this.#options;
     let mayRepeat = false;
-    for (let delayMs = retryMinMs; !this.#closed; delayMs = Math.min(2 * delayMs, retryMaxMs)) {
+    for (let retry = 0; !this.#closed; retry++) {
       const remainingMs = deadlineMs - clock.monotonicMs();
       if (remainingMs <= 0) break;
       const attempt = await this.#attempt(call, request, remainingMs);
@@ -74,6 +74,7 @@ export class ControllerForwarder {
       }
       // A controller that was replaced during the request may have executed part of it.
       mayRepeat ||= attempt.kind !== 'not-sent';
+      const delayMs = backoffMs(retry, retryMinMs, retryMaxMs);
       await sleep(timers, Math.min(delayMs, Math.max(0, deadlineMs - clock.monotonicMs())));
     }
     return { ok: false, reason: 'timeout' };

@@ -1,6 +1,6 @@
 import { CoordinatorError, type CoordinatorSession } from '@naru/coordinator-client';
 import type { Logger } from '@naru/observability';
-import { type Random, sleep, type Timers } from '@naru/runtime';
+import { backoffMs, type Random, sleep, type Timers } from '@naru/runtime';
 import { isCoordinatorError } from './coordinator-errors.ts';
 import type { Impairments } from './impairments.ts';
 import type { LogEnds } from './log-ends.ts';
@@ -220,7 +220,7 @@ export class ClusterMembership {
     const { sessionTimeoutMs, logger, timers } = this.#options;
     const idTakenWaitMs = 2 * sessionTimeoutMs + idTakenMarginMs;
     let waitedMs = 0;
-    for (let delayMs = retryMinMs; ; delayMs = Math.min(2 * delayMs, retryMaxMs)) {
+    for (let retry = 0; ; retry++) {
       const session = await this.#options.openSession(this.#abort.signal);
       try {
         const self = await this.#joinThrough(session);
@@ -232,6 +232,7 @@ export class ClusterMembership {
         this.#self = undefined;
         this.#session = undefined;
         if (!isCoordinatorError(error) && !(isIdTaken(error) && waitedMs < idTakenWaitMs)) throw error;
+        const delayMs = backoffMs(retry, retryMinMs, retryMaxMs);
         logger.warn({ err: error, retryMs: delayMs }, 'could not register with the coordinators; retrying');
         await sleep(timers, delayMs, this.#abort.signal);
         waitedMs += delayMs;

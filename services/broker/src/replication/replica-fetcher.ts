@@ -1,7 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import { type Rpc, type RpcChannel, type RpcStream, type replication, replicationMethods } from '@naru/rpc';
-import type { Address, Clock, Random, Timer, Timers, TurnEnd } from '@naru/runtime';
+import { type Address, backoffMs, type Clock, type Random, type Timer, type Timers, type TurnEnd } from '@naru/runtime';
 import type { Member } from '../metadata/partition-state.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
 import type { Partition } from './partition.ts';
@@ -412,7 +412,7 @@ export class ReplicaFetcher {
   }
 
   #backoffMs(failures: number): number {
-    const full = Math.min(this.#options.config.backoffMaxMs, backoffMinMs * 2 ** Math.min(failures, 16));
+    const full = backoffMs(Math.min(failures, 16), backoffMinMs, this.#options.config.backoffMaxMs);
     return full * (0.75 + 0.25 * this.#options.random.nextFloat());
   }
 

@@ -2,7 +2,7 @@ import { brokerMethods, type RpcChannel } from '@naru/rpc';
 import { type Address, formatAddress, type Random, type Runtime, sleep, type Timer } from '@naru/runtime';
 import { DisconnectError, IllegalStateError } from '../errors.ts';
 import type { Authenticate } from './authentication.ts';
-import { backoffMs } from './backoff.ts';
+import { jitteredBackoffMs } from './backoff.ts';
 import type { Connector } from './transport.ts';
 
 const firstAttemptMs = 3_000;
@@ -139,7 +139,12 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
 
   #pause(): void {
     this.#failuresCount++;
-    const pause = backoffMs(this.#failuresCount, this.#settings.backoffMs, this.#settings.backoffMaxMs, this.#random);
+    const pause = jitteredBackoffMs(
+      this.#failuresCount,
+      this.#settings.backoffMs,
+      this.#settings.backoffMaxMs,
+      this.#random,
+    );
     this.#notBeforeMs = this.#runtime.clock.monotonicMs() + pause;
   }
 

@@ -1,7 +1,7 @@
 import type { Runtime } from '@naru/runtime';
 import type { CommonConfig } from '../config.ts';
 import type { ClientLogger } from '../logger.ts';
-import { backoffMs } from './backoff.ts';
+import { jitteredBackoffMs } from './backoff.ts';
 import { BrokerCalls } from './broker-calls.ts';
 import { BrokerConnections } from './broker-connections.ts';
 import { type ClusterContext, closedError } from './cluster-context.ts';
@@ -50,7 +50,7 @@ export class Cluster implements ClusterContext {
   /** Returns the pause before a retry: `retry.backoff.ms`, doubled with each attempt up to `retry.backoff.max.ms`. */
   retryPauseMs(attempt: number): number {
     const { config, runtime } = this;
-    return backoffMs(attempt, config['retry.backoff.ms'], config['retry.backoff.max.ms'], runtime.random);
+    return jitteredBackoffMs(attempt, config['retry.backoff.ms'], config['retry.backoff.max.ms'], runtime.random);
   }
 
   async close(): Promise<void> {

@@ -1,5 +1,5 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import { sleep } from '@naru/runtime';
+import { backoffMs, sleep } from '@naru/runtime';
 import type { ConsumerConfig } from '../config.ts';
 import {
   CommitFailedError,
@@ -156,8 +156,8 @@ export class ExactlyOnceRun<K, V> {
       const attempt = this.#attempt++;
       if (!isTransient(error) && attempt >= (retry?.attempts ?? 1)) throw error;
       cluster.logger.warn({ err: error, attempt }, 'the transaction was not committed; its records will be read again');
-      const { backoffMs } = retry ?? {};
-      const pauseMs = backoffMs === undefined ? cluster.retryPauseMs(attempt) : backoffMs * 2 ** (attempt - 1);
+      const firstMs = retry?.backoffMs;
+      const pauseMs = firstMs === undefined ? cluster.retryPauseMs(attempt) : backoffMs(attempt - 1, firstMs);
       await sleep(cluster.runtime.timers, pauseMs, signal).catch(() => undefined);
       return false;
     }

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { sleep } from '@naru/runtime';
+import { backoffMs, sleep } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { KafkaError } from '../errors.ts';
 import type { Producer } from '../producer/producer.ts';
@@ -372,8 +372,8 @@ export class RecordRunner<K, V> {
           return false;
         }
         this.#cluster.logger.warn({ err: error, ...placeOf(record), attempt }, 'handler failed, retrying');
-        const { backoffMs } = this.#options.retry ?? {};
-        const pauseMs = backoffMs === undefined ? this.#cluster.retryPauseMs(attempt) : backoffMs * 2 ** (attempt - 1);
+        const firstMs = this.#options.retry?.backoffMs;
+        const pauseMs = firstMs === undefined ? this.#cluster.retryPauseMs(attempt) : backoffMs(attempt - 1, firstMs);
         const ended = AbortSignal.any([stopped, this.#stop.signal]);
         await sleep(this.#cluster.runtime.timers, pauseMs, ended).catch(() => undefined);
         this.#failedAttempts.set(record, attempt);

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { sleep } from '@naru/runtime';
+import { backoffMs, sleep } from '@naru/runtime';
 import { ConnectError } from '../api/errors.ts';
 import type { Properties } from '../api/plugin.ts';
 import { configEntries, type Restart } from '../storage/config-state.ts';
@@ -116,9 +116,10 @@ export class Leader {
   async #run(name: string, job: Job): Promise<void> {
     const { changes, runtime, logger } = this.#parts;
     const { signal } = job.end;
-    for (let delayMs = retryMsMin; !signal.aborted; delayMs = Math.min(2 * delayMs, retryMsMax)) {
+    for (let retry = 0; !signal.aborted; retry++) {
       const err: Error = await this.#maintain(name, job).catch((error) => error);
       if (signal.aborted) return;
+      const delayMs = backoffMs(retry, retryMsMin, retryMsMax);
       logger.error({ err, connector: name, delayMs }, 'cannot create the tasks of the connector; retrying');
       const sinceMs = job.failure?.sinceMs ?? runtime.clock.wallMs();
       job.failure = { state: 'RESTARTING', trace: err.stack ?? err.message, sinceMs };

@@ -9,7 +9,7 @@ import {
   type TopicPartition,
 } from '@naru/client';
 import type { Logger } from '@naru/observability';
-import { sleep, type Timers } from '@naru/runtime';
+import { backoffMs, sleep, type Timers } from '@naru/runtime';
 import { ConnectError } from '../api/errors.ts';
 import { coalesced } from '../offsets/store.ts';
 import { type Entry, type LogState, NotLeaderError, type StateLog } from './state-log.ts';
@@ -96,10 +96,10 @@ export class TopicLog implements StateLog {
   /** Asks for the position, because markers and compaction leave offsets for which no record arrives. */
   async #reach({ topic, partition }: TopicPartition, offset: number): Promise<void> {
     const applied = this.#applied;
-    for (let pauseMs = 1; (applied[partition] as number) < offset; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+    for (let retry = 0; (applied[partition] as number) < offset; retry++) {
       const position = Number(await this.#consumer.position({ topic, partition }));
       // The pause also lets `#read` apply the records below the position.
-      await sleep(this.#options.timers, pauseMs);
+      await sleep(this.#options.timers, backoffMs(retry, 1, pauseMsMax));
       applied[partition] = Math.max(applied[partition] as number, position);
     }
   }

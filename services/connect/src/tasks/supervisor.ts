@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import type { Timer } from '@naru/runtime';
+import { backoffMs, type Timer } from '@naru/runtime';
 import type { OffsetStore } from '../offsets/store.ts';
 import { errorSettings } from '../plugins/connector-settings.ts';
 import { Form } from '../plugins/form.ts';
@@ -8,8 +8,8 @@ import type { Environment } from '../worker/environment.ts';
 import type { RunningTask, TaskAssignment, TaskStatus } from '../worker/worker.ts';
 import { Repetitions } from './repetitions.ts';
 import {
-  backoffMs,
   counter,
+  firstRetryMs,
   type TaskEvent,
   type TaskFailure,
   type TaskHost,
@@ -110,7 +110,7 @@ export class Supervisor implements RunningTask {
       const isAtLimit = restartsMax >= 0 && failures >= restartsMax;
       const isFinal = failure.restart === 'never' || repeats || (isPermanent && isAtLimit);
       const trace = `${failure.error.stack}${repeats ? `\n${repetitionNotice}` : ''}`;
-      const delayMs = backoffMs(failures++, config['errors.restart.delay.max.ms']);
+      const delayMs = backoffMs(failures++, firstRetryMs, config['errors.restart.delay.max.ms']);
       this.#report({ state: isFinal ? 'FAILED' : 'RESTARTING', trace, sinceMs });
       if (isFinal) {
         log.error({ err: failure.error }, 'the task has failed and will not restart by itself');

@@ -111,7 +111,5 @@ export class FinalError extends ConnectError {}
 /** A record has failed, and `errors.tolerance` does not allow to skip it. */
 export class RecordFailure extends ConnectError {}
 
-/** Doubles with each attempt, starting with attempt 0. */
-export function backoffMs(attempt: number, maxMs: number): number {
-  return Math.min(250 * 2 ** Math.min(attempt, 20), maxMs);
-}
+/** The delay before the first retry of an operation, and before the first restart of a task. */
+export const firstRetryMs = 250;

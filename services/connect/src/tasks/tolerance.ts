@@ -1,9 +1,10 @@
 import { inspect } from 'node:util';
+import { backoffMs } from '@naru/runtime';
 import type { Awaitable } from '../api/connector.ts';
 import type { ConnectRecord, TopicOffset } from '../api/record.ts';
 import { messageOf } from '../plugins/secrets.ts';
 import { isPromise, StageFailure } from './pipeline.ts';
-import { backoffMs, counter, isRetriable, RecordFailure, type TaskScope } from './task.ts';
+import { counter, firstRetryMs, isRetriable, RecordFailure, type TaskScope } from './task.ts';
 
 /** What the log says about a failed record: its position for a sink, and the record itself for a source. */
 type Subject = TopicOffset | Pick<ConnectRecord, 'topic' | 'key' | 'value'> | undefined;
@@ -71,7 +72,7 @@ export class Tolerance {
       log.warn({ err: error, attempts: attempt + 1 }, 'retrying after a transient failure');
       host.onRetry(secrets.error(error).stack as string);
     }
-    await this.#wait(Math.min(backoffMs(attempt, plan.errors['errors.retry.delay.max.ms']), limitMs));
+    await this.#wait(Math.min(backoffMs(attempt, firstRetryMs, plan.errors['errors.retry.delay.max.ms']), limitMs));
   }
 
   async #settle<Input, Output>(

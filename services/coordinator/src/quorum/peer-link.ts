@@ -1,7 +1,7 @@
 import type { Logger } from '@naru/observability';
 import type { InstallSnapshot, Message, NodeId } from '@naru/raft';
 import { type quorum, quorumMethods, type Rpc, type RpcChannel, type RpcStream } from '@naru/rpc';
-import type { Address, Runtime, Timer } from '@naru/runtime';
+import { type Address, backoffMs, type Runtime, type Timer } from '@naru/runtime';
 import { peerPendingBytesMax } from './limits.ts';
 import { toWire } from './message-codec.ts';
 import type { StoredSnapshot } from './snapshot-store.ts';
@@ -47,7 +47,7 @@ export class PeerLink {
   #channel: RpcChannel | undefined;
   #stream: OutgoingStream | undefined;
   #timer: Timer | undefined;
-  #backoffMs = reconnectMsMin;
+  #retries = 0;
   #closed = false;
   /** The first envelope of the stream, which contains this node's address, was sent. */
   #introduced = false;
@@ -140,7 +140,7 @@ export class PeerLink {
     this.#stream = stream;
     this.#failure = undefined;
     this.#introduced = false;
-    this.#backoffMs = reconnectMsMin;
+    this.#retries = 0;
     events.onConnected(peer);
   }
 
@@ -161,8 +161,7 @@ export class PeerLink {
     if (this.#closed) return;
     const { runtime } = this.#options;
     // Jitter, so that peers that lost each other do not reconnect in lockstep.
-    const delay = this.#backoffMs * (0.5 + runtime.random.nextFloat() / 2);
-    this.#backoffMs = Math.min(this.#backoffMs * 2, reconnectMsMax);
+    const delay = backoffMs(this.#retries++, reconnectMsMin, reconnectMsMax) * (0.5 + runtime.random.nextFloat() / 2);
     this.#timer = runtime.timers.after(delay, () => {
       this.#timer = undefined;
       void this.#connect();

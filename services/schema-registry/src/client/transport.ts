@@ -1,6 +1,6 @@
 import { unescape as unescaped } from 'node:querystring';
 import { ConfigError, type ConfigValues } from '@naru/config';
-import { sleep } from '@naru/runtime';
+import { backoffMs, sleep } from '@naru/runtime';
 import { RenewableTls } from '@naru/runtime/certificates';
 import { createClientRuntime, type HttpResponse, httpRequest } from '@naru/runtime/node';
 import { SchemaRegistryError } from '../errors.ts';
@@ -49,7 +49,7 @@ export class Transport {
         if (!(error as SchemaRegistryError).retriable || attempt === count * (retries + 1)) throw error;
       }
       if (attempt % count !== 0) continue;
-      const limitMs = Math.min(waitMsMax, waitMs * 2 ** (attempt / count - 1));
+      const limitMs = backoffMs(attempt / count - 1, waitMs, waitMsMax);
       await sleep(this.#runtime.timers, limitMs * this.#runtime.random.nextFloat());
     }
   }

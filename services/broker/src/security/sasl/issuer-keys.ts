@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import type { Clock, Timer, Timers } from '@naru/runtime';
+import { backoffMs, type Clock, type Timer, type Timers } from '@naru/runtime';
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey, type LocalJWKSet } from 'jose';
 
 export interface IssuerKeysOptions {
@@ -95,7 +95,7 @@ export class IssuerKeys {
     try {
       this.#use(await fetch());
     } catch (error) {
-      pauseMs = Math.min(retryMs * 2 ** this.#failures++, retryMsMax, refreshMs);
+      pauseMs = backoffMs(this.#failures++, retryMs, Math.min(retryMsMax, refreshMs));
       this.#logFailure((error as Error).message);
     }
     if (!this.#isClosed) this.#timer = timers.after(pauseMs, () => void this.#refresh());

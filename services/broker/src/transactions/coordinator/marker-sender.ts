@@ -1,7 +1,7 @@
 import { errorCodes, kafkaError, zeroUuid } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import { peerMethods, RpcError, type replication } from '@naru/rpc';
-import { sleep, type Timers, type TurnEnd } from '@naru/runtime';
+import { backoffMs, sleep, type Timers, type TurnEnd } from '@naru/runtime';
 import { type MetadataImage, topicById } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
@@ -79,7 +79,7 @@ export class MarkerSender {
   /** Retries until the partition has the marker or no longer exists. */
   async #writeTo(marker: replication.TransactionMarker, signal: AbortSignal): Promise<void> {
     const { publisher, timers, logger } = this.#options;
-    for (let delayMs = retryMinMs; ; delayMs = Math.min(2 * delayMs, retryMaxMs)) {
+    for (let retry = 0; ; retry++) {
       signal.throwIfAborted();
       const leader = leaderOf(publisher.image, marker);
       if (leader === 'deleted') return;
@@ -96,7 +96,7 @@ export class MarkerSender {
       const isLeaderless = Number(leader.id === noLeader);
       this.#leaderless += isLeaderless;
       try {
-        await sleep(timers, delayMs, signal);
+        await sleep(timers, backoffMs(retry, retryMinMs, retryMaxMs), signal);
       } finally {
         this.#leaderless -= isLeaderless;
       }
