@@ -1,8 +1,8 @@
 import { assert } from '@naru/runtime';
-import { ignoreFullDisk } from './files/checkpoint-file.ts';
 import type { LogManifest, ManifestEntry } from './files/log-manifest.ts';
 import { classifyName, type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { ignoreFullDisk } from './shortage.ts';
 
 /** A log whose partition directory has disappeared from its data directory. */
 export interface MissingLog extends PartitionName {

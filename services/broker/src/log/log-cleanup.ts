@@ -1,8 +1,8 @@
 import { isDiskError } from '@naru/runtime';
-import { ignoreFullDisk } from './files/checkpoint-file.ts';
 import type { LogParts } from './log-parts.ts';
 import { type Segment, timeIndexSuffix } from './segment/segment.ts';
 import type { CleanedSegment } from './segment/segment-swap.ts';
+import { ignoreFullDisk } from './shortage.ts';
 
 /**
  * The transaction markers and tombstones that a cleaning removed after their delete horizon. A replica that has not

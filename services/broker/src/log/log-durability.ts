@@ -1,10 +1,9 @@
 import { assert } from '@naru/runtime';
-import { ignoreFullDisk } from './files/checkpoint-file.ts';
 import type { JournalLease } from './journal/journal-lease.ts';
 import type { JournalLink } from './journal/journal-link.ts';
 import type { LogParts } from './log-parts.ts';
 import type { RecoveryOptions } from './recovery.ts';
-import { ignoreShortage } from './shortage.ts';
+import { ignoreFullDisk, ignoreShortage } from './shortage.ts';
 
 /** Makes the files of a log durable in a safe order: when it is opened, at every sync, and when it is closed. */
 export class LogDurability {

@@ -1,6 +1,5 @@
 import type { Disk } from '@naru/runtime';
 import { forEachConcurrently } from './concurrently.ts';
-import { ignoreFullDisk } from './files/checkpoint-file.ts';
 import {
   classifyName,
   incomingMarkFile,
@@ -15,7 +14,7 @@ import type { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
 import { logSuffix, segmentName } from './segment/segment.ts';
-import { ignoreShortage } from './shortage.ts';
+import { ignoreFullDisk, ignoreShortage } from './shortage.ts';
 
 /**
  * Opens all logs of a data directory at startup. Replays the journal, completes interrupted deletions, removes

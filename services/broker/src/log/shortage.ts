@@ -26,6 +26,19 @@ export async function ignoreShortage(step: Promise<void>): Promise<void> {
   }
 }
 
+/**
+ * Ignores only a lack of disk space. Use this where the caller continues without the file, because a log must open and
+ * delete segments on a full disk in order to free space. A lack of descriptors passes without such help, so it does not
+ * justify a risk such as deleting batches whose producer state is not on disk yet.
+ */
+export async function ignoreFullDisk(work: Promise<void>): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    if (!isDiskError(error, 'full')) throw error;
+  }
+}
+
 /** Throws if the disk is nearly full. Call this before a change that cannot be retried after it has failed halfway. */
 export async function assertFreeSpace(disk: Disk, directory: string): Promise<void> {
   if ((await disk.freeBytes(directory)) >= freeBytesMin) return;

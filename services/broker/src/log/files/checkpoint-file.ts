@@ -43,15 +43,6 @@ export async function readIfExists(disk: Disk, path: string): Promise<Uint8Array
   }
 }
 
-/** Ignores a disk-full error. Use this for a file that can be written later. */
-export async function ignoreFullDisk(work: Promise<void>): Promise<void> {
-  try {
-    await work;
-  } catch (error) {
-    if (!isDiskError(error, 'full')) throw error;
-  }
-}
-
 /**
  * Kafka's format has no field for a checksum. The last line therefore has this invalid topic name, partition 0, and the
  * CRC-32C of all other entry lines as its offset. Other readers of the format see an unknown partition.

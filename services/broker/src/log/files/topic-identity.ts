@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import type { Disk } from '@naru/runtime';
-import { ignoreFullDisk } from './checkpoint-file.ts';
+import { ignoreFullDisk } from '../shortage.ts';
 import {
   partitionMetadataFile,
   readCorruptTopicId,

@@ -1,10 +1,11 @@
 import type { Logger } from '@naru/observability';
 import type { BatchHeader } from '@naru/record';
 import type { Clock, Disk } from '@naru/runtime';
-import { ignoreFullDisk, readIfExists } from '../files/checkpoint-file.ts';
+import { readIfExists } from '../files/checkpoint-file.ts';
 import type { AbortedTransaction, EndOffset, LogDamage } from '../log-types.ts';
 import { type BadBatch, scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
+import { ignoreFullDisk } from '../shortage.ts';
 import { decodeProducerSnapshot, encodeProducerSnapshot, unreplicatedIn } from './producer-snapshot-format.ts';
 import { ProducerState } from './producer-state.ts';
 

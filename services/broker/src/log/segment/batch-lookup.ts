@@ -1,5 +1,5 @@
 import { type BatchHeader, batchHeaderBytes } from '@naru/record';
-import { ignoreFullDisk } from '../files/checkpoint-file.ts';
+import { ignoreFullDisk } from '../shortage.ts';
 import { headerAt, type Segment } from './segment.ts';
 
 /**

@@ -1,6 +1,7 @@
 import type { Disk, DiskFile } from '@naru/runtime';
 import { decodeCheckedJson, encodeCheckedJson } from '../files/checked-json.ts';
-import { ignoreFullDisk, readIfExists } from '../files/checkpoint-file.ts';
+import { readIfExists } from '../files/checkpoint-file.ts';
+import { ignoreFullDisk } from '../shortage.ts';
 
 /**
  * A marker file, specific to Naru, which records that compaction has removed batches from this log, so that there may

@@ -1,5 +1,5 @@
 import type { DiskFile } from '@naru/runtime';
-import { ignoreFullDisk } from '../files/checkpoint-file.ts';
+import { ignoreFullDisk } from '../shortage.ts';
 import { type BadBatch, type ScanResult, scanBatches } from './batch-scan.ts';
 import { offsetIndexEntryBytes } from './offset-index.ts';
 import { indexSuffix, logSuffix, type Segment } from './segment.ts';

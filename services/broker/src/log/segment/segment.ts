@@ -10,7 +10,8 @@ import {
 } from '@naru/record';
 import { assert, type Disk, DiskError, type DiskFile } from '@naru/runtime';
 import { currentPath } from '../directories/movable-directory.ts';
-import { ignoreFullDisk, readIfExists } from '../files/checkpoint-file.ts';
+import { readIfExists } from '../files/checkpoint-file.ts';
+import { ignoreFullDisk } from '../shortage.ts';
 import { type BadBatch, discontinuity, scanBatches } from './batch-scan.ts';
 import type { CompactionMark } from './compaction-mark.ts';
 import { OffsetIndex } from './offset-index.ts';

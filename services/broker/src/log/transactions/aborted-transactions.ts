@@ -1,12 +1,13 @@
 import type { Logger } from '@naru/observability';
 import { type Disk, LazyMap, LazySet } from '@naru/runtime';
-import { ignoreFullDisk, readIfExists } from '../files/checkpoint-file.ts';
+import { readIfExists } from '../files/checkpoint-file.ts';
 import { StorageError } from '../log-errors.ts';
 import type { LogHealth } from '../log-health.ts';
 import type { AbortedTransaction, EndOffset } from '../log-types.ts';
 import type { ProducerStateStore } from '../producers/producer-state-store.ts';
 import { type Segment, segmentName } from '../segment/segment.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
+import { ignoreFullDisk } from '../shortage.ts';
 import { type AbortMark, offsetBefore, transactionIndexSuffix } from './abort-mark.ts';
 import { decodeTransactionIndex, encodeTransactionIndex } from './transaction-index-format.ts';
 
