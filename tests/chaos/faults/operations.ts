@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { epochStep } from '../../../services/broker/src/recovery/adoption-plan.ts';
+import { epochStep } from '../../../services/broker/src/restore/adoption-plan.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import { spareBroker, spareCoordinator } from '../cluster/chaos-cluster.ts';
 import type { Endpoint } from '../network/network.ts';

@@ -1,5 +1,5 @@
 import { ZnodeDecodeError } from '../../../services/broker/src/metadata/znode-fields.ts';
-import { decodeReport, encodeReport } from '../../../services/broker/src/recovery/log-report.ts';
+import { decodeReport, encodeReport } from '../../../services/broker/src/restore/log-report.ts';
 import type { FuzzTarget } from '../target.ts';
 
 const topicId = 'AAAAAAAAAAAAAAAAAAAAAQ';

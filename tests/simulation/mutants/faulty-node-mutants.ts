@@ -61,7 +61,7 @@ export const faultyNodeMutants: readonly Mutant[] = [
     name: 'ignore-the-witnesses',
     guard: 'row 79',
     test: 'tests/simulation/coordinators/missing-host.test.ts',
-    file: 'services/broker/src/recovery/metadata-backup.ts',
+    file: 'services/broker/src/restore/metadata-backup.ts',
     line: 'return Math.max(this.#stored.zxid, this.#options.publisher.image.zxid);',
     wrong: 'return 0;',
   },

@@ -16,7 +16,7 @@ import type { LogEnd, LogEnds } from '../metadata/log-ends.ts';
 import { ClusterMembership } from '../metadata/membership.ts';
 import { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { ensureClusterId, ensureTree } from '../metadata/registration.ts';
-import { readBackup } from '../recovery/metadata-backup.ts';
+import { readBackup } from '../restore/metadata-backup.ts';
 import type { BrokerContext } from './broker-context.ts';
 import { CoordinatorLink } from './coordinator-link.ts';
 

@@ -15,10 +15,10 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { type BrokerIdentity, createIfMissing, directoryWrites } from '../metadata/registration.ts';
 import { decodeClusterId } from '../metadata/znode-codecs.ts';
 import { paths } from '../metadata/znode-paths.ts';
-import { adopt, publishReport, recoveryPaths } from '../recovery/adoption.ts';
-import { reportOf } from '../recovery/log-report.ts';
-import { MetadataBackup } from '../recovery/metadata-backup.ts';
-import { hasAnchor, writeAnchor } from '../recovery/metadata-witness.ts';
+import { adopt, publishReport, recoveryPaths } from '../restore/adoption.ts';
+import { reportOf } from '../restore/log-report.ts';
+import { MetadataBackup } from '../restore/metadata-backup.ts';
+import { hasAnchor, writeAnchor } from '../restore/metadata-witness.ts';
 import type { BrokerContext } from './broker-context.ts';
 
 const retryMs = 1_000;
