@@ -1,3 +1,4 @@
+import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields, SourcePosition } from '../../api/record.ts';
 import type { Capture } from './capture.ts';
 import type { Layout } from './layout.ts';
@@ -22,6 +23,19 @@ interface Memory {
   readonly truncateXid?: string;
   /** The columns of the last schema of values. */
   readonly fields?: readonly (readonly [name: string, isRequired: boolean])[];
+}
+
+/** An operator can change the stored text through the REST API. */
+function parseMemory(text: string, table: string): Memory {
+  let cause: unknown;
+  try {
+    const memory: Memory = JSON.parse(text);
+    if (Number.isInteger(memory.id) && Number.isFinite(memory.lsn) && typeof memory.topic === 'string') return memory;
+  } catch (error) {
+    cause = error;
+  }
+  const fix = 'restore the field, or delete this offset to read the table again';
+  throw new ConnectError(`the offset of the table ${table} has an invalid field __memory: ${fix}`, { cause });
 }
 
 /** The state of one table, which is stored as a source offset of its own. */
@@ -68,7 +82,7 @@ export class TableState {
     const offset = this.#capture.offsets.get(this.#partition);
     if (typeof offset?.__memory !== 'string') return false;
     this.#memoryText = offset.__memory;
-    this.memory = JSON.parse(offset.__memory);
+    this.memory = parseMemory(offset.__memory, this.name);
     this.snapshot = offset.snapshot as SnapshotState;
     this.after = offset.__after as string | null;
     this.storedEpoch = offset.__epoch;
