@@ -16,7 +16,7 @@ import type { GroupOffset, GroupOffsetChange, GroupOffsetOutcome } from './group
 import type { Outcomes } from './outcomes.ts';
 
 /** The calls of `Admin` on which the KafkaJS calls are based. */
-interface BasicCalls {
+export interface BasicCalls {
   listTopics(options: AdminCallOptions): Promise<TopicListing[]>;
   describeTopics(
     names: readonly string[],

@@ -1,0 +1,146 @@
+import type { TopicPartition } from '../../topic-partition.ts';
+import type { AdminCallOptions } from '../admin-options.ts';
+import { partsOf } from '../admin-parts.ts';
+import type {
+  GroupDescription,
+  GroupListing,
+  GroupOffset,
+  GroupOffsetChange,
+  GroupOffsetOutcome,
+  GroupOutcome,
+  MemberOutcome,
+  MemberToRemove,
+  StreamsGroupDescription,
+} from '../group-results.ts';
+import type { Outcomes } from '../outcomes.ts';
+
+/** The calls of `Admin` for groups and their committed offsets. */
+export abstract class GroupCalls {
+  /** Lists the groups of all brokers, sorted by id. `states` and `types` filter the list. */
+  listGroups(
+    options: AdminCallOptions & {
+      readonly states?: readonly string[] | undefined;
+      readonly types?: readonly string[] | undefined;
+    } = {},
+  ): Promise<GroupListing[]> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.run('listGroups', options, (limit) => groupAdmin.list(options, limit));
+  }
+
+  /** Describes groups in the order of the ids. A group that does not exist has an `error`. */
+  describeGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupDescription> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.each('describeGroups', options, (limit) => groupAdmin.describe(groupIds, limit));
+  }
+
+  /**
+   * Describes streams groups with their topologies and tasks, in the order of the ids. An id that is not a streams
+   * group has an `error`.
+   */
+  describeStreamsGroups(
+    groupIds: readonly string[],
+    options: AdminCallOptions = {},
+  ): Outcomes<StreamsGroupDescription> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.each('describeStreamsGroups', options, (limit) => groupAdmin.describeStreams(groupIds, limit));
+  }
+
+  /**
+   * Returns a group's committed offsets for `partitions`, in that order. Without `partitions`, returns all committed
+   * offsets.
+   */
+  listGroupOffsets(
+    groupId: string,
+    options: AdminCallOptions & { readonly partitions?: readonly TopicPartition[] | undefined } = {},
+  ): Promise<GroupOffset[]> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.run('listGroupOffsets', options, (limit) => groupAdmin.listOffsets(groupId, options, limit));
+  }
+
+  /**
+   * Commits offsets for a group, and creates the group if it does not exist. Fails while the group has members, because
+   * the members would continue from their own positions.
+   */
+  alterGroupOffsets(
+    groupId: string,
+    offsets: readonly GroupOffsetChange[],
+    options: AdminCallOptions = {},
+  ): Outcomes<GroupOffsetOutcome> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.change('alterGroupOffsets', options, (limit) => groupAdmin.alterOffsets(groupId, offsets, limit));
+  }
+
+  /** Deletes committed offsets of topics that no member of the group is subscribed to. */
+  deleteGroupOffsets(
+    groupId: string,
+    partitions: readonly TopicPartition[],
+    options: AdminCallOptions = {},
+  ): Outcomes<GroupOffsetOutcome> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.change('deleteGroupOffsets', options, (limit) => groupAdmin.deleteOffsets(groupId, partitions, limit));
+  }
+
+  /** Deletes groups that have no members, and their committed offsets. */
+  deleteGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupOutcome> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.change('deleteGroups', options, (limit) => groupAdmin.delete(groupIds, limit));
+  }
+
+  /**
+   * Removes members from a group, such as static members that will not return. Without `members`, removes all members.
+   */
+  removeMembersFromConsumerGroup(
+    groupId: string,
+    members?: readonly MemberToRemove[],
+    options: AdminCallOptions = {},
+  ): Outcomes<MemberOutcome> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.change('removeMembersFromConsumerGroup', options, (limit) =>
+      groupAdmin.removeMembers(groupId, members, options, limit),
+    );
+  }
+
+  // ---- The names of Java's Admin
+
+  /** Lists consumer groups, including groups that have only committed offsets. */
+  async listConsumerGroups(options: Parameters<GroupCalls['listGroups']>[0] = {}): Promise<GroupListing[]> {
+    const groups = await this.listGroups(options);
+    return groups.filter(({ protocolType }) => protocolType === 'consumer' || protocolType === '');
+  }
+
+  /** An alias of `describeGroups`, as in Java's Admin. */
+  describeConsumerGroups(groupIds: readonly string[], options?: AdminCallOptions): Outcomes<GroupDescription> {
+    return this.describeGroups(groupIds, options);
+  }
+
+  /** An alias of `listGroupOffsets`, as in Java's Admin. */
+  listConsumerGroupOffsets(
+    groupId: string,
+    options?: Parameters<GroupCalls['listGroupOffsets']>[1],
+  ): Promise<GroupOffset[]> {
+    return this.listGroupOffsets(groupId, options);
+  }
+
+  /** An alias of `alterGroupOffsets`, as in Java's Admin. */
+  alterConsumerGroupOffsets(
+    groupId: string,
+    offsets: readonly GroupOffsetChange[],
+    options?: AdminCallOptions,
+  ): Outcomes<GroupOffsetOutcome> {
+    return this.alterGroupOffsets(groupId, offsets, options);
+  }
+
+  /** An alias of `deleteGroupOffsets`, as in Java's Admin. */
+  deleteConsumerGroupOffsets(
+    groupId: string,
+    partitions: readonly TopicPartition[],
+    options?: AdminCallOptions,
+  ): Outcomes<GroupOffsetOutcome> {
+    return this.deleteGroupOffsets(groupId, partitions, options);
+  }
+
+  /** An alias of `deleteGroups`, as in Java's Admin. */
+  deleteConsumerGroups(groupIds: readonly string[], options?: AdminCallOptions): Outcomes<GroupOutcome> {
+    return this.deleteGroups(groupIds, options);
+  }
+}

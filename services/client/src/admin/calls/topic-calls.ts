@@ -1,0 +1,83 @@
+import type { KafkaError } from '../../errors.ts';
+import type { TopicPartition } from '../../topic-partition.ts';
+import type {
+  AdminCallOptions,
+  CreateTopicsOptions,
+  DeleteTopicsOptions,
+  TopicChangeOptions,
+} from '../admin-options.ts';
+import { partsOf } from '../admin-parts.ts';
+import type {
+  ListedOffset,
+  NewPartitions,
+  NewTopic,
+  OffsetSpec,
+  TopicDescription,
+  TopicListing,
+  TopicOutcome,
+} from '../admin-results.ts';
+import type { Outcomes } from '../outcomes.ts';
+import { requestTopic } from '../request-topic.ts';
+
+/** The calls of `Admin` for topics and their offsets. */
+export abstract class TopicCalls {
+  /**
+   * Creates topics. Errors per topic: `TopicExistsError`, `InvalidTopicError`, `InvalidPartitionsError`,
+   * `InvalidReplicationFactorError`, `InvalidConfigError`.
+   */
+  createTopics(topics: readonly NewTopic[], options: CreateTopicsOptions = {}): Outcomes<TopicOutcome> {
+    const { calls, topicAdmin } = partsOf(this);
+    return calls.change('createTopics', options, (limit) => topicAdmin.create(topics, options, limit));
+  }
+
+  /** Deletes topics and their records. Errors per topic: `UnknownTopicOrPartitionError`, `TopicAuthorizationError`. */
+  deleteTopics(names: readonly string[], options: DeleteTopicsOptions = {}): Outcomes<TopicOutcome> {
+    const { calls, topicAdmin } = partsOf(this);
+    return calls.change('deleteTopics', options, (limit) => topicAdmin.delete(names, options, limit));
+  }
+
+  /**
+   * Adds partitions to topics. A key may then map to a different partition. Errors per topic: `InvalidPartitionsError`
+   * if the topic already has that many partitions, `UnknownTopicOrPartitionError`.
+   */
+  createPartitions(topics: readonly NewPartitions[], options: TopicChangeOptions = {}): Outcomes<TopicOutcome> {
+    const { calls, topicAdmin } = partsOf(this);
+    return calls.change('createPartitions', options, (limit) => topicAdmin.addPartitions(topics, options, limit));
+  }
+
+  /**
+   * @internal Requests the metadata of a topic as Kafka's clients do, so that a broker with
+   * `auto.create.topics.enable` creates the topic. Resolves with the error of the topic, if it has one.
+   */
+  requestTopic(name: string): Promise<KafkaError | undefined> {
+    const { calls, cluster } = partsOf(this);
+    return calls.run('requestTopic', {}, (limit) => requestTopic(cluster, name, limit));
+  }
+
+  /** Lists topics, sorted by name. Internal topics are included only with `includeInternal`. */
+  listTopics(options: AdminCallOptions & { readonly includeInternal?: boolean } = {}): Promise<TopicListing[]> {
+    const { calls, topicAdmin } = partsOf(this);
+    return calls.run('listTopics', options, (limit) => topicAdmin.list(options, limit));
+  }
+
+  /**
+   * Describes topics in the order of `names`. A topic that cannot be described has an `error`. Without `names`,
+   * describes all topics, including internal topics, sorted by name.
+   */
+  describeTopics(
+    names?: readonly string[],
+    options: AdminCallOptions = {},
+  ): Outcomes<TopicDescription | { readonly name: string; readonly error: KafkaError }> {
+    const { calls, topicAdmin } = partsOf(this);
+    return calls.each('describeTopics', options, (limit) => topicAdmin.describe(names, limit));
+  }
+
+  /** Looks up one offset for each query, in the order of the queries. */
+  listOffsets(
+    queries: readonly (TopicPartition & { readonly spec: OffsetSpec })[],
+    options: AdminCallOptions & { readonly isolationLevel?: 'read_uncommitted' | 'read_committed' } = {},
+  ): Promise<ListedOffset[]> {
+    const { calls, topicAdmin } = partsOf(this);
+    return calls.run('listOffsets', options, (limit) => topicAdmin.listOffsets(queries, options, limit));
+  }
+}
