@@ -96,6 +96,17 @@ test('DescribeLogDirs returns the size of every replica, or of the requested one
   expect((await call(apis.describeLogDirs, 4, { topics: [] })).results).toMatchObject([{ errorCode: 0, topics: [] }]);
 });
 
+test('DescribeLogDirs returns the size and the free space of the volume, or -1 if they are unknown', async () => {
+  await start();
+  const directories = async () => (await call(apis.describeLogDirs, 4, { topics: null })).results;
+  expect(await directories()).toMatchObject([{ logDir: '/data', totalBytes: -1, usableBytes: -1 }]);
+  await cluster.sim.runFor(1_000);
+  const { tree } = cluster.node('b1').disk;
+  tree.setFreeBytes(5e9);
+  expect(tree.totalBytes).toBeGreaterThan(5e9);
+  expect(await directories()).toMatchObject([{ totalBytes: tree.totalBytes, usableBytes: 5e9 }]);
+});
+
 test('AlterReplicaLogDirs: there is only one directory, and every replica is already in it', async () => {
   await start();
   const [here] = (await call(apis.describeLogDirs, 4, { topics: null })).results;

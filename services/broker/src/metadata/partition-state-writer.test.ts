@@ -50,13 +50,12 @@ describe('an ISR change', () => {
   });
 
   it('is rejected when the incarnation of the leader has ended', async () => {
-    const { cluster, writer, change } = await setUp();
+    const { cluster, writer, change, before } = await setUp();
     await cluster.bounce(1);
     expect(await writer.changeIsr(change)).toEqual({ ok: false, reason: 'not-registered' });
     cluster.kill(1);
     expect(await writer.changeIsr(change)).toEqual({ ok: false, reason: 'not-registered' });
-    const [former] = [...cluster.coordinator.log];
-    expect(former).toBeDefined();
+    expect(cluster.image.topics.get('t')?.partitions[0]).toMatchObject({ state: before, stateVersion: 0 });
     const unconnected = new PartitionStateWriter(
       () => undefined,
       () => undefined,
