@@ -1,8 +1,10 @@
 import { brokerMethods, groupMethods, rebalancerMethods, transactionMethods } from '@naru/rpc';
 import { beforeAll, expect, test } from 'vitest';
-import { auditedCalls, auditedNames } from '../../../services/broker/src/requests/audited-calls.ts';
-import type { ClientCalls } from '../../../services/broker/src/requests/client-calls.ts';
+import { clientApis } from '../../../services/broker/src/requests/client-apis.ts';
+import { type ClientApi, defineApi } from '../../../services/broker/src/requests/define-api.ts';
+import type { RequestDependencies } from '../../../services/broker/src/requests/request-dependencies.ts';
 import type { AuditLog } from '../../../services/broker/src/security/audit-log.ts';
+import { everythingAllowed } from '../../../services/broker/src/security/authorizer.ts';
 import { ClientSession } from '../../../services/broker/src/security/caller.ts';
 import { AccessWorld } from './access-world.ts';
 import { everything } from './acls.ts';
@@ -41,7 +43,7 @@ const marker = {
 const offset = { topic: names.topic, partition: 0, offset: 1, leaderEpoch: -1, metadata: '' };
 
 /** The order matters, because later changes depend on earlier ones. */
-const changes: readonly (readonly [name: (typeof auditedNames)[number], request: object, line: object])[] = [
+const changes: readonly (readonly [name: keyof typeof methods, request: object, line: object])[] = [
   ['createTopics', { topics: [newTopic], timeoutMs }, { topic }],
   ['createPartitions', { topics: [{ name: topic, count: 2, assignments: [] }], timeoutMs }, { topic }],
   [
@@ -77,12 +79,7 @@ const changes: readonly (readonly [name: (typeof auditedNames)[number], request:
 ];
 
 /** Requests that a single-broker cluster rejects, each with the response that a larger cluster would return. */
-const elsewhere: readonly (readonly [
-  name: (typeof auditedNames)[number],
-  request: object,
-  response: object,
-  object,
-])[] = [
+const elsewhere: readonly (readonly [name: keyof typeof methods, request: object, response: object, object])[] = [
   [
     'electLeaders',
     { unclean: true },
@@ -125,8 +122,9 @@ async function written(): Promise<readonly string[]> {
 }
 
 test('every call that changes something has a row', () => {
-  const tested = [...changes, ...elsewhere].map(([name]) => name);
-  expect(tested.sort()).toEqual([...auditedNames].sort());
+  const tested = [...changes, ...elsewhere].map(([name]) => methods[name].path);
+  const audited = clientApis.filter(({ audit }) => audit !== 'none').map(({ method }) => method.path);
+  expect(tested.sort()).toEqual(audited.sort());
 });
 
 test.each(changes)('%s is in the audit log, with principal and address', async (action, request, change) => {
@@ -140,10 +138,10 @@ test.each(changes)('%s is in the audit log, with principal and address', async (
 test.each(elsewhere)('%s is in the audit log', (action, request, response, change) => {
   const lines: unknown[] = [];
   const audit = { changed: (...line: unknown[]) => lines.push(line) } as unknown as AuditLog;
-  const served = Object.fromEntries(auditedNames.map((name) => [name, Object.assign(() => response, { needs: [] })]));
-  const calls = auditedCalls(served as unknown as ClientCalls, audit);
+  const declared = clientApis.find(({ method }) => method.path === methods[action].path) as ClientApi;
+  const api = defineApi(declared.method, { ...declared, handle: () => response });
   const caller = new ClientSession('10.0.0.1', 'CLIENTS', 'User:alice');
-  calls[action](request as never, caller);
+  api.call({ audit, authorizer: everythingAllowed } as RequestDependencies, request, caller);
   expect(lines).toEqual([[caller, action, change]]);
 });
 

@@ -2,20 +2,15 @@ import { type Api, apis, type Encodable, errorCodes, type Fields } from '@naru/k
 import { brokerMethods, groupMethods, RpcError, rebalancerMethods, transactionMethods } from '@naru/rpc';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Needs, Permission } from '../../../services/broker/src/requests/authorization/required-acls.ts';
-import { clientCalls } from '../../../services/broker/src/requests/client-calls.ts';
+import { clientApis } from '../../../services/broker/src/requests/client-apis.ts';
 import { fetchNeeds } from '../../../services/broker/src/requests/fetch/fetch-stream-session.ts';
 import { produceNeeds } from '../../../services/broker/src/requests/produce/produce-authorization.ts';
-import type { RequestDependencies } from '../../../services/broker/src/requests/request-dependencies.ts';
-import { requestTable } from '../../../services/broker/src/requests/request-table.ts';
 import { AccessWorld, batchOf, registry } from './access-world.ts';
 import { everything, everythingBut, type Rule } from './acls.ts';
 import { grpcSamples } from './grpc-samples.ts';
 import { kafkaSamples } from './kafka-samples.ts';
 import { names, type Sample } from './samples.ts';
 
-// The calls are only listed here, never served.
-const calls = clientCalls({} as RequestDependencies);
-const table = requestTable({ calls } as Parameters<typeof requestTable>[0]);
 const methodOf = new Map(
   [brokerMethods, groupMethods, rebalancerMethods, transactionMethods]
     .flatMap((methods) => Object.values(methods))
@@ -119,9 +114,7 @@ describe("Kafka's protocol", () => {
 });
 
 describe('our own protocol', () => {
-  const rows = table.unary.map(
-    ({ method, needs }) => [method.path.split('/')[2] as string, method.path, needs] as const,
-  );
+  const rows = clientApis.map(({ name, method, rule }) => [name, method.path, rule.needs] as const);
   test.each(rows)('%s', async (name, path, needs) => {
     const samples = grpcSamples[name];
     expect(samples, `add a request for ${name} to grpc-samples.ts`).toBeDefined();

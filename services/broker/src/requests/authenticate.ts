@@ -1,18 +1,24 @@
 import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
+import { type broker, brokerMethods } from '@naru/rpc';
 import type { Caller } from '../security/caller.ts';
 import { authenticationFailedMessage } from '../security/sasl/authenticator.ts';
-import type { Rule } from './authorization/acl-rule.ts';
 import { nothing } from './authorization/required-acls.ts';
+import { defineApi } from './define-api.ts';
+import { smallCost } from './limits/request-costs.ts';
 
-/** Authentication requires no permission. */
-export const authenticateRule: Rule<broker.AuthenticateRequest, broker.AuthenticateResponse> = {
-  needs: nothing,
-  apply: (_, request, handle) => handle(request),
-};
+export const authenticateApi = defineApi(brokerMethods.authenticate, {
+  cost: smallCost,
+  // Authentication requires no permission.
+  rule: {
+    needs: nothing,
+    apply: (_, request, handle) => handle(request),
+  },
+  handle: (_, request, caller) => authenticate(request, caller),
+  audit: 'none',
+});
 
 /** Authenticates a gRPC client. `kafka/sasl.ts` does the same for Kafka's protocol. */
-export async function authenticate(
+async function authenticate(
   { mechanism, token }: broker.AuthenticateRequest,
   { listener, login }: Caller,
 ): Promise<broker.AuthenticateResponse> {

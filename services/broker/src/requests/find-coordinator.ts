@@ -1,10 +1,13 @@
-import type { KafkaErrorName } from '@naru/kafka-protocol';
-import type { groups } from '@naru/rpc';
+import { apis, type KafkaErrorName } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
 import { isTooLong } from '../groups/coordinator/coordinator-settings.ts';
 import type { CoordinatorLookup } from '../state-topics/coordinator-lookup.ts';
-import { eachItem, type Rule } from './authorization/acl-rule.ts';
+import { eachItem } from './authorization/acl-rule.ts';
 import { needOnNamed } from './authorization/required-acls.ts';
+import { defineApi } from './define-api.ts';
 import { noError, wireError } from './groups/group-dependencies.ts';
+import { orNull } from './kafka/wire-values.ts';
+import { smallCost } from './limits/request-costs.ts';
 
 const groupKeyType = 0;
 const transactionKeyType = 1;
@@ -15,21 +18,36 @@ export interface CoordinatorLookups {
   readonly transactions: CoordinatorLookup;
 }
 
-/** Authorization comes first, because the first call creates a topic. */
-export const findCoordinatorRule: Rule<groups.FindCoordinatorRequest, groups.FindCoordinatorResponse> = eachItem(
-  [needOnNamed('describe', 'group', 'transactional-id')],
-  {
+const findsManyVersion = 4;
+
+export const findCoordinatorApi = defineApi(groupMethods.findCoordinator, {
+  cost: smallCost,
+  // Authorization comes first, because the first call creates a topic.
+  rule: eachItem([needOnNamed('describe', 'group', 'transactional-id')], {
     of: ['keys', 'coordinators'],
     resources: (key, { keyType }) => (keyType === transactionKeyType ? { 'transactional-id': key } : { group: key }),
     refused: (key, { error, message }) => refused(key, error, message),
-  },
-);
+  }),
+  handle: ({ groups, transactions }, request, { listener }, hasNamelessGroup?: boolean) =>
+    findCoordinator({ groups: groups.lookup, transactions: transactions.lookup }, request, listener, hasNamelessGroup),
+  audit: 'none',
+}).withKafka(apis.findCoordinator, [0, 6], async (request, { call, version }) => {
+  const { keyType } = request;
+  const keys = version >= findsManyVersion ? [...request.coordinatorKeys] : [request.key];
+  const { coordinators } = await call({ keyType, keys }, true);
+  const found = coordinators.map(({ key, nodeId, host, port, errorCode, errorMessage }) => {
+    return { key, nodeId, host, port, errorCode, errorMessage: orNull(errorMessage) };
+  });
+  if (version >= findsManyVersion) return { coordinators: found };
+  const { key: _, ...one } = found[0] as (typeof found)[number];
+  return one;
+});
 
 /**
  * FindCoordinator: any broker can respond. The first call in a cluster waits until the internal topic exists.
  * `hasNamelessGroup` allows the group '', which old Kafka clients use. Over gRPC, an empty group id is an error.
  */
-export async function findCoordinator(
+async function findCoordinator(
   lookups: CoordinatorLookups,
   { keyType, keys }: groups.FindCoordinatorRequest,
   listener: string,

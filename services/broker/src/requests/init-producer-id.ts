@@ -1,9 +1,11 @@
-import { errorCodes, kafkaError } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
+import { apis, errorCodes, kafkaError } from '@naru/kafka-protocol';
+import { type broker, brokerMethods } from '@naru/rpc';
 import { type ProducerIds, ProducerIdsUnavailableError } from '../metadata/producer-ids.ts';
 import { theCluster } from './authorization/access.ts';
-import type { Rule } from './authorization/acl-rule.ts';
 import { type Need, need } from './authorization/required-acls.ts';
+import { defineApi } from './define-api.ts';
+import { smallCost } from './limits/request-costs.ts';
+import { fencedCode } from './transactions/kafka-errors.ts';
 import type { TransactionDependencies } from './transactions/transaction-dependencies.ts';
 
 const none = -1;
@@ -14,17 +16,36 @@ const idempotent: Need = {
 };
 const transactional: Need = { ...need('write', 'transactional-id'), when: 'with a transactional id' };
 
-export const initProducerIdRule: Rule<broker.InitProducerIdRequest, broker.InitProducerIdResponse> = {
-  needs: [idempotent, transactional],
-  apply: (access, request, handle) => {
-    const { transactionalId } = request;
-    const refusal =
-      transactionalId === ''
-        ? access.refusal([idempotent], theCluster)
-        : access.refusal([transactional], { 'transactional-id': transactionalId });
-    return refusal === undefined ? handle(request) : refused(errorCodes[refusal.error], refusal.message);
+/** Since this version, clients know PRODUCER_FENCED. */
+const fencedVersion = 4;
+
+export const initProducerIdApi = defineApi(brokerMethods.initProducerId, {
+  cost: smallCost,
+  rule: {
+    needs: [idempotent, transactional],
+    apply: (access, request, handle) => {
+      const { transactionalId } = request;
+      const refusal =
+        transactionalId === ''
+          ? access.refusal([idempotent], theCluster)
+          : access.refusal([transactional], { 'transactional-id': transactionalId });
+      return refusal === undefined ? handle(request) : refused(errorCodes[refusal.error], refusal.message);
+    },
   },
-};
+  handle: ({ producerIds, transactions }, request, _, variant?: { acceptsExpired: boolean }) =>
+    initProducerId(producerIds, transactions, request, variant),
+  audit: 'none',
+}).withKafka(apis.initProducerId, [0, 5], async (request, { call, version }) => {
+  const { transactionalId, transactionTimeoutMs, producerId: id, producerEpoch: epoch } = request;
+  // An empty id is not the same as a null id.
+  if (transactionalId === '' || id < 0 !== epoch < 0) return { errorCode: errorCodes.INVALID_REQUEST };
+  const current = id < 0 ? undefined : { id, epoch };
+  const { errorCode, producerId, producerEpoch } = await call(
+    { transactionalId: transactionalId ?? '', transactionTimeoutMs, current },
+    { acceptsExpired: true },
+  );
+  return { errorCode: fencedCode(errorCode, version >= fencedVersion), producerId, producerEpoch };
+});
 
 /**
  * InitProducerId. A request with a transactional id is handled by the transaction coordinator. For idempotent
@@ -33,7 +54,7 @@ export const initProducerIdRule: Rule<broker.InitProducerIdRequest, broker.InitP
  *
  * - COORDINATOR_LOAD_IN_PROGRESS: no block of ids is available, and the client retries.
  */
-export async function initProducerId(
+async function initProducerId(
   ids: Pick<ProducerIds, 'next'>,
   { coordinator }: TransactionDependencies,
   { transactionalId, transactionTimeoutMs: timeoutMs, current: claim }: broker.InitProducerIdRequest,

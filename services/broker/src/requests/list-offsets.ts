@@ -1,13 +1,17 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
+import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
+import { type broker, brokerMethods } from '@naru/rpc';
 import { StorageError } from '../log/log-errors.ts';
 import { codeOf } from '../replication/error-codes.ts';
 import type { LeaderConfirmation } from '../replication/leader-confirmation.ts';
 import type { Isolation, Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import { eachItem, errorFields, type Rule } from './authorization/acl-rule.ts';
+import { eachItem, errorFields } from './authorization/acl-rule.ts';
 import { need } from './authorization/required-acls.ts';
+import { defineApi } from './define-api.ts';
 import { isolationOf } from './isolation.ts';
+import type { KafkaCaller } from './kafka/kafka-api.ts';
+import type { KafkaDependencies } from './kafka/kafka-dependencies.ts';
+import { smallCost } from './limits/request-costs.ts';
 import type { RequestScheduler } from './limits/request-scheduler.ts';
 
 /** Timestamps with a special meaning, as in Kafka's protocol. */
@@ -15,19 +19,33 @@ const latest = -1;
 const earliest = -2;
 /** The record with the largest timestamp (KIP-734). */
 const maxTimestamp = -3;
+/** Only Kafka's protocol has the timestamps of tiered storage. */
+const earliestLocal = -4;
+const latestTiered = -5;
+const earliestPendingUpload = -6;
 
 const unknown = -1;
 
 /** Maximum number of timestamp searches per partition in one request. Each search may decompress a batch. */
 const searchesMax = 16;
 
-export const listOffsetsRule: Rule<broker.ListOffsetsRequest, broker.ListOffsetsResponse> = eachItem(
-  [need('describe', 'topic')],
-  {
+type KafkaRequest = RequestOf<typeof apis.listOffsets>;
+type KafkaResponse = ResponseOf<typeof apis.listOffsets>;
+
+/** Since this version, OFFSET_NOT_AVAILABLE exists (KIP-207). */
+const offsetNotAvailableVersion = 5;
+
+export const listOffsetsApi = defineApi(brokerMethods.listOffsets, {
+  cost: smallCost,
+  rule: eachItem([need('describe', 'topic')], {
     of: ['partitions', 'partitions'],
     resources: ({ topic }) => ({ topic }),
     refused: (requested, refusal) => ({ ...resultOf(requested, 0), ...errorFields(refusal) }),
-  },
+  }),
+  handle: ({ listOffsets }, request) => listOffsets.handle(request),
+  audit: 'none',
+}).withKafka(apis.listOffsets, [1, 11], (request, { deps, version, caller }) =>
+  translate(deps, request, version, caller),
 );
 
 /**
@@ -181,4 +199,53 @@ function resultOf(requested: broker.PartitionTimestamp, errorCode: number): brok
     timestamp: unknown,
     leaderEpoch: unknown,
   };
+}
+
+/** There is no tiered storage: the earliest local offset equals the earliest offset, and no tiered offsets exist. */
+async function translate(
+  deps: KafkaDependencies,
+  request: KafkaRequest,
+  version: number,
+  caller: KafkaCaller,
+): Promise<KafkaResponse> {
+  const requested: broker.PartitionTimestamp[] = request.topics.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ timestamp }) => !isTiered(timestamp))
+      .map(({ partitionIndex, currentLeaderEpoch, timestamp }) => ({
+        topic: name,
+        partition: partitionIndex,
+        currentLeaderEpoch,
+        timestamp: timestamp === earliestLocal ? earliest : timestamp,
+      })),
+  );
+  const found = await listOffsetsApi.call(
+    deps,
+    { isolationLevel: request.isolationLevel, partitions: requested },
+    caller,
+  );
+  let next = 0;
+  return {
+    topics: request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex, timestamp }) => {
+        if (isTiered(timestamp)) return { partitionIndex, errorCode: tieredCode(timestamp), offset: unknown };
+        const { errorCode, offset, timestamp: at, leaderEpoch } = found.partitions[next++] as broker.PartitionOffset;
+        return { partitionIndex, errorCode: codeFor(version, errorCode), timestamp: at, offset, leaderEpoch };
+      }),
+    })),
+  };
+}
+
+/** Older versions do not know OFFSET_NOT_AVAILABLE; LEADER_NOT_AVAILABLE makes the client retry as well. */
+function codeFor(version: number, errorCode: number): number {
+  const isUnknown = version < offsetNotAvailableVersion && errorCode === errorCodes.OFFSET_NOT_AVAILABLE;
+  return isUnknown ? errorCodes.LEADER_NOT_AVAILABLE : errorCode;
+}
+
+function isTiered(timestamp: number): boolean {
+  return timestamp <= latestTiered;
+}
+
+function tieredCode(timestamp: number): number {
+  return timestamp < earliestPendingUpload ? errorCodes.INVALID_REQUEST : errorCodes.NONE;
 }

@@ -1,13 +1,22 @@
-import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
+import { apis, errorCodes, type KafkaErrorName, type RequestOf, type ResponseOf, zeroUuid } from '@naru/kafka-protocol';
+import { type broker, brokerMethods } from '@naru/rpc';
 import { isInternalTopic, topicNameProblem } from '../controller/core/topic-name.ts';
 import { addressOf } from '../metadata/endpoint.ts';
 import { reportedLog } from '../metadata/log-status.ts';
 import { isAlive, type MetadataImage, type PartitionImage, type TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { type Member, noLeader } from '../metadata/partition-state.ts';
+import { createTopicsApi } from './admin/create-topics.ts';
+import { Access } from './authorization/access.ts';
 import { eachItem, mapAwaitable, type Rule } from './authorization/acl-rule.ts';
 import { need } from './authorization/required-acls.ts';
+import { defineApi } from './define-api.ts';
+import { clusterOperations, topicOperations } from './kafka/authorized-operations.ts';
+import type { KafkaCaller } from './kafka/kafka-api.ts';
+import type { KafkaDependencies } from './kafka/kafka-dependencies.ts';
+import { createMissing } from './kafka/metadata/auto-create-topics.ts';
+import { wireTopicId } from './kafka/wire-values.ts';
+import { largeCost } from './limits/request-costs.ts';
 
 const named: Rule<broker.MetadataRequest, broker.MetadataResponse> = eachItem([need('describe', 'topic')], {
   of: ['topics', 'topics'],
@@ -16,16 +25,31 @@ const named: Rule<broker.MetadataRequest, broker.MetadataResponse> = eachItem([n
   handlesEmptyList: true,
 });
 
-/** A list of all topics omits the topics that the client may not describe. */
-export const metadataRule: Rule<broker.MetadataRequest, broker.MetadataResponse> = {
-  needs: named.needs,
-  apply: (access, request, handle) => {
-    if (!request.allTopics) return named.apply(access, request, handle);
-    return mapAwaitable(handle(request), (found) => {
-      return { ...found, topics: found.topics.filter(({ name }) => access.allows('describe', 'topic', name)) };
-    });
+type KafkaRequest = RequestOf<typeof apis.metadata>;
+type KafkaResponse = ResponseOf<typeof apis.metadata>;
+type Topic = KafkaResponse['topics'][number];
+type RequestedTopic = NonNullable<KafkaRequest['topics']>[number];
+
+export const metadataApi = defineApi(brokerMethods.metadata, {
+  cost: largeCost,
+  // A list of all topics omits the topics that the client may not describe.
+  rule: {
+    needs: named.needs,
+    apply: (access, request, handle) => {
+      if (!request.allTopics) return named.apply(access, request, handle);
+      return mapAwaitable(handle(request), (found) => {
+        return { ...found, topics: found.topics.filter(({ name }) => access.allows('describe', 'topic', name)) };
+      });
+    },
   },
-};
+  handle: ({ admin }, request, { listener }) => metadata(admin, request, listener),
+  audit: 'none',
+}).withKafka(
+  apis.metadata,
+  [0, 13],
+  (request, { deps, version, caller }) => translate(deps, request, version, caller),
+  { alsoNeeds: createTopicsApi.rule.needs.map(({ oneOf }) => ({ oneOf, when: 'if it creates the topic' })) },
+);
 
 /**
  * Returns the brokers, topics and leaders in this broker's metadata, with the addresses of the listener that received
@@ -107,4 +131,87 @@ function describePartition(
     addingReplicas: [...adding],
     removingReplicas: [...removing],
   };
+}
+
+async function translate(
+  deps: KafkaDependencies,
+  request: KafkaRequest,
+  version: number,
+  caller: KafkaCaller,
+): Promise<KafkaResponse> {
+  const { publisher } = deps.admin;
+  const access = new Access(deps.authorizer, caller);
+  const { topics } = request;
+  const isAll = topics === null || (version === 0 && topics.length === 0);
+  // The Java client sends '' as the name of a topic that it identifies by id. Other clients send null.
+  const isById = ({ name, topicId }: RequestedTopic): boolean => name === null || topicId !== zeroUuid;
+  const byId = (topics ?? []).filter(isById);
+  const names = (topics ?? []).flatMap((topic) => (isById(topic) ? [] : (topic.name ?? [])));
+  const mayCreate = deps.autoCreateTopics && request.allowAutoTopicCreation;
+  const refused = mayCreate ? await createMissing(deps, names, caller) : undefined;
+  const known = new Map(
+    byId.flatMap(({ topicId }) => {
+      const name = publisher.image.topicNames.get(topicId);
+      return name === undefined ? [] : [[name, topicId] as const];
+    }),
+  );
+  const unknown = byId.filter(({ topicId }) => !publisher.image.topicNames.has(topicId));
+  const found = await metadataApi.call(deps, { topics: [...names, ...known.keys()], allTopics: isAll }, caller);
+  return {
+    brokers: found.brokers.map(({ id, host, port, rack }) => ({ nodeId: id, host, port, rack: rack || null })),
+    clusterId: found.clusterId,
+    controllerId: controllerOf(found),
+    topics: [
+      ...found.topics.map((topic) => {
+        const { name } = topic;
+        const errorCode = refused?.has(name) ? errorCodes.TOPIC_AUTHORIZATION_FAILED : topic.errorCode;
+        // A client that knows only the id does not learn the name of a topic that it may not describe.
+        const topicId = errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED ? known.get(name) : undefined;
+        if (topicId !== undefined) return { errorCode, name: null, topicId, partitions: [] };
+        const result = { ...wireTopic(topic, version), errorCode };
+        if (!request.includeTopicAuthorizedOperations) return result;
+        return { ...result, topicAuthorizedOperations: topicOperations(access, name, errorCode) };
+      }),
+      ...unknown.map(({ topicId }) => unknownTopicId(topicId, version)),
+    ],
+    ...(request.includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: clusterOperations(access) } : {}),
+  };
+}
+
+/**
+ * The controller that clients send changes to. Any broker forwards them, so without a controller another broker is
+ * returned (as with KRaft).
+ */
+export function controllerOf({ controllerId, brokers }: broker.MetadataResponse): number {
+  return controllerId >= 0 ? controllerId : (brokers[0]?.id ?? -1);
+}
+
+function wireTopic(topic: broker.TopicMetadata, version: number): Topic {
+  return {
+    errorCode: topic.errorCode,
+    name: topic.name,
+    topicId: wireTopicId(topic.topicId),
+    isInternal: topic.internal,
+    partitions: topic.partitions.map((partition) => ({
+      errorCode: partitionError(partition.errorCode, version),
+      partitionIndex: partition.partition,
+      leaderId: partition.leaderId,
+      leaderEpoch: partition.leaderEpoch,
+      replicaNodes: partition.replicas,
+      isrNodes: partition.isr,
+      offlineReplicas: partition.offlineReplicas,
+    })),
+  };
+}
+
+/** Clients before version 6 do not know LISTENER_NOT_FOUND and receive LEADER_NOT_AVAILABLE instead. */
+function partitionError(errorCode: number, version: number): number {
+  const isUnknownToClient = version < 6 && errorCode === errorCodes.LISTENER_NOT_FOUND;
+  return isUnknownToClient ? errorCodes.LEADER_NOT_AVAILABLE : errorCode;
+}
+
+/** Since version 12, names can be null. */
+function unknownTopicId(topicId: string, version: number): Topic {
+  const errorCode = topicId === zeroUuid ? errorCodes.INVALID_REQUEST : errorCodes.UNKNOWN_TOPIC_ID;
+  return { errorCode, name: version >= 12 ? null : '', topicId, partitions: [] };
 }

@@ -1,26 +1,30 @@
+import type { broker } from '@naru/rpc';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
+import type { AuditLog } from '../security/audit-log.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { ClientQuotas } from '../security/quotas/client-quotas.ts';
-import type { AclDependencies } from './admin/acls.ts';
-import type { AdminDependencies } from './admin/admin-dependencies.ts';
-import type { DeleteRecordsDependencies } from './admin/delete-records.ts';
-import type { DescribeConfigsDependencies } from './admin/describe-configs.ts';
-import type { DescribeLogDirsDependencies } from './admin/describe-log-dirs.ts';
+import type {
+  AclDependencies,
+  AdminDependencies,
+  DeleteRecordsDependencies,
+  DescribeConfigsDependencies,
+  DescribeLogDirsDependencies,
+} from './admin/admin-dependencies.ts';
 import type { FetchHandler } from './fetch/fetch.ts';
 import type { GroupDependencies } from './groups/group-dependencies.ts';
 import type { RequestScheduler } from './limits/request-scheduler.ts';
-import type { ListOffsetsHandler } from './list-offsets.ts';
 import type { ProduceHandler } from './produce/produce.ts';
 import type { TransactionDependencies } from './transactions/transaction-dependencies.ts';
 
 /** The dependencies of the handlers of client requests. */
 export interface RequestDependencies {
   readonly authorizer: Authorizer;
+  readonly audit: AuditLog | undefined;
   readonly quotas: ClientQuotas;
   readonly scheduler: RequestScheduler;
   readonly produce: ProduceHandler;
   readonly fetch: FetchHandler;
-  readonly listOffsets: ListOffsetsHandler;
+  readonly listOffsets: { handle(request: broker.ListOffsetsRequest): Promise<broker.ListOffsetsResponse> };
   readonly producerIds: ProducerIds;
   readonly admin: AdminDependencies;
   /** Undefined without an authorizer. */

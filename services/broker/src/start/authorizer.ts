@@ -2,7 +2,7 @@ import type { Rpc } from '@naru/rpc';
 import { AclWriter } from '../metadata/acl-writer.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
-import type { AclDependencies } from '../requests/admin/acls.ts';
+import type { AclDependencies } from '../requests/admin/admin-dependencies.ts';
 import { MetadataPropagation } from '../requests/admin/metadata-propagation.ts';
 import { AclAuthorizer } from '../security/acl-authorizer.ts';
 import { type Authorizer, everythingAllowed } from '../security/authorizer.ts';

@@ -1,10 +1,9 @@
-import { type activity, activityMethods } from '@naru/rpc';
+import { activityMethods } from '@naru/rpc';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import { ActivitySampler } from '../observability/history/activity-sampler.ts';
 import { ClusterHistory } from '../observability/history/cluster-history.ts';
-import { checkWith } from '../requests/authorization/authorized-call.ts';
-import { fromBroker } from '../requests/authorization/inter-broker-acl.ts';
-import { entry, type UnaryEntry } from '../requests/unary-entry.ts';
+import { interBrokerEntry } from '../requests/authorization/inter-broker-acl.ts';
+import type { UnaryEntry } from '../requests/unary-entry.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
@@ -31,12 +30,8 @@ export function prepareActivity(
 }
 
 export function activityTable({ sampler, history }: Activity, authorizer: Authorizer): readonly UnaryEntry[] {
-  const interBroker = <Request, Response>(handler: (request: Request) => Response) =>
-    checkWith(authorizer)(fromBroker<Request, Response>(), handler);
-  const sample = interBroker((request: activity.SampleActivityRequest) => sampler.sample(request));
-  const read = interBroker((_request: activity.ReadHistoryRequest) => history.export());
   return [
-    entry(activityMethods.sampleActivity, sample, requestCost),
-    entry(activityMethods.readHistory, read, requestCost),
+    interBrokerEntry(authorizer, activityMethods.sampleActivity, requestCost, (request) => sampler.sample(request)),
+    interBrokerEntry(authorizer, activityMethods.readHistory, requestCost, () => history.export()),
   ];
 }

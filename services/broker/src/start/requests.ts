@@ -16,10 +16,8 @@ import { logConfigDefinition } from '../log/log-config.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import { ReplicaFetchServer } from '../replication/replica-fetch-server.ts';
 import { MetadataPropagation } from '../requests/admin/metadata-propagation.ts';
-import { auditedCalls } from '../requests/audited-calls.ts';
 import { followerDenial } from '../requests/authorization/inter-broker-acl.ts';
 import { onlyFromBrokers } from '../requests/authorization/inter-broker-identity.ts';
-import { clientCalls, type ServedRequests } from '../requests/client-calls.ts';
 import { withDelegation } from '../requests/delegation.ts';
 import { FetchHandler } from '../requests/fetch/fetch.ts';
 import { ReplicaSelector } from '../requests/fetch/replica-selector.ts';
@@ -75,6 +73,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
   };
   return {
     authorizer,
+    audit: context.audit,
     scheduler,
     acls: aclsOf(context, cluster, serving.rpc, serving.replication.peers),
     quotas: new ClientQuotas({
@@ -136,10 +135,9 @@ export function serve(
 ): ClientResources {
   const { runtime, config, dynamic, requests, parts } = context;
   const budget = new RequestBudget(config['queued.max.request.bytes']);
-  const served = { ...handlers, calls: auditedCalls(clientCalls(handlers), context.audit) };
   const clientLimits = clientLimitsOf(context, handlers);
   const shared = { budget, requests, clientLimits, quotas: new QuotaEnforcer(handlers.quotas, runtime) };
-  const kafka = kafkaFront(context, serving, served, shared);
+  const kafka = kafkaFront(context, serving, handlers, shared);
   const { connection: addresses, windowMs } = handlers.quotas;
   const rates = new ConnectionRates({
     addresses,
@@ -148,7 +146,7 @@ export function serve(
     windowMs,
     nowMs: () => runtime.clock.monotonicMs(),
   });
-  listeners.serve(grpcHosts(context, serving, served, shared), kafka, rates);
+  listeners.serve(grpcHosts(context, serving, handlers, shared), kafka, rates);
   parts.started('client connections', () => {
     clientLimits.responses.close();
     return listeners.closeForClients();
@@ -187,14 +185,14 @@ function clientLimitsOf(
 function kafkaFront(
   { runtime, coordinatorRuntime, config, logger, audit }: BrokerContext,
   { replication, cluster: { publisher, coordinators }, rpc }: ServingParts,
-  served: ServedRequests,
+  handlers: RequestDependencies,
   shared: SharedResources,
 ): KafkaListener {
   const { clock, timers } = runtime;
   const self = { brokerId: config['broker.id'], interBrokerListener: config.listening.interBroker };
   return new KafkaListener({
     registry: kafkaRegistry({
-      ...served,
+      ...handlers,
       replicas: replication.replicas,
       leaders: replication.leaders,
       autoCreateTopics: config['auto.create.topics.enable'],
@@ -223,11 +221,11 @@ function kafkaFront(
 function grpcHosts(
   { runtime, config, logger, requests }: BrokerContext,
   { cluster, replication, control, transactions, rpc, gate, activity }: ServingParts,
-  served: ServedRequests,
+  handlers: RequestDependencies,
   shared: SharedResources,
 ): (isForBrokers: boolean) => RpcHost {
   const { replicas: source, deadlines, turnEnd } = replication;
-  const { authorizer } = served;
+  const { authorizer } = handlers;
   const fetchServer = new ReplicaFetchServer({
     source,
     deadlines,
@@ -240,7 +238,8 @@ function grpcHosts(
       return gate.refusalOf(client, replicaId) ?? followerDenial(authorizer, client);
     },
   });
-  const table = requestTable({ ...served, calls: withDelegation(served.calls, gate, authorizer) });
+  const { unary, ...streams } = requestTable(handlers);
+  const table = { ...streams, unary: withDelegation(unary, gate, handlers) };
   const fromBrokers = onlyFromBrokers(
     [
       ...controllerTable(control.controller, authorizer),

@@ -2,11 +2,7 @@ import { brokerMethods, createRpc, type RpcChannel } from '@naru/rpc';
 import { createSimulation, type Simulation } from '@naru/runtime/simulated';
 import { beforeEach, expect, test } from 'vitest';
 import { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
-import { checkWith } from '../../requests/authorization/authorized-call.ts';
-import { listOffsetsRule } from '../../requests/list-offsets.ts';
-import { metadataRule } from '../../requests/metadata.ts';
 import { entry } from '../../requests/unary-entry.ts';
-import { everythingAllowed } from '../../security/authorizer.ts';
 import { RequestBudget } from '../limits/request-budget.ts';
 import { unaryServices } from './grpc-services.ts';
 
@@ -16,7 +12,6 @@ const large = 65_536;
 let sim: Simulation;
 let budget: RequestBudget;
 let channel: RpcChannel;
-const check = checkWith(everythingAllowed);
 /** Resolvers of the calls that are running. */
 let running: (() => void)[];
 
@@ -29,16 +24,8 @@ beforeEach(async () => {
   const answered = <Answer>(answer: Answer): Promise<Answer> =>
     new Promise((resolve) => running.push(() => resolve(answer)));
   const entries = [
-    entry(
-      brokerMethods.metadata,
-      check(metadataRule, () => answered({ clusterId: 'c', controllerId: 1, brokers: [], topics: [] })),
-      large,
-    ),
-    entry(
-      brokerMethods.listOffsets,
-      check(listOffsetsRule, () => ({ partitions: [] })),
-      4_096,
-    ),
+    entry(brokerMethods.metadata, () => answered({ clusterId: 'c', controllerId: 1, brokers: [], topics: [] }), large),
+    entry(brokerMethods.listOffsets, () => ({ partitions: [] }), 4_096),
   ];
   const [server, client] = [createRpc(sim.addNode('b1').runtime), createRpc(sim.addNode('c').runtime)];
   const requests = new RequestMetrics({ monotonicMs: () => 0 });

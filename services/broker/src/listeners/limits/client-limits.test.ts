@@ -52,12 +52,11 @@ class World {
       clientLimits,
     };
     const handler = <Response>(name: string, ms: number, response: Response) => {
-      const handle = (): Response => {
+      return (): Response => {
         this.served.push(name);
         this.#busyMs += ms;
         return response;
       };
-      return Object.assign(handle, { needs: nothing });
     };
     const describe = handler('metadata', 6, metadata);
     const beat = handler('heartbeat', 0, { errorCode: 0, errorMessage: '' });

@@ -1,4 +1,5 @@
-import { entriesOf, removeRepeats, repeatsMax, respondsToRepeats } from '../../requests/limits/request-lists.ts';
+import { respondsToRepeats } from '../../requests/client-apis.ts';
+import { entriesOf, removeRepeats, repeatsMax } from '../../requests/limits/request-lists.ts';
 import type { RequestScheduler } from '../../requests/limits/request-scheduler.ts';
 import type { ResponseMemory } from '../../requests/limits/response-memory.ts';
 

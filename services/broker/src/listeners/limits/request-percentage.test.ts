@@ -6,12 +6,9 @@ import { createSimulation, type SimulatedNode, type Simulation } from '@naru/run
 import { expect, test } from 'vitest';
 import { type QuotaEntity, quotaKey } from '../../metadata/client-quota.ts';
 import { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
-import { checkWith } from '../../requests/authorization/authorized-call.ts';
 import { nothing } from '../../requests/authorization/required-acls.ts';
 import { simpleApi } from '../../requests/kafka/kafka-api.ts';
-import { metadataRule } from '../../requests/metadata.ts';
 import { entry } from '../../requests/unary-entry.ts';
-import { everythingAllowed } from '../../security/authorizer.ts';
 import { ClientSession } from '../../security/caller.ts';
 import { anonymous } from '../../security/principal.ts';
 import { ClientQuotas } from '../../security/quotas/client-quotas.ts';
@@ -62,7 +59,7 @@ class BusyBroker {
       timers,
       logger,
     });
-    const call = entry(brokerMethods.metadata, checkWith(everythingAllowed)(metadataRule, work), 1);
+    const call = entry(brokerMethods.metadata, work, 1);
     const grpc = createRpc(this.#server).host(unaryServices([call], shared));
     this.#listen(kafkaAddress, kafka);
     this.#listen(grpcAddress, grpc);

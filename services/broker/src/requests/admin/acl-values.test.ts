@@ -1,7 +1,8 @@
 import type { broker } from '@naru/rpc';
 import { expect, test } from 'vitest';
 import { parseAcl } from './acl-values.ts';
-import { type AclDependencies, createAcls } from './acls.ts';
+import { createAcls } from './acls.ts';
+import type { AclDependencies } from './admin-dependencies.ts';
 
 type Acl = broker.Acl;
 

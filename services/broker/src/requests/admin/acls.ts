@@ -1,26 +1,21 @@
 import { CoordinatorError } from '@naru/coordinator-client';
-import { errorCodes } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
-import type { Clock } from '@naru/runtime';
+import { aclFromKafka, aclToKafka, apis, errorCodes, filterFromKafka, type ResponseOf } from '@naru/kafka-protocol';
+import { type broker, brokerMethods } from '@naru/rpc';
+import { groupBy } from '@naru/runtime';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import { type AclEntry, patternKey, type ResourceAcls, sameEntry } from '../../metadata/acl.ts';
-import type { AclChange, AclPlan, AclWriter, WrittenAcls } from '../../metadata/acl-writer.ts';
+import type { AclChange, AclPlan, WrittenAcls } from '../../metadata/acl-writer.ts';
 import { upgradeFor } from '../../metadata/features.ts';
-import { type MetadataPublisher, MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
+import { MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
 import type { SharedMap } from '../../metadata/shared-map.ts';
 import { theCluster } from '../authorization/access.ts';
 import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { defaultTimeout, orNull, outcomeOf } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import { type AclBinding, AclFilter, parseAcl, toWire } from './acl-values.ts';
-import { deadlineOf } from './admin-dependencies.ts';
-import type { MetadataPropagation } from './metadata-propagation.ts';
-
-export interface AclDependencies {
-  readonly publisher: MetadataPublisher;
-  readonly writer: AclWriter;
-  readonly brokers: MetadataPropagation;
-  readonly clock: Clock;
-}
+import { type AclDependencies, deadlineOf } from './admin-dependencies.ts';
 
 /** Shorter than the request timeout of clients, so that the response can name the brokers that are lagging. */
 const timeoutMaxMs = 20_000;
@@ -33,26 +28,57 @@ const securityDisabled = {
 
 const done = { errorCode: errorCodes.NONE, errorMessage: '' } as const;
 
-export const describeAclsRule = wholeRequest<broker.DescribeAclsRequest, broker.DescribeAclsResponse>(
-  [need('describe', 'cluster')],
-  () => theCluster,
-  (refusal) => ({ ...errorFields(refusal), acls: [] }),
-);
+export const describeAclsApi = defineApi(brokerMethods.describeAcls, {
+  cost: largeCost,
+  rule: wholeRequest(
+    [need('describe', 'cluster')],
+    () => theCluster,
+    (refusal) => ({ ...errorFields(refusal), acls: [] }),
+  ),
+  handle: ({ acls }, request) => describeAcls(acls, request),
+  audit: 'none',
+}).withKafka(apis.describeAcls, [0, 3], async (filter, { call }) => {
+  const { errorCode, errorMessage, acls } = await call({ filter: filterFromKafka(filter) });
+  return { errorCode, errorMessage: orNull(errorMessage), resources: byResource(acls) };
+});
 
-export const createAclsRule = wholeRequest<broker.CreateAclsRequest, broker.CreateAclsResponse>(
-  [need('alter', 'cluster')],
-  () => theCluster,
-  (refusal, { acls }) => ({ results: acls.map(() => errorFields(refusal)) }),
-);
+export const createAclsApi = defineApi(brokerMethods.createAcls, {
+  cost: largeCost,
+  rule: wholeRequest(
+    [need('alter', 'cluster')],
+    () => theCluster,
+    (refusal, { acls }) => ({ results: acls.map(() => errorFields(refusal)) }),
+  ),
+  handle: ({ acls }, request) => createAcls(acls, request),
+  audit: ({ acls }, { results }) => acls.map((acl, i) => ({ acl, errorCode: results[i]?.errorCode })),
+}).withKafka(apis.createAcls, [0, 3], async ({ creations }, { call }) => {
+  const acls = creations.map((one) => aclFromKafka({ ...one, patternType: one.resourcePatternType }));
+  const { results } = await call({ acls, timeoutMs: defaultTimeout });
+  return { results: results.map(outcomeOf) };
+});
 
-export const deleteAclsRule = wholeRequest<broker.DeleteAclsRequest, broker.DeleteAclsResponse>(
-  [need('alter', 'cluster')],
-  () => theCluster,
-  (refusal, { filters }) => ({ results: filters.map(() => ({ ...errorFields(refusal), acls: [] })) }),
-);
+export const deleteAclsApi = defineApi(brokerMethods.deleteAcls, {
+  cost: largeCost,
+  rule: wholeRequest(
+    [need('alter', 'cluster')],
+    () => theCluster,
+    (refusal, { filters }) => ({ results: filters.map(() => ({ ...errorFields(refusal), acls: [] })) }),
+  ),
+  handle: ({ acls }, request) => deleteAcls(acls, request),
+  audit: (_, { results }) => results.flatMap(({ acls, errorCode }) => acls.map((acl) => ({ acl, errorCode }))),
+}).withKafka(apis.deleteAcls, [0, 3], async (request, { call }) => {
+  const filters = request.filters.map(filterFromKafka);
+  const { results } = await call({ filters, timeoutMs: defaultTimeout });
+  return {
+    filterResults: results.map((result) => ({
+      ...outcomeOf(result),
+      matchingAcls: result.acls.map((acl) => ({ errorCode: 0, errorMessage: null, ...aclToKafka(acl) })),
+    })),
+  };
+});
 
 /** `deps` is undefined if there is no authorizer, here and in the other ACL requests. */
-export function describeAcls(
+function describeAcls(
   deps: AclDependencies | undefined,
   { filter }: broker.DescribeAclsRequest,
 ): broker.DescribeAclsResponse {
@@ -105,7 +131,7 @@ function additions(acls: SharedMap<ResourceAcls>, bindings: readonly AclBinding[
 }
 
 /** Deletes ACLs. Responds when no live broker applies them any longer, or reports the brokers that still might. */
-export async function deleteAcls(
+async function deleteAcls(
   deps: AclDependencies | undefined,
   request: broker.DeleteAclsRequest,
 ): Promise<broker.DeleteAclsResponse> {
@@ -167,4 +193,14 @@ async function change(deps: AclDependencies, plan: AclPlan, timeoutMs: number): 
 function lateText({ lagging }: Changed): string {
   const [who, verb] = lagging.length === 1 ? ['broker', 'has'] : ['brokers', 'have'];
   return `${who} ${lagging.join(', ')} ${verb} not confirmed it and may still apply the previous ACLs.`;
+}
+
+function byResource(acls: readonly broker.Acl[]): ResponseOf<typeof apis.describeAcls>['resources'] {
+  const groups = groupBy(acls.map(aclToKafka), ({ resourceType, patternType, resourceName }) =>
+    [resourceType, patternType, resourceName].join(':'),
+  );
+  return Array.from(groups.values(), (group) => {
+    const { resourceType, patternType, resourceName } = group[0] as (typeof group)[number];
+    return { resourceType, patternType, resourceName, acls: group };
+  });
 }

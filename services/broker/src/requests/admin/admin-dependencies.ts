@@ -1,13 +1,20 @@
+import type { Setting, Settings } from '@naru/config';
 import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
-import type { Clock, Random } from '@naru/runtime';
+import type { Clock, Deadlines, Random } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
 import type { TopicDone } from '../../controller/controller-term.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import type { ControllerForwarder, Forwarded } from '../../controller/forwarder.ts';
 import { FencedControllerError } from '../../controller/plan-writer.ts';
-import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import type { LogManager } from '../../log/log-manager.ts';
+import type { AclWriter } from '../../metadata/acl-writer.ts';
+import type { ConfigOverrides, MetadataImage } from '../../metadata/metadata-image.ts';
 import { type MetadataPublisher, MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
+import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { LogThreshold } from './logger-configs.ts';
+import type { MetadataPropagation } from './metadata-propagation.ts';
+import type { Volume } from './volume.ts';
 
 /** Dependencies of the handlers of administrative changes. */
 export interface AdminDependencies {
@@ -138,4 +145,41 @@ export function isNotController(response: { readonly topics: readonly broker.Top
 export function duplicatesOf(names: readonly string[]): ReadonlySet<string> {
   const seen = new Set<string>();
   return new Set(names.filter((name) => seen.size === seen.add(name).size));
+}
+
+export interface AclDependencies {
+  readonly publisher: MetadataPublisher;
+  readonly writer: AclWriter;
+  readonly brokers: MetadataPropagation;
+  readonly clock: Clock;
+}
+
+export interface DeleteRecordsDependencies {
+  readonly replicas: ReplicaManager;
+  readonly deadlines: Deadlines;
+  readonly publisher: MetadataPublisher;
+}
+
+export interface DescribeConfigsDependencies {
+  readonly publisher: MetadataPublisher;
+  readonly brokerId: number;
+  readonly topicSettings: Settings;
+  /** This broker's defaults for topics. */
+  readonly topicDefaults: () => Readonly<Record<string, unknown>>;
+  /** The per-broker and cluster-wide dynamic overrides. */
+  readonly dynamic: { readonly overrides: { readonly own: ConfigOverrides; readonly ofAll: ConfigOverrides } };
+  readonly dynamicSettings: Settings;
+  readonly brokerSettings: Settings;
+  readonly brokerValues: Readonly<Record<string, unknown>>;
+  /** The per-listener settings in the properties file, and the definition of any such setting. */
+  readonly listenerSettings: ReadonlyMap<string, string>;
+  readonly listenerSettingOf: (name: string) => Setting | undefined;
+  /** Undefined when the log level is fixed. */
+  readonly logThreshold?: LogThreshold | undefined;
+}
+
+export interface DescribeLogDirsDependencies {
+  readonly replicas: ReplicaManager;
+  readonly storage: Pick<LogManager, 'directories' | 'mover' | 'get'>;
+  readonly volume: Volume;
 }

@@ -1,5 +1,12 @@
-import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
-import { type broker, controllerMethods } from '@naru/rpc';
+import {
+  apis,
+  errorCodes,
+  type KafkaErrorName,
+  kafkaError,
+  type RequestOf,
+  type ResponseOf,
+} from '@naru/kafka-protocol';
+import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerTerm } from '../../controller/controller-term.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
@@ -12,8 +19,13 @@ import {
   type MetadataImage,
   noConfig,
 } from '../../metadata/metadata-image.ts';
-import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { eachItem } from '../authorization/acl-rule.ts';
 import { needOnNamed } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import type { KafkaCaller } from '../kafka/kafka-api.ts';
+import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
   asController,
@@ -21,7 +33,14 @@ import {
   deadlineOf,
   forwardingError,
 } from './admin-dependencies.ts';
-import { configuredResource, unknownResourceType } from './describe-configs.ts';
+import {
+  configuredResource,
+  describeConfigs,
+  type KafkaResource,
+  resourceOf,
+  settingsOf,
+  unknownResourceType,
+} from './describe-configs.ts';
 import { alterLoggers, type LogThreshold } from './logger-configs.ts';
 import { hasOwnConfig, resourceConfigError, resourceKey } from './resource-configs.ts';
 
@@ -35,14 +54,38 @@ export interface BrokerSettings {
   readonly logThreshold?: LogThreshold | undefined;
 }
 
-export const alterConfigsRule: Rule<broker.AlterConfigsRequest, broker.AlterConfigsResponse> = eachItem(
-  [needOnNamed('alter-configs', 'topic', 'group', 'cluster')],
-  {
+type Alterations = RequestOf<typeof apis.incrementalAlterConfigs>['resources'];
+type ReplacedResource = RequestOf<typeof apis.alterConfigs>['resources'][number];
+
+const alterConfigsCall: ControllerCall<broker.AlterConfigsRequest, broker.AlterConfigsResponse> = {
+  method: controllerMethods.alterConfigs,
+  answer: alterConfigsAtController,
+  isNotController: (response) => response.results.some((result) => result.errorCode === errorCodes.NOT_CONTROLLER),
+};
+
+export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
+  cost: largeCost,
+  rule: eachItem([needOnNamed('alter-configs', 'topic', 'group', 'cluster')], {
     of: ['resources', 'results'],
     resources: ({ resource }) => configuredResource(resource),
     refused: ({ resource }, { error, message }) => describe(resource, error, message),
-  },
-);
+  }),
+  handle: ({ admin, describe }, request) => alterConfigs(admin, request, describe),
+  atController: alterConfigsCall,
+  audit: ({ resources }, { results }) =>
+    resources.map(({ resource, set, remove }, i) => ({
+      resource: `${resource?.type} ${resource?.name}`.trimEnd(),
+      set: Object.keys(set),
+      remove,
+      errorCode: results[i]?.errorCode,
+    })),
+})
+  .withKafka(apis.incrementalAlterConfigs, [0, 1], (request, { deps, caller }) =>
+    alterPlanned(deps, request, caller, (resource) => incremental(deps, resource as Alterations[number])),
+  )
+  .withKafka(apis.alterConfigs, [0, 2], (request, { deps, caller }) =>
+    alterPlanned(deps, request, caller, (resource) => replacement(deps, resource)),
+  );
 
 /**
  * Sets and removes config overrides, key by key (Kafka's IncrementalAlterConfigs), of topics, brokers, groups and other
@@ -126,10 +169,7 @@ function hasChanged(image: MetadataImage, change: broker.ConfigAlteration): bool
 }
 
 /** The overrides of a resource; undefined when the topic does not exist. */
-export function overridesOf(
-  image: MetadataImage,
-  resource: broker.ConfigResource | undefined,
-): ConfigOverrides | undefined {
+function overridesOf(image: MetadataImage, resource: broker.ConfigResource | undefined): ConfigOverrides | undefined {
   const name = resource?.name ?? '';
   if (resource?.type === 'broker') return image.brokerConfigs.get(name || defaultBrokerConfig) ?? noConfig;
   if (resource !== undefined && hasOwnConfig(resource.type)) {
@@ -180,8 +220,101 @@ function describe(
   return { resource, errorCode: errorCodes[error], errorMessage: message, entries: [] };
 }
 
-const alterConfigsCall: ControllerCall<broker.AlterConfigsRequest, broker.AlterConfigsResponse> = {
-  method: controllerMethods.alterConfigs,
-  answer: alterConfigsAtController,
-  isNotController: (response) => response.results.some((result) => result.errorCode === errorCodes.NOT_CONTROLLER),
-};
+interface Change {
+  readonly set: Record<string, string>;
+  readonly remove: string[];
+}
+
+interface InvalidChange {
+  readonly error: 'INVALID_REQUEST' | 'INVALID_CONFIG';
+  readonly message: string;
+}
+
+/** A change, or the reason why it is invalid. */
+type Planned = Change | InvalidChange;
+
+const operations = { set: 0, delete: 1, append: 2, subtract: 3 } as const;
+
+/** Append and subtract work on lists, and start from the current value in this broker's metadata. */
+function incremental(deps: KafkaDependencies, requested: Alterations[number]): Planned {
+  const { configs } = requested;
+  const resource = resourceOf(requested);
+  const change: Change = { set: {}, remove: [] };
+  const names = new Set<string>();
+  for (const { name, configOperation, value } of configs) {
+    if (names.has(name)) return invalid('INVALID_REQUEST', `'${name}' occurs more than once in the request.`);
+    names.add(name);
+    if (configOperation === operations.delete) {
+      change.remove.push(name);
+      continue;
+    }
+    if (value === null) return invalid('INVALID_REQUEST', `The value of '${name}' is null.`);
+    if (configOperation === operations.set) {
+      change.set[name] = value;
+      continue;
+    }
+    if (settingsOf(deps, resource.type)[name]?.type !== 'list') {
+      return invalid('INVALID_CONFIG', `'${name}' is not a list: it can only be set or deleted.`);
+    }
+    const now = listOf(effective(deps, resource, name));
+    const given = listOf(value);
+    const next =
+      configOperation === operations.append
+        ? [...now, ...given.filter((one) => !now.includes(one))]
+        : now.filter((one) => !given.includes(one));
+    change.set[name] = next.join(',');
+  }
+  return change;
+}
+
+function invalid(error: InvalidChange['error'], message: string): InvalidChange {
+  return { error, message };
+}
+
+/**
+ * The current value in this broker's metadata. It is not returned to the client, so DescribeConfigs permission is not
+ * required.
+ */
+function effective(deps: KafkaDependencies, resource: broker.ConfigResource, name: string): string {
+  const [described] = describeConfigs(deps.describe, { resources: [resource] }).results;
+  return described?.entries.find((entry) => entry.name === name)?.value ?? '';
+}
+
+function listOf(text: string): string[] {
+  return text
+    .split(',')
+    .map((one) => one.trim())
+    .filter((one) => one !== '');
+}
+
+async function alterPlanned<R extends KafkaResource>(
+  deps: KafkaDependencies,
+  { resources, validateOnly }: { readonly resources: readonly R[]; readonly validateOnly: boolean },
+  caller: KafkaCaller,
+  plan: (resource: R) => Planned,
+): Promise<ResponseOf<typeof apis.alterConfigs>> {
+  const planned = resources.map((resource) => ({ resource, change: plan(resource) }));
+  const changes = planned.flatMap(({ resource, change }) =>
+    'error' in change ? [] : [{ resource: resourceOf(resource), ...change }],
+  );
+  const { results } = await alterConfigsApi.call(deps, { resources: changes, validateOnly }, caller);
+  let next = 0;
+  return {
+    responses: planned.map(({ resource: { resourceType, resourceName }, change }) => {
+      if ('error' in change) {
+        return { errorCode: errorCodes[change.error], errorMessage: change.message, resourceType, resourceName };
+      }
+      const { errorCode, errorMessage } = results[next++] ?? { errorCode: -1, errorMessage: kafkaError(-1).message };
+      return { errorCode, errorMessage: orNull(errorMessage), resourceType, resourceName };
+    }),
+  };
+}
+
+/** Kafka's AlterConfigs resets the settings that the request does not name to their defaults. */
+function replacement(deps: KafkaDependencies, requested: ReplacedResource): Planned {
+  const set = Object.fromEntries(
+    requested.configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])),
+  );
+  const overrides = overridesOf(deps.admin.publisher.image, resourceOf(requested))?.keys() ?? [];
+  return { set, remove: [...overrides].filter((name) => !Object.hasOwn(set, name)) };
+}

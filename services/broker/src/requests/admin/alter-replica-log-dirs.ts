@@ -1,28 +1,47 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { type broker, brokerMethods } from '@naru/rpc';
+import { groupBy } from '@naru/runtime';
 import { normalizedDirectory } from '../../config/data-directories.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { replicaKey } from '../../metadata/znode-codecs.ts';
 import { theCluster } from '../authorization/access.ts';
-import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
-import type { DescribeLogDirsDependencies } from './describe-log-dirs.ts';
+import { defineApi } from '../define-api.ts';
+import { largeCost } from '../limits/request-costs.ts';
+import type { DescribeLogDirsDependencies } from './admin-dependencies.ts';
 
 type Dependencies = Pick<DescribeLogDirsDependencies, 'storage'> & { readonly publisher: MetadataPublisher };
 
 const topicLengthMax = 249;
 
-export const alterReplicaLogDirsRule: Rule<broker.AlterReplicaLogDirsRequest, broker.AlterReplicaLogDirsResponse> =
-  wholeRequest(
+export const alterReplicaLogDirsApi = defineApi(brokerMethods.alterReplicaLogDirs, {
+  cost: largeCost,
+  rule: wholeRequest(
     [need('alter', 'cluster')],
     () => theCluster,
     (refusal, { replicas }) => ({ results: replicas.map((replica) => resultOf(replica, refusal)) }),
+  ),
+  handle: ({ logs }, request) => alterReplicaLogDirs(logs, request),
+  audit: ({ replicas }, { results }) =>
+    results.map(({ topic, partition, errorCode }, i) => ({ topic, partition, path: replicas[i]?.path, errorCode })),
+}).withKafka(apis.alterReplicaLogDirs, [1, 2], async ({ dirs }, { call }) => {
+  const replicas = dirs.flatMap(({ path, topics }) =>
+    topics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ topic: name, partition, path }))),
   );
+  const { results } = await call({ replicas });
+  return {
+    results: [...groupBy(results, ({ topic }) => topic)].map(([topicName, list]) => ({
+      topicName,
+      partitions: list.map(({ partition, errorCode }) => ({ partitionIndex: partition, errorCode })),
+    })),
+  };
+});
 
 /** AlterReplicaLogDirs: starts the moves, and responds when they would survive a restart of the broker. */
-export async function alterReplicaLogDirs(
+async function alterReplicaLogDirs(
   deps: Dependencies,
   { replicas }: broker.AlterReplicaLogDirsRequest,
 ): Promise<broker.AlterReplicaLogDirsResponse> {

@@ -1,5 +1,5 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import { controllerMethods, type quotas } from '@naru/rpc';
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { brokerMethods, controllerMethods, type quotas } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import { planAlterClientQuota } from '../../controller/core/client-quota-change.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
@@ -9,6 +9,9 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { theCluster } from '../authorization/access.ts';
 import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
   asController,
@@ -17,30 +20,70 @@ import {
   forwardingError,
 } from './admin-dependencies.ts';
 
-export const describeClientQuotasRule = wholeRequest<
-  quotas.DescribeClientQuotasRequest,
-  quotas.DescribeClientQuotasResponse
->(
-  [need('describe-configs', 'cluster')],
-  () => theCluster,
-  (refusal) => ({ ...errorFields(refusal), quotas: [] }),
-);
+export const describeClientQuotasApi = defineApi(brokerMethods.describeClientQuotas, {
+  cost: largeCost,
+  rule: wholeRequest(
+    [need('describe-configs', 'cluster')],
+    () => theCluster,
+    (refusal) => ({ ...errorFields(refusal), quotas: [] }),
+  ),
+  handle: ({ admin }, request) => describeClientQuotas(admin, request),
+  audit: 'none',
+}).withKafka(apis.describeClientQuotas, [0, 1], async ({ components, strict }, { call }) => {
+  const filters = components.map(({ entityType, matchType, match }) => {
+    return { type: entityType, match: matchType, name: match ?? '' };
+  });
+  const { errorCode, errorMessage, quotas } = await call({ filters, strict });
+  if (errorCode !== 0) return { errorCode, errorMessage, entries: null };
+  return {
+    errorCode,
+    entries: quotas.map(({ entity, limits }) => ({
+      entity: entity.map(({ type, name }) => ({ entityType: type, entityName: name ?? null })),
+      values: Object.entries(limits).map(([key, value]) => ({ key, value })),
+    })),
+  };
+});
 
-export const alterClientQuotasRule = wholeRequest<quotas.AlterClientQuotasRequest, quotas.AlterClientQuotasResponse>(
-  [need('alter-configs', 'cluster')],
-  () => theCluster,
-  (refusal, { alterations }) => ({ results: alterations.map(() => errorFields(refusal)) }),
-);
+const alterCall: ControllerCall<quotas.AlterClientQuotasRequest, quotas.AlterClientQuotasResponse> = {
+  method: controllerMethods.alterClientQuotas,
+  isNewer: true,
+  answer: alterClientQuotasAtController,
+  isNotController: ({ results }) => results.some(({ errorCode }) => errorCode === errorCodes.NOT_CONTROLLER),
+};
+
+export const alterClientQuotasApi = defineApi(brokerMethods.alterClientQuotas, {
+  cost: largeCost,
+  rule: wholeRequest(
+    [need('alter-configs', 'cluster')],
+    () => theCluster,
+    (refusal, { alterations }) => ({ results: alterations.map(() => errorFields(refusal)) }),
+  ),
+  handle: ({ admin }, request) => alterClientQuotas(admin, request),
+  atController: alterCall,
+  audit: ({ alterations }, { results }) =>
+    alterations.map(({ entity, operations }, i) => ({ entity, operations, errorCode: results[i]?.errorCode })),
+}).withKafka(apis.alterClientQuotas, [0, 1], async ({ entries, validateOnly }, { call }) => {
+  const alterations = entries.map(({ entity, ops }) => ({
+    entity: entity.map(({ entityType, entityName }) => ({ type: entityType, name: entityName ?? undefined })),
+    operations: ops.map(({ key, value, remove }) => ({ key, value, remove })),
+  }));
+  const { results } = await call({ alterations, validateOnly });
+  return {
+    entries: results.map(({ errorCode, errorMessage }, i) => {
+      return { entity: entries[i]?.entity ?? [], errorCode, errorMessage: orNull(errorMessage) };
+    }),
+  };
+});
 
 const timeoutMs = 30_000;
 /** Maximum number of alterations in one request. Each alteration is committed separately. */
 const alterationsMax = 1_000;
 
 /** Values of `QuotaFilter.match`. */
-export const quotaMatches = { exact: 0, default: 1, any: 2 } as const;
+const quotaMatches = { exact: 0, default: 1, any: 2 } as const;
 
 /** Lists the quotas whose entities match all filters, as this broker applies them (KIP-546). */
-export function describeClientQuotas(
+function describeClientQuotas(
   { publisher }: { readonly publisher: MetadataPublisher },
   { filters, strict }: quotas.DescribeClientQuotasRequest,
 ): quotas.DescribeClientQuotasResponse {
@@ -101,7 +144,7 @@ export async function alterClientQuotas(
 }
 
 /** Runs on the controller. */
-export async function alterClientQuotasAtController(
+async function alterClientQuotasAtController(
   controller: Controller,
   { alterations, validateOnly }: quotas.AlterClientQuotasRequest,
 ): Promise<quotas.AlterClientQuotasResponse> {
@@ -128,10 +171,3 @@ function resultOf(result: { readonly ok: true } | Refusal): quotas.QuotaResult {
   if (result.ok) return { errorCode: errorCodes.NONE, errorMessage: '' };
   return { errorCode: errorCodes[result.error], errorMessage: result.message };
 }
-
-const alterCall: ControllerCall<quotas.AlterClientQuotasRequest, quotas.AlterClientQuotasResponse> = {
-  method: controllerMethods.alterClientQuotas,
-  isNewer: true,
-  answer: alterClientQuotasAtController,
-  isNotController: ({ results }) => results.some(({ errorCode }) => errorCode === errorCodes.NOT_CONTROLLER),
-};

@@ -43,7 +43,7 @@ export async function controlledShutdownAtController(
   return { errorCode: errorCodes.NONE, remaining: [...result.remaining] };
 }
 
-const controlledShutdownCall: ControllerCall<
+export const controlledShutdownCall: ControllerCall<
   replication.ControlledShutdownRequest,
   replication.ControlledShutdownResponse
 > = {

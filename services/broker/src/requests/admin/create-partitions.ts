@@ -1,10 +1,13 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import { type broker, controllerMethods } from '@naru/rpc';
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { eachItem } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
   asController,
@@ -18,15 +21,44 @@ import {
 } from './admin-dependencies.ts';
 import { attemptId } from './attempt-id.ts';
 import { creationRefusal } from './creation-limits.ts';
+import { withMutationQuota } from './mutation-quota.ts';
 
-export const createPartitionsRule: Rule<broker.CreatePartitionsRequest, broker.CreatePartitionsResponse> = eachItem(
-  [need('alter', 'topic')],
-  {
+const createPartitionsCall: ControllerCall<broker.CreatePartitionsRequest, broker.CreatePartitionsResponse> = {
+  method: controllerMethods.createPartitions,
+  answer: createPartitionsAtController,
+  isNotController,
+};
+
+export const createPartitionsApi = defineApi(brokerMethods.createPartitions, {
+  cost: largeCost,
+  rule: eachItem([need('alter', 'topic')], {
     of: ['topics', 'topics'],
     resources: ({ name }) => ({ topic: name }),
     refused: ({ name }, refusal) => topicResult(name, refusal),
-  },
-);
+  }),
+  handle: withMutationQuota(createPartitions, {
+    items: ({ topics }) => topics,
+    withItems: (request, topics) => ({ ...request, topics }),
+    nameOf: ({ name }) => name,
+    partitionsOf: ({ name, count }, image) => Math.max(0, count - (image.topics.get(name)?.partitions.length ?? 0)),
+  }),
+  atController: createPartitionsCall,
+  audit: (_, { topics }) => topics.map(({ name, errorCode }) => ({ topic: name, errorCode })),
+}).withKafka(apis.createPartitions, [0, 3], async ({ topics, timeoutMs, validateOnly }, { call, version }) => {
+  const requested = topics.map(({ name, count, assignments }) => ({
+    name,
+    count,
+    assignments: (assignments ?? []).map(({ brokerIds }) => ({ brokerIds: [...brokerIds] })),
+  }));
+  const added = await call({ topics: requested, timeoutMs, validateOnly }, version >= 3);
+  return {
+    results: added.topics.map(({ name, errorCode, errorMessage }) => ({
+      name,
+      errorCode,
+      errorMessage: orNull(errorMessage),
+    })),
+  };
+});
 
 /**
  * Adds partitions to topics. The partition count can never be reduced. Responds when this broker's metadata shows the
@@ -95,9 +127,3 @@ export async function createPartitionsAtController(
   };
   return { topics: await Promise.all(request.topics.map(add)) };
 }
-
-const createPartitionsCall: ControllerCall<broker.CreatePartitionsRequest, broker.CreatePartitionsResponse> = {
-  method: controllerMethods.createPartitions,
-  answer: createPartitionsAtController,
-  isNotController,
-};

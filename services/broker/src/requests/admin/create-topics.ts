@@ -1,12 +1,16 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import { type broker, controllerMethods } from '@naru/rpc';
+import { apis, errorCodes, type KafkaErrorName, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
+import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
-import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { isAlive, topicById } from '../../metadata/metadata-image.ts';
+import { isAlive, type MetadataImage, topicById } from '../../metadata/metadata-image.ts';
 import { theCluster } from '../authorization/access.ts';
 import { eachItem, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import type { KafkaCaller } from '../kafka/kafka-api.ts';
+import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
+import { orNull, wireTopicId } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
   asController,
@@ -22,6 +26,8 @@ import {
 } from './admin-dependencies.ts';
 import { attemptId } from './attempt-id.ts';
 import { creationRefusal } from './creation-limits.ts';
+import { describeConfigsApi } from './describe-configs.ts';
+import { withMutationQuota } from './mutation-quota.ts';
 
 const creation: Rule<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = eachItem(
   [need('create', 'topic', 'cluster')],
@@ -32,20 +38,55 @@ const creation: Rule<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = 
   },
 );
 
-/** A client that may create topics but may not describe this topic does not learn that the topic exists. */
-export const createTopicsRule: Rule<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = {
-  needs: creation.needs,
-  apply: (access, request, handle) =>
-    mapAwaitable(creation.apply(access, request, handle), ({ topics }) => ({
-      topics: topics.map((result) => {
-        const refusal =
-          result.errorCode === errorCodes.TOPIC_ALREADY_EXISTS
-            ? access.refusal([need('describe', 'topic')], { topic: result.name })
-            : undefined;
-        return refusal === undefined ? result : topicResult(result.name, refusal);
-      }),
-    })),
+type KafkaTopic = RequestOf<typeof apis.createTopics>['topics'][number];
+
+const createTopicsCall: ControllerCall<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = {
+  method: controllerMethods.createTopics,
+  answer: createTopicsAtController,
+  isNotController,
 };
+
+export const createTopicsApi = defineApi(brokerMethods.createTopics, {
+  cost: largeCost,
+  // A client that may create topics but may not describe this topic does not learn that the topic exists.
+  rule: {
+    needs: creation.needs,
+    apply: (access, request, handle) =>
+      mapAwaitable(creation.apply(access, request, handle), ({ topics }) => ({
+        topics: topics.map((result) => {
+          const refusal =
+            result.errorCode === errorCodes.TOPIC_ALREADY_EXISTS
+              ? access.refusal([need('describe', 'topic')], { topic: result.name })
+              : undefined;
+          return refusal === undefined ? result : topicResult(result.name, refusal);
+        }),
+      })),
+  },
+  handle: withMutationQuota(createTopics, {
+    items: ({ topics }) => topics,
+    withItems: (request, topics) => ({ ...request, topics }),
+    nameOf: ({ name }) => name,
+    partitionsOf: ({ numPartitions, assignments }) => Math.max(1, numPartitions, assignments.length),
+  }),
+  atController: createTopicsCall,
+  audit: (_, { topics }) => topics.map(({ name, errorCode }) => ({ topic: name, errorCode })),
+}).withKafka(apis.createTopics, [0, 7], async (request, { call, deps, version, caller }) => {
+  const invalid = new Map(request.topics.map((topic, i) => [i, newTopicError(topic)] as const));
+  const accepted = request.topics.filter((_, i) => invalid.get(i) === undefined);
+  const created = await call(
+    {
+      topics: accepted.map(newTopic),
+      timeoutMs: request.timeoutMs,
+      validateOnly: request.validateOnly,
+    },
+    version >= 6,
+  );
+  let next = 0;
+  const results = request.topics.map((_, i) => invalid.get(i) ?? (created.topics[next++] as broker.TopicResult));
+  return {
+    topics: await deps.scheduler.map(results, (result) => createdTopic(deps, result, request.validateOnly, caller)),
+  };
+});
 
 /**
  * Creates topics. Forwards the request to the controller, and responds when this broker's metadata shows the topics and
@@ -152,8 +193,62 @@ export async function createTopicsAtController(
   return { topics };
 }
 
-const createTopicsCall: ControllerCall<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = {
-  method: controllerMethods.createTopics,
-  answer: createTopicsAtController,
-  isNotController,
+/** For a client that may create a topic, but not describe its settings. */
+const hiddenConfig = {
+  topicConfigErrorCode: errorCodes.TOPIC_AUTHORIZATION_FAILED,
+  numPartitions: -1,
+  replicationFactor: -1,
 };
+
+function newTopicError({ name, assignments, configs }: KafkaTopic): broker.TopicResult | undefined {
+  const refuse = (error: KafkaErrorName, message: string) => topicError(name, error, message);
+  const partitions = new Set(assignments.map(({ partitionIndex }) => partitionIndex));
+  const isDense = assignments.every((_, partition) => partitions.has(partition));
+  if (!isDense || partitions.size !== assignments.length) {
+    return refuse('INVALID_REPLICA_ASSIGNMENT', 'Assigned partitions must be numbered from 0 without gaps.');
+  }
+  const valueless = configs.find(({ value }) => value === null);
+  if (valueless !== undefined) return refuse('INVALID_CONFIG', `The value of '${valueless.name}' is null.`);
+  return undefined;
+}
+
+function newTopic({ name, numPartitions, replicationFactor, assignments, configs }: KafkaTopic): broker.NewTopic {
+  const sorted = [...assignments].sort((a, b) => a.partitionIndex - b.partitionIndex);
+  return {
+    name,
+    topicId: '',
+    numPartitions,
+    replicationFactor,
+    assignments: sorted.map(({ brokerIds }) => ({ brokerIds: [...brokerIds] })),
+    configs: Object.fromEntries(configs.map(({ name: key, value }) => [key, value ?? ''])),
+  };
+}
+
+async function createdTopic(
+  deps: KafkaDependencies,
+  result: broker.TopicResult,
+  validateOnly: boolean,
+  caller: KafkaCaller,
+): Promise<ResponseOf<typeof apis.createTopics>['topics'][number]> {
+  const { name, errorCode, errorMessage, numPartitions, replicationFactor, topicId } = result;
+  const isThere = errorCode === errorCodes.NONE && !validateOnly;
+  const resources = isThere ? [{ type: 'topic', name }] : [];
+  const [described] = (await describeConfigsApi.call(deps, { resources }, caller)).results;
+  const isHidden = described?.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED;
+  return {
+    name,
+    topicId: wireTopicId(isThere ? topicId : ''),
+    errorCode,
+    errorMessage: orNull(errorMessage),
+    ...(isHidden ? hiddenConfig : { numPartitions, replicationFactor }),
+    configs: isHidden
+      ? null
+      : (described?.entries ?? []).map((entry) => ({
+          name: entry.name,
+          value: orNull(entry.value),
+          readOnly: entry.readOnly,
+          configSource: entry.source,
+          isSensitive: entry.sensitive,
+        })),
+  };
+}

@@ -1,22 +1,17 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { type broker, brokerMethods } from '@naru/rpc';
 import type { Deadlines, Expiring } from '@naru/runtime';
 import { isInternalTopic } from '../../controller/core/topic-name.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import { isAlive, type MetadataImage, memberOf } from '../../metadata/metadata-image.ts';
-import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
-import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Watcher } from '../../replication/watchers.ts';
-import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { eachItem } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
-
-export interface DeleteRecordsDependencies {
-  readonly replicas: ReplicaManager;
-  readonly deadlines: Deadlines;
-  readonly publisher: MetadataPublisher;
-}
+import { defineApi } from '../define-api.ts';
+import { largeCost } from '../limits/request-costs.ts';
+import type { DeleteRecordsDependencies } from './admin-dependencies.ts';
 
 /** Stands for the high watermark in a request: delete all committed records. */
 const highWatermark = -1;
@@ -25,14 +20,39 @@ const timeoutMsMax = 300_000;
 /** Even a request that does not wait for followers gives the coordinators this time to record the deletion. */
 const recordMsMin = 5_000;
 
-export const deleteRecordsRule: Rule<broker.DeleteRecordsRequest, broker.DeleteRecordsResponse> = eachItem(
-  [need('delete', 'topic')],
-  {
+export const deleteRecordsApi = defineApi(brokerMethods.deleteRecords, {
+  cost: largeCost,
+  rule: eachItem([need('delete', 'topic')], {
     of: ['partitions', 'partitions'],
     resources: ({ topic }) => ({ topic }),
     refused: (requested, { error, message }) => refused(requested, errorCodes[error], message),
-  },
-);
+  }),
+  handle: ({ logs }, request) => deleteRecords(logs, request),
+  audit: (_, { partitions }) =>
+    partitions.map(({ topic, partition, lowWatermark: before, errorCode }) => ({
+      topic,
+      partition,
+      before,
+      errorCode,
+    })),
+}).withKafka(apis.deleteRecords, [0, 2], async ({ topics, timeoutMs }, { call }) => {
+  const partitions = topics.flatMap((topic) =>
+    topic.partitions.map(({ partitionIndex, offset }) => {
+      return { topic: topic.name, partition: partitionIndex, beforeOffset: offset };
+    }),
+  );
+  const deleted = await call({ partitions, timeoutMs });
+  let next = 0;
+  return {
+    topics: topics.map((topic) => ({
+      name: topic.name,
+      partitions: topic.partitions.map(({ partitionIndex }) => {
+        const { lowWatermark, errorCode } = deleted.partitions[next++] as broker.RecordsDeleted;
+        return { partitionIndex, lowWatermark, errorCode };
+      }),
+    })),
+  };
+});
 
 /**
  * DeleteRecords (KIP-107): advances the log start offset of partitions that this broker leads. Responds when the log
@@ -43,7 +63,7 @@ export const deleteRecordsRule: Rule<broker.DeleteRecordsRequest, broker.DeleteR
  * - POLICY_VIOLATION for a topic that is only compacted, and INVALID_TOPIC_EXCEPTION for an internal topic, because
  *   their state depends on all records.
  */
-export async function deleteRecords(
+async function deleteRecords(
   deps: DeleteRecordsDependencies,
   request: broker.DeleteRecordsRequest,
 ): Promise<broker.DeleteRecordsResponse> {

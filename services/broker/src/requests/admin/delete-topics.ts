@@ -1,9 +1,13 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import { type broker, controllerMethods } from '@naru/rpc';
+import { apis, errorCodes, zeroUuid } from '@naru/kafka-protocol';
+import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
-import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { Access } from '../authorization/access.ts';
+import { eachItem } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { orNull, wireTopicId } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
   asController,
@@ -16,11 +20,53 @@ import {
   topicsPerRequestMax,
 } from './admin-dependencies.ts';
 import { attemptId } from './attempt-id.ts';
+import { withMutationQuota } from './mutation-quota.ts';
 
-export const deleteTopicsRule: Rule<broker.DeleteTopicsRequest, broker.DeleteTopicsResponse> = eachItem(
-  [need('delete', 'topic')],
-  { of: ['names', 'topics'], resources: (topic) => ({ topic }), refused: topicResult },
-);
+const deleteTopicsCall: ControllerCall<broker.DeleteTopicsRequest, broker.DeleteTopicsResponse> = {
+  method: controllerMethods.deleteTopics,
+  answer: deleteTopicsAtController,
+  isNotController,
+};
+
+export const deleteTopicsApi = defineApi(brokerMethods.deleteTopics, {
+  cost: largeCost,
+  rule: eachItem([need('delete', 'topic')], {
+    of: ['names', 'topics'],
+    resources: (topic) => ({ topic }),
+    refused: topicResult,
+  }),
+  handle: withMutationQuota(deleteTopics, {
+    items: ({ names }) => names,
+    withItems: (request, names) => ({ ...request, names }),
+    nameOf: (name) => name,
+    partitionsOf: (name, image) => image.topics.get(name)?.partitions.length ?? 0,
+  }),
+  atController: deleteTopicsCall,
+  audit: (_, { topics }) => topics.map(({ name, errorCode }) => ({ topic: name, errorCode })),
+}).withKafka(apis.deleteTopics, [0, 6], async ({ topics, topicNames, timeoutMs }, { call, deps, version, caller }) => {
+  const { image } = deps.admin.publisher;
+  const requested =
+    version >= 6
+      ? topics.map(({ name, topicId }) => ({ name: name ?? image.topicNames.get(topicId), topicId }))
+      : topicNames.map((name) => ({ name, topicId: '' }));
+  const names = requested.flatMap(({ name }) => name ?? []);
+  const access = new Access(deps.authorizer, caller);
+  const deleted = await call({ names, timeoutMs }, version >= 5);
+  const results = new Map(deleted.topics.map((result) => [result.name, result]));
+  return {
+    topics: requested.map(({ name, topicId }) => {
+      const result = name === undefined ? undefined : results.get(name);
+      if (name === undefined || result === undefined) {
+        return { name: null, topicId, errorCode: errorCodes.UNKNOWN_TOPIC_ID };
+      }
+      const { errorCode, errorMessage } = result;
+      // A client that knows only the id does not learn the name of a topic that it may not describe.
+      const isHidden = errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED && topicId !== '' && topicId !== zeroUuid;
+      if (isHidden && !access.allows('describe', 'topic', name)) return { name: null, topicId, errorCode };
+      return { name, topicId: wireTopicId(result.topicId), errorCode, errorMessage: orNull(errorMessage) };
+    }),
+  };
+});
 
 /**
  * Deletes topics. Responds when the deletion is committed and this broker's metadata shows it. Brokers that are down
@@ -75,9 +121,3 @@ export async function deleteTopicsAtController(
   };
   return { topics: await Promise.all(request.names.map(remove)) };
 }
-
-const deleteTopicsCall: ControllerCall<broker.DeleteTopicsRequest, broker.DeleteTopicsResponse> = {
-  method: controllerMethods.deleteTopics,
-  answer: deleteTopicsAtController,
-  isNotController,
-};

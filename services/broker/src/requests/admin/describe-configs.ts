@@ -1,35 +1,21 @@
 import { formatValue, type Setting, type Settings } from '@naru/config';
-import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
+import { apis, errorCodes, type KafkaErrorName, type ResponseOf } from '@naru/kafka-protocol';
 import type { LogLevel } from '@naru/observability';
-import type { broker } from '@naru/rpc';
+import { type broker, brokerMethods } from '@naru/rpc';
 import type { ConfigOverrides } from '../../metadata/metadata-image.ts';
-import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { type Resources, theCluster } from '../authorization/access.ts';
-import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { eachItem } from '../authorization/acl-rule.ts';
 import { needOnNamed } from '../authorization/required-acls.ts';
-import { describeLoggers, type LogThreshold } from './logger-configs.ts';
-import { describeResourceConfig, hasOwnConfig, missingNameMessage } from './resource-configs.ts';
+import { defineApi } from '../define-api.ts';
+import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
+import type { DescribeConfigsDependencies } from './admin-dependencies.ts';
+import { describeLoggers } from './logger-configs.ts';
+import { describeResourceConfig, hasOwnConfig, missingNameMessage, resourceSettingsOf } from './resource-configs.ts';
 
 /** Kafka's ConfigSource. */
 const source = { dynamicTopic: 1, dynamicBroker: 2, dynamicDefaultBroker: 3, staticBroker: 4, default: 5 } as const;
-
-export interface DescribeConfigsDependencies {
-  readonly publisher: MetadataPublisher;
-  readonly brokerId: number;
-  readonly topicSettings: Settings;
-  /** This broker's defaults for topics. */
-  readonly topicDefaults: () => Readonly<Record<string, unknown>>;
-  /** The per-broker and cluster-wide dynamic overrides. */
-  readonly dynamic: { readonly overrides: { readonly own: ConfigOverrides; readonly ofAll: ConfigOverrides } };
-  readonly dynamicSettings: Settings;
-  readonly brokerSettings: Settings;
-  readonly brokerValues: Readonly<Record<string, unknown>>;
-  /** The per-listener settings in the properties file, and the definition of any such setting. */
-  readonly listenerSettings: ReadonlyMap<string, string>;
-  readonly listenerSettingOf: (name: string) => Setting | undefined;
-  /** Undefined when the log level is fixed. */
-  readonly logThreshold?: LogThreshold | undefined;
-}
 
 /** For authorization, the settings of brokers, broker loggers and client metrics belong to the cluster resource. */
 export function configuredResource(resource: broker.ConfigResource | undefined): Resources {
@@ -37,14 +23,50 @@ export function configuredResource(resource: broker.ConfigResource | undefined):
   return resource?.type === 'group' ? { group: resource.name } : theCluster;
 }
 
-export const describeConfigsRule: Rule<broker.DescribeConfigsRequest, broker.DescribeConfigsResponse> = eachItem(
-  [needOnNamed('describe-configs', 'topic', 'group', 'cluster')],
-  {
+const unknownType = 0;
+type Description = ResponseOf<typeof apis.describeConfigs>['results'][number];
+
+export const describeConfigsApi = defineApi(brokerMethods.describeConfigs, {
+  cost: largeCost,
+  limitsRepeats: true,
+  rule: eachItem([needOnNamed('describe-configs', 'topic', 'group', 'cluster')], {
     of: ['resources', 'results'],
     resources: configuredResource,
     refused: (resource, { error, message }) => failure(resource, error, message),
-  },
-);
+  }),
+  handle: ({ describe }, request) => describeConfigs(describe, request),
+  audit: 'none',
+}).withKafka(apis.describeConfigs, [0, 4], async (request, { call, deps }) => {
+  const described = await call({ resources: request.resources.map(resourceOf) });
+  // Topics share the entries of their defaults.
+  const translated = new Map<broker.ConfigEntry, Description['configs'][number]>();
+  return {
+    results: request.resources.map((requested, i) => {
+      const { errorCode, errorMessage, entries } = described.results[i] as broker.ConfigDescription;
+      const keys = requested.configurationKeys?.length ? new Set(requested.configurationKeys) : undefined;
+      // Both null and an empty list stand for all keys.
+      const wanted = keys === undefined ? entries : entries.filter(({ name }) => keys.has(name));
+      const settings = wanted.length === 0 ? {} : settingsOf(deps, resourceOf(requested).type);
+      return {
+        errorCode,
+        errorMessage: orNull(errorMessage),
+        resourceType: requested.resourceType,
+        resourceName: requested.resourceName,
+        configs: wanted.map((entry) => {
+          const known = translated.get(entry);
+          if (known !== undefined) return known;
+          const config = describedEntry(
+            entry,
+            settings[entry.name] ?? deps.describe.listenerSettingOf(entry.name),
+            request,
+          );
+          translated.set(entry, config);
+          return config;
+        }),
+      };
+    }),
+  };
+});
 
 /**
  * Describes all settings of a topic or of this broker, with the source of each value. An empty broker name selects the
@@ -202,4 +224,58 @@ function documentationOf(setting: Setting | undefined): string {
 
 function failure(resource: broker.ConfigResource, error: KafkaErrorName, message: string): broker.ConfigDescription {
   return { resource, errorCode: errorCodes[error], errorMessage: message, entries: [] };
+}
+
+/** Kafka's ConfigResource.Type. */
+const resourceTypes = { topic: 2, broker: 4, 'broker-logger': 8, 'client-metrics': 16, group: 32 } as const;
+
+export interface KafkaResource {
+  readonly resourceType: number;
+  readonly resourceName: string;
+}
+
+export function resourceOf({ resourceType, resourceName }: KafkaResource): broker.ConfigResource {
+  const type = Object.entries(resourceTypes).find(([, code]) => code === resourceType)?.[0];
+  return { type: type ?? String(resourceType), name: resourceName };
+}
+
+export function settingsOf({ describe }: KafkaDependencies, type: string): Settings {
+  if (type === 'topic') return describe.topicSettings;
+  if (type === 'broker') return { ...describe.dynamicSettings, ...describe.brokerSettings };
+  return resourceSettingsOf(type) ?? {};
+}
+
+/** Kafka's ConfigEntry.ConfigType. */
+const configTypes: { readonly [Type in Setting['type']]: number } = {
+  boolean: 1,
+  string: 2,
+  int: 3,
+  long: 5,
+  double: 6,
+  list: 7,
+};
+
+function describedEntry(
+  entry: broker.ConfigEntry,
+  setting: Setting | undefined,
+  include: { readonly includeSynonyms: boolean; readonly includeDocumentation: boolean },
+): Description['configs'][number] {
+  return {
+    name: entry.name,
+    value: entry.sensitive ? null : wireValueOf(entry.value, setting),
+    readOnly: entry.readOnly,
+    isDefault: entry.source === source.default,
+    configSource: entry.source,
+    isSensitive: entry.sensitive,
+    synonyms: include.includeSynonyms
+      ? entry.synonyms.map((one) => ({ ...one, value: entry.sensitive ? null : wireValueOf(one.value, setting) }))
+      : [],
+    configType: setting === undefined ? unknownType : configTypes[setting.type],
+    documentation: include.includeDocumentation ? entry.documentation : null,
+  };
+}
+
+/** Kafka distinguishes an empty list from a missing value. */
+function wireValueOf(value: string, setting: Setting | undefined): string | null {
+  return setting?.type === 'list' || setting?.default === '' ? value : orNull(value);
 }

@@ -1,32 +1,47 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
-import type { LogManager } from '../../log/log-manager.ts';
+import { apis, errorCodes, type ResponseOf } from '@naru/kafka-protocol';
+import { type broker, brokerMethods } from '@naru/rpc';
+import { groupBy } from '@naru/runtime';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import { theCluster } from '../authorization/access.ts';
-import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { clusterRefusal, theCluster } from '../authorization/access.ts';
+import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
-import { sizesOf, type Volume } from './volume.ts';
+import { defineApi } from '../define-api.ts';
+import { largeCost } from '../limits/request-costs.ts';
+import type { DescribeLogDirsDependencies } from './admin-dependencies.ts';
+import { sizesOf } from './volume.ts';
 
-export interface DescribeLogDirsDependencies {
-  readonly replicas: ReplicaManager;
-  readonly storage: Pick<LogManager, 'directories' | 'mover' | 'get'>;
-  readonly volume: Volume;
-}
-
-export const describeLogDirsRule: Rule<broker.DescribeLogDirsRequest, broker.DescribeLogDirsResponse> = wholeRequest(
-  [need('describe', 'cluster')],
-  () => theCluster,
-  ({ error }) => ({
-    directories: [{ path: '', errorCode: errorCodes[error], replicas: [], totalBytes: -1, usableBytes: -1 }],
-  }),
-);
+export const describeLogDirsApi = defineApi(brokerMethods.describeLogDirs, {
+  cost: largeCost,
+  rule: wholeRequest(
+    [need('describe', 'cluster')],
+    () => theCluster,
+    ({ error }) => ({
+      directories: [{ path: '', errorCode: errorCodes[error], replicas: [], totalBytes: -1, usableBytes: -1 }],
+    }),
+  ),
+  handle: ({ logs }, request) => describeLogDirs(logs, request),
+  audit: 'none',
+}).withKafka(apis.describeLogDirs, [1, 5], async ({ topics }, { call, deps, caller, needs }) => {
+  const refusal = clusterRefusal(deps, needs, caller);
+  if (refusal !== undefined) return { errorCode: errorCodes[refusal.error], results: [] };
+  const partitions = (topics ?? []).flatMap(({ topic, partitions: indexes }) =>
+    indexes.map((partition) => ({ topic, partition })),
+  );
+  const { directories } = await call({ partitions });
+  // An empty list requests only the directories.
+  const isWithoutReplicas = topics !== null && partitions.length === 0;
+  return {
+    results: directories.map((one) => {
+      return wireDirectory(isWithoutReplicas ? { ...one, replicas: [] } : one);
+    }),
+  };
+});
 
 /** A directory whose disk has not responded for this long is described without the size of the disk. */
 const stalledMsMax = 500;
 
 /** DescribeLogDirs: this broker's log directories, with the size of each disk and replica. */
-export async function describeLogDirs(
+async function describeLogDirs(
   { replicas, storage: { directories, mover }, volume }: DescribeLogDirsDependencies,
   request: broker.DescribeLogDirsRequest,
 ): Promise<broker.DescribeLogDirsResponse> {
@@ -64,4 +79,28 @@ export async function describeLogDirs(
     return isStalled ? described : { ...described, ...(await sizesOf(volume, path)) };
   };
   return { directories: await Promise.all(directories.paths.map(describe)) };
+}
+
+function wireDirectory({
+  path,
+  errorCode,
+  replicas,
+  totalBytes,
+  usableBytes,
+  isCordoned = false,
+}: broker.LogDir): ResponseOf<typeof apis.describeLogDirs>['results'][number] {
+  const byTopic = groupBy(replicas, ({ topic }) => topic);
+  return {
+    errorCode,
+    logDir: path,
+    isCordoned,
+    totalBytes,
+    usableBytes,
+    topics: [...byTopic].map(([name, list]) => ({
+      name,
+      partitions: list.map(({ partition, sizeBytes, offsetLag, isFuture = false }) => {
+        return { partitionIndex: partition, partitionSize: sizeBytes, offsetLag, isFutureKey: isFuture };
+      }),
+    })),
+  };
 }

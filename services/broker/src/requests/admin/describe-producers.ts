@@ -1,21 +1,32 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
+import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
+import { type broker, brokerMethods } from '@naru/rpc';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { eachItem } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import type { KafkaCaller } from '../kafka/kafka-api.ts';
+import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
+import { largeCost } from '../limits/request-costs.ts';
 
-export const describeProducersRule: Rule<broker.DescribeProducersRequest, broker.DescribeProducersResponse> = eachItem(
-  [need('read', 'topic')],
-  {
+type RequestedProducers = RequestOf<typeof apis.describeProducers>['topics'];
+
+export const describeProducersApi = defineApi(brokerMethods.describeProducers, {
+  cost: largeCost,
+  limitsRepeats: true,
+  rule: eachItem([need('read', 'topic')], {
     of: ['partitions', 'partitions'],
     resources: ({ topic }) => ({ topic }),
     refused: ({ topic, partition }, { error }) => ({ topic, partition, errorCode: errorCodes[error], producers: [] }),
-  },
-);
+  }),
+  handle: ({ logs }, request) => describeProducers(logs.replicas, request),
+  audit: 'none',
+}).withKafka(apis.describeProducers, [0, 0], async ({ topics }, { deps, caller }) => ({
+  topics: await Promise.all(topics.map((one) => producersOf(deps, one, caller))),
+}));
 
 /** DescribeProducers (KIP-664): the active idempotent producers in a partition's log on this broker. */
-export function describeProducers(
+function describeProducers(
   replicas: ReplicaManager,
   request: broker.DescribeProducersRequest,
 ): broker.DescribeProducersResponse {
@@ -36,5 +47,26 @@ export function describeProducers(
       }));
       return { topic, partition, errorCode: errorCodes.NONE, producers };
     }),
+  };
+}
+
+async function producersOf(
+  deps: KafkaDependencies,
+  { name, partitionIndexes }: RequestedProducers[number],
+  caller: KafkaCaller,
+): Promise<ResponseOf<typeof apis.describeProducers>['topics'][number]> {
+  const requested = partitionIndexes.map((partition) => ({ topic: name, partition }));
+  const { partitions } = await describeProducersApi.call(deps, { partitions: requested }, caller);
+  return {
+    name,
+    partitions: partitions.map(({ partition, errorCode, producers }) => ({
+      partitionIndex: partition,
+      errorCode,
+      activeProducers: producers.map(({ coordinatorEpoch = -1, transactionStartOffset = -1, ...producer }) => ({
+        ...producer,
+        coordinatorEpoch,
+        currentTxnStartOffset: transactionStartOffset,
+      })),
+    })),
   };
 }

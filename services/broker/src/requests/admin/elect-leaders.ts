@@ -1,5 +1,5 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import { type broker, controllerMethods } from '@naru/rpc';
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import type { Refusal } from '../../controller/core/refusal.ts';
 import { planElections } from '../../controller/core/requested-election.ts';
@@ -7,8 +7,11 @@ import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
 import { theCluster } from '../authorization/access.ts';
-import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { byTopic, outcomeOf } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
   asController,
@@ -18,11 +21,54 @@ import {
 } from './admin-dependencies.ts';
 import { isNotControllerFor, partitionResult } from './partition-results.ts';
 
-export const electLeadersRule: Rule<broker.ElectLeadersRequest, broker.ElectLeadersResponse> = wholeRequest(
-  [need('alter', 'cluster')],
-  () => theCluster,
-  failed,
-);
+const electCall: ControllerCall<broker.ElectLeadersRequest, broker.ElectLeadersResponse> = {
+  method: controllerMethods.electLeaders,
+  answer: electLeadersAtController,
+  isNotController: (response) => response.errorCode === errorCodes.NOT_CONTROLLER || isNotControllerFor(response),
+};
+
+export const electLeadersApi = defineApi(brokerMethods.electLeaders, {
+  cost: largeCost,
+  rule: wholeRequest([need('alter', 'cluster')], () => theCluster, failed),
+  handle: ({ admin }, request) => electLeaders(admin, request),
+  atController: electCall,
+  audit: (request, { partitions, errorCode }) => {
+    const { unclean } = request;
+    if (errorCode !== errorCodes.NONE) return [{ partitions: request.partitions, unclean, errorCode }];
+    return partitions.map((each) => ({
+      topic: each.topic,
+      partition: each.partition,
+      unclean,
+      errorCode: each.errorCode,
+    }));
+  },
+}).withKafka(apis.electLeaders, [0, 2], async ({ electionType, topicPartitions, timeoutMs }, { call, version }) => {
+  if (electionType !== 0 && electionType !== 1) {
+    return { errorCode: errorCodes.INVALID_REQUEST, replicaElectionResults: [] };
+  }
+  const named = (topicPartitions ?? []).flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => ({ topic, partition })),
+  );
+  const elected = await call({
+    unclean: electionType === 1,
+    partitions: named,
+    allPartitions: topicPartitions === null,
+    timeoutMs,
+  });
+  const { errorCode, errorMessage } = elected;
+  // Version 0 has no top-level error code, so the error is reported for each partition.
+  const results =
+    version === 0 && errorCode !== errorCodes.NONE
+      ? named.map((each) => ({ ...each, errorCode, errorMessage }))
+      : elected.partitions;
+  return {
+    errorCode,
+    replicaElectionResults: byTopic(results).map(([topic, partitions]) => ({
+      topic,
+      partitionResult: partitions.map((result) => ({ partitionId: result.partition, ...outcomeOf(result) })),
+    })),
+  };
+});
 
 /**
  * Elects the preferred leaders or, for partitions without a leader, any live replica (KIP-460). Responds when this
@@ -55,7 +101,7 @@ function isVisible(image: MetadataImage, { topic, partition }: broker.PartitionR
 }
 
 /** Runs on the controller. */
-export async function electLeadersAtController(
+async function electLeadersAtController(
   controller: Controller,
   request: broker.ElectLeadersRequest,
 ): Promise<broker.ElectLeadersResponse> {
@@ -72,9 +118,3 @@ export async function electLeadersAtController(
 function failed({ error, message }: Refusal): broker.ElectLeadersResponse {
   return { partitions: [], errorCode: errorCodes[error], errorMessage: message };
 }
-
-const electCall: ControllerCall<broker.ElectLeadersRequest, broker.ElectLeadersResponse> = {
-  method: controllerMethods.electLeaders,
-  answer: electLeadersAtController,
-  isNotController: (response) => response.errorCode === errorCodes.NOT_CONTROLLER || isNotControllerFor(response),
-};

@@ -1,9 +1,8 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { Caller } from '../../security/caller.ts';
-import type { ClientQuotas } from '../../security/quotas/client-quotas.ts';
-import { topicError } from './admin-dependencies.ts';
+import type { Handler } from '../define-api.ts';
+import { type AdminDependencies, topicError } from './admin-dependencies.ts';
 
 type TopicResults = { readonly topics: broker.TopicResult[] };
 
@@ -15,59 +14,30 @@ interface Mutation<Request, Item> {
   readonly partitionsOf: (item: Item, image: MetadataImage) => number;
 }
 
-export const topicCreation: Mutation<broker.CreateTopicsRequest, broker.NewTopic> = {
-  items: ({ topics }) => topics,
-  withItems: (request, topics) => ({ ...request, topics }),
-  nameOf: ({ name }) => name,
-  partitionsOf: ({ numPartitions, assignments }) => Math.max(1, numPartitions, assignments.length),
-};
-
-export const topicDeletion: Mutation<broker.DeleteTopicsRequest, string> = {
-  items: ({ names }) => names,
-  withItems: (request, names) => ({ ...request, names }),
-  nameOf: (name) => name,
-  partitionsOf: (name, image) => image.topics.get(name)?.partitions.length ?? 0,
-};
-
-export const partitionCreation: Mutation<broker.CreatePartitionsRequest, broker.NewPartitions> = {
-  items: ({ topics }) => topics,
-  withItems: (request, topics) => ({ ...request, topics }),
-  nameOf: ({ name }) => name,
-  partitionsOf: ({ name, count }, image) => Math.max(0, count - (image.topics.get(name)?.partitions.length ?? 0)),
-};
-
-interface MutationCaller {
-  readonly caller: Caller;
-  /**
-   * False for Kafka request versions that predate the error. Such requests are executed, and the client is throttled.
-   */
-  readonly knowsError?: boolean | undefined;
-}
-
 /**
  * Enforces `controller_mutation_rate` (KIP-599). While a client exceeds the quota, the topics in its requests are
- * rejected. Topics that the controller rejects are not counted.
+ * rejected. Topics that the controller rejects are not counted. `knowsError` is false for the versions of Kafka's
+ * requests that predate the error. Such requests are executed, and the client is throttled.
  */
-export function mutationLimit(quotas: ClientQuotas, imageNow: () => MetadataImage) {
-  return async <Request, Item>(
-    { items, withItems, nameOf, partitionsOf }: Mutation<Request, Item>,
-    request: Request,
-    { caller, knowsError = true }: MutationCaller,
-    handle: (request: Request) => Promise<TopicResults>,
-  ): Promise<TopicResults> => {
+export function withMutationQuota<Request, Item>(
+  handle: (deps: AdminDependencies, request: Request) => Promise<TopicResults>,
+  { items, withItems, nameOf, partitionsOf }: Mutation<Request, Item>,
+): Handler<Request, TopicResults, boolean> {
+  return async ({ admin, quotas }, request, caller, knowsError = true) => {
     const { mutation } = quotas;
-    if (!mutation.isActive || (request as { readonly validateOnly?: boolean }).validateOnly) return handle(request);
+    if (!mutation.isActive || (request as { readonly validateOnly?: boolean }).validateOnly)
+      return handle(admin, request);
     const client = { principal: caller.principal, clientId: caller.clientId ?? '' };
     const refusals = new Map<number, broker.TopicResult>();
     const recorded: number[] = [];
     const admitted = items(request).filter((item, i) => {
       const waitMs = knowsError ? mutation.waitMs(client) : 0;
       if (waitMs > 0) refusals.set(i, refusal(nameOf(item), waitMs));
-      else recorded.push(partitionsOf(item, imageNow()));
+      else recorded.push(partitionsOf(item, admin.publisher.image));
       if (waitMs === 0) mutation.use(client, recorded.at(-1) ?? 0);
       return waitMs === 0;
     });
-    const response = admitted.length === 0 ? { topics: [] } : await handle(withItems(request, admitted));
+    const response = admitted.length === 0 ? { topics: [] } : await handle(admin, withItems(request, admitted));
     for (const [i, { errorCode }] of response.topics.entries()) {
       if (errorCode !== errorCodes.NONE) mutation.use(client, -(recorded[i] ?? 0));
     }

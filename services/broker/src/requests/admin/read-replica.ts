@@ -1,5 +1,5 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
+import { type broker, brokerMethods } from '@naru/rpc';
 import { isDiskError } from '@naru/runtime';
 import { isCompacted } from '../../log/log-config.ts';
 import { StorageError } from '../../log/log-errors.ts';
@@ -7,21 +7,25 @@ import { readStoredBatches } from '../../log/scrub/stored-batches.ts';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { ReplicaLookup } from '../../replication/replica-lookup.ts';
 import { theCluster } from '../authorization/access.ts';
-import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
 
 /** Maximum size of the batches in one response. A single batch may be larger. */
-export const readReplicaBytesMax = 1_048_576;
+const readReplicaBytesMax = 1_048_576;
 
-/**
- * Read permission on the topic is not sufficient, because the request reads from the disks of followers and no consumer
- * quota applies to it.
- */
-export const readReplicaRule: Rule<broker.ReadReplicaRequest, broker.ReadReplicaResponse> = wholeRequest(
-  [need('read', 'topic'), need('describe', 'cluster')],
-  ({ topic }) => ({ topic, ...theCluster }),
-  (refusal) => ({ ...noBatches, ...errorFields(refusal) }),
-);
+export const readReplicaApi = defineApi(brokerMethods.readReplica, {
+  cost: readReplicaBytesMax,
+  // Read permission on the topic is not sufficient, because the request reads from the disks of followers and no
+  // consumer quota applies to it.
+  rule: wholeRequest(
+    [need('read', 'topic'), need('describe', 'cluster')],
+    ({ topic }) => ({ topic, ...theCluster }),
+    (refusal) => ({ ...noBatches, ...errorFields(refusal) }),
+  ),
+  handle: ({ logs }, request) => readReplica(logs.replicas, request),
+  audit: 'none',
+});
 
 const noBatches: broker.ReadReplicaResponse = {
   errorCode: errorCodes.NONE,
@@ -35,7 +39,7 @@ const noBatches: broker.ReadReplicaResponse = {
 };
 
 /** ReadReplica: committed batches from the disk of this broker's replica, whether it leads or follows. */
-export async function readReplica(
+async function readReplica(
   replicas: ReplicaLookup,
   request: broker.ReadReplicaRequest,
 ): Promise<broker.ReadReplicaResponse> {

@@ -1,5 +1,5 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import { type broker, controllerMethods } from '@naru/rpc';
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
 import { isMoving, type PartitionMove, planMoves } from '../../controller/core/reassignment.ts';
@@ -7,9 +7,12 @@ import { withdrawMoves } from '../../controller/core/rebalance-changes.ts';
 import { refuse } from '../../controller/core/refusal.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { theCluster } from '../authorization/access.ts';
-import { permissionDenied, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { clusterRefusal, theCluster } from '../authorization/access.ts';
+import { errorFields, permissionDenied, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { byTopic, outcomeOf } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
   asController,
@@ -19,26 +22,82 @@ import {
 } from './admin-dependencies.ts';
 import { isNotControllerFor, partitionResult } from './partition-results.ts';
 
-export const alterPartitionReassignmentsRule: Rule<
-  broker.AlterPartitionReassignmentsRequest,
-  broker.AlterPartitionReassignmentsResponse
-> = wholeRequest(
-  [need('alter', 'cluster')],
-  () => theCluster,
-  (refusal, { partitions }) => ({ partitions: partitions.map((each) => partitionResult(each, refusal)) }),
-);
+const alterCall: ControllerCall<broker.AlterPartitionReassignmentsRequest, broker.AlterPartitionReassignmentsResponse> =
+  {
+    method: controllerMethods.alterPartitionReassignments,
+    answer: alterPartitionReassignmentsAtController,
+    isNotController: isNotControllerFor,
+  };
 
-/** The response has no error field. */
-export const listPartitionReassignmentsRule: Rule<
-  broker.ListPartitionReassignmentsRequest,
-  broker.ListPartitionReassignmentsResponse
-> = wholeRequest([need('describe', 'cluster')], () => theCluster, permissionDenied);
+export const alterPartitionReassignmentsApi = defineApi(brokerMethods.alterPartitionReassignments, {
+  cost: largeCost,
+  rule: wholeRequest(
+    [need('alter', 'cluster')],
+    () => theCluster,
+    (refusal, { partitions }) => ({ partitions: partitions.map((each) => partitionResult(each, refusal)) }),
+  ),
+  handle: ({ admin }, request) => alterPartitionReassignments(admin, request),
+  atController: alterCall,
+  audit: ({ partitions }, response) =>
+    partitions.map(({ topic, partition, target, cancel }, i) => {
+      const errorCode = response.partitions[i]?.errorCode;
+      return { topic, partition, ...(cancel ? { cancel } : { target }), errorCode };
+    }),
+}).withKafka(apis.alterPartitionReassignments, [0, 1], async (request, { call, deps, caller, needs }) => {
+  const refusal = clusterRefusal(deps, needs, caller);
+  if (refusal !== undefined) return { ...errorFields(refusal), responses: [] };
+  const { topics, timeoutMs, allowReplicationFactorChange } = request;
+  const altered = await call({
+    partitions: topics.flatMap(({ name: topic, partitions }) =>
+      partitions.map(({ partitionIndex: partition, replicas }) => {
+        return { topic, partition, target: [...(replicas ?? [])], cancel: replicas === null };
+      }),
+    ),
+    timeoutMs,
+    keepReplicationFactor: !allowReplicationFactorChange,
+  });
+  return {
+    allowReplicationFactorChange,
+    errorCode: errorCodes.NONE,
+    responses: byTopic(altered.partitions).map(([name, partitions]) => ({
+      name,
+      partitions: partitions.map((result) => ({ partitionIndex: result.partition, ...outcomeOf(result) })),
+    })),
+  };
+});
+
+export const listPartitionReassignmentsApi = defineApi(brokerMethods.listPartitionReassignments, {
+  cost: largeCost,
+  // The response has no error field.
+  rule: wholeRequest([need('describe', 'cluster')], () => theCluster, permissionDenied),
+  handle: ({ admin }, request) => listPartitionReassignments(admin, request),
+  audit: 'none',
+}).withKafka(apis.listPartitionReassignments, [0, 0], async ({ topics }, { call, deps, caller, needs }) => {
+  const refusal = clusterRefusal(deps, needs, caller);
+  if (refusal !== undefined) return { ...errorFields(refusal), topics: [] };
+  const named = topics?.flatMap(({ name: topic, partitionIndexes }) =>
+    partitionIndexes.map((partition) => ({ topic, partition })),
+  );
+  // In Kafka's protocol an empty list means no partitions, whereas the shared handler interprets it as all
+  // partitions.
+  const isNone = named?.length === 0;
+  const { partitions } = isNone ? { partitions: [] } : await call({ partitions: named ?? [] });
+  return {
+    errorCode: errorCodes.NONE,
+    topics: byTopic(partitions).map(([name, moving]) => ({
+      name,
+      partitions: moving.map(({ partition: partitionIndex, replicas, addingReplicas, removingReplicas }) => {
+        return { partitionIndex, replicas, addingReplicas, removingReplicas };
+      }),
+    })),
+  };
+});
 
 /**
  * Starts reassignments of partitions to other brokers, or cancels them (KIP-455). Responds when this broker's metadata
  * shows the reassignment, not when it has finished.
  */
-export async function alterPartitionReassignments(
+async function alterPartitionReassignments(
   deps: AdminDependencies,
   request: broker.AlterPartitionReassignmentsRequest,
 ): Promise<broker.AlterPartitionReassignmentsResponse> {
@@ -64,7 +123,7 @@ function isVisible(image: MetadataImage, { topic, partition, target, cancel }: b
 }
 
 /** Runs on the controller. Partitions of one topic are changed together. */
-export async function alterPartitionReassignmentsAtController(
+async function alterPartitionReassignmentsAtController(
   controller: Controller,
   request: broker.AlterPartitionReassignmentsRequest,
 ): Promise<broker.AlterPartitionReassignmentsResponse> {
@@ -94,7 +153,7 @@ export async function alterPartitionReassignmentsAtController(
 }
 
 /** The ongoing reassignments in this broker's metadata. */
-export function listPartitionReassignments(
+function listPartitionReassignments(
   { publisher }: AdminDependencies,
   request: broker.ListPartitionReassignmentsRequest,
 ): broker.ListPartitionReassignmentsResponse {
@@ -121,10 +180,3 @@ export function listPartitionReassignments(
   });
   return { partitions };
 }
-
-const alterCall: ControllerCall<broker.AlterPartitionReassignmentsRequest, broker.AlterPartitionReassignmentsResponse> =
-  {
-    method: controllerMethods.alterPartitionReassignments,
-    answer: alterPartitionReassignmentsAtController,
-    isNotController: isNotControllerFor,
-  };

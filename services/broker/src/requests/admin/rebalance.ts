@@ -1,13 +1,15 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import type { rebalancer } from '@naru/rpc';
+import { type rebalancer, rebalancerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import { obstacleOf, receiversOf, trackMoves } from '../../controller/core/rebalance-status.ts';
 import type { Refusal } from '../../controller/core/refusal.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { Rebalance } from '../../metadata/rebalance.ts';
 import { theCluster } from '../authorization/access.ts';
-import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import { type AdminDependencies, asController } from './admin-dependencies.ts';
 
 type Response = rebalancer.RebalanceResponse;
@@ -15,24 +17,29 @@ type Outcome = { readonly ok: true; readonly rebalance?: Rebalance | undefined }
 
 const obstaclesMax = 10;
 
-export const alterRebalanceRule: Rule<rebalancer.AlterRebalanceRequest, Response> = wholeRequest(
-  [need('alter', 'cluster')],
-  () => theCluster,
-  refused,
-);
+export const alterRebalanceApi = defineApi(rebalancerMethods.alterRebalance, {
+  cost: largeCost,
+  rule: wholeRequest([need('alter', 'cluster')], () => theCluster, refused),
+  handle: ({ admin }, request) => alterRebalance(admin, request),
+  audit: ({ id, start, cancel, throttle }, { errorCode }) => {
+    const started = start && { description: start.description, moves: start.moves.length };
+    return [{ id, ...started, ...(cancel && !start ? { cancel } : { throttle }), errorCode }];
+  },
+});
 
-export const describeRebalanceRule: Rule<rebalancer.DescribeRebalanceRequest, Response> = wholeRequest(
-  [need('describe', 'cluster')],
-  () => theCluster,
-  refused,
-);
+export const describeRebalanceApi = defineApi(rebalancerMethods.describeRebalance, {
+  cost: largeCost,
+  rule: wholeRequest([need('describe', 'cluster')], () => theCluster, refused),
+  handle: ({ admin }) => describeRebalance(admin),
+  audit: 'none',
+});
 
-export function alterRebalance(deps: AdminDependencies, request: rebalancer.AlterRebalanceRequest): Promise<Response> {
+function alterRebalance(deps: AdminDependencies, request: rebalancer.AlterRebalanceRequest): Promise<Response> {
   return respond(deps, (term) => term.alterRebalance(request, request.validateOnly));
 }
 
 /** Only the controller responds, because the metadata of another broker may not show the rebalance yet. */
-export function describeRebalance(deps: AdminDependencies): Promise<Response> {
+function describeRebalance(deps: AdminDependencies): Promise<Response> {
   return respond(deps, async () => ({ ok: true, rebalance: deps.publisher.image.rebalance }));
 }
 

@@ -2,8 +2,9 @@ import { errorCodes } from '@naru/kafka-protocol';
 import type { LogLevel } from '@naru/observability';
 import { describe, expect, test } from 'vitest';
 import { emptyImage } from '../../metadata/metadata-image.ts';
+import type { DescribeConfigsDependencies } from './admin-dependencies.ts';
 import { alterConfigs, type BrokerSettings } from './alter-configs.ts';
-import { type DescribeConfigsDependencies, describeConfigs } from './describe-configs.ts';
+import { describeConfigs } from './describe-configs.ts';
 import { serverAssignedGroupTimes } from './group-configs.ts';
 import { resourceConfigError } from './resource-configs.ts';
 

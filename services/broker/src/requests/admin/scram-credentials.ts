@@ -1,4 +1,5 @@
 import {
+  apis,
   errorCodes,
   type KafkaErrorName,
   type ScramMechanism,
@@ -8,7 +9,7 @@ import {
   scramMechanisms,
   scramSaltBytesMax,
 } from '@naru/kafka-protocol';
-import { type broker, controllerMethods } from '@naru/rpc';
+import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import type { ConfigChange } from '../../controller/core/topic-config-change.ts';
@@ -17,8 +18,11 @@ import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { formatCredential } from '../../metadata/user-image.ts';
 import { theCluster } from '../authorization/access.ts';
-import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
   asController,
@@ -28,31 +32,63 @@ import {
   forwardingError,
 } from './admin-dependencies.ts';
 
-/** A denial is reported for each user in the request, as in Kafka. */
-export const alterScramCredentialsRule: Rule<
-  broker.AlterUserScramCredentialsRequest,
-  broker.AlterUserScramCredentialsResponse
-> = wholeRequest(
-  [need('alter', 'cluster')],
-  () => theCluster,
-  ({ error, message }, request) => ({ users: usersOf(request).map((user) => resultOf(user, error, message)) }),
-);
+const noCredential = { iterations: 0, salt: new Uint8Array(), saltedPassword: new Uint8Array() } as const;
 
-export const describeScramCredentialsRule: Rule<
-  broker.DescribeUserScramCredentialsRequest,
-  broker.DescribeUserScramCredentialsResponse
-> = wholeRequest(
-  [need('describe', 'cluster')],
-  () => theCluster,
-  (refusal) => ({ users: [], ...errorFields(refusal) }),
-);
+const alterCall: ControllerCall<broker.AlterUserScramCredentialsRequest, broker.AlterUserScramCredentialsResponse> = {
+  method: controllerMethods.alterUserScramCredentials,
+  isNewer: true,
+  answer: alterScramCredentialsAtController,
+  isNotController: ({ users }) => users.some(({ errorCode }) => errorCode === errorCodes.NOT_CONTROLLER),
+};
+
+export const alterUserScramCredentialsApi = defineApi(brokerMethods.alterUserScramCredentials, {
+  cost: largeCost,
+  // A denial is reported for each user in the request, as in Kafka.
+  rule: wholeRequest(
+    [need('alter', 'cluster')],
+    () => theCluster,
+    ({ error, message }, request) => ({ users: usersOf(request).map((user) => resultOf(user, error, message)) }),
+  ),
+  handle: ({ admin }, request) => alterScramCredentials(admin, request),
+  atController: alterCall,
+  audit: (_, { users }) => users.map(({ user, errorCode }) => ({ user, errorCode })),
+}).withKafka(apis.alterUserScramCredentials, [0, 0], async ({ deletions, upsertions }, { call }) => {
+  const alterations = [
+    ...deletions.map(({ name: user, mechanism }) => ({ user, mechanism, remove: true, ...noCredential })),
+    ...upsertions.map(({ name: user, ...credential }) => ({ user, remove: false, ...credential })),
+  ];
+  const { users } = await call({ alterations });
+  return {
+    results: users.map(({ errorMessage, ...result }) => ({ ...result, errorMessage: orNull(errorMessage) })),
+  };
+});
+
+export const describeUserScramCredentialsApi = defineApi(brokerMethods.describeUserScramCredentials, {
+  cost: largeCost,
+  rule: wholeRequest(
+    [need('describe', 'cluster')],
+    () => theCluster,
+    (refusal) => ({ users: [], ...errorFields(refusal) }),
+  ),
+  handle: ({ admin }, request) => describeScramCredentials(admin, request),
+  audit: 'none',
+}).withKafka(apis.describeUserScramCredentials, [0, 0], async ({ users }, { call }) => {
+  const requested = { users: (users ?? []).map(({ name }) => name) };
+  const described = await call(requested);
+  const results = described.users.map(({ errorMessage, credentials, ...result }) => ({
+    ...result,
+    errorMessage: orNull(errorMessage),
+    credentialInfos: credentials,
+  }));
+  return { errorCode: described.errorCode, errorMessage: orNull(described.errorMessage), results };
+});
 
 const noError = { errorCode: errorCodes.NONE, errorMessage: '' } as const;
 const timeoutMs = 30_000;
 const secretBytes = 32;
 
 /** Sets and removes the SCRAM credentials of users (KIP-554). Responds when this broker accepts the new credentials. */
-export async function alterScramCredentials(
+async function alterScramCredentials(
   deps: AdminDependencies,
   request: broker.AlterUserScramCredentialsRequest,
 ): Promise<broker.AlterUserScramCredentialsResponse> {
@@ -84,7 +120,7 @@ function hasChanged(
 }
 
 /** Runs on the controller. */
-export async function alterScramCredentialsAtController(
+async function alterScramCredentialsAtController(
   controller: Controller,
   request: broker.AlterUserScramCredentialsRequest,
 ): Promise<broker.AlterUserScramCredentialsResponse> {
@@ -167,15 +203,8 @@ function resultOf(user: string, error: KafkaErrorName, errorMessage: string): br
   return { user, errorCode: errorCodes[error], errorMessage };
 }
 
-const alterCall: ControllerCall<broker.AlterUserScramCredentialsRequest, broker.AlterUserScramCredentialsResponse> = {
-  method: controllerMethods.alterUserScramCredentials,
-  isNewer: true,
-  answer: alterScramCredentialsAtController,
-  isNotController: ({ users }) => users.some(({ errorCode }) => errorCode === errorCodes.NOT_CONTROLLER),
-};
-
 /** Lists the mechanisms and iteration counts of each user's credentials, without any secrets. */
-export function describeScramCredentials(
+function describeScramCredentials(
   { publisher }: Pick<AdminDependencies, 'publisher'>,
   { users: requested }: broker.DescribeUserScramCredentialsRequest,
 ): broker.DescribeUserScramCredentialsResponse {

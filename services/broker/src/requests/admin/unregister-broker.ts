@@ -1,30 +1,42 @@
-import { errorCodes } from '@naru/kafka-protocol';
+import { apis, errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import type { Refusal } from '../../controller/core/refusal.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import { theCluster } from '../authorization/access.ts';
-import type { Rule } from '../authorization/acl-rule.ts';
 import { type Need, need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { defaultTimeout, orNull } from '../kafka/wire-values.ts';
+import { smallCost } from '../limits/request-costs.ts';
 import { type AdminDependencies, asController, deadlineOf, forwardingError } from './admin-dependencies.ts';
 
 const forwarded: Need = { ...need('cluster-action', 'cluster'), when: 'from a broker' };
 const removal: Need = { ...need('alter', 'cluster'), when: 'from a client' };
 
-/** A broker authorizes the client before it forwards the request to the controller. */
-export const unregisterBrokerRule: Rule<broker.UnregisterBrokerRequest, broker.UnregisterBrokerResponse> = {
-  needs: [removal, forwarded],
-  apply: (access, request, handle) => {
-    const refusal = access.refusal([request.toController ? forwarded : removal], theCluster);
-    return refusal === undefined ? handle(request) : responseOf(refusal);
+export const unregisterBrokerApi = defineApi(brokerMethods.unregisterBroker, {
+  cost: smallCost,
+  // A broker authorizes the client before it forwards the request to the controller.
+  rule: {
+    needs: [removal, forwarded],
+    apply: (access, request, handle) => {
+      const refusal = access.refusal([request.toController ? forwarded : removal], theCluster);
+      return refusal === undefined ? handle(request) : responseOf(refusal);
+    },
   },
-};
+  handle: ({ admin }, request) => unregisterBroker(admin, request),
+  audit: ({ brokerId: broker, toController }, { errorCode }) =>
+    // The broker that received the client's request writes the audit entry.
+    toController ? [] : [{ broker, errorCode }],
+}).withKafka(apis.unregisterBroker, [0, 0], async ({ brokerId }, { call }) => {
+  const { errorCode, errorMessage } = await call({ brokerId, timeoutMs: defaultTimeout });
+  return { errorCode, errorMessage: orNull(errorMessage) };
+});
 
 /**
  * Excludes a broker that will not return from the replica assignment of new partitions. The broker keeps its replicas
  * until they are reassigned. If it registers again, it is used like any other broker.
  */
-export async function unregisterBroker(
+async function unregisterBroker(
   { forwarder, clock }: AdminDependencies,
   request: broker.UnregisterBrokerRequest,
 ): Promise<broker.UnregisterBrokerResponse> {

@@ -1,7 +1,13 @@
-import type { groups } from '@naru/rpc';
+import { apis } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
 import { describeServerAssignedGroup } from '../../groups/coordinator/group-descriptions.ts';
+import { Access } from '../authorization/access.ts';
 import { eachItem, errorFields, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
 import { type Need, need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { authorizedOperations } from '../kafka/authorized-operations.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { memberPartitions } from './member-partitions.ts';
 
@@ -15,26 +21,59 @@ const ofGroups: Rule<groups.ConsumerGroupDescribeRequest, groups.ConsumerGroupDe
 );
 const ofTopics: Need = { ...need('describe', 'topic'), when: 'of its members' };
 
-/** A group whose members use topics that the client may not describe is denied as a whole, as in Kafka. */
-export const consumerGroupDescribeRule: Rule<
-  groups.ConsumerGroupDescribeRequest,
-  groups.ConsumerGroupDescribeResponse
-> = {
-  needs: [...ofGroups.needs, ofTopics],
-  apply: (access, request, handle) =>
-    mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
-      groups: described.groups.map((group) => {
-        const assigned = group.members.flatMap((member) => [...member.assignment, ...member.targetAssignment]);
-        const names = new Set(assigned.map(({ topic }) => topic).filter((topic) => topic !== ''));
-        const refusals = [...names].map((topic) => access.refusal([ofTopics], { topic }));
-        const refusal = refusals.find((one) => one !== undefined);
-        return refusal === undefined ? group : { ...errorFields(refusal), ...nothingOf(group.groupId) };
-      }),
-    })),
-};
+const memberTypes = { classic: 0, consumer: 1 };
+
+export const consumerGroupDescribeApi = defineApi(groupMethods.consumerGroupDescribe, {
+  cost: largeCost,
+  limitsRepeats: true,
+  // A group whose members use topics that the client may not describe is denied as a whole, as in Kafka.
+  rule: {
+    needs: [...ofGroups.needs, ofTopics],
+    apply: (access, request, handle) =>
+      mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
+        groups: described.groups.map((group) => {
+          const assigned = group.members.flatMap((member) => [...member.assignment, ...member.targetAssignment]);
+          const names = new Set(assigned.map(({ topic }) => topic).filter((topic) => topic !== ''));
+          const refusals = [...names].map((topic) => access.refusal([ofTopics], { topic }));
+          const refusal = refusals.find((one) => one !== undefined);
+          return refusal === undefined ? group : { ...errorFields(refusal), ...nothingOf(group.groupId) };
+        }),
+      })),
+  },
+  handle: ({ groups }, request) => consumerGroupDescribe(groups, request),
+  audit: 'none',
+}).withKafka(
+  apis.consumerGroupDescribe,
+  [0, 1],
+  async ({ groupIds, includeAuthorizedOperations }, { call, deps, caller }) => {
+    const described = await call({ groupIds: [...groupIds] });
+    const access = new Access(deps.authorizer, caller);
+    return {
+      groups: described.groups.map((group) => ({
+        ...group,
+        errorMessage: orNull(group.errorMessage),
+        groupState: group.state,
+        assignorName: group.assignor,
+        members: group.members.map((member) => ({
+          ...member,
+          instanceId: orNull(member.instanceId),
+          rackId: orNull(member.rackId),
+          subscribedTopicNames: member.subscribedTopics,
+          subscribedTopicRegex: orNull(member.subscribedTopicRegex),
+          assignment: { topicPartitions: member.assignment.map(named) },
+          targetAssignment: { topicPartitions: member.targetAssignment.map(named) },
+          memberType: member.isClassic ? memberTypes.classic : memberTypes.consumer,
+        })),
+        ...(includeAuthorizedOperations
+          ? { authorizedOperations: authorizedOperations(access, 'group', group.groupId) }
+          : {}),
+      })),
+    };
+  },
+);
 
 /** ConsumerGroupDescribe: describes server-assigned groups. */
-export function consumerGroupDescribe(
+function consumerGroupDescribe(
   deps: GroupDependencies,
   { groupIds }: groups.ConsumerGroupDescribeRequest,
 ): groups.ConsumerGroupDescribeResponse {
@@ -76,4 +115,8 @@ function describe({ coordinator, brokerId }: GroupDependencies, groupId: string)
 function nothingOf(groupId: string) {
   const epochs = { groupEpoch: -1, assignmentEpoch: -1 };
   return { groupId, state: '', ...epochs, assignor: '', members: [], coordinatorId: -1 };
+}
+
+function named({ topicId, topic, partitions }: { topicId: string; topic: string; partitions: number[] }) {
+  return { topicId, topicName: topic, partitions };
 }

@@ -1,14 +1,18 @@
-import type { groups } from '@naru/rpc';
+import { apis } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
+import { randomUuid } from '@naru/runtime';
 import type { Refusal } from '../../controller/core/refusal.ts';
 import { isTooLong } from '../../groups/coordinator/coordinator-settings.ts';
 import type { HeartbeatResult } from '../../groups/coordinator/server-assigned-groups.ts';
 import { type MemberHeartbeat, timesOf } from '../../groups/server-assigned/group-types.ts';
-import { partitionSet } from '../../groups/server-assigned/partition-set.ts';
+import { partitionSet, topicPartitions } from '../../groups/server-assigned/partition-set.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
-import type { Access } from '../authorization/access.ts';
-import { errorFields, type Rule } from '../authorization/acl-rule.ts';
+import { Access } from '../authorization/access.ts';
+import { errorFields } from '../authorization/acl-rule.ts';
 import { type Need, type Needs, need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { smallCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { heartbeatWaitMsMax } from './heartbeat.ts';
 import { memberPartitions } from './member-partitions.ts';
@@ -22,14 +26,10 @@ const topicsMax = 10_000;
 const membership = need('read', 'group');
 const subscription: Need = { ...need('describe', 'topic'), when: 'of its subscription' };
 
-export const heartbeatNeeds: Needs = [membership, subscription];
+const heartbeatNeeds: Needs = [membership, subscription];
 
 /** Shared by both protocols. */
-export function heartbeatRefusal(
-  access: Access,
-  group: string,
-  topics: readonly string[] | undefined,
-): Refusal | undefined {
+function heartbeatRefusal(access: Access, group: string, topics: readonly string[] | undefined): Refusal | undefined {
   const refusal = access.refusal([membership], { group });
   if (refusal !== undefined || topics === undefined) return refusal;
   for (const topic of topics) {
@@ -39,22 +39,61 @@ export function heartbeatRefusal(
   return undefined;
 }
 
-export const consumerGroupHeartbeatRule: Rule<
-  groups.ConsumerGroupHeartbeatRequest,
-  groups.ConsumerGroupHeartbeatResponse
-> = {
-  needs: heartbeatNeeds,
-  apply: (access, request, handle) => {
-    const refusal = heartbeatRefusal(access, request.groupId, request.subscribedTopics);
-    if (refusal === undefined) return handle(request);
-    const { memberId, memberEpoch } = request;
-    const intervals = { heartbeatIntervalMs: 0, sessionTimeoutMs: 0 };
-    return { ...errorFields(refusal), memberId, memberEpoch, ...intervals, hasAssignment: false, assignment: [] };
+/**
+ * Since this version, members generate their own ids (KIP-1082). In earlier versions, the coordinator generates them.
+ */
+const ownMemberIdVersion = 1;
+
+export const consumerGroupHeartbeatApi = defineApi(groupMethods.consumerGroupHeartbeat, {
+  cost: smallCost,
+  rule: {
+    needs: heartbeatNeeds,
+    apply: (access, request, handle) => {
+      const refusal = heartbeatRefusal(access, request.groupId, request.subscribedTopics);
+      if (refusal === undefined) return handle(request);
+      const { memberId, memberEpoch } = request;
+      const intervals = { heartbeatIntervalMs: 0, sessionTimeoutMs: 0 };
+      return { ...errorFields(refusal), memberId, memberEpoch, ...intervals, hasAssignment: false, assignment: [] };
+    },
   },
-};
+  handle: ({ authorizer, groups }, request, caller) =>
+    consumerGroupHeartbeat(groups, request, memberOf(caller, authorizer)),
+  audit: 'none',
+}).withKafka(apis.consumerGroupHeartbeat, [0, 1], async (request, { deps, version, caller }) => {
+  const access = new Access(deps.authorizer, caller);
+  const refusal = heartbeatRefusal(access, request.groupId, request.subscribedTopicNames ?? undefined);
+  if (refusal !== undefined) return { ...errorFields(refusal), memberEpoch: 0, heartbeatIntervalMs: 0 };
+  const { memberEpoch, rebalanceTimeoutMs, topicPartitions: owned } = request;
+  const isNameless = request.memberId === '' && memberEpoch === joinEpoch && version < ownMemberIdVersion;
+  const heartbeat = {
+    memberId: isNameless ? randomUuid(deps.admin.random) : request.memberId,
+    memberEpoch,
+    instanceId: request.instanceId ?? '',
+    rackId: request.rackId ?? undefined,
+    rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? undefined : rebalanceTimeoutMs,
+    topics: request.subscribedTopicNames ?? undefined,
+    topicPattern: request.subscribedTopicRegex ?? undefined,
+    assignor: request.serverAssignor ?? undefined,
+    owned: owned === null ? undefined : partitionSet(owned),
+    clientId: caller.clientId,
+    ...memberOf(caller, deps.authorizer),
+    sequence: 0,
+  };
+  const { heartbeatIntervalMs } = timesOf(deps.groups.coordinator.settings.serverAssigned, request.groupId);
+  const result = await heartbeatOrLeave(deps.groups, request.groupId, heartbeat, 0);
+  if (!result.ok) return { ...wireError(result.error, result.message), memberEpoch: 0, heartbeatIntervalMs: 0 };
+  const { memberId, assignment } = result;
+  return {
+    errorCode: 0,
+    memberId,
+    memberEpoch: result.memberEpoch,
+    heartbeatIntervalMs,
+    assignment: assignment === undefined ? null : { topicPartitions: topicPartitions(assignment) },
+  };
+});
 
 /** The properties of a member that come from its connection rather than from the heartbeat request. */
-export function memberOf(caller: Caller, authorizer: Authorizer): Pick<MemberHeartbeat, 'clientHost' | 'view'> {
+function memberOf(caller: Caller, authorizer: Authorizer): Pick<MemberHeartbeat, 'clientHost' | 'view'> {
   const { principal, host, listener } = caller;
   const view = {
     name: JSON.stringify([principal, host, listener]),
@@ -67,7 +106,7 @@ export function memberOf(caller: Caller, authorizer: Authorizer): Pick<MemberHea
  * ConsumerGroupHeartbeat (KIP-848): responds when the changes are replicated. A heartbeat without changes waits until
  * there is an update for the member or `max_wait_ms` has passed.
  */
-export async function consumerGroupHeartbeat(
+async function consumerGroupHeartbeat(
   deps: GroupDependencies,
   request: groups.ConsumerGroupHeartbeatRequest,
   member: Pick<MemberHeartbeat, 'clientHost' | 'view'>,
@@ -103,7 +142,7 @@ export async function consumerGroupHeartbeat(
 }
 
 /** Shared by both protocols. Undefined fields of the heartbeat are unchanged. */
-export async function heartbeatOrLeave(
+async function heartbeatOrLeave(
   deps: GroupDependencies,
   groupId: string,
   heartbeat: MemberHeartbeat,

@@ -1,20 +1,56 @@
-import type { groups } from '@naru/rpc';
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
 import { describeGroup } from '../../groups/coordinator/group-descriptions.ts';
-import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { Access } from '../authorization/access.ts';
+import { eachItem } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { authorizedOperations } from '../kafka/authorized-operations.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
-export const describeGroupsRule: Rule<groups.DescribeGroupsRequest, groups.DescribeGroupsResponse> = eachItem(
-  [need('describe', 'group')],
-  {
+/** Before this version, a nonexistent group is reported in state "Dead" without an error (KIP-1043). */
+const notFoundVersion = 6;
+
+export const describeGroupsApi = defineApi(groupMethods.describeGroups, {
+  cost: largeCost,
+  limitsRepeats: true,
+  rule: eachItem([need('describe', 'group')], {
     of: ['groupIds', 'groups'],
     resources: (group) => ({ group }),
     refused: (groupId, { error, message }) => ({ ...wireError(error, message), ...nothingOf(groupId), state: '' }),
-  },
-);
+  }),
+  handle: ({ groups }, request) => describeGroups(groups, request),
+  audit: 'none',
+}).withKafka(apis.describeGroups, [0, 6], async (request, { call, deps, version, caller }) => {
+  const described = await call({ groupIds: [...request.groups] });
+  const access = new Access(deps.authorizer, caller);
+  return {
+    groups: described.groups.map((group) => ({
+      errorCode: codeFor(group.errorCode, version),
+      errorMessage: orNull(group.errorMessage),
+      groupId: group.groupId,
+      groupState: group.state,
+      protocolType: group.protocolType,
+      protocolData: group.protocolName,
+      members: group.members.map((member) => ({
+        memberId: member.memberId,
+        groupInstanceId: orNull(member.groupInstanceId),
+        clientId: member.clientId,
+        clientHost: member.clientHost,
+        memberMetadata: member.metadata,
+        memberAssignment: member.assignment,
+      })),
+      ...(request.includeAuthorizedOperations
+        ? { authorizedOperations: authorizedOperations(access, 'group', group.groupId) }
+        : {}),
+    })),
+  };
+});
 
 /** DescribeGroups. */
-export function describeGroups(
+function describeGroups(
   deps: GroupDependencies,
   { groupIds }: groups.DescribeGroupsRequest,
 ): groups.DescribeGroupsResponse {
@@ -41,4 +77,8 @@ function describe({ coordinator, brokerId }: GroupDependencies, groupId: string)
 
 function nothingOf(groupId: string) {
   return { groupId, protocolType: '', protocolName: '', members: [], generationId: -1, coordinatorId: -1 };
+}
+
+function codeFor(errorCode: number, version: number): number {
+  return version < notFoundVersion && errorCode === errorCodes.GROUP_ID_NOT_FOUND ? errorCodes.NONE : errorCode;
 }

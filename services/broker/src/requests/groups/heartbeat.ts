@@ -1,6 +1,9 @@
-import type { groups } from '@naru/rpc';
-import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { apis } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
+import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { smallCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
 import { mayBeReplaced } from './replaced-coordinator.ts';
 
@@ -12,20 +15,29 @@ export function reportIn({ report }: { readonly report?: string | undefined }): 
   return report !== undefined && report.length <= reportLengthMax ? report : undefined;
 }
 
-export const heartbeatRule: Rule<groups.HeartbeatRequest, groups.HeartbeatResponse> = wholeRequest(
-  [need('read', 'group')],
-  ({ groupId }) => ({ group: groupId }),
-  ({ error, message }) => wireError(error, message),
-);
+export const heartbeatApi = defineApi(groupMethods.heartbeat, {
+  cost: smallCost,
+  rule: wholeRequest(
+    [need('read', 'group')],
+    ({ groupId }) => ({ group: groupId }),
+    ({ error, message }) => wireError(error, message),
+  ),
+  handle: ({ groups }, request) => heartbeat(groups, request),
+  audit: 'none',
+}).withKafka(apis.heartbeat, [0, 4], async (request, { call }) => {
+  const { errorCode } = await call({
+    ...request,
+    groupInstanceId: request.groupInstanceId ?? '',
+    maxWaitMs: 0,
+  });
+  return { errorCode };
+});
 
 /**
  * Heartbeat: extends the member's session and reports whether the group is rebalancing. The response may be delayed
  * until a rebalance starts.
  */
-export async function heartbeat(
-  deps: GroupDependencies,
-  request: groups.HeartbeatRequest,
-): Promise<groups.HeartbeatResponse> {
+async function heartbeat(deps: GroupDependencies, request: groups.HeartbeatRequest): Promise<groups.HeartbeatResponse> {
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation, maxWaitMs } = request;
   const claim = { memberId, instanceId, generation, report: reportIn(request) };
   const error = await deps.coordinator.heartbeat(groupId, claim, Math.min(maxWaitMs, heartbeatWaitMsMax));

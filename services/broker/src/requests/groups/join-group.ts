@@ -1,23 +1,55 @@
-import type { groups } from '@naru/rpc';
+import { apis } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
 import { isTooLong } from '../../groups/coordinator/coordinator-settings.ts';
-import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { smallCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 const protocolsMax = 100;
 const metadataBytesMax = 8 * 1024 * 1024;
 
-export const joinGroupRule: Rule<groups.JoinGroupRequest, groups.JoinGroupResponse> = wholeRequest(
-  [need('read', 'group')],
-  ({ groupId }) => ({ group: groupId }),
-  ({ error, message }, request) => ({ ...failed(request, error), errorMessage: message }),
-);
+/** Since this version, members need an id to join (KIP-394). */
+const memberIdRequiredVersion = 4;
+/** Since this version, the name of the protocol can be null. */
+const nullableProtocolVersion = 7;
+
+export const joinGroupApi = defineApi(groupMethods.joinGroup, {
+  cost: smallCost,
+  rule: wholeRequest(
+    [need('read', 'group')],
+    ({ groupId }) => ({ group: groupId }),
+    ({ error, message }, request) => ({ ...failed(request, error), errorMessage: message }),
+  ),
+  handle: ({ groups }, request, { host }) => joinGroup(groups, request, `/${host}`),
+  audit: 'none',
+}).withKafka(apis.joinGroup, [0, 9], async (request, { call, version, caller }) => {
+  const joined = await call({
+    ...request,
+    groupInstanceId: request.groupInstanceId ?? '',
+    protocols: request.protocols as { name: string; metadata: Uint8Array }[],
+    clientId: caller.clientId,
+    reason: request.reason ?? '',
+    admitWithoutMemberId: version < memberIdRequiredVersion,
+  });
+  const isNullable = version >= nullableProtocolVersion;
+  return {
+    ...joined,
+    protocolType: orNull(joined.protocolType),
+    protocolName: isNullable ? orNull(joined.protocolName) : joined.protocolName,
+    members: joined.members.map(({ memberId, groupInstanceId, metadata }) => {
+      return { memberId, groupInstanceId: orNull(groupInstanceId), metadata };
+    }),
+  };
+});
 
 /**
  * JoinGroup: responds when all members have joined, or the rebalance timeout has expired, and the new generation is
  * replicated.
  */
-export async function joinGroup(
+async function joinGroup(
   { coordinator }: GroupDependencies,
   request: groups.JoinGroupRequest,
   clientHost: string,

@@ -1,27 +1,42 @@
-import type { groups } from '@naru/rpc';
+import { apis } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
 import { listGroups as groupsOf } from '../../groups/coordinator/group-descriptions.ts';
 import { theCluster } from '../authorization/access.ts';
-import { mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
+import { mapAwaitable } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
 
-/** Omits the groups that the client may not describe. */
-export const listGroupsRule: Rule<groups.ListGroupsRequest, groups.ListGroupsResponse> = {
-  needs: [need('describe', 'group', 'cluster')],
-  apply: (access, request, handle) =>
-    mapAwaitable(handle(request), (listed) => ({
-      ...listed,
-      groups: listed.groups.filter(({ groupId }) => {
-        return access.meets(listGroupsRule.needs, { group: groupId, ...theCluster });
-      }),
-    })),
-};
+const needs = [need('describe', 'group', 'cluster')];
+
+export const listGroupsApi = defineApi(groupMethods.listGroups, {
+  cost: largeCost,
+  // Omits the groups that the client may not describe.
+  rule: {
+    needs,
+    apply: (access, request, handle) =>
+      mapAwaitable(handle(request), (listed) => ({
+        ...listed,
+        groups: listed.groups.filter(({ groupId }) => {
+          return access.meets(needs, { group: groupId, ...theCluster });
+        }),
+      })),
+  },
+  handle: ({ groups }, request) => listGroups(groups, request),
+  audit: 'none',
+}).withKafka(apis.listGroups, [0, 5], async ({ statesFilter, typesFilter }, { call }) => {
+  const listed = await call({ states: [...statesFilter], types: [...typesFilter] });
+  return {
+    errorCode: listed.errorCode,
+    groups: listed.groups.map(({ groupId, protocolType, state, type }) => {
+      return { groupId, protocolType, groupState: state, groupType: type.toLowerCase() };
+    }),
+  };
+});
 
 /** ListGroups: the groups that this broker coordinates, filtered by state and type (KIP-518, KIP-848). */
-export function listGroups(
-  { coordinator }: GroupDependencies,
-  request: groups.ListGroupsRequest,
-): groups.ListGroupsResponse {
+function listGroups({ coordinator }: GroupDependencies, request: groups.ListGroupsRequest): groups.ListGroupsResponse {
   const states = lowerCase(request.states);
   const types = lowerCase(request.types);
   return {

@@ -1,26 +1,56 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import type { groups } from '@naru/rpc';
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
 import { commitOffsets, type OwnRetentionMs } from '../../groups/coordinator/group-offsets.ts';
-import { eachItem, errorFields, inGroup, type Rule } from '../authorization/acl-rule.ts';
+import { eachItem, errorFields, inGroup } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
-export const offsetCommitRule: Rule<groups.OffsetCommitRequest, groups.OffsetCommitResponse> = inGroup(
-  need('read', 'group'),
-  (refusal, { offsets }) => {
-    const error = errorFields(refusal);
-    return { ...error, offsets: offsets.map(({ topic, partition }) => ({ topic, partition, ...error })) };
-  },
-  eachItem([need('read', 'topic')], {
-    of: ['offsets', 'offsets'],
-    resources: ({ topic }) => ({ topic }),
-    refused: ({ topic, partition }, { error }) => ({ topic, partition, errorCode: errorCodes[error] }),
-    rest: noError,
-  }),
-);
+export const offsetCommitApi = defineApi(groupMethods.offsetCommit, {
+  cost: largeCost,
+  rule: inGroup(
+    need('read', 'group'),
+    (refusal, { offsets }) => {
+      const error = errorFields(refusal);
+      return { ...error, offsets: offsets.map(({ topic, partition }) => ({ topic, partition, ...error })) };
+    },
+    eachItem([need('read', 'topic')], {
+      of: ['offsets', 'offsets'],
+      resources: ({ topic }) => ({ topic }),
+      refused: ({ topic, partition }, { error }) => ({ topic, partition, errorCode: errorCodes[error] }),
+      rest: noError,
+    }),
+  ),
+  handle: ({ groups }, request, _, retentionMs?: OwnRetentionMs) => offsetCommit(groups, request, retentionMs),
+  audit: 'none',
+}).withKafka(apis.offsetCommit, [2, 10], async ({ topics, ...request }, { call, deps, version }) => {
+  const { groupId, generationId, memberId } = request;
+  const known = topics.map((topic) => ({ ...topic, name: topicNameOf(deps, topic, version) }));
+  const offsets = known.flatMap(({ name, partitions }) =>
+    partitions.flatMap(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => {
+      const offset = { partition: partitionIndex, offset: committedOffset, leaderEpoch: committedLeaderEpoch };
+      return name === undefined ? [] : [{ topic: name, ...offset, metadata: committedMetadata ?? '' }];
+    }),
+  );
+  const commit = { groupId, generationId, memberId, groupInstanceId: request.groupInstanceId ?? '', offsets };
+  const retentionMs = request.retentionTimeMs < 0 ? undefined : request.retentionTimeMs;
+  const committed = await call(commit, retentionMs);
+  let next = 0;
+  const codeOf = (name: string | undefined): number =>
+    name === undefined ? errorCodes.UNKNOWN_TOPIC_ID : (committed.offsets[next++]?.errorCode ?? committed.errorCode);
+  return {
+    topics: known.map(({ topicId, name, partitions }) => ({
+      topicId,
+      name: name ?? '',
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: codeOf(name) })),
+    })),
+  };
+});
 
 /** OffsetCommit: responds when the offsets are replicated to all in-sync replicas. */
-export async function offsetCommit(
+async function offsetCommit(
   { coordinator }: GroupDependencies,
   request: groups.OffsetCommitRequest,
   retentionMs?: OwnRetentionMs,
@@ -45,3 +75,15 @@ const ofOnePartition: ReadonlySet<string> = new Set([
   'OFFSET_METADATA_TOO_LARGE',
   'INVALID_REQUEST',
 ]);
+
+/** Since this version, topics are identified by id. */
+const topicIdVersion = 10;
+
+/** Undefined when no topic has this id. */
+export function topicNameOf(
+  deps: KafkaDependencies,
+  { name, topicId }: { readonly name: string; readonly topicId: string },
+  version: number,
+): string | undefined {
+  return version >= topicIdVersion ? deps.admin.publisher.image.topicNames.get(topicId) : name;
+}

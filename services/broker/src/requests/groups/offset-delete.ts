@@ -1,23 +1,48 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import type { groups } from '@naru/rpc';
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
 import { deleteOffsets } from '../../groups/coordinator/group-offsets.ts';
-import { eachItem, errorFields, inGroup, type Rule } from '../authorization/acl-rule.ts';
+import { eachItem, errorFields, inGroup } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { smallCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
-export const offsetDeleteRule: Rule<groups.OffsetDeleteRequest, groups.OffsetDeleteResponse> = inGroup(
-  need('delete', 'group'),
-  (refusal) => ({ ...errorFields(refusal), partitions: [] }),
-  eachItem([need('read', 'topic')], {
-    of: ['partitions', 'partitions'],
-    resources: ({ topic }) => ({ topic }),
-    refused: ({ topic, partition }, { error }) => ({ topic, partition, errorCode: errorCodes[error] }),
-    rest: noError,
-  }),
-);
+export const offsetDeleteApi = defineApi(groupMethods.offsetDelete, {
+  cost: smallCost,
+  rule: inGroup(
+    need('delete', 'group'),
+    (refusal) => ({ ...errorFields(refusal), partitions: [] }),
+    eachItem([need('read', 'topic')], {
+      of: ['partitions', 'partitions'],
+      resources: ({ topic }) => ({ topic }),
+      refused: ({ topic, partition }, { error }) => ({ topic, partition, errorCode: errorCodes[error] }),
+      rest: noError,
+    }),
+  ),
+  handle: ({ groups }, request) => offsetDelete(groups, request),
+  audit: ({ groupId: group }, { partitions, errorCode }) =>
+    errorCode === errorCodes.NONE
+      ? partitions.map(({ errorCode, ...offset }) => ({ group, ...offset, errorCode }))
+      : [],
+}).withKafka(apis.offsetDelete, [0, 0], async ({ groupId, topics }, { call }) => {
+  const partitions = topics.flatMap(({ name, partitions: requested }) =>
+    requested.map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex })),
+  );
+  const deleted = await call({ groupId, partitions });
+  if (deleted.errorCode !== 0) return { errorCode: deleted.errorCode, topics: [] };
+  let next = 0;
+  return {
+    topics: topics.map(({ name, partitions: requested }) => ({
+      name,
+      partitions: requested.map(({ partitionIndex }) => {
+        return { partitionIndex, errorCode: deleted.partitions[next++]?.errorCode ?? 0 };
+      }),
+    })),
+  };
+});
 
 /** OffsetDelete: deletes offsets of topics that no member subscribes to. */
-export async function offsetDelete(
+async function offsetDelete(
   { coordinator }: GroupDependencies,
   { groupId, partitions }: groups.OffsetDeleteRequest,
 ): Promise<groups.OffsetDeleteResponse> {

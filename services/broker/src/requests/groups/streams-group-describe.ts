@@ -1,8 +1,14 @@
-import type { groups } from '@naru/rpc';
+import { apis } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
 import type { StreamsGroup } from '../../groups/streams/streams-group.ts';
-import { taskLists } from '../../groups/streams/task-set.ts';
+import { noTasks, taskLists } from '../../groups/streams/task-set.ts';
+import { Access } from '../authorization/access.ts';
 import { eachItem, errorFields, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { authorizedOperations } from '../kafka/authorized-operations.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { topologyNeed, topologyRefusal } from './streams-group-heartbeat.ts';
 
@@ -15,21 +21,53 @@ const ofGroups: Rule<Request, Response> = eachItem([need('describe', 'group')], 
   refused: (groupId, refusal) => ({ ...errorFields(refusal), ...nothingOf(groupId) }),
 });
 
-/** A group with topics that the client may not describe is denied as a whole, without naming those topics. */
-export const streamsGroupDescribeRule: Rule<Request, Response> = {
-  needs: [...ofGroups.needs, topologyNeed],
-  apply: (access, request, handle) =>
-    mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
-      groups: described.groups.map((group) => {
-        if (topologyRefusal(access, group.topology) === undefined) return group;
-        const message = 'The description of a streams group needs Describe on all topics of its topology.';
-        return { ...wireError('TOPIC_AUTHORIZATION_FAILED', message), ...nothingOf(group.groupId) };
-      }),
+/** The status that a Kafka broker without a plug-in for topology descriptions reports (KIP-1331). */
+const descriptionNotStored = 1;
+
+export const streamsGroupDescribeApi = defineApi(groupMethods.streamsGroupDescribe, {
+  cost: largeCost,
+  limitsRepeats: true,
+  // A group with topics that the client may not describe is denied as a whole, without naming those topics.
+  rule: {
+    needs: [...ofGroups.needs, topologyNeed],
+    apply: (access, request, handle) =>
+      mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
+        groups: described.groups.map((group) => {
+          if (topologyRefusal(access, group.topology) === undefined) return group;
+          const message = 'The description of a streams group needs Describe on all topics of its topology.';
+          return { ...wireError('TOPIC_AUTHORIZATION_FAILED', message), ...nothingOf(group.groupId) };
+        }),
+      })),
+  },
+  handle: ({ groups }, request) => streamsGroupDescribe(groups, request),
+  audit: 'none',
+}).withKafka(apis.streamsGroupDescribe, [0, 1], async (request, { call, deps, caller }) => {
+  const described = await call({ groupIds: [...request.groupIds] });
+  const access = new Access(deps.authorizer, caller);
+  return {
+    groups: described.groups.map((group) => ({
+      ...group,
+      errorMessage: orNull(group.errorMessage),
+      groupState: group.state,
+      topologyDescriptionStatus: request.includeTopologyDescription ? descriptionNotStored : 0,
+      assignorName: group.errorCode === 0 ? 'sticky' : null,
+      members: group.members.map((member) => ({
+        ...member,
+        rackId: orNull(member.rackId),
+        taskEndOffsets: [],
+        assignment: member.assignment ?? taskLists(noTasks),
+        targetAssignment: member.targetAssignment ?? taskLists(noTasks),
+        isClassic: false,
+      })),
+      ...(request.includeAuthorizedOperations
+        ? { authorizedOperations: authorizedOperations(access, 'group', group.groupId) }
+        : {}),
     })),
-};
+  };
+});
 
 /** StreamsGroupDescribe: the topology, the members and the tasks of streams groups. */
-export function streamsGroupDescribe(deps: GroupDependencies, { groupIds }: Request): Response {
+function streamsGroupDescribe(deps: GroupDependencies, { groupIds }: Request): Response {
   // A description can be large, so a repeated id is described only once.
   const seen = new Set<string>();
   return {

@@ -1,5 +1,5 @@
-import { errorCodes, streamsStatusCodes } from '@naru/kafka-protocol';
-import type { broker, groups } from '@naru/rpc';
+import { apis, errorCodes, type RequestOf, type ResponseOf, streamsStatusCodes } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
 import type { Refusal } from '../../controller/core/refusal.ts';
 import type { CreateTopics, StreamsResult } from '../../groups/coordinator/streams-groups.ts';
 import type { Status, StreamsHeartbeat } from '../../groups/streams/group-types.ts';
@@ -7,11 +7,14 @@ import { noTasks, taskLists, taskSet } from '../../groups/streams/task-set.ts';
 import { noTopology, type Topology, topicsOf } from '../../groups/streams/topology.ts';
 import type { Caller } from '../../security/caller.ts';
 import { topicsPerRequestMax } from '../admin/admin-dependencies.ts';
-import { createTopicsRule } from '../admin/create-topics.ts';
-import type { Access } from '../authorization/access.ts';
-import { errorFields, type Rule } from '../authorization/acl-rule.ts';
-import type { ClientCall } from '../authorization/authorized-call.ts';
+import { createTopicsApi } from '../admin/create-topics.ts';
+import { Access } from '../authorization/access.ts';
+import { errorFields } from '../authorization/acl-rule.ts';
 import { type Need, need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import type { KafkaCaller } from '../kafka/kafka-api.ts';
+import { smallCost } from '../limits/request-costs.ts';
+import type { RequestDependencies } from '../request-dependencies.ts';
 import { type GroupDependencies, noError, type WireError, wireError } from './group-dependencies.ts';
 import { heartbeatWaitMsMax, reportIn } from './heartbeat.ts';
 import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
@@ -19,8 +22,6 @@ import { invalidHeartbeat } from './streams-heartbeat-checks.ts';
 
 type Request = groups.StreamsGroupHeartbeatRequest;
 type Response = groups.StreamsGroupHeartbeatResponse;
-/** CreateTopics as it is served to clients, with authorization, quotas and the audit log. */
-export type CreateTopicsCall = ClientCall<broker.CreateTopicsRequest, broker.CreateTopicsResponse>;
 
 const creationTimeoutMs = 10_000;
 const brokerDefault = -1;
@@ -36,32 +37,60 @@ export function topologyRefusal(access: Access, topology: Topology = noTopology)
 }
 
 /** Shared by both protocols. */
-export function streamsRefusal(access: Access, group: string, topology: Topology | undefined): Refusal | undefined {
+function streamsRefusal(access: Access, group: string, topology: Topology | undefined): Refusal | undefined {
   return access.refusal([membership], { group }) ?? topologyRefusal(access, topology);
 }
 
-export const streamsGroupHeartbeatRule: Rule<Request, Response> = {
-  needs: [
-    membership,
-    topologyNeed,
-    ...createTopicsRule.needs.map(({ oneOf }) => ({ oneOf, when: 'to create internal topics' })),
-  ],
-  apply: (access, request, handle) => {
-    const refusal = streamsRefusal(access, request.groupId, request.topology);
-    return refusal === undefined ? handle(request) : failed(request, errorFields(refusal));
+type KafkaRequest = RequestOf<typeof apis.streamsGroupHeartbeat>;
+type KafkaResponse = ResponseOf<typeof apis.streamsGroupHeartbeat>;
+/**
+ * In Kafka's protocol a heartbeat cannot wait for updates, so a member that is waiting for tasks sends heartbeats more
+ * often.
+ */
+const waitingIntervalMs = 500;
+
+export const streamsGroupHeartbeatApi = defineApi(groupMethods.streamsGroupHeartbeat, {
+  cost: smallCost,
+  rule: {
+    needs: [
+      membership,
+      topologyNeed,
+      ...createTopicsApi.rule.needs.map(({ oneOf }) => ({ oneOf, when: 'to create internal topics' })),
+    ],
+    apply: (access, request, handle) => {
+      const refusal = streamsRefusal(access, request.groupId, request.topology);
+      return refusal === undefined ? handle(request) : failed(request, errorFields(refusal));
+    },
   },
-};
+  handle: streamsGroupHeartbeat,
+  audit: 'none',
+}).withKafka(apis.streamsGroupHeartbeat, [0, 1], async (request, { deps, caller }): Promise<KafkaResponse> => {
+  const { groupId, memberId } = request;
+  const refusal = streamsRefusal(new Access(deps.authorizer, caller), groupId, request.topology ?? undefined);
+  if (refusal !== undefined) return failedInKafka(errorFields(refusal));
+  const problem = requestProblem(request);
+  if (problem !== undefined) return failedInKafka(wireError('INVALID_REQUEST', problem));
+  const createTopics = creatingAs(deps, caller);
+  const result = await serveStreamsHeartbeat(deps.groups, groupId, heartbeatOf(request, caller), 0, createTopics);
+  if (!result.ok) return failedInKafka(wireError(result.error, result.message));
+  const { heartbeatIntervalMs } = deps.groups.coordinator.settings.streams(groupId);
+  return {
+    errorCode: 0,
+    memberId,
+    memberEpoch: result.memberEpoch,
+    heartbeatIntervalMs: result.isWaiting ? Math.min(heartbeatIntervalMs, waitingIntervalMs) : heartbeatIntervalMs,
+    status: result.status.map(wireStatus),
+    ...(result.assignment && taskLists(result.assignment)),
+    endpointInformationEpoch: result.endpointInformationEpoch,
+    partitionsByUserEndpoint: result.endpoints ?? null,
+  };
+});
 
 /**
  * StreamsGroupHeartbeat (KIP-1071): responds when the changes are replicated. A heartbeat without changes waits until
  * there is an update for the member or `max_wait_ms` has passed.
  */
-export async function streamsGroupHeartbeat(
-  deps: GroupDependencies,
-  request: Request,
-  caller: Caller,
-  createTopics: CreateTopicsCall,
-): Promise<Response> {
+async function streamsGroupHeartbeat(deps: RequestDependencies, request: Request, caller: Caller): Promise<Response> {
   const { groupId, memberId, owned } = request;
   const heartbeat = {
     ...request,
@@ -70,8 +99,8 @@ export async function streamsGroupHeartbeat(
     clientHost: `/${caller.host}`,
   };
   const maxWaitMs = Math.min(request.maxWaitMs, heartbeatWaitMsMax);
-  const result = await serveStreamsHeartbeat(deps, groupId, heartbeat, maxWaitMs, creatingAs(caller, createTopics));
-  const { heartbeatIntervalMs, sessionTimeoutMs } = deps.coordinator.settings.streams(groupId);
+  const result = await serveStreamsHeartbeat(deps.groups, groupId, heartbeat, maxWaitMs, creatingAs(deps, caller));
+  const { heartbeatIntervalMs, sessionTimeoutMs } = deps.groups.coordinator.settings.streams(groupId);
   const intervals = { heartbeatIntervalMs, sessionTimeoutMs };
   if (!result.ok) return { ...failed(request, wireError(result.error, result.message)), ...intervals };
   return {
@@ -87,17 +116,8 @@ export async function streamsGroupHeartbeat(
   };
 }
 
-/** The audit log wraps the complete set of calls, so CreateTopics is passed to the heartbeat only when it is served. */
-export function withTopicCreation(
-  heartbeat: ClientCall<Request, Response, [CreateTopicsCall]>,
-  createTopics: CreateTopicsCall,
-): ClientCall<Request, Response> {
-  const call = (request: Request, caller: Caller) => heartbeat(request, caller, createTopics);
-  return Object.assign(call, { needs: heartbeat.needs });
-}
-
 /** Shared by both protocols. */
-export async function serveStreamsHeartbeat(
+async function serveStreamsHeartbeat(
   deps: GroupDependencies,
   groupId: string,
   heartbeat: StreamsHeartbeat,
@@ -110,7 +130,8 @@ export async function serveStreamsHeartbeat(
   return result.ok && (await mayBeReplaced(deps, groupId)) ? notCoordinator : result;
 }
 
-export function creatingAs(caller: Caller, createTopics: CreateTopicsCall): CreateTopics {
+/** Creates topics on behalf of a client, so that its ACLs and quotas apply and the audit log names it. */
+function creatingAs(deps: RequestDependencies, caller: Caller): CreateTopics {
   return async (missing) => {
     const topics = missing
       .slice(0, topicsPerRequestMax)
@@ -122,7 +143,11 @@ export function creatingAs(caller: Caller, createTopics: CreateTopicsCall): Crea
         assignments: [],
         configs: Object.fromEntries(topicConfigs.map(({ key, value }) => [key, value])),
       }));
-    const created = await createTopics({ topics, timeoutMs: creationTimeoutMs, validateOnly: false }, caller);
+    const created = await createTopicsApi.call(
+      deps,
+      { topics, timeoutMs: creationTimeoutMs, validateOnly: false },
+      caller,
+    );
     const refused = created.topics.find(
       ({ errorCode }) => errorCode !== errorCodes.NONE && errorCode !== errorCodes.TOPIC_ALREADY_EXISTS,
     );
@@ -130,7 +155,7 @@ export function creatingAs(caller: Caller, createTopics: CreateTopicsCall): Crea
   };
 }
 
-export function wireStatus({ name, detail }: Status): groups.StreamsStatus {
+function wireStatus({ name, detail }: Status): groups.StreamsStatus {
   return { statusCode: streamsStatusCodes[name], statusDetail: detail };
 }
 
@@ -138,4 +163,32 @@ function failed({ memberId, memberEpoch, endpointInformationEpoch }: Request, er
   const nothing = { status: [], assignment: undefined, hasEndpoints: false, partitionsByUserEndpoint: [] };
   const intervals = { heartbeatIntervalMs: 0, sessionTimeoutMs: 0 };
   return { ...error, memberId, memberEpoch, endpointInformationEpoch, ...intervals, ...nothing };
+}
+
+function requestProblem({ instanceId, activeTasks, standbyTasks, warmupTasks }: KafkaRequest): string | undefined {
+  if (instanceId !== null) return 'Streams groups have no static members. Remove group.instance.id.';
+  const isMixed = [standbyTasks, warmupTasks].some((tasks) => (tasks === null) !== (activeTasks === null));
+  return isMixed ? 'A heartbeat must have all three task lists or none.' : undefined;
+}
+
+function heartbeatOf(request: KafkaRequest, caller: KafkaCaller): StreamsHeartbeat {
+  const { activeTasks, standbyTasks, rebalanceTimeoutMs } = request;
+  return {
+    ...request,
+    clientId: caller.clientId,
+    clientHost: `/${caller.host}`,
+    sequence: 0,
+    topology: request.topology ?? undefined,
+    owned: activeTasks === null || standbyTasks === null ? undefined : taskSet({ activeTasks, standbyTasks }),
+    rackId: request.rackId ?? undefined,
+    rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? undefined : rebalanceTimeoutMs,
+    processId: request.processId ?? undefined,
+    userEndpoint: request.userEndpoint ?? undefined,
+    clientTags: request.clientTags ?? undefined,
+    taskOffsets: request.taskOffsets ?? undefined,
+  };
+}
+
+function failedInKafka(error: WireError): KafkaResponse {
+  return { ...error, memberId: '', memberEpoch: 0, heartbeatIntervalMs: 0, status: [] };
 }

@@ -1,19 +1,37 @@
-import type { KafkaErrorName } from '@naru/kafka-protocol';
-import type { groups } from '@naru/rpc';
-import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { apis, type KafkaErrorName } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
+import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { smallCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 const noAssignment = new Uint8Array(0);
 
-export const syncGroupRule: Rule<groups.SyncGroupRequest, groups.SyncGroupResponse> = wholeRequest(
-  [need('read', 'group')],
-  ({ groupId }) => ({ group: groupId }),
-  ({ error, message }) => failed(error, message),
-);
+export const syncGroupApi = defineApi(groupMethods.syncGroup, {
+  cost: smallCost,
+  rule: wholeRequest(
+    [need('read', 'group')],
+    ({ groupId }) => ({ group: groupId }),
+    ({ error, message }) => failed(error, message),
+  ),
+  handle: ({ groups }, request) => syncGroup(groups, request),
+  audit: 'none',
+}).withKafka(apis.syncGroup, [0, 5], async (request, { call }) => {
+  const synced = await call({
+    ...request,
+    groupInstanceId: request.groupInstanceId ?? '',
+    protocolType: request.protocolType ?? '',
+    protocolName: request.protocolName ?? '',
+    assignments: request.assignments as { memberId: string; assignment: Uint8Array }[],
+  });
+  const { errorCode, protocolType, protocolName, assignment } = synced;
+  return { errorCode, protocolType: orNull(protocolType), protocolName: orNull(protocolName), assignment };
+});
 
 /** SyncGroup: responds when the leader's assignments are replicated to all in-sync replicas (G2). */
-export async function syncGroup(
+async function syncGroup(
   { coordinator }: GroupDependencies,
   request: groups.SyncGroupRequest,
 ): Promise<groups.SyncGroupResponse> {

@@ -2,6 +2,7 @@ import type { Api, Decoded, Encodable, Fields, VersionRange } from '@naru/kafka-
 import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { Needs } from '../authorization/required-acls.ts';
+import { smallCost } from '../limits/request-costs.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
 
 /** The result of a request. */
@@ -35,10 +36,7 @@ export interface KafkaCall<Request, Response> {
   readonly respond: (result: KafkaResult<Response>) => void;
 }
 
-/**
- * An API that this broker serves in Kafka's protocol. This is the only place that defines its versions, its cost and
- * its required permissions.
- */
+/** An API as the listener serves it in Kafka's protocol. */
 export interface KafkaApi<Request = never, Response = never> {
   readonly api: Api;
   /** The versions that are advertised and served. */
@@ -59,8 +57,6 @@ export interface KafkaApi<Request = never, Response = never> {
   readonly serve: (call: KafkaCall<Request, Response>) => (() => void) | undefined;
 }
 
-const smallCostBytes = 4_096;
-
 export interface KafkaApiOptions {
   readonly versions: readonly [min: number, max: number];
   readonly needs: Needs;
@@ -78,7 +74,7 @@ export function kafkaApi<Request extends Fields, Response extends Fields>(
   return {
     api: api as unknown as Api,
     versions: { min, max },
-    costBytes: options.costBytes ?? smallCostBytes,
+    costBytes: options.costBytes ?? smallCost,
     overlappingMax: options.overlappingMax ?? 0,
     needs: options.needs,
     serve: serve as unknown as KafkaApi['serve'],
@@ -89,7 +85,7 @@ export function kafkaApi<Request extends Fields, Response extends Fields>(
  * Called for an exception, after which the connection is closed. Returns the reason if the handler threw the exception
  * in order to close the connection.
  */
-type ErrorHandler = (error: unknown, name: string) => string | undefined;
+export type ErrorHandler = (error: unknown, name: string) => string | undefined;
 
 /** An API whose handler returns its response. */
 export function simpleApi<Request extends Fields, Response extends Fields>(

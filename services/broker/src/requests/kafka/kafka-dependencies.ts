@@ -3,7 +3,7 @@ import type { coordinator } from '@naru/rpc';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { MetadataPropagation } from '../admin/metadata-propagation.ts';
-import type { ServedRequests } from '../client-calls.ts';
+import type { RequestDependencies } from '../request-dependencies.ts';
 
 /** Access to the coordinators. */
 export interface CoordinatorAccess {
@@ -16,7 +16,7 @@ export interface CoordinatorAccess {
  * Dependencies of Kafka's APIs: the handlers that they share with gRPC, and dependencies that only Kafka's protocol
  * needs.
  */
-export interface KafkaDependencies extends ServedRequests {
+export interface KafkaDependencies extends RequestDependencies {
   readonly replicas: ReplicaManager;
   readonly leaders: LeaderConfirmation;
   /** `auto.create.topics.enable`. */

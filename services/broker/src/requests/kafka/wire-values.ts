@@ -1,4 +1,5 @@
 import { zeroUuid } from '@naru/kafka-protocol';
+import { groupBy } from '@naru/runtime';
 import { addressOf } from '../../metadata/endpoint.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
@@ -37,4 +38,15 @@ export function nodeEndpointsOf(
     if (address) endpoints.set(broker.id, { nodeId: broker.id, ...address, rack: broker.rack ?? null });
   }
   return [...endpoints.values()];
+}
+
+/** Selects the broker's default, for requests that have no timeout in Kafka's protocol. */
+export const defaultTimeout = 0;
+
+export function byTopic<Each extends { readonly topic: string }>(all: readonly Each[]): [string, Each[]][] {
+  return [...groupBy(all, ({ topic }) => topic)];
+}
+
+export function outcomeOf({ errorCode, errorMessage }: { readonly errorCode: number; readonly errorMessage: string }) {
+  return { errorCode, errorMessage: orNull(errorMessage) };
 }

@@ -31,22 +31,6 @@ export function entriesOf(message: unknown): number {
 /** The maximum number of results that a read-only request returns for the same item. */
 export const repeatsMax = 3;
 
-/** APIs that return the full state of an entry each time it is named. The other APIs merge or reject duplicates. */
-export function respondsToRepeats(api: string): boolean {
-  return describingApis.has(api);
-}
-
-const describingApis: ReadonlySet<string> = new Set([
-  'Fetch',
-  'OffsetFetch',
-  'DescribeConfigs',
-  'DescribeGroups',
-  'DescribeProducers',
-  'DescribeTransactions',
-  'ConsumerGroupDescribe',
-  'StreamsGroupDescribe',
-]);
-
 /** The lists that name items, and the fields that identify an entry in those lists. */
 const namingLists = ['resources', 'groups', 'groupIds', 'transactionalIds', 'topics', 'partitions', 'partitionIndexes'];
 const namingFields = ['resourceType', 'type', 'resourceName', 'groupId', 'name', 'topic', 'topicId', 'partition'];

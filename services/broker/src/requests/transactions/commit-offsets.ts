@@ -1,30 +1,80 @@
-import type { groups, transactions } from '@naru/rpc';
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { type groups, transactionMethods, type transactions } from '@naru/rpc';
 import { commitOffsetsInTransaction } from '../../groups/coordinator/group-offsets.ts';
 import { offsetsTopic } from '../../groups/coordinator/offsets-topic.ts';
 import { partitionOf } from '../../state-topics/key-partition.ts';
 import type { TransactionLinks } from '../../transactions/partitions/transaction-links.ts';
-import { errorFields, type Rule } from '../authorization/acl-rule.ts';
+import { errorFields } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
 import { type GroupDependencies, noError, wireError } from '../groups/group-dependencies.ts';
-import { offsetCommitRule } from '../groups/offset-commit.ts';
+import { offsetCommitApi } from '../groups/offset-commit.ts';
+import { largeCost } from '../limits/request-costs.ts';
 
 type Request = transactions.CommitTransactionOffsetsRequest;
 
 const writeTransaction = need('write', 'transactional-id');
 
-export const commitTransactionOffsetsRule: Rule<Request, groups.OffsetCommitResponse> = {
-  needs: [writeTransaction, ...offsetCommitRule.needs],
-  apply: (access, request, handle) => {
-    const { transactionalId, commit } = request;
-    if (commit === undefined) return { ...wireError('INVALID_REQUEST'), offsets: [] };
-    const refusal = access.refusal([writeTransaction], { 'transactional-id': transactionalId });
-    if (refusal === undefined) {
-      return offsetCommitRule.apply(access, commit, (allowed) => handle({ ...request, commit: allowed }));
-    }
-    const error = errorFields(refusal);
-    return { ...error, offsets: commit.offsets.map(({ topic, partition }) => ({ topic, partition, ...error })) };
+/** Before this version, clients stop after COORDINATOR_LOAD_IN_PROGRESS. */
+const loadingVersion = 2;
+/** Since this version, clients know TRANSACTION_ABORTABLE (KIP-890). */
+const abortableVersion = 4;
+/** Since this version, the coordinator of the group registers its partition (KIP-890). */
+const registeringVersion = 5;
+/** Since this version, topics are identified by id, and clients know more errors of groups (KIP-1319). */
+const topicIdVersion = 6;
+
+export const commitTransactionOffsetsApi = defineApi(transactionMethods.commitTransactionOffsets, {
+  cost: largeCost,
+  rule: {
+    needs: [writeTransaction, ...offsetCommitApi.rule.needs],
+    apply: (access, request, handle) => {
+      const { transactionalId, commit } = request;
+      if (commit === undefined) return { ...wireError('INVALID_REQUEST'), offsets: [] };
+      const refusal = access.refusal([writeTransaction], { 'transactional-id': transactionalId });
+      if (refusal === undefined) {
+        return offsetCommitApi.rule.apply(access, commit, (allowed) => handle({ ...request, commit: allowed }));
+      }
+      const error = errorFields(refusal);
+      return { ...error, offsets: commit.offsets.map(({ topic, partition }) => ({ topic, partition, ...error })) };
+    },
   },
-};
+  handle: ({ groups, transactions }, request, _, variant?: CommitVariant) =>
+    commitTransactionOffsets({ groups, links: transactions.links }, request, variant),
+  audit: 'none',
+}).withKafka(apis.txnOffsetCommit, [0, 6], async ({ topics, ...request }, { call, deps, version }) => {
+  const { transactionalId, groupId, generationId, memberId, producerId: id, producerEpoch: epoch } = request;
+  const { topicNames } = deps.admin.publisher.image;
+  const names = topics.map(({ name, topicId }) => (version >= topicIdVersion ? topicNames.get(topicId) : name));
+  const offsets = topics.flatMap(({ partitions }, i) =>
+    (names[i] === undefined ? [] : partitions).map(
+      ({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
+        topic: names[i] ?? '',
+        partition: partitionIndex,
+        offset: committedOffset,
+        leaderEpoch: committedLeaderEpoch,
+        metadata: committedMetadata ?? '',
+      }),
+    ),
+  );
+  const commit = { groupId, generationId, memberId, groupInstanceId: request.groupInstanceId ?? '', offsets };
+  const committed = await call(
+    { transactionalId, producer: { id, epoch }, commit },
+    { isRegistered: version < registeringVersion, knowsAbsentGroups: version >= topicIdVersion },
+  );
+  let next = 0;
+  const errorCode = (name: string | undefined): number => {
+    if (name === undefined) return errorCodes.UNKNOWN_TOPIC_ID;
+    return offsetCodeIn(version, committed.offsets[next++]?.errorCode ?? committed.errorCode);
+  };
+  return {
+    topics: topics.map(({ name, topicId, partitions }, i) => ({
+      name,
+      topicId,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: errorCode(names[i]) })),
+    })),
+  };
+});
 
 export interface TransactionOffsetDependencies {
   readonly groups: GroupDependencies;
@@ -40,7 +90,7 @@ export interface CommitVariant {
 }
 
 /** TxnOffsetCommit: responds when the offsets are replicated. They take effect when the transaction is committed. */
-export async function commitTransactionOffsets(
+async function commitTransactionOffsets(
   { groups: { coordinator }, links }: TransactionOffsetDependencies,
   { transactionalId, producer, commit }: Request,
   { isRegistered = false, knowsAbsentGroups = false }: CommitVariant = {},
@@ -68,4 +118,18 @@ export async function commitTransactionOffsets(
 
 function codeOf(error: Parameters<typeof wireError>[0]): { readonly errorCode: number } {
   return { errorCode: wireError(error).errorCode };
+}
+
+/** Replaces the error codes that a client of this version of TxnOffsetCommit would treat as fatal. */
+function offsetCodeIn(version: number, code: number): number {
+  switch (code) {
+    case errorCodes.COORDINATOR_LOAD_IN_PROGRESS:
+      return version < loadingVersion ? errorCodes.COORDINATOR_NOT_AVAILABLE : code;
+    case errorCodes.TRANSACTION_ABORTABLE:
+      return version < abortableVersion ? errorCodes.INVALID_TXN_STATE : code;
+    case errorCodes.STALE_MEMBER_EPOCH:
+      return version < topicIdVersion ? errorCodes.ILLEGAL_GENERATION : code;
+    default:
+      return code;
+  }
 }

@@ -1,25 +1,45 @@
-import type { transactions } from '@naru/rpc';
+import { apis } from '@naru/kafka-protocol';
+import { transactionMethods, type transactions } from '@naru/rpc';
 import { withTopics } from '../../transactions/core/transaction.ts';
-import { eachItem, errorFields, type Rule } from '../authorization/acl-rule.ts';
+import { eachItem, errorFields } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import { isOpen, stateNames } from './list-transactions.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 
-export const describeTransactionsRule: Rule<
-  transactions.DescribeTransactionsRequest,
-  transactions.DescribeTransactionsResponse
-> = eachItem([need('describe', 'transactional-id')], {
-  of: ['transactionalIds', 'transactions'],
-  resources: (transactionalId) => ({ 'transactional-id': transactionalId }),
-  refused: (transactionalId, refusal) => ({ ...errorFields(refusal), ...nothingOf(transactionalId) }),
+export const describeTransactionsApi = defineApi(transactionMethods.describeTransactions, {
+  cost: largeCost,
+  limitsRepeats: true,
+  rule: eachItem([need('describe', 'transactional-id')], {
+    of: ['transactionalIds', 'transactions'],
+    resources: (transactionalId) => ({ 'transactional-id': transactionalId }),
+    refused: (transactionalId, refusal) => ({ ...errorFields(refusal), ...nothingOf(transactionalId) }),
+  }),
+  handle: ({ transactions }, request) => describeTransactions(transactions, request),
+  audit: 'none',
+}).withKafka(apis.describeTransactions, [0, 0], async ({ transactionalIds }, { call }) => {
+  const { transactions } = await call({ transactionalIds: [...transactionalIds] });
+  return {
+    transactionStates: transactions.map((described) => ({
+      errorCode: described.errorCode,
+      transactionalId: described.transactionalId,
+      transactionState: described.state,
+      transactionTimeoutMs: described.timeoutMs,
+      transactionStartTimeMs: described.lastStartedMs,
+      producerId: described.producer?.id ?? -1,
+      producerEpoch: described.producer?.epoch ?? -1,
+      topics: described.topics,
+    })),
+  };
 });
 
 /**
  * DescribeTransactions: `topics` lists all partitions that wait for a marker, including a marker of the previous
  * transaction. Tools consider any other open transaction to be hanging, and operators abort it.
  */
-export function describeTransactions(
+function describeTransactions(
   deps: TransactionDependencies,
   { transactionalIds }: transactions.DescribeTransactionsRequest,
 ): transactions.DescribeTransactionsResponse {

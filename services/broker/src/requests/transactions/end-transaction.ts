@@ -1,15 +1,43 @@
-import type { transactions } from '@naru/rpc';
-import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { apis } from '@naru/kafka-protocol';
+import { transactionMethods, type transactions } from '@naru/rpc';
+import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
+import { smallCost } from '../limits/request-costs.ts';
+import { closing, fencedCode, fencedVersion } from './kafka-errors.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 
-export const endTransactionRule: Rule<transactions.EndTransactionRequest, transactions.EndTransactionResponse> =
-  wholeRequest(
+/** Since this version of EndTxn, each transaction has an epoch of its own (KIP-890). */
+const secondProtocolVersion = 5;
+
+export const endTransactionApi = defineApi(transactionMethods.endTransaction, {
+  cost: smallCost,
+  rule: wholeRequest(
     [need('write', 'transactional-id')],
     ({ transactionalId }) => ({ 'transactional-id': transactionalId }),
     (refusal) => ({ ...errorFields(refusal), next: undefined }),
-  );
+  ),
+  handle: ({ transactions }, request, _, protocol?: TransactionProtocol) =>
+    endTransaction(transactions, request, protocol),
+  audit: 'none',
+}).withKafka(
+  apis.endTxn,
+  [0, 5],
+  async (request, { call, version, caller }) => {
+    const { transactionalId, producerId: id, producerEpoch: epoch, committed } = request;
+    const ended = await call(
+      { transactionalId, producer: { id, epoch }, committed },
+      version < secondProtocolVersion ? { version: 1, connectedMs: caller.connectedMs ?? 0 } : { version: 2 },
+    );
+    return {
+      errorCode: fencedCode(ended.errorCode, version >= fencedVersion),
+      producerId: ended.next?.id,
+      producerEpoch: ended.next?.epoch,
+    };
+  },
+  { onError: closing },
+);
 
 /**
  * The transaction protocol of a client (KIP-890). Protocol 1 keeps the producer epoch across transactions, so the
@@ -21,7 +49,7 @@ export type TransactionProtocol = { readonly version: 1; readonly connectedMs: n
  * EndTxn: responds when the decision is replicated. The markers follow. `ofKafka` is undefined for gRPC, whose clients
  * expect PRODUCER_FENCED when they commit a transaction that has timed out.
  */
-export async function endTransaction(
+async function endTransaction(
   { coordinator }: TransactionDependencies,
   { transactionalId, producer, committed }: transactions.EndTransactionRequest,
   ofKafka?: TransactionProtocol,

@@ -1,10 +1,13 @@
-import type { transactions } from '@naru/rpc';
+import { apis } from '@naru/kafka-protocol';
+import { transactionMethods, type transactions } from '@naru/rpc';
 import { topicPattern as linearPattern } from '../../groups/server-assigned/topic-pattern.ts';
 import type { Transaction, TransactionStatus } from '../../transactions/core/transaction.ts';
 import type { Access } from '../authorization/access.ts';
-import { mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
+import { mapAwaitable } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
+import { largeCost } from '../limits/request-costs.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 
 /** Kafka's names for the states. */
@@ -20,20 +23,39 @@ const knownStates: ReadonlySet<string> = new Set([...Object.values(stateNames), 
 
 const needs = [need('describe', 'transactional-id')];
 
-/** Omits the transactions that the client may not describe. */
-export const listTransactionsRule: Rule<transactions.ListTransactionsRequest, transactions.ListTransactionsResponse> = {
-  needs,
-  apply: (access: Access, request, handle) =>
-    mapAwaitable(handle(request), (response) => ({
-      ...response,
-      transactions: response.transactions.filter(({ transactionalId }) =>
-        access.meets(needs, { 'transactional-id': transactionalId }),
-      ),
-    })),
-};
+export const listTransactionsApi = defineApi(transactionMethods.listTransactions, {
+  cost: largeCost,
+  // Omits the transactions that the client may not describe.
+  rule: {
+    needs,
+    apply: (access: Access, request, handle) =>
+      mapAwaitable(handle(request), (response) => ({
+        ...response,
+        transactions: response.transactions.filter(({ transactionalId }) =>
+          access.meets(needs, { 'transactional-id': transactionalId }),
+        ),
+      })),
+  },
+  handle: ({ admin, transactions }, request) => listTransactions(transactions, request, admin.clock.wallMs()),
+  audit: 'none',
+}).withKafka(apis.listTransactions, [0, 2], async (request, { call }) => {
+  const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = request;
+  const wanted = {
+    states: [...stateFilters],
+    producerIds: [...producerIdFilters],
+    durationMs: durationFilter,
+    pattern: transactionalIdPattern ?? '',
+  };
+  const { errorCode, unknownStates, transactions } = await call(wanted);
+  return {
+    errorCode,
+    unknownStateFilters: unknownStates,
+    transactionStates: transactions.map(({ state, ...listed }) => ({ ...listed, transactionState: state })),
+  };
+});
 
 /** ListTransactions: the transactions that this broker coordinates. */
-export function listTransactions(
+function listTransactions(
   { coordinator }: TransactionDependencies,
   { states, producerIds, durationMs, pattern }: transactions.ListTransactionsRequest,
   nowMs: number,

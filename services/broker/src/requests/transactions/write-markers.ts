@@ -1,12 +1,14 @@
-import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
-import type { transactions } from '@naru/rpc';
+import { apis, errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
+import { transactionMethods, type transactions } from '@naru/rpc';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { transactionsTopic } from '../../transactions/coordinator/transactions-topic.ts';
 import { type MarkerWriter, unnumbered } from '../../transactions/partitions/marker-writer.ts';
 import { theCluster } from '../authorization/access.ts';
-import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
+import { defineApi } from '../define-api.ts';
 import { wireError } from '../groups/group-dependencies.ts';
+import { largeCost } from '../limits/request-costs.ts';
 
 export interface WriteMarkersDependencies {
   readonly markers: MarkerWriter;
@@ -17,11 +19,44 @@ type Refused = readonly [error: KafkaErrorName, message: string];
 
 const epochMax = 32_767;
 
-export const writeMarkersRule: Rule<transactions.WriteMarkersRequest, transactions.WriteMarkersResponse> = wholeRequest(
-  [{ oneOf: [...need('alter', 'cluster').oneOf, ...need('cluster-action', 'cluster').oneOf] }],
-  () => theCluster,
-  (refusal, { markers }) => ({ results: markers.map(() => errorFields(refusal)) }),
-);
+/** Since this transaction version, a marker has a higher epoch than the records (KIP-1228). */
+const raisingVersion = 2;
+
+export const writeMarkersApi = defineApi(transactionMethods.writeMarkers, {
+  cost: largeCost,
+  rule: wholeRequest(
+    [{ oneOf: [...need('alter', 'cluster').oneOf, ...need('cluster-action', 'cluster').oneOf] }],
+    () => theCluster,
+    (refusal, { markers }) => ({ results: markers.map(() => errorFields(refusal)) }),
+  ),
+  handle: ({ groups, transactions }, request) =>
+    writeMarkers({ markers: transactions.markers, publisher: groups.coordinator.publisher }, request),
+  audit: ({ markers }, { results }) =>
+    markers.map(({ topic, partition, producer, committed }, i) => {
+      return { topic, partition, producer, committed, errorCode: results[i]?.errorCode };
+    }),
+}).withKafka(apis.writeTxnMarkers, [1, 2], async (request, { call }) => {
+  const markers = request.markers.flatMap(({ topics, transactionResult: committed, ...marker }) => {
+    const producer = { id: marker.producerId, epoch: marker.producerEpoch };
+    const raisesEpoch = marker.transactionVersion >= raisingVersion;
+    const shared = { producer, committed, coordinatorEpoch: marker.coordinatorEpoch, raisesEpoch };
+    return topics.flatMap(({ name, partitionIndexes }) =>
+      partitionIndexes.map((partition) => ({ topic: name, partition, ...shared })),
+    );
+  });
+  const { results } = await call({ markers });
+  let next = 0;
+  const errorCode = (): number => results[next++]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR;
+  return {
+    markers: request.markers.map(({ producerId, topics }) => ({
+      producerId,
+      topics: topics.map(({ name, partitionIndexes }) => ({
+        name,
+        partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, errorCode: errorCode() })),
+      })),
+    })),
+  };
+});
 
 /**
  * WriteTxnMarkers, with which operators end transactions that no coordinator knows. The coordinators of this cluster
@@ -31,7 +66,7 @@ export const writeMarkersRule: Rule<transactions.WriteMarkersRequest, transactio
  *   transaction is open.
  * - TRANSACTION_COORDINATOR_FENCED: a later coordinator has already written a marker for the producer.
  */
-export async function writeMarkers(
+async function writeMarkers(
   deps: WriteMarkersDependencies,
   { markers }: transactions.WriteMarkersRequest,
 ): Promise<transactions.WriteMarkersResponse> {

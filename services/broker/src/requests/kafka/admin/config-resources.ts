@@ -2,6 +2,7 @@ import { apis, errorCodes } from '@naru/kafka-protocol';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { clusterRefusal } from '../../authorization/access.ts';
 import { need } from '../../authorization/required-acls.ts';
+import { largeCost } from '../../limits/request-costs.ts';
 import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
 import { unexpected } from '../unexpected-error.ts';
@@ -32,7 +33,7 @@ function configured({ resourceConfigs }: MetadataImage, type: string): readonly 
 export function listConfigResourcesApi(deps: KafkaDependencies): KafkaApi {
   const options = {
     versions: [0, 1],
-    costBytes: 65_536,
+    costBytes: largeCost,
     needs: describeConfigs,
     onError: unexpected(deps.logger),
   } as const;

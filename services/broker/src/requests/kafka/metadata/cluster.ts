@@ -1,11 +1,11 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { Access } from '../../authorization/access.ts';
 import { nothing } from '../../authorization/required-acls.ts';
+import { controllerOf, metadataApi } from '../../metadata.ts';
 import { clusterOperations } from '../authorized-operations.ts';
 import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
 import { unexpected } from '../unexpected-error.ts';
-import { controllerOf } from './metadata.ts';
 
 const brokersEndpoint = 1;
 /**
@@ -21,7 +21,7 @@ export function describeClusterApi(deps: KafkaDependencies): KafkaApi {
       const message = 'This cluster has only broker endpoints, no controller endpoints.';
       return { errorCode: unsupportedEndpointType, errorMessage: message, clusterId: '', brokers: [] };
     }
-    const found = await deps.calls.metadata({ topics: [], allTopics: false }, caller);
+    const found = await metadataApi.call(deps, { topics: [], allTopics: false }, caller);
     return {
       errorCode: errorCodes.NONE,
       clusterId: found.clusterId,

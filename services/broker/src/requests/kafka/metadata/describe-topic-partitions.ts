@@ -1,7 +1,8 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { Access } from '../../authorization/access.ts';
-import { metadataRule } from '../../metadata.ts';
+import { largeCost } from '../../limits/request-costs.ts';
+import { metadataApi } from '../../metadata.ts';
 import { topicOperations } from '../authorized-operations.ts';
 import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
@@ -14,7 +15,6 @@ type Topic = Response['topics'][number];
 
 /** Kafka's `max.request.partition.size.limit`. */
 const partitionsMax = 2_000;
-const costBytes = 65_536;
 
 /**
  * DescribeTopicPartitions 0 (KIP-966): returns topics sorted by name, in pages. A page ends at the limit of partitions,
@@ -23,8 +23,8 @@ const costBytes = 65_536;
 export function describeTopicPartitionsApi(deps: KafkaDependencies): KafkaApi {
   const options = {
     versions: [0, 0],
-    costBytes,
-    needs: metadataRule.needs,
+    costBytes: largeCost,
+    needs: metadataApi.rule.needs,
     onError: unexpected(deps.logger),
   } as const;
   return simpleApi(apis.describeTopicPartitions, options, (request, _, caller) => page(deps, request, caller));
@@ -47,7 +47,7 @@ async function page(
   for (const name of names) {
     const first = cursor?.topicName === name ? Math.max(0, cursor.partitionIndex) : 0;
     if (left === 0) return { topics: found, nextCursor: { topicName: name, partitionIndex: first } };
-    const [topic] = (await deps.calls.metadata({ topics: [name], allTopics: false }, caller)).topics;
+    const [topic] = (await metadataApi.call(deps, { topics: [name], allTopics: false }, caller)).topics;
     // The previous page ended within this topic, and the topic has since been deleted.
     if (topic === undefined || (topic.errorCode !== errorCodes.NONE && cursor?.topicName === name)) continue;
     const partitions = topic.partitions.slice(first, first + left);

@@ -1,14 +1,13 @@
-import { type apis, errorCodes, type RequestOf, type ResponseOf, zeroUuid } from '@naru/kafka-protocol';
+import { apis, errorCodes, type RequestOf, type ResponseOf, zeroUuid } from '@naru/kafka-protocol';
 import { silentLogger } from '@naru/observability';
 import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { MetadataPublisher } from '../../../metadata/metadata-publisher.ts';
 import { ClusterModel } from '../../../metadata/testing/cluster-model.ts';
 import { everythingAllowed } from '../../../security/authorizer.ts';
-import { clientCalls } from '../../client-calls.ts';
-import type { RequestDependencies } from '../../request-dependencies.ts';
+import type { KafkaApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { metadataApi } from './metadata.ts';
+import { kafkaRegistry } from '../registry.ts';
 
 type Request = RequestOf<typeof apis.metadata>;
 type Response = ResponseOf<typeof apis.metadata>;
@@ -25,8 +24,8 @@ async function errorOf(version: number): Promise<number | undefined> {
   const { timers } = createSimulation({ seed: 1 }).addNode('b1').runtime;
   const publisher = new MetadataPublisher({ timers, logger: silentLogger });
   publisher.attach(cluster.admin);
-  const deps = { authorizer: everythingAllowed, admin: { publisher } } as unknown as RequestDependencies;
-  const api = metadataApi({ ...deps, calls: clientCalls(deps), logger: silentLogger } as KafkaDependencies);
+  const deps = { authorizer: everythingAllowed, admin: { publisher }, logger: silentLogger } as KafkaDependencies;
+  const api = kafkaRegistry(deps).get(apis.metadata.key) as KafkaApi;
   const request: Partial<Request> = { topics: [{ name: 't', topicId: zeroUuid }], allowAutoTopicCreation: false };
   const response = await new Promise<Response>((resolve) => {
     const respond = (answered: { response: Response }): void => resolve(answered.response);
