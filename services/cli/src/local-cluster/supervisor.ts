@@ -38,10 +38,10 @@ export interface SupervisorOptions {
 }
 
 /**
- * During startup, every node waits for other nodes. Only conditions that still exist after this many milliseconds are
- * reported.
+ * During startup, every node waits for other nodes, and on a busy machine for a long time. Conditions are therefore
+ * reported only if no further node becomes ready, or if they outlast the start.
  */
-const startGraceMs = 5_000;
+const startGraceMs = { withoutProgress: 15_000, afterStart: 2_000 };
 
 /**
  * Runs the processes of a local cluster and serves `naru cluster status|restart|stop` from other terminals. A node that
@@ -58,6 +58,7 @@ export class Supervisor {
   #stopped: Promise<void> | undefined;
   /** The last notice of each node during the start; undefined afterwards. */
   #startNotices: Map<string, Notice> | undefined = new Map();
+  #grace: NodeJS.Timeout | undefined;
 
   private constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -79,7 +80,7 @@ export class Supervisor {
     await supervisor.#prepareDirectory();
     supervisor.#control = await serveControl(options.dataDirectory, (request) => supervisor.#handle(request));
     options.onStarting?.();
-    setTimeout(() => supervisor.#reportStartNotices(), startGraceMs).unref();
+    supervisor.#extendGrace(startGraceMs.withoutProgress);
     try {
       await supervisor.#startAll();
     } catch (error) {
@@ -88,6 +89,7 @@ export class Supervisor {
       const hint = message.includes('address is in use') ? '; --port-offset N adds N to every port of the cluster' : '';
       throw new CommandError(`${message}${hint}`);
     }
+    supervisor.#extendGrace(startGraceMs.afterStart);
     return supervisor;
   }
 
@@ -133,6 +135,7 @@ export class Supervisor {
     const start = async (node: NodeProcess): Promise<void> => {
       try {
         await node.start();
+        this.#extendGrace(startGraceMs.withoutProgress);
       } catch (error) {
         if (!node.name.startsWith('coordinator') || failuresAllowed === 0) throw error;
         failuresAllowed -= 1;
@@ -177,11 +180,18 @@ export class Supervisor {
     }
   }
 
+  #extendGrace(delayMs: number): void {
+    clearTimeout(this.#grace);
+    this.#grace = setTimeout(() => this.#reportStartNotices(), delayMs).unref();
+  }
+
   /** Reports the conditions that still exist after the start. */
   #reportStartNotices(): void {
     const notices = this.#startNotices ?? [];
     this.#startNotices = undefined;
-    for (const [node, notice] of notices) if (notice.conditions.length > 0) this.#noticed(node, notice);
+    for (const [node, { conditions }] of notices) {
+      for (const { text } of conditions) this.#noticed(node, { line: text, conditions });
+    }
   }
 
   async #prepareDirectory(): Promise<void> {
