@@ -51,6 +51,36 @@ async function act(button: string, fields: Parameters<ConsoleTab['fill']>[0] = {
   await admin.page.locator('dialog').waitFor({ state: 'detached' });
 }
 
+test.skipIf(!chromium)(
+  'a schema is registered after a preview of its compatibility, and deleted',
+  async () => {
+    const subject = 'drafts-value';
+    const apply = async (): Promise<void> => {
+      await admin.button('Apply').click();
+      await admin.page.locator('dialog').waitFor({ state: 'detached' });
+    };
+    const preview = async (button: string, fields: Parameters<ConsoleTab['fill']>[0], text: string): Promise<void> => {
+      await admin.button(button).click();
+      await admin.fill(fields);
+      await admin.button('Preview').click();
+      await admin.see(text, 'dialog');
+    };
+    await admin.visit('/schemas');
+    await preview('Register schema', { Subject: subject, Schema: '"int"' }, 'first version');
+    await apply();
+    await admin.row(subject).getByRole('link').click();
+    await preview('Register version', { Schema: '"string"' }, 'is not compatible');
+    await preview('Back', { Schema: '"long"' }, 'Register version 2');
+    await apply();
+    await admin.see('The latest is 2');
+    await preview('Delete schema', { Versions: ['All versions'], 'Delete permanently': true }, 'no longer decode');
+    await admin.page.locator('dialog input:visible').fill(subject);
+    await apply();
+    await expect(shop.registry.versions(subject, { deleted: true })).rejects.toThrow('404');
+  },
+  180_000,
+);
+
 describe.skipIf(!chromium)('messages', () => {
   test('markup stays text, and undecodable and large records are shown in part', async () => {
     const topic = 'orders-odd';

@@ -33,6 +33,8 @@ const inputs: ChangeInputs = {
   'add-partitions': { topic, partitions: 9 },
   'delete-records': { topic, before: 'latest' },
   'delete-topic': { topic },
+  'register-schema': { subject: `${topic}-value`, type: 'AVRO', schema: '"int"' },
+  'delete-schema': { subject: `${topic}-value` },
   'reset-offsets': { group, topic, to: 'latest' },
   'delete-group': { group },
   'create-acls': { acls: [acl] },

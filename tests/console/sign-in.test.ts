@@ -42,8 +42,8 @@ afterAll(async () => {
 
 test('HTTP serves probes and metrics, redirects to the console and accepts no password', async () => {
   const plain = new ApiClient(cluster.url().replace('https', 'http'), {});
-  for (const path of ['/livez', '/metrics', '/v1/timeline'])
-    expect((await plain.request('GET', path)).status).toBe(200);
+  for (const path of ['/livez', '/metrics']) expect((await plain.request('GET', path)).status).toBe(200);
+  expect((await plain.request('GET', '/v1/timeline')).status).toBe(401);
   expect((await plain.request('GET', '/')).headers.location).toBe('/console');
   expect((await plain.request('GET', '/console/topics?a=b')).headers.location).toBe(
     `${cluster.url()}/console/topics?a=b`,

@@ -24,6 +24,7 @@ export interface LocalClusterOptions {
   readonly brokerSettings?: Readonly<Record<string, string>>;
   /** Enables TLS and authentication, like `naru cluster start --secure`. */
   readonly isSecure?: boolean;
+  readonly services?: ClusterLayout['services'];
   /** A directory that outlives the cluster. The default is a temporary directory that is deleted with the cluster. */
   readonly dataDirectory?: string;
   /** Names the copy of the nodes' logs in `$NARU_TEST_LOGS`. */
@@ -39,6 +40,7 @@ export async function startLocalCluster(options: LocalClusterOptions = {}): Prom
     ...size,
     portOffset: await freePortOffset(size.brokers, size.coordinators),
     ...(options.logDirs === undefined ? {} : { logDirs: options.logDirs }),
+    ...(options.services && { services: options.services }),
     ...(options.isSecure ? { isSecure: true } : {}),
   };
   const cleanUp = (): void => {

@@ -1,5 +1,6 @@
-import type { HttpRequest } from '@naru/http';
-import { Call, commands, queries } from '../../services/schema-registry/src/server/api.ts';
+import { type HttpRequest, unrestrictedUser } from '@naru/http';
+import { commands, queries } from '../../services/schema-registry/src/server/api.ts';
+import { Call } from '../../services/schema-registry/src/server/call.ts';
 import { State } from '../../services/schema-registry/src/server/state.ts';
 
 /** The registry's endpoints without HTTP and brokers, for tests with many schemas. A rejected request throws. */
@@ -9,7 +10,11 @@ export class MemoryApi {
   /** `parameters` has those of the path and of the query, such as `subject=a&normalize=true`. */
   call(endpoint: keyof typeof queries, parameters: string, body?: unknown): Record<string, unknown> {
     const query = new URLSearchParams(parameters);
-    const call = new Call(this.#state, { params: Object.fromEntries(query), query } as HttpRequest, body);
+    const call = new Call(
+      this.#state,
+      { user: unrestrictedUser('test'), params: Object.fromEntries(query), query } as HttpRequest,
+      body,
+    );
     const { records = [], result } = commands[endpoint]?.(call) ?? { result: queries[endpoint]!(call) };
     for (const { key, value } of records) this.apply(key, value);
     return JSON.parse(JSON.stringify(result));

@@ -8,3 +8,10 @@ export const processSettings = {
     doc: 'The number of file descriptors that this node may use for files and connections. The default and the maximum are the process limit (ulimit -n).',
   },
 } as const satisfies Settings;
+
+export const metricsTokenSettings = {
+  'metrics.token.file': {
+    type: 'string',
+    doc: 'A file with a bearer token. If it is set, metrics and probes name topics, groups, users and connectors only to clients that send the token. Changes apply at once, and no token is valid while the file is missing.',
+  },
+} as const satisfies Settings;

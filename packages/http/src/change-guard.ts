@@ -1,4 +1,5 @@
 import type { AuditLog, Logger } from '@naru/observability';
+import { tokenIn } from './credentials.ts';
 import { HttpError } from './http-error.ts';
 import { TokenFile } from './token-file.ts';
 
@@ -77,13 +78,4 @@ export class ChangeGuard {
     const principal = this.#token === undefined ? anonymous : tokenHolder;
     this.#audit?.changed({ principal, host, listener: 'HTTP' }, action, details);
   }
-}
-
-/** Returns the bearer token, or the Basic authentication password for any user name. Returns '' if there is neither. */
-function tokenIn(authorization = ''): string {
-  const [, scheme = '', value = ''] = /^(bearer|basic) +(\S+)$/i.exec(authorization) ?? [];
-  if (scheme.toLowerCase() !== 'basic') return value;
-  return Buffer.from(value, 'base64')
-    .toString()
-    .replace(/^[^:]*:/, '');
 }

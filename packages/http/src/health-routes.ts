@@ -10,15 +10,15 @@ export interface Readiness {
   readonly conditions: readonly Condition[];
 }
 
-export function healthRoutes(readiness: () => Readiness): Route[] {
+export function healthRoutes(readiness: (request: HttpRequest) => Readiness): Route[] {
   // A response proves that the event loop is running. Liveness never depends on other nodes, because restarting this
   // node would not repair them.
   const live = (): HttpResponse => ({ body: 'ok\n' });
   return [
     { method: 'GET', path: '/livez', handle: live },
     { method: 'GET', path: '/healthz', handle: live },
-    { method: 'GET', path: '/startupz', handle: (request) => startupPage(request, readiness()) },
-    { method: 'GET', path: '/readyz', handle: (request) => readyPage(request, readiness()) },
+    { method: 'GET', path: '/startupz', handle: (request) => startupPage(request, readiness(request)) },
+    { method: 'GET', path: '/readyz', handle: (request) => readyPage(request, readiness(request)) },
   ];
 }
 

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Address } from '@naru/runtime';
 import { toNetworkError } from '@naru/runtime/node';
 import { HttpError } from './http-error.ts';
-import type { HttpRequest, HttpResponse } from './route-table.ts';
+import type { HttpRequest, HttpResponse, Method } from './route-table.ts';
 
 /** Size limit for the request line and headers. */
 const headBytesMax = 16_384;
@@ -13,7 +13,8 @@ export const limits = {
   maxHeaderSize: headBytesMax,
   headersTimeout: 5_000,
   requestTimeout: 10_000,
-  keepAliveTimeout: 30_000,
+  // Load balancers reuse an idle connection for 60 seconds, and respond with 502 if the server closes it meanwhile.
+  keepAliveTimeout: 75_000,
 } as const;
 
 /** Fails with a `NetworkError` when the port is in use. */
@@ -40,8 +41,32 @@ export async function close(server: Server): Promise<void> {
   await closed;
 }
 
+/** HEAD is handled as GET; Node omits the body. */
+function targetOf({ method, url = '' }: IncomingMessage): Pick<HttpRequest, 'method' | 'path' | 'query'> {
+  const [path = ''] = url.split('?', 1);
+  return {
+    method: (method === 'HEAD' ? 'GET' : method) as Method,
+    path,
+    query: new URLSearchParams(url.slice(path.length)),
+  };
+}
+
+/** The parts of a request that do not depend on its route. */
+export function requestOf(
+  incoming: IncomingMessage,
+  outgoing: ServerResponse,
+  bodyBytesMax?: number,
+): Omit<HttpRequest, 'params' | 'user' | 'mayReadNames' | 'audit'> {
+  const gone = new AbortController();
+  outgoing.once('close', () => gone.abort());
+  const { headers } = incoming;
+  const bytes = (): Promise<Buffer> => readBody(incoming, bodyBytesMax);
+  const json = (): Promise<unknown> => readJson({ headers, bytes });
+  return { ...targetOf(incoming), headers, peer: peerOf(incoming), signal: gone.signal, json, bytes };
+}
+
 /** An IPv4 address has the same form as on a broker's listeners, even if the port is bound to an IPv6 address. */
-export function peerOf({ socket }: IncomingMessage): HttpRequest['peer'] {
+function peerOf({ socket }: IncomingMessage): HttpRequest['peer'] {
   return { host: (socket.remoteAddress ?? '').replace(/^::ffff:(?=[\d.]+$)/, ''), isEncrypted: 'encrypted' in socket };
 }
 
@@ -80,11 +105,11 @@ function refusalOf({ code }: NodeJS.ErrnoException): readonly [string, string] {
 }
 
 /** Fails with status 400, 413 or 415. */
-export async function readJson(incoming: IncomingMessage, bodyBytesMax?: number): Promise<unknown> {
+export async function readJson(request: Pick<HttpRequest, 'headers' | 'bytes'>): Promise<unknown> {
   // A cross-origin page can submit a form without a preflight request, but it cannot send JSON that way.
-  if (!/^application\/(?:(?:[\w.-]+\+)?json|octet-stream)\b/i.test(incoming.headers['content-type'] ?? ''))
+  if (!/^application\/(?:(?:[\w.-]+\+)?json|octet-stream)\b/i.test(request.headers['content-type'] ?? ''))
     throw new HttpError(415, 'the body must be JSON, with content-type: application/json');
-  const bytes = await readBody(incoming, bodyBytesMax);
+  const bytes = await request.bytes();
   try {
     return JSON.parse(new TextDecoder().decode(bytes));
   } catch (error) {
@@ -95,7 +120,7 @@ export async function readJson(incoming: IncomingMessage, bodyBytesMax?: number)
 }
 
 /** Fails with status 400 or 413. */
-export async function readBody(incoming: IncomingMessage, bodyBytesMax = 1_048_576): Promise<Buffer> {
+async function readBody(incoming: IncomingMessage, bodyBytesMax = 1_048_576): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   try {

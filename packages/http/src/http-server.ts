@@ -4,10 +4,12 @@ import type { Address, AdmitConnection, TlsSource } from '@naru/runtime';
 import { admitConnections } from './admit-connections.ts';
 import { ChangeGuard, type ChangePolicy, type ChangeRequest } from './change-guard.ts';
 import { HttpError } from './http-error.ts';
-import { boundAddress, close, limits, listen, peerOf, readBody, readJson, send } from './http-io.ts';
+import { boundAddress, close, limits, listen, requestOf, send } from './http-io.ts';
+import { hasMetricsToken } from './metrics-token.ts';
 import { OptionalTls } from './optional-tls.ts';
 import { isLoopback, isOwnName } from './own-name.ts';
-import { type HttpRequest, type HttpResponse, type Method, type Route, RouteTable } from './route-table.ts';
+import { nobody } from './rest/rest-user.ts';
+import { type HttpRequest, type HttpResponse, type Route, RouteTable } from './route-table.ts';
 
 const connectionsMax = 128;
 
@@ -20,6 +22,7 @@ export interface HttpServerOptions {
   readonly admit?: AdmitConnection | undefined;
   /** By default, changes are neither authenticated nor audited. */
   readonly changes?: ChangePolicy | undefined;
+  readonly metricsTokenFile?: string | undefined;
 }
 
 /** Serves the routes of a node on one port. */
@@ -67,6 +70,11 @@ export class HttpServer {
     return this.#guard.hasToken(authorization);
   }
 
+  /** Whether an `Authorization` header contains the token for metrics, or that of this node. */
+  hasMetricsToken(authorization: string | undefined): boolean {
+    return hasMetricsToken(this.#options.metricsTokenFile, authorization) || this.hasToken(authorization ?? '');
+  }
+
   close(): Promise<void> {
     this.#tls.close();
     return close(this.#server);
@@ -78,9 +86,8 @@ export class HttpServer {
 
   async #respond(incoming: IncomingMessage, outgoing: ServerResponse): Promise<HttpResponse> {
     try {
-      const [path = '', query = ''] = (incoming.url ?? '').split('?', 2);
-      // HEAD is handled as GET; Node omits the body.
-      const method = incoming.method === 'HEAD' ? 'GET' : (incoming.method ?? '');
+      const request = requestOf(incoming, outgoing);
+      const { method, path } = request;
       const { route, params } = this.#routes.find(method, path);
       const { authorization } = incoming.headers;
       const asked = { action: `${method} ${path}`, host: incoming.socket.remoteAddress ?? '', authorization };
@@ -90,21 +97,9 @@ export class HttpServer {
         if (needsAudit) this.#guard.changed(asked, details);
         needsAudit = false;
       };
-      const gone = new AbortController();
-      outgoing.once('close', () => gone.abort());
-      const request: HttpRequest = {
-        method: method as Method,
-        path,
-        params,
-        query: new URLSearchParams(query),
-        headers: incoming.headers,
-        peer: peerOf(incoming),
-        signal: gone.signal,
-        json: () => readJson(incoming),
-        bytes: () => readBody(incoming),
-        audit,
-      };
-      const response = await route.handle(request);
+      const mayReadNames = (): boolean =>
+        this.#options.metricsTokenFile === undefined || this.hasMetricsToken(authorization);
+      const response = await route.handle({ ...request, params, user: nobody, mayReadNames, audit });
       audit();
       return response;
     } catch (error) {

@@ -1,10 +1,16 @@
 export type { ChangePolicy } from './change-guard.ts';
+export { credentialsIn } from './credentials.ts';
 export * from './health-routes.ts';
 export * from './http-error.ts';
+export { readJson } from './http-io.ts';
 export * from './http-server.ts';
 export * from './json.ts';
+export { withheld } from './metrics-token.ts';
 export * from './node-endpoints.ts';
-export { isLoopback } from './own-name.ts';
+export { isLoopback, isOwnOrigin } from './own-name.ts';
+export * from './proxies.ts';
+export * from './rest/connector-secrets.ts';
 export * from './rest/rest-server.ts';
 export * from './rest/rest-settings.ts';
+export * from './rest/rest-user.ts';
 export * from './route-table.ts';

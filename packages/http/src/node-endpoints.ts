@@ -5,6 +5,8 @@ import { healthRoutes, type Readiness } from './health-routes.ts';
 import { HttpServer } from './http-server.ts';
 import { logLevelRoutes } from './log-level-routes.ts';
 import { metricsRoute } from './metrics-route.ts';
+import { withheld } from './metrics-token.ts';
+import type { HttpRequest } from './route-table.ts';
 
 export interface NodeEndpoints {
   readonly address: Address;
@@ -14,6 +16,7 @@ export interface NodeEndpoints {
   /** Names by which clients may address this node, besides addresses and local names. */
   readonly ownNames: readonly string[];
   readonly changes?: ChangePolicy;
+  readonly metricsTokenFile?: string | undefined;
   readonly metrics: Metrics;
   readonly readiness: () => Readiness;
 }
@@ -24,11 +27,25 @@ export interface NodeEndpoints {
  */
 export async function serveNodeEndpoints(
   { network, descriptors }: Pick<Runtime, 'network' | 'descriptors'>,
-  { address, logger, logThreshold, ownNames, changes, metrics, readiness }: NodeEndpoints,
+  { logThreshold, metrics, readiness, ...options }: NodeEndpoints,
 ): Promise<HttpServer | undefined> {
-  if (address.port < 0 || network.kind === 'simulated') return undefined;
-  const http = await HttpServer.listen({ address, logger, ownNames, changes, admit: descriptors?.http.addPort() });
-  http.add([metricsRoute(metrics), ...healthRoutes(readiness)]);
+  if (options.address.port < 0 || network.kind === 'simulated') return undefined;
+  const http = await HttpServer.listen({ ...options, admit: descriptors?.http.addPort() });
+  const readinessFor = ({ mayReadNames }: HttpRequest): Readiness => {
+    const whole = readiness();
+    return mayReadNames()
+      ? whole
+      : {
+          ...whole,
+          conditions: whole.conditions.map(({ name, severity, sinceMs }) => ({
+            name,
+            severity,
+            text: withheld,
+            sinceMs,
+          })),
+        };
+  };
+  http.add([metricsRoute(metrics), ...healthRoutes(readinessFor)]);
   if (logThreshold !== undefined) http.add(logLevelRoutes(logThreshold));
   return http;
 }

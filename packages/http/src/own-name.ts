@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 
 /** Domains that cannot be registered on the internet. */
@@ -17,6 +18,16 @@ export function isOwnName(hostHeader: string | undefined, ownNames: readonly str
     .replace(/\.$/, '');
   if (isIP(name) !== 0 || !name.includes('.') || localDomains.test(name)) return true;
   return ownNames.some((own) => own.toLowerCase() === name);
+}
+
+/**
+ * Whether a request comes from this server's own page, or from a program other than a browser. `Sec-Fetch-Site` takes
+ * precedence, because a proxy may have replaced the `Host` header.
+ */
+export function isOwnOrigin({ 'sec-fetch-site': site, origin, host }: IncomingHttpHeaders): boolean {
+  return site === undefined
+    ? origin === undefined || origin.replace(/^https?:\/\//, '') === host
+    : site === 'same-origin';
 }
 
 /** Whether the address or name is reachable only from the same machine. Accepts IPv4-mapped IPv6 addresses. */

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { HttpError } from './http-error.ts';
+import type { RestUser } from './rest/rest-user.ts';
 
 export type Method = 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
 
@@ -14,6 +15,10 @@ export interface HttpRequest {
   readonly peer: { readonly host: string; readonly isEncrypted: boolean };
   /** Aborted when the client has closed the connection. */
   readonly signal: AbortSignal;
+  /** The caller of a `RestServer`. On other ports and on public routes, it has no permissions. */
+  readonly user: RestUser;
+  /** Whether metrics and probes may name topics, groups, users and connectors to this client. */
+  mayReadNames(): boolean;
   /** Reads the body as JSON. Fails with status 400, or 413 if it is too large. */
   json(): Promise<unknown>;
   /** Reads a body of any content type instead. Fails like `json`. */

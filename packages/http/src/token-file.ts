@@ -1,6 +1,7 @@
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { isSecret } from './credentials.ts';
 
 const ownerOnly = 0o600;
 
@@ -30,10 +31,6 @@ export class TokenFile {
 
   /** Compares in constant time, regardless of how much of the token is correct. */
   matches(candidate: string): boolean {
-    return timingSafeEqual(digestOf(candidate), digestOf(this.#token));
+    return isSecret(candidate, this.#token);
   }
-}
-
-function digestOf(text: string): Buffer {
-  return createHash('sha256').update(text).digest();
 }

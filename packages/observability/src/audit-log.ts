@@ -47,6 +47,8 @@ const textLengthMax = 1_000;
  * is logged immediately, and repetitions are logged once a minute. A failed write only delays the lines.
  */
 export class AuditLog {
+  /** Receives every change that is logged. */
+  onChange: ((caller: Caller, action: string, change: Fields) => void) | undefined;
   readonly #options: AuditLogOptions;
   readonly #counters = new Map<string, Counted>();
   #lines: string[] = [];
@@ -80,6 +82,7 @@ export class AuditLog {
 
   changed(caller: Caller, action: string, change: Fields): void {
     this.#add({ event: 'changed', ...whoOf(caller), action, ...change });
+    this.onChange?.(caller, action, change);
   }
 
   close(): void {

@@ -1,4 +1,5 @@
 import { codecOf, type GeneratedMessage } from './codec/codec.ts';
+import { ConsolesDefinition, PermissionsDefinition } from './generated/naru/broker/v1/access.ts';
 import { ActivityDefinition } from './generated/naru/broker/v1/activity.ts';
 import { BrokerDefinition } from './generated/naru/broker/v1/broker.ts';
 import { GroupsDefinition } from './generated/naru/broker/v1/groups.ts';
@@ -68,6 +69,10 @@ export const controllerMethods = /* @__PURE__ */ methodsOf(ControllerDefinition)
 export const peerMethods = /* @__PURE__ */ methodsOf(PeerDefinition);
 /** Requests between brokers for the charts of the console. */
 export const activityMethods = /* @__PURE__ */ methodsOf(ActivityDefinition);
+/** Requests between the consoles of brokers. */
+export const consoleMethods = /* @__PURE__ */ methodsOf(ConsolesDefinition);
+/** Requests from Connect and the schema registry to a broker. */
+export const permissionMethods = /* @__PURE__ */ methodsOf(PermissionsDefinition);
 /** Client requests to a coordinator. */
 export const coordinatorMethods = /* @__PURE__ */ methodsOf(CoordinatorDefinition);
 /** Messages between coordinators. */

@@ -1,5 +1,6 @@
 /** The generated messages: `broker.ProduceRequest` is both a type and its generated codec. */
 
+export * as access from './generated/naru/broker/v1/access.ts';
 export * as activity from './generated/naru/broker/v1/activity.ts';
 export * as broker from './generated/naru/broker/v1/broker.ts';
 export * as groups from './generated/naru/broker/v1/groups.ts';

@@ -160,7 +160,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const parts = { cluster, replication, control, rpc, producerIds, groups };
   const transactions = coordinateTransactions(context, parts);
   const activity = prepareActivity(context, cluster, replication, groups.coordinator);
-  const serving = { ...parts, transactions, activity, gate: links.gate, logThreshold };
+  const serving = { ...parts, transactions, activity, logins, gate: links.gate, logThreshold };
   const handlers = createHandlers(context, serving);
 
   await joinCluster(context, cluster, control);
@@ -209,7 +209,8 @@ async function openHttpPort(
     address: { host: config['metrics.host'], port: config['metrics.port'] },
     logger,
     logThreshold,
-    ownNames: [runtime.network.hostName, config['metrics.host']],
+    ownNames: [runtime.network.hostName, config['metrics.host'], ...(config['console.host.names'] ?? [])],
+    metricsTokenFile: config['metrics.token.file'],
     changes: changePolicyOf(context),
     metrics,
     readiness: () => ({

@@ -17,8 +17,12 @@ export interface BrokerView {
   /** The broker's settings whose names begin with `console.`. */
   readonly settings: Readonly<Record<string, unknown>>;
   readonly history: ActivityHistory;
-  /** Recent events of the cluster. Only the visible topics are named. */
-  timeline(isVisible?: (topic: string) => boolean): Timeline;
+  /** The SCRAM mechanisms that any listener accepts. */
+  readonly scramMechanisms: readonly string[];
+  /** Recent events of the cluster. Only the visible topics and groups are named. */
+  timeline(isVisible?: (name: string, type?: 'group') => boolean): Promise<Timeline>;
+  /** Adds a change to the timeline that the brokers cannot recognize by its requests. */
+  recordChange(principal: string, note: TimelineNote): void;
   /** In-sync replicas that `acks=all` requires for a topic. */
   minInsyncReplicas(topic: TopicImage): number;
   /** The default value of a setting. */
@@ -31,6 +35,14 @@ export interface BrokerView {
   ): { readonly value: unknown } | undefined;
   /** The coordinators, with the roles of those that respond. */
   coordinators(): Promise<readonly CoordinatorState[]>;
+}
+
+export interface TimelineNote {
+  /** Follows the principal, as in "reset the offsets of billing". */
+  readonly text: string;
+  /** The note is shown only to users who may describe these resources. */
+  readonly topic?: string;
+  readonly group?: string;
 }
 
 /** `produceMs` is the total duration of the produce requests of one second. */

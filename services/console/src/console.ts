@@ -10,7 +10,7 @@ import { apiRoutes } from './routes.ts';
 import { type Caller, restrictedView, unrestrictedCaller } from './security/caller.ts';
 import type { ConsoleSecurity } from './security/console-security.ts';
 import { checkOrigin, requireEncryption } from './security/request-checks.ts';
-import { Sessions } from './security/sessions.ts';
+import { homeOf, Sessions } from './security/sessions.ts';
 
 const apiPrefix = '/console/api/';
 /** A browser that opens a response of the API as a document must not run or embed it. */
@@ -24,6 +24,8 @@ export interface ConsoleOptions {
   readonly security: ConsoleSecurity | undefined;
   /** Whether the port accepts HTTPS. */
   readonly hasTls: boolean;
+  /** Lets another broker respond. Returns undefined if it is not available. */
+  relay(brokerId: number, request: HttpRequest): Promise<HttpResponse | undefined>;
 }
 
 /** Serves the page and the API. Every route of the API is authenticated, authorized and audited here. */
@@ -39,7 +41,7 @@ export class Console {
     this.#view = view;
     this.#options = options;
     this.#clients = new ClientPool(view);
-    this.#sessions = options.security && new Sessions(options.security, view.runtime.clock);
+    this.#sessions = options.security && new Sessions(options.security, view.runtime.clock, view.brokerId);
     this.#page.add(pageRoutes());
     this.#api.add(this.#sessionRoutes());
     for (const route of apiRoutes(view, this.#clients)) {
@@ -50,12 +52,21 @@ export class Console {
 
   /** Responds to any request below `/console`. */
   async handle(request: HttpRequest): Promise<HttpResponse> {
-    const { security, hasTls } = this.#options;
+    const { security, hasTls, relay } = this.#options;
     checkOrigin(request);
     if (security !== undefined && !security.isNodeToken(request.headers.authorization ?? '')) {
       const redirect = requireEncryption(request, hasTls);
       if (redirect !== undefined) return redirect;
     }
+    // A load balancer may send a request to any broker, but only one keeps the session and its previews.
+    const isSignIn = request.method === 'POST' && request.path === `${apiPrefix}session`;
+    const home = security && !isSignIn && request.path.startsWith(apiPrefix) ? homeOf(request) : undefined;
+    const relayed = home === undefined || home === this.#view.brokerId ? undefined : await relay(home, request);
+    return relayed ?? this.handleLocally(request);
+  }
+
+  /** Responds to a request whose origin and encryption this broker or another one has checked. */
+  async handleLocally(request: HttpRequest): Promise<HttpResponse> {
     const isApi = request.path.startsWith(apiPrefix);
     const { route, params } = (isApi ? this.#api : this.#page).find(request.method, request.path);
     const response = await route.handle({ ...request, params });

@@ -6,21 +6,20 @@ import { describeFlow } from './applications/flow.ts';
 import { describeApplication, listApplications } from './applications/streams.ts';
 import { describeSubject, listSubjects } from './applications/subjects.ts';
 import type { BrokerView } from './broker-view.ts';
-import { Registry } from './formats/registry.ts';
+import type { Registry } from './formats/registry.ts';
 import { produce } from './records/produce.ts';
 import { RecordBrowser } from './records/record-browser.ts';
 import { serviceSettings } from './service-settings.ts';
 
 /**
- * Connect has no ACLs, and a connector runs with the permissions of its worker. A change therefore needs Alter on the
+ * A connector runs with the permissions of its worker. As in Connect's API, a change therefore needs Alter on the
  * cluster, with which users can already grant themselves every permission.
  */
 const toChangeConnectors = ['alter', 'cluster'] as const;
 const toSeeConnectors = ['describe-configs', 'cluster'] as const;
 
 /** The routes for messages and for the applications that process them. */
-export function dataRoutes(broker: BrokerView): ApiRoute[] {
-  const registry = new Registry(serviceSettings(broker, 'schema.registry'));
+export function dataRoutes(broker: BrokerView, registry: Registry): ApiRoute[] {
   const browser = new RecordBrowser(registry);
   const connectors = new Connectors(new ConnectClient(serviceSettings(broker, 'connect')), randomBytes(32));
   return [

@@ -32,11 +32,11 @@ export class Fields {
     return (this.value(name) ?? null) !== null;
   }
 
-  text(name: string): string {
+  text(name: string, lengthMax: number = textLengthMax): string {
     const value = this.value(name) ?? '';
     if (value === '') throw new HttpError(400, `${name} is missing`);
-    if (typeof value === 'string' && value.length <= textLengthMax) return value;
-    throw invalid(name, `a string of at most ${textLengthMax} characters`);
+    if (typeof value === 'string' && value.length <= lengthMax) return value;
+    throw invalid(name, `a string of at most ${lengthMax} characters`);
   }
 
   oneOf<Value extends string>(name: string, values: readonly Value[]): Value {

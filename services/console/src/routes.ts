@@ -1,5 +1,6 @@
 import { type ApiRoute, get } from './api-route.ts';
 import { type Nodes, operations, resourceTypes } from './api-types.ts';
+import { ServiceTopics } from './applications/service-topics.ts';
 import type { BrokerView } from './broker-view.ts';
 import { changeRoutes } from './change/change-routes.ts';
 import type { ClientPool } from './client-pool.ts';
@@ -13,6 +14,8 @@ import { settingsOf } from './cluster/settings.ts';
 import { topicDetail, topicNamed, topicPage } from './cluster/topics.ts';
 import { HangingTransactions, transactionPage } from './cluster/transactions.ts';
 import { dataRoutes } from './data-routes.ts';
+import { Registry } from './formats/registry.ts';
+import { serviceSettings } from './service-settings.ts';
 
 const describeCluster = ['describe', 'cluster'] as const;
 const describeTopic = ['describe', 'topic'] as const;
@@ -20,6 +23,8 @@ const describeGroup = ['describe', 'group'] as const;
 
 /** The table of all routes that need a user. */
 export function apiRoutes(broker: BrokerView, clients: ClientPool): ApiRoute[] {
+  const registry = new Registry(serviceSettings(broker, 'schema.registry'));
+  const serviceTopics = new ServiceTopics(broker);
   const sizes = new LogSizes();
   const hanging = new HangingTransactions(broker, clients);
   return [
@@ -45,9 +50,16 @@ export function apiRoutes(broker: BrokerView, clients: ClientPool): ApiRoute[] {
     get('quotas', ['describe-configs', 'cluster'], quotaList),
     get('topics', 'per-item', async (request) => {
       const { view, query } = request;
-      return topicPage(view, query, query.flag('sizes') ? await sizes.byTopic(request) : undefined);
+      return topicPage(
+        view,
+        query,
+        query.flag('sizes') ? await sizes.byTopic(request) : undefined,
+        await serviceTopics.internal(),
+      );
     }),
-    get('topics/:topic', describeTopic, ({ view, topic, query }) => topicDetail(view, topic, query)),
+    get('topics/:topic', describeTopic, async ({ view, topic, query }) =>
+      topicDetail(view, topic, query, await serviceTopics.internal()),
+    ),
     get('topics/:topic/extents', describeTopic, (request) => sizes.partitionsOf(request)),
     get('topics/:topic/history', describeTopic, ({ view, topic }) => topicHistory(view, topicNamed(view, topic).name)),
     get('topics/:topic/groups', describeTopic, groupsOfTopic),
@@ -60,7 +72,7 @@ export function apiRoutes(broker: BrokerView, clients: ClientPool): ApiRoute[] {
     get('group/history', describeGroup, groupHistory),
     get('transactions', 'per-item', transactionPage),
     get('transactions/hanging', describeCluster, (request) => hanging.list(request)),
-    ...changeRoutes(broker, hanging),
-    ...dataRoutes(broker),
+    ...changeRoutes(broker, hanging, registry, serviceTopics),
+    ...dataRoutes(broker, registry),
   ];
 }

@@ -1,5 +1,12 @@
 import { type Api, apis, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
-import { brokerMethods, groupMethods, RpcError, rebalancerMethods, transactionMethods } from '@naru/rpc';
+import {
+  brokerMethods,
+  groupMethods,
+  permissionMethods,
+  RpcError,
+  rebalancerMethods,
+  transactionMethods,
+} from '@naru/rpc';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Needs, Permission } from '../../../services/broker/src/requests/authorization/required-acls.ts';
 import { clientApis } from '../../../services/broker/src/requests/client-apis.ts';
@@ -12,7 +19,7 @@ import { kafkaSamples } from './kafka-samples.ts';
 import { names, type Sample } from './samples.ts';
 
 const methodOf = new Map(
-  [brokerMethods, groupMethods, rebalancerMethods, transactionMethods]
+  [brokerMethods, groupMethods, permissionMethods, rebalancerMethods, transactionMethods]
     .flatMap((methods) => Object.values(methods))
     .map((one) => [one.path, one]),
 );

@@ -49,6 +49,7 @@ export const grpcSamples: Samples = {
   AlterConfigs: ofEachType((resource) => ({ resources: [{ resource, set: {}, remove: [] }], validateOnly: true })),
   DescribeClientQuotas: [{ request: {} }],
   AlterClientQuotas: [{ request: { alterations: [{ entity: [{ type: 'user', name: 'x' }], operations: [] }] } }],
+  DescribePermissions: [{ request: {} }],
   DescribeAcls: [{ request: {} }],
   CreateAcls: [{ request: { acls: [acl] } }],
   DeleteAcls: [{ request: { filters: [{ principal: 'User:nobody' }] } }],

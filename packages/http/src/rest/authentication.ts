@@ -1,20 +1,24 @@
-import { createHash, timingSafeEqual } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { ConfigError, parseProperties } from '@naru/config';
 import type { Logger } from '@naru/observability';
+import { credentialsIn, isSecret } from '../credentials.ts';
 import { HttpError } from '../http-error.ts';
+import { type Brokers, ClusterUsers } from './cluster-users.ts';
 import type { RestValues } from './rest-settings.ts';
+import { type RestUser, unrestrictedUser } from './rest-user.ts';
 
-/** Checks the `Authorization` header against a file of users and a bearer token. */
+/** Checks the `Authorization` header against a file of users, a bearer token and the cluster's users. */
 export class Authentication {
   readonly #file: string | undefined;
   readonly #token: string | undefined;
   readonly #logger: Pick<Logger, 'error'>;
+  readonly #cluster: ClusterUsers | undefined;
   #users: ReadonlyMap<string, string> = new Map();
   #stamp = '';
 
   /** Throws `ConfigError` if the file of users cannot be read. */
-  constructor(values: RestValues, logger: Pick<Logger, 'error'>) {
+  constructor(values: RestValues, logger: Pick<Logger, 'error'>, brokers: Brokers | undefined) {
+    this.#cluster = values['rest.cluster.users.enable'] && brokers ? new ClusterUsers(brokers, logger) : undefined;
     this.#file = values['rest.users.file'];
     this.#token = values['rest.bearer.token']?.trim();
     this.#logger = logger;
@@ -28,22 +32,24 @@ export class Authentication {
   }
 
   get isRequired(): boolean {
-    return this.#file !== undefined || this.#token !== undefined;
+    return this.#file !== undefined || this.#token !== undefined || this.#cluster !== undefined;
   }
 
-  /** Returns the name of the caller. Fails with status 401. */
-  authenticate(authorization = ''): string {
-    if (!this.isRequired) return 'ANONYMOUS';
-    const [, scheme = '', value = ''] = /^(bearer|basic) +(\S+)$/i.exec(authorization) ?? [];
-    if (scheme.toLowerCase() === 'bearer' && matches(value, this.#token)) return 'rest.bearer.token';
-    if (scheme.toLowerCase() === 'basic') {
+  /** Fails with status 401, or with 503 if the brokers are needed and cannot be asked. */
+  async authenticate(authorization: string | undefined, host: string): Promise<RestUser> {
+    if (!this.isRequired) return unrestrictedUser('ANONYMOUS');
+    const credentials = credentialsIn(authorization);
+    if (credentials !== undefined && 'user' in credentials) {
       const problem = this.#refresh();
-      if (problem !== undefined) this.#logger.error({}, `${problem}; no user can authenticate`);
-      const [, user = '', password = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
-      if (matches(password, this.#users.get(user))) return user;
-    }
-    const challenge = [this.#file && 'Basic realm="REST API"', this.#token && 'Bearer'].filter(Boolean).join(', ');
-    const message = scheme === '' ? 'This request needs authentication' : 'The credentials are not valid';
+      if (problem !== undefined) this.#logger.error({}, `${problem}; none of its users can authenticate`);
+      if (isSecret(credentials.password, this.#users.get(credentials.user))) return unrestrictedUser(credentials.user);
+    } else if (credentials && isSecret(credentials.token, this.#token)) return unrestrictedUser('rest.bearer.token');
+    const user = credentials && (await this.#cluster?.authenticate({ credentials, host }));
+    if (user !== undefined) return user;
+    const challenge = [(this.#file ?? this.#cluster) && 'Basic realm="REST API"', this.#token && 'Bearer']
+      .filter(Boolean)
+      .join(', ');
+    const message = credentials === undefined ? 'This request needs authentication' : 'The credentials are not valid';
     throw new HttpError(401, message, { 'www-authenticate': challenge });
   }
 
@@ -63,10 +69,4 @@ export class Authentication {
       return this.#stamp === previous ? undefined : `cannot read the users in ${this.#file}: ${this.#stamp}`;
     }
   }
-}
-
-/** Takes the same time for any expected value. A missing or empty secret matches nothing. */
-function matches(given: string, expected: string | undefined): boolean {
-  const digestOf = (text: string): Buffer => createHash('sha256').update(text).digest();
-  return timingSafeEqual(digestOf(given), digestOf(expected ?? '')) && Boolean(expected);
 }

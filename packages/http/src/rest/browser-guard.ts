@@ -1,15 +1,15 @@
 import type { IncomingMessage } from 'node:http';
 import { HttpError } from '../http-error.ts';
-import { isLoopback, isOwnName } from '../own-name.ts';
+import { isOwnName, isOwnOrigin } from '../own-name.ts';
 import type { RestValues } from './rest-settings.ts';
 
 /**
- * Rejects DNS rebinding, in which a web page gives this server its own name. Programs on other machines may use any
- * name, because a server cannot know all names of its load balancers.
+ * Rejects DNS rebinding, in which a web page gives this server its own name. Other programs may use any name, because a
+ * server cannot know all names of its load balancers and sidecars.
  */
-export function checkHost({ headers, socket }: IncomingMessage, ownNames: readonly string[]): void {
+export function checkHost({ headers }: IncomingMessage, ownNames: readonly string[]): void {
   const isBrowser = headers.origin !== undefined || /^Mozilla\//.test(headers['user-agent'] ?? '');
-  if (!(isBrowser || isLoopback(socket.remoteAddress ?? '')) || isOwnName(headers.host, ownNames)) return;
+  if (!isBrowser || isOwnName(headers.host, ownNames)) return;
   const fix = "use its address, or add the name to 'rest.host.names'";
   throw new HttpError(421, `${headers.host ?? 'The request'} does not name this server: ${fix}`);
 }
@@ -19,8 +19,8 @@ export function checkHost({ headers, socket }: IncomingMessage, ownNames: readon
  * without a body to any server, and adds the credentials that it remembers. Returns the CORS headers of the response.
  */
 export function checkOrigin({ headers, method = '' }: IncomingMessage, values: RestValues): Record<string, string> {
-  const { origin, host } = headers;
-  if (origin === undefined || origin.replace(/^https?:\/\//, '') === host) return {};
+  const { origin } = headers;
+  if (origin === undefined || isOwnOrigin(headers)) return {};
   const origins = values['access.control.allow.origin'];
   if (!origins.includes('*') && !origins.includes(origin)) {
     throw new HttpError(403, `Pages of ${origin} may not call this API: add it to 'access.control.allow.origin'`);

@@ -62,7 +62,11 @@ it('serves only the origins and host names that it knows', async () => {
   const post = await start({ 'access.control.allow.origin': 'http://ui.test', 'rest.host.names': 'proxy.test' });
   expect(await post({ origin: 'http://ui.test', host: 'proxy.test' })).toBe('200 1');
   expect(await post({ origin: 'http://other.test' })).toMatch(/^403/);
-  expect(await post({ host: 'other.test' })).toMatch(/^421/);
+  expect(await post({ host: 'other.test', 'user-agent': 'Mozilla/5.0' })).toMatch(/^421/);
+  expect(await post({ host: 'other.test', origin: 'http://other.test' })).toMatch(/^421/);
+  // A sidecar connects from a loopback address, and a proxy may replace the host.
+  expect(await post({ host: 'naru-schema-registry.naru' })).toBe('200 1');
+  expect(await post({ origin: 'https://proxy.test', 'sec-fetch-site': 'same-origin' })).toBe('200 1');
 });
 
 it('rejects invalid bodies without quoting them', async () => {

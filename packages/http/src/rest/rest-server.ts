@@ -7,13 +7,16 @@ import { formatAddress, type Timer, type Timers, type TlsSettings } from '@naru/
 import type { RenewableTls } from '@naru/runtime/certificates';
 import { allowPartialTrustChain, contextOptions } from '@naru/runtime/node';
 import { HttpError, RestError } from '../http-error.ts';
-import { boundAddress, close, limits, listen, peerOf, readBody, readJson, send } from '../http-io.ts';
+import { boundAddress, close, limits, listen, requestOf, send } from '../http-io.ts';
 import { metricsRoute } from '../metrics-route.ts';
+import { hasMetricsToken } from '../metrics-token.ts';
 import { isLoopback } from '../own-name.ts';
-import { type HttpResponse, type Method, type Route, RouteTable } from '../route-table.ts';
+import { type HttpRequest, type HttpResponse, type Route, RouteTable } from '../route-table.ts';
 import { Authentication } from './authentication.ts';
 import { checkHost, checkOrigin } from './browser-guard.ts';
-import { type Listener, parseHttpsSettings, parseListeners, type RestValues } from './rest-settings.ts';
+import type { Brokers } from './cluster-users.ts';
+import { apiListeners, type Listener, parseHttpsSettings, parseListeners, type RestValues } from './rest-settings.ts';
+import { nobody } from './rest-user.ts';
 
 const connectionsMax = 4_096;
 
@@ -27,6 +30,8 @@ export interface RestServerOptions {
   readonly logger: Omit<Logger, 'child'>;
   /** Served at `/metrics` without authentication. */
   readonly metrics?: Metrics;
+  /** Asked for their users if `rest.cluster.users.enable` is set. */
+  readonly brokers?: Brokers;
   readonly timers: Timers;
   /** The content type of errors. The default is `application/json`. */
   readonly contentType?: string;
@@ -37,11 +42,12 @@ export interface RestServerOptions {
  * public. Errors have the body `{"error_code":404,"message":"…"}`.
  */
 export class RestServer {
-  /** The listeners with the ports that they have bound. */
+  /** The listeners of the API, with the ports that they have bound. */
   readonly listeners: Listener[] = [];
   readonly #options: RestServerOptions;
   readonly #authentication: Authentication;
   readonly #routes = new RouteTable();
+  readonly #probes = new RouteTable();
   readonly #servers: Server[] = [];
   readonly #ownNames: string[];
   #tls: RenewableTls | undefined;
@@ -49,7 +55,7 @@ export class RestServer {
 
   private constructor(options: RestServerOptions) {
     this.#options = options;
-    this.#authentication = new Authentication(options.values, options.logger);
+    this.#authentication = new Authentication(options.values, options.logger, options.brokers);
     this.#ownNames = [hostname(), ...options.values['rest.host.names']];
     if (options.metrics !== undefined) this.add([{ ...metricsRoute(options.metrics), isPublic: true }]);
   }
@@ -60,7 +66,8 @@ export class RestServer {
     const listeners = parseListeners(options.values.listeners, options.defaultPort);
     try {
       if (listeners.some(({ isEncrypted }) => isEncrypted)) await rest.#loadTls();
-      for (const listener of listeners) await rest.#open(listener);
+      const ofApi = apiListeners(listeners, options.values);
+      for (const listener of listeners) await rest.#open(listener, ofApi.includes(listener));
     } catch (error) {
       await rest.close();
       throw error;
@@ -75,6 +82,7 @@ export class RestServer {
 
   add(routes: readonly Route[]): void {
     this.#routes.add(routes);
+    this.#probes.add(routes.filter(({ isPublic }) => isPublic));
   }
 
   async close(): Promise<void> {
@@ -108,59 +116,71 @@ export class RestServer {
     renew();
   }
 
-  async #open(listener: Listener): Promise<void> {
-    const serve = (incoming: IncomingMessage, outgoing: ServerResponse): void => void this.#serve(incoming, outgoing);
+  async #open(listener: Listener, servesApi: boolean): Promise<void> {
+    const routes = servesApi ? this.#routes : this.#probes;
+    const serve = (incoming: IncomingMessage, outgoing: ServerResponse): void =>
+      void this.#serve(routes, incoming, outgoing);
     const tls = listener.isEncrypted ? this.tls : undefined;
     const server = tls === undefined ? createServer(limits, serve) : encryptedServer(tls).on('request', serve);
     server.maxConnections = connectionsMax;
     await listen(server, listener);
     const bound = { ...listener, ...boundAddress(server, listener) };
     this.#servers.push(server);
-    this.listeners.push(bound);
     this.#ownNames.push(listener.host);
+    if (!servesApi) return;
+    this.listeners.push(bound);
+    const { values, logger, metrics } = this.#options;
+    const isUnintended = this.#tls && !tls && metrics && values['rest.http.probes.only'] === undefined;
+    if (isUnintended) {
+      logger.warn(
+        { listener: formatAddress(bound) },
+        "this listener serves the API without TLS; if it is meant for probes, set 'rest.http.probes.only=true'",
+      );
+    }
     if (isLoopback(listener.host) || this.#authentication.isRequired || tls?.clientCertificate === 'required') return;
-    this.#options.logger.warn(
+    logger.warn(
       { listener: formatAddress(bound) },
       "other machines can use the REST API without authentication; set 'rest.users.file' or 'rest.bearer.token'",
     );
   }
 
-  async #serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+  async #serve(routes: RouteTable, incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
     let cors = {};
     let response: HttpResponse;
     try {
       // A page that uses DNS rebinding has no credentials for its own name.
       if (!this.#authentication.isRequired) checkHost(incoming, this.#ownNames);
       cors = checkOrigin(incoming, this.#options.values);
-      response = incoming.method === 'OPTIONS' ? { status: 204, body: '' } : await this.#respond(incoming, outgoing);
+      response =
+        incoming.method === 'OPTIONS' ? { status: 204, body: '' } : await this.#respond(routes, incoming, outgoing);
     } catch (error) {
       response = this.#errorResponse(error, incoming);
     }
     send(outgoing, { ...response, headers: { ...cors, ...response.headers } });
   }
 
-  async #respond(incoming: IncomingMessage, outgoing: ServerResponse): Promise<HttpResponse> {
+  async #respond(routes: RouteTable, incoming: IncomingMessage, outgoing: ServerResponse): Promise<HttpResponse> {
     const { values, logger } = this.#options;
-    // Java's servers ignore a slash at the end of the path, and many scripts send one.
-    const [, path = '', query] = /^(.[^?]*?)\/?(?:\?(.*))?$/s.exec(incoming.url ?? '') ?? [];
-    const method = (incoming.method === 'HEAD' ? 'GET' : incoming.method) as Method;
-    const { route, params } = this.#routes.find(method, path);
-    const { headers, socket } = incoming;
-    const user = route.isPublic ? undefined : this.#authentication.authenticate(headers.authorization);
-    const gone = new AbortController();
-    outgoing.once('close', () => gone.abort());
-    return route.handle({
+    const request = requestOf(incoming, outgoing, values['rest.request.max.bytes']);
+    const {
       method,
-      path,
-      params,
-      query: new URLSearchParams(query),
-      headers,
-      peer: peerOf(incoming),
-      signal: gone.signal,
-      json: () => readJson(incoming, values['rest.request.max.bytes']),
-      bytes: () => readBody(incoming, values['rest.request.max.bytes']),
-      audit: (details) => logger.info({ user, host: socket.remoteAddress, method, path, ...details }, 'REST request'),
-    });
+      headers: { authorization },
+      peer: { host },
+    } = request;
+    // Java's servers ignore a slash at the end of the path, and many scripts send one.
+    const path = request.path.replace(/(?<=.)\/$/, '');
+    const { route, params } = routes.find(method, path);
+    const user = route.isPublic ? nobody : await this.#authentication.authenticate(authorization, host);
+    const tokenFile = values['metrics.token.file'];
+    const mayReadNames = (): boolean => tokenFile === undefined || hasMetricsToken(tokenFile, authorization);
+    const audit: HttpRequest['audit'] = (details) =>
+      logger.info({ user: user.name, host, method, path, ...details }, 'REST request');
+    try {
+      return await route.handle({ ...request, path, params, user, mayReadNames, audit });
+    } catch (error) {
+      if (error instanceof HttpError && error.status === 403) audit({ denied: error.message });
+      throw error;
+    }
   }
 
   #errorResponse(error: unknown, { url }: IncomingMessage): HttpResponse {

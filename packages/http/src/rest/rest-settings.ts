@@ -1,4 +1,11 @@
-import { ConfigError, type ConfigValues, defineConfig, type Settings, sslSettings } from '@naru/config';
+import {
+  ConfigError,
+  type ConfigValues,
+  defineConfig,
+  metricsTokenSettings,
+  type Settings,
+  sslSettings,
+} from '@naru/config';
 import type { Address } from '@naru/runtime';
 import type { SslValues } from '@naru/runtime/certificates';
 
@@ -10,7 +17,7 @@ export const restSettings = {
   },
   'rest.users.file': {
     type: 'string',
-    doc: 'A properties file with a line USER=PASSWORD for each user of HTTP Basic authentication. Changes apply at once.',
+    doc: 'A properties file with a line USER=PASSWORD for each user of HTTP Basic authentication. These users have all permissions. Changes apply at once.',
   },
   'rest.bearer.token': {
     type: 'string',
@@ -20,7 +27,7 @@ export const restSettings = {
   'rest.host.names': {
     type: 'list',
     default: [],
-    doc: 'Further DNS names by which clients address this server, such as the name of a proxy.',
+    doc: 'Further DNS names by which browsers address this server, such as the name of a proxy.',
   },
   'rest.request.max.bytes': {
     type: 'int',
@@ -40,7 +47,29 @@ export const restSettings = {
   },
 } as const satisfies Settings;
 
-export type RestValues = ConfigValues<typeof restSettings>;
+/** The further settings of a `RestServer` that has probes, metrics and a connection to the brokers. */
+export const clusterRestSettings = {
+  'rest.cluster.users.enable': {
+    type: 'boolean',
+    default: false,
+    doc: "Whether the API accepts the cluster's users, with the permissions that follow from their ACLs. This server's own user needs Describe on the cluster.",
+  },
+  'rest.http.probes.only': {
+    type: 'boolean',
+    doc: 'Whether an http listener beside an https listener serves only probes and metrics. The default is the value of rest.cluster.users.enable.',
+  },
+  ...metricsTokenSettings,
+} as const satisfies Settings;
+
+export type RestValues = ConfigValues<typeof restSettings> & Partial<ConfigValues<typeof clusterRestSettings>>;
+
+/** Returns the listeners that serve more than probes and metrics. */
+export function apiListeners(listeners: readonly Listener[], values: RestValues): readonly Listener[] {
+  const encrypted = listeners.filter(({ isEncrypted }) => isEncrypted);
+  return encrypted.length > 0 && (values['rest.http.probes.only'] ?? values['rest.cluster.users.enable'])
+    ? encrypted
+    : listeners;
+}
 
 export interface Listener extends Address {
   readonly isEncrypted: boolean;

@@ -1,5 +1,5 @@
-import type { Console } from '@naru/console';
-import { HttpError, jsonResponse, type Route } from '@naru/http';
+import type { BrokerView, Console } from '@naru/console';
+import { HttpError, type HttpServer, jsonResponse, type Route, TrustedProxies } from '@naru/http';
 import type { Runtime } from '@naru/runtime';
 import type { Broker } from '../broker.ts';
 import { isSecured } from '../config/authorization-config.ts';
@@ -7,12 +7,13 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { HistoryCollector } from '../observability/history/history-collector.ts';
 import { Timeline } from '../observability/timeline/timeline.ts';
 import { consoleModeOf } from './console-mode.ts';
+import { ConsolePeers, serveRelayed } from './console-peers.ts';
 import { consoleSecurityOf } from './console-security.ts';
 import { viewOf } from './console-view.ts';
 
 /**
  * Adds the timeline and the console to the HTTP port of a running broker. The console's code is loaded by its first
- * request. Returns undefined if the console is disabled.
+ * request. Returns undefined if there is no such port.
  */
 export function addConsole(runtime: Runtime, config: BrokerConfig, broker: Broker): Pick<Console, 'close'> | undefined {
   const { http, publisher, consoleParts: parts } = broker;
@@ -20,13 +21,16 @@ export function addConsole(runtime: Runtime, config: BrokerConfig, broker: Broke
   const { clock, timers } = runtime;
   const timeline = new Timeline(broker.id, publisher.image, () => clock.wallMs());
   publisher.subscribe(timeline.observe);
-  const view = viewOf(config, broker, timeline);
-  http.add([{ method: 'GET', path: '/v1/timeline', isPrivate: true, handle: () => jsonResponse(view.timeline()) }]);
+  const interBrokerListener = config.listening.interBroker;
+  const peers = new ConsolePeers(broker, interBrokerListener);
+  const view = viewOf(config, broker, timeline, peers);
   const mode = consoleModeOf(config);
+  if (mode.kind !== 'authenticated')
+    http.add([timelineRoute(http, view, mode.kind === 'disabled' && isSecured(config))]);
   if (mode.kind === 'disabled') {
     const handle = () => Promise.reject(new HttpError(404, `the console is disabled: ${mode.reason}`));
     http.add(consoleRoutes({ isPublic: true, handle }));
-    return undefined;
+    return peers;
   }
   const listener = mode.kind === 'authenticated' ? mode.listener : undefined;
   const tls = listener === undefined ? undefined : (parts.tls.get(listener) ?? [...parts.tls.values()][0]);
@@ -34,7 +38,6 @@ export function addConsole(runtime: Runtime, config: BrokerConfig, broker: Broke
   if (listener === undefined && isSecured(config)) {
     parts.logger.warn({}, 'the console has no authentication: all clients of metrics.port can read all records');
   }
-  const interBrokerListener = config.listening.interBroker;
   const collector = new HistoryCollector({
     ...parts,
     clock,
@@ -48,22 +51,42 @@ export function addConsole(runtime: Runtime, config: BrokerConfig, broker: Broke
   const load = async (): Promise<Console> => {
     const { Console } = await import('@naru/console');
     const security = listener === undefined ? undefined : consoleSecurityOf(config, broker, listener);
-    return new Console(view, { security, hasTls: tls !== undefined });
+    return new Console(view, { security, hasTls: tls !== undefined, relay: (id, request) => peers.relay(id, request) });
   };
-  const handle: Route['handle'] = async (request) => {
+  const current = async (): Promise<Console> => {
     if (isClosed) throw new HttpError(503, 'this broker is stopping: use the console of another broker');
     loaded ??= load();
-    return (await loaded).handle(request);
+    return loaded;
   };
+  const proxies = new TrustedProxies(config['console.trusted.proxies'] ?? []);
+  const handle: Route['handle'] = async (request) =>
+    (await current()).handle({ ...request, peer: proxies.clientOf(request) });
+  if (listener !== undefined) {
+    parts.relay.serve = (message) => serveRelayed(message, async (request) => (await current()).handleLocally(request));
+    http.add([timelineRoute(http, view, true, handle)]);
+  }
   // A page that uses DNS rebinding has no session for its own name, so only an open console restricts the names.
   http.add(consoleRoutes(listener === undefined ? { isPrivate: true, handle } : { isPublic: true, handle }));
   return {
     close: async () => {
       isClosed = true;
-      await collector.close();
+      await Promise.all([collector.close(), peers.close()]);
       await (await loaded?.catch(() => undefined))?.close();
     },
   };
+}
+
+/** A user receives the timeline from the console, which hides the topics that the user may not describe. */
+function timelineRoute(http: HttpServer, view: BrokerView, isProtected: boolean, asUser?: Route['handle']): Route {
+  const handle: Route['handle'] = async (request) => {
+    const { authorization } = request.headers;
+    if (isProtected ? http.hasMetricsToken(authorization) : request.mayReadNames())
+      return jsonResponse(await view.timeline());
+    if (asUser && authorization !== undefined) return asUser({ ...request, path: '/console/api/timeline' });
+    const fix = "send the credentials of a user of the console, admin.token, or the token of 'metrics.token.file'";
+    throw new HttpError(401, `the timeline needs authentication: ${fix}`, { 'www-authenticate': 'Bearer' });
+  };
+  return { method: 'GET', path: '/v1/timeline', isPrivate: !isProtected, handle };
 }
 
 function consoleRoutes(route: Omit<Route, 'method' | 'path'>): Route[] {

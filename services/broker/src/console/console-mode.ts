@@ -1,5 +1,5 @@
 import { ConfigError } from '@naru/config';
-import { isLoopback } from '@naru/http';
+import { isLoopback, proxyProblem } from '@naru/http';
 import { isSecured } from '../config/authorization-config.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 
@@ -15,6 +15,8 @@ export type ConsoleMode =
  * the security of the listeners. Throws `ConfigError`.
  */
 export function consoleModeOf(config: BrokerConfig): ConsoleMode {
+  const problem = proxyProblem(config['console.trusted.proxies'] ?? []);
+  if (problem !== undefined) throw new ConfigError('console.trusted.proxies', `'console.trusted.proxies': ${problem}`);
   const isEnabled = config['console.enable'];
   if (isEnabled === false) return { kind: 'disabled', reason: 'console.enable is false' };
   const listener = config['console.authentication.enable'] ? listenerOf(config) : undefined;
@@ -26,21 +28,23 @@ export function consoleModeOf(config: BrokerConfig): ConsoleMode {
   return { kind: 'disabled', reason: `${risk}, and users cannot sign in. ${fix}` };
 }
 
-function listenerOf({
+function listenerOf(config: BrokerConfig): string | undefined {
+  const { 'console.listener.name': given, logins } = config;
+  const name = signInListenerOf(config);
+  if (name === undefined || logins.has(name)) return name;
+  const fix = logins.size === 0 ? 'this broker has none' : `use ${[...logins.keys()].join(' or ')}`;
+  throw new ConfigError('console.listener.name', `'console.listener.name' is '${given}', not a SASL listener: ${fix}`);
+}
+
+/** The listener whose users sign in to the console, Connect and the schema registry. */
+export function signInListenerOf({
   'console.listener.name': given,
   'console.enable': isEnabled,
   logins,
   listenerTls,
 }: BrokerConfig): string | undefined {
+  if (given) return given.toUpperCase();
   const names = [...logins.keys()];
-  if (given) {
-    if (logins.has(given.toUpperCase())) return given.toUpperCase();
-    const fix = names.length === 0 ? 'this broker has none' : `use ${names.join(' or ')}`;
-    throw new ConfigError(
-      'console.listener.name',
-      `'console.listener.name' is '${given}', not a SASL listener: ${fix}`,
-    );
-  }
   // By default, a password alone must not grant the access for which a listener also requires a certificate.
   const usable = names.filter((name) => listenerTls.get(name)?.['ssl.client.auth'] !== 'required');
   return usable.find((name) => listenerTls.has(name)) ?? usable[0] ?? (isEnabled ? names[0] : undefined);

@@ -1,5 +1,6 @@
 import type { BrokerCondition, BrokerView } from '@naru/console';
 import { coordinatorStatus } from '@naru/coordinator-client';
+import { isScramMechanism } from '@naru/kafka-protocol';
 import { formatAddress } from '@naru/runtime';
 import type { Broker } from '../broker.ts';
 import { type BrokerConfig, brokerConfigDefinition } from '../config/broker-config.ts';
@@ -9,6 +10,7 @@ import { defaultBrokerConfig } from '../metadata/metadata-image.ts';
 import { decodeInternalRecord } from '../observability/internal-records.ts';
 import type { Timeline } from '../observability/timeline/timeline.ts';
 import { consoleModeOf } from './console-mode.ts';
+import type { ConsolePeers } from './console-peers.ts';
 
 const coordinatorTimeoutMs = 1_000;
 
@@ -20,7 +22,7 @@ const defaults: ReadonlyMap<string, string> = new Map(
 );
 
 /** The state of the broker that its console shows. */
-export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline): BrokerView {
+export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline, peers: ConsolePeers): BrokerView {
   const id = String(broker.id);
   // Brokers can always reach this listener, whereas a client listener may be advertised to another network.
   const address = addressOf(broker, config.listening.interBroker) ?? (broker.endpoints[0] as Endpoint).address;
@@ -40,9 +42,15 @@ export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline)
     hasAuthorizer: config.access !== undefined,
     settings: Object.fromEntries(Object.entries(config).filter(([name]) => name.startsWith('console.'))),
     history: broker.consoleParts.history,
-    timeline: (isVisible) => {
+    scramMechanisms: [...config.logins.values()].flatMap(({ mechanisms }) => mechanisms.filter(isScramMechanism)),
+    recordChange: (principal, note) =>
+      broker.consoleParts.changes.add({ principal, action: '', topic: '', group: '', ...note }),
+    timeline: async (isVisible = () => true) => {
+      const changes = [...(await peers.changes()), ...broker.consoleParts.changes.recent].filter(
+        ({ topic, group }) => (topic === '' || isVisible(topic)) && (group === '' || isVisible(group, 'group')),
+      );
       const nowMs = broker.internalRuntime.clock.wallMs();
-      return { sinceMs: timeline.sinceMs, nowMs, stories: timeline.entries(nowMs, isVisible) };
+      return { sinceMs: timeline.sinceMs, nowMs, stories: timeline.entries(nowMs, isVisible, changes) };
     },
     minInsyncReplicas: (topic) => {
       const name = 'min.insync.replicas';

@@ -1,4 +1,4 @@
-import { type HttpResponse, jsonResponse, type Route } from '@naru/http';
+import { type HttpResponse, jsonResponse, type Route, withheld } from '@naru/http';
 import type { Condition } from '@naru/observability';
 import type { ClusterMembership } from '../metadata/membership.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
@@ -21,8 +21,11 @@ export function restartRoute(broker: RestartedBroker): Route {
   return {
     method: 'GET',
     path: '/v1/can-restart',
-    handle: async () => {
-      const answer = await restartAnswer(broker);
+    handle: async ({ mayReadNames }) => {
+      const verdict = await restartAnswer(broker);
+      const answer = mayReadNames()
+        ? verdict
+        : { ...verdict, reasons: hidden(verdict.reasons), warnings: hidden(verdict.warnings) };
       const { brokerId } = broker;
       const isController = broker.cluster().publisher?.image.controllerId === brokerId;
       return jsonResponse({ brokerId, isController, ...answer }, answer.canRestart ? 200 : 503);
@@ -46,31 +49,38 @@ async function restartAnswer(broker: RestartedBroker): Promise<RestartVerdict> {
   return checkRestart({ image: { ...image, brokers }, brokerId, minIsrOf });
 }
 
+function hidden(lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : [withheld];
+}
+
 function no(reason: string): RestartVerdict {
   return { canRestart: false, reasons: [reason], warnings: [] };
 }
 
 export function maintenanceRoutes(mode: MaintenanceMode): Route[] {
   const path = '/v1/maintenance';
-  const answer = (status = 200): HttpResponse => {
+  const answer = (hasNames: boolean, status = 200): HttpResponse => {
     const { isOn, leaderships } = mode;
     const remaining = isOn ? linesOf(leaderships) : [];
-    return jsonResponse({ maintenance: isOn, leaders: leaderships.length, remaining }, status);
+    return jsonResponse(
+      { maintenance: isOn, leaders: leaderships.length, remaining: hasNames ? remaining : hidden(remaining) },
+      status,
+    );
   };
-  const begin: Route['handle'] = async ({ audit }) => {
+  const begin: Route['handle'] = async ({ audit, mayReadNames }) => {
     // Maintenance mode is active from this point, regardless of how long the leaders take to move.
     audit();
     await mode.begin();
     // A partition without another replica can never move.
-    return answer(mode.leaderships.every(({ kind }) => kind === 'alone') ? 200 : 503);
+    return answer(mayReadNames(), mode.leaderships.every(({ kind }) => kind === 'alone') ? 200 : 503);
   };
-  const end: Route['handle'] = async ({ audit }) => {
+  const end: Route['handle'] = async ({ audit, mayReadNames }) => {
     audit();
     await mode.end();
-    return answer();
+    return answer(mayReadNames());
   };
   return [
-    { method: 'GET', path, handle: () => answer() },
+    { method: 'GET', path, handle: ({ mayReadNames }) => answer(mayReadNames()) },
     { method: 'PUT', path, isPrivate: true, isLocal: true, handle: begin },
     { method: 'DELETE', path, isPrivate: true, isLocal: true, handle: end },
   ];

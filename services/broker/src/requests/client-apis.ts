@@ -8,6 +8,7 @@ import { deleteRecordsApi } from './admin/delete-records.ts';
 import { deleteTopicsApi } from './admin/delete-topics.ts';
 import { describeConfigsApi } from './admin/describe-configs.ts';
 import { describeLogDirsApi } from './admin/describe-log-dirs.ts';
+import { describePermissionsApi } from './admin/describe-permissions.ts';
 import { describeProducersApi } from './admin/describe-producers.ts';
 import { electLeadersApi } from './admin/elect-leaders.ts';
 import { readReplicaApi } from './admin/read-replica.ts';
@@ -65,6 +66,7 @@ export const clientApis = [
   describeConfigsApi,
   describeGroupsApi,
   describeLogDirsApi,
+  describePermissionsApi,
   describeProducersApi,
   describeRebalanceApi,
   describeTransactionsApi,

@@ -3,6 +3,7 @@ import type { ProducerIds } from '../metadata/producer-ids.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { ClientQuotas } from '../security/quotas/client-quotas.ts';
+import type { SignIn } from '../security/sasl/credential-check.ts';
 import type {
   AclDependencies,
   AdminDependencies,
@@ -20,6 +21,8 @@ import type { TransactionDependencies } from './transactions/transaction-depende
 export interface RequestDependencies {
   readonly authorizer: Authorizer;
   readonly audit: AuditLog | undefined;
+  /** Undefined if users cannot sign in. */
+  readonly signIn: SignIn | undefined;
   readonly quotas: ClientQuotas;
   readonly scheduler: RequestScheduler;
   readonly produce: ProduceHandler;

@@ -1,6 +1,10 @@
+import { sleep } from '@naru/runtime';
 import type { ListenerSasl, SaslMechanism } from '../config/sasl-config.ts';
+import { signInListenerOf } from '../console/console-mode.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
+import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
+import { credentialCheck, type SignIn } from '../security/sasl/credential-check.ts';
 import type { Mechanism } from '../security/sasl/exchange.ts';
 import { OauthExchange } from '../security/sasl/oauth-exchange.ts';
 import { checkListedPasswords, checkScramPasswords } from '../security/sasl/passwords.ts';
@@ -33,4 +37,23 @@ export async function authenticationRules(context: BrokerContext): Promise<Reado
     return { ...limits, mechanisms: new Map(named) };
   };
   return new Map(Array.from(config.logins, ([listener, login]) => [listener, rulesOf(listener, login)]));
+}
+
+/** A rejection is audited and delayed as on a listener. Returns undefined if the broker has no suitable listener. */
+export function signInOf(
+  { runtime, config, audit }: BrokerContext,
+  publisher: MetadataPublisher,
+  logins: ReadonlyMap<string, AuthenticationRules>,
+): SignIn | undefined {
+  const rules = logins.get(signInListenerOf(config) ?? '');
+  if (rules === undefined) return undefined;
+  const check = credentialCheck(publisher, rules);
+  return async (credentials, host, service) => {
+    const result = await check(credentials);
+    if (typeof result !== 'string') return result.principal;
+    const reason = `authentication through ${service.principal} at ${service.host} failed: ${result}`;
+    audit?.connectionRefused({ host, listener: 'REST', reason });
+    await sleep(runtime.timers, rules.refusalDelayMs);
+    return undefined;
+  };
 }

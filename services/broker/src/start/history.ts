@@ -1,7 +1,8 @@
-import { activityMethods } from '@naru/rpc';
+import { type access, activityMethods, consoleMethods, RpcError } from '@naru/rpc';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import { ActivitySampler } from '../observability/history/activity-sampler.ts';
 import { ClusterHistory } from '../observability/history/cluster-history.ts';
+import { UserChanges } from '../observability/timeline/user-changes.ts';
 import { interBrokerEntry } from '../requests/authorization/inter-broker-acl.ts';
 import type { UnaryEntry } from '../requests/unary-entry.ts';
 import type { Authorizer } from '../security/authorizer.ts';
@@ -15,23 +16,36 @@ export interface Activity {
   readonly sampler: ActivitySampler;
   /** Empty unless this broker serves the console. */
   readonly history: ClusterHistory;
+  readonly changes: UserChanges;
+  /** The console sets `serve` if it has sessions. */
+  readonly relay: { serve?: (request: access.RelayHttpRequest) => Promise<access.RelayHttpResponse> };
 }
 
 /** Every broker provides samples, because the console of another broker may need them. */
 export function prepareActivity(
-  { runtime: { clock }, config, requests, health: { conditions } }: BrokerContext,
+  { runtime: { clock }, config, audit, requests, health: { conditions } }: BrokerContext,
   { publisher }: Cluster,
   { replicas }: Replication,
   groups: GroupCoordinator,
 ): Activity {
   const intervalMs = config['console.history.interval.ms'];
   const sampler = new ActivitySampler({ clock, intervalMs, publisher, replicas, groups, requests, conditions });
-  return { sampler, history: new ClusterHistory(intervalMs) };
+  const changes = new UserChanges(() => clock.wallMs());
+  if (audit !== undefined) audit.onChange = changes.audited;
+  return { sampler, history: new ClusterHistory(intervalMs), changes, relay: {} };
 }
 
-export function activityTable({ sampler, history }: Activity, authorizer: Authorizer): readonly UnaryEntry[] {
+export function activityTable(
+  { sampler, history, changes, relay }: Activity,
+  authorizer: Authorizer,
+): readonly UnaryEntry[] {
   return [
     interBrokerEntry(authorizer, activityMethods.sampleActivity, requestCost, (request) => sampler.sample(request)),
     interBrokerEntry(authorizer, activityMethods.readHistory, requestCost, () => history.export()),
+    interBrokerEntry(authorizer, consoleMethods.listChanges, requestCost, () => ({ changes: [...changes.recent] })),
+    interBrokerEntry(authorizer, consoleMethods.relayHttp, requestCost, (request) => {
+      if (relay.serve === undefined) throw new RpcError('unavailable', 'this broker keeps no sessions');
+      return relay.serve(request);
+    }),
   ];
 }

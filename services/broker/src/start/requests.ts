@@ -33,6 +33,8 @@ import type { BrokerGate } from '../security/broker-gate.ts';
 import type { ClientSession } from '../security/caller.ts';
 import { ClientQuotas } from '../security/quotas/client-quotas.ts';
 import { ConnectionRates } from '../security/quotas/connection-rates.ts';
+import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
+import { signInOf } from './authentication.ts';
 import { aclsOf, authorizerOf } from './authorizer.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
@@ -51,6 +53,7 @@ export interface ServingParts {
   readonly producerIds: ProducerIds;
   readonly rpc: Rpc;
   readonly gate: BrokerGate;
+  readonly logins: ReadonlyMap<string, AuthenticationRules>;
   readonly activity: Activity;
   readonly logThreshold: LogThreshold | undefined;
 }
@@ -75,6 +78,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
     authorizer,
     audit: context.audit,
     scheduler,
+    signIn: signInOf(context, publisher, serving.logins),
     acls: aclsOf(context, cluster, serving.rpc, serving.replication.peers),
     quotas: new ClientQuotas({
       quotas: () => publisher.image.clientQuotas,

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../command.ts';
 import { askControl, successOf } from './control.ts';
 import { httpAddress, type NodeLayout, nodesOf } from './layout.ts';
+import { metricsHeaders } from './security-files.ts';
 
 const pollMs = 500;
 /** The time limit for a node to become safe to restart, and then to become ready again. */
@@ -15,6 +16,9 @@ interface RestartCheck {
   readonly isLeader?: boolean;
   readonly isController?: boolean;
 }
+
+/** Queries the HTTP port of a node. */
+type Get = (node: NodeLayout, path: string) => Promise<Response | undefined>;
 
 const noResponse: RestartCheck = { canRestart: false, reasons: ['it does not respond on its HTTP port'] };
 
@@ -31,15 +35,20 @@ export async function restartRolling(dataDirectory: string): Promise<number> {
       `${down.join(', ')} must be running first; start the stopped nodes with: naru cluster restart all`,
     );
   }
-  const address = (node: NodeLayout): string => httpAddress(node, layout);
+  const headers = metricsHeaders(dataDirectory);
+  const get: Get = (node, path) =>
+    fetch(`http://${httpAddress(node, layout)}${path}`, {
+      headers,
+      signal: AbortSignal.timeout(responseTimeoutMs),
+    }).catch(() => undefined);
   for (const kind of ['coordinator', 'broker'] as const) {
     const left = nodesOf(layout).filter((node) => node.kind === kind);
     while (left.length > 0) {
-      const next = await followerAmong(left, address);
+      const next = await followerAmong(left, get);
       left.splice(left.indexOf(next), 1);
-      await waitUntilAllowed(next, address(next));
+      await waitUntilAllowed(next, get);
       successOf(await askControl(dataDirectory, { command: 'restart', node: next.name }), dataDirectory);
-      await waitUntilReady(next, address(next));
+      await waitUntilReady(next, get);
       process.stdout.write(`${next.name} has restarted\n`);
     }
   }
@@ -47,19 +56,20 @@ export async function restartRolling(dataDirectory: string): Promise<number> {
 }
 
 /** The first node that is neither leader nor controller, so that these roles move only once. */
-async function followerAmong(left: readonly NodeLayout[], address: (node: NodeLayout) => string): Promise<NodeLayout> {
+async function followerAmong(left: readonly NodeLayout[], get: Get): Promise<NodeLayout> {
   for (const node of left.slice(0, -1)) {
-    const { isLeader, isController } = await restartAnswer(address(node));
+    const { isLeader, isController } = await restartAnswer(node, get);
     if (!isLeader && !isController) return node;
   }
   return left.at(-1) as NodeLayout;
 }
 
-async function waitUntilAllowed({ name }: NodeLayout, address: string): Promise<void> {
+async function waitUntilAllowed(node: NodeLayout, get: Get): Promise<void> {
+  const { name } = node;
   const endMs = performance.now() + waitMsMax;
   let shown = '';
   for (;;) {
-    const { canRestart, reasons } = await restartAnswer(address);
+    const { canRestart, reasons } = await restartAnswer(node, get);
     if (canRestart) return;
     const reason = reasons.join('; ');
     if (performance.now() > endMs) throw new CommandError(`${name} was not restarted: ${reason}`);
@@ -69,10 +79,11 @@ async function waitUntilAllowed({ name }: NodeLayout, address: string): Promise<
   }
 }
 
-async function waitUntilReady({ name }: NodeLayout, address: string): Promise<void> {
+async function waitUntilReady(node: NodeLayout, get: Get): Promise<void> {
+  const { name } = node;
   const endMs = performance.now() + waitMsMax;
   for (;;) {
-    const response = await get(`http://${address}/readyz`);
+    const response = await get(node, '/readyz');
     if (response?.ok) return;
     if (performance.now() > endMs) {
       const reason =
@@ -83,11 +94,7 @@ async function waitUntilReady({ name }: NodeLayout, address: string): Promise<vo
   }
 }
 
-async function restartAnswer(address: string): Promise<RestartCheck> {
-  const response = await get(`http://${address}/v1/can-restart`);
+async function restartAnswer(node: NodeLayout, get: Get): Promise<RestartCheck> {
+  const response = await get(node, '/v1/can-restart');
   return response === undefined ? noResponse : ((await response.json()) as RestartCheck);
-}
-
-function get(url: string): Promise<Response | undefined> {
-  return fetch(url, { signal: AbortSignal.timeout(responseTimeoutMs) }).catch(() => undefined);
 }

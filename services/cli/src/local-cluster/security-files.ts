@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
@@ -51,6 +52,19 @@ export function writePrivately(file: string, content: string): void {
   renameSync(temporary, file);
 }
 
+/** Returns the path of a random token, which is created if it is missing. */
+export function tokenFile(dataDirectory: string, name: string): string {
+  const file = join(securityDirectory(dataDirectory), `${name}.token`);
+  if (!existsSync(file)) writePrivately(file, randomBytes(24).toString('hex'));
+  return file;
+}
+
+/** The headers with which the metrics and probes of a secure cluster name its topics. */
+export function metricsHeaders(dataDirectory: string): Record<string, string> {
+  if (!isSecured(dataDirectory)) return {};
+  return { authorization: `Bearer ${readFileSync(tokenFile(dataDirectory, 'metrics'), 'utf8').trim()}` };
+}
+
 /** The properties that make a node part of a secure cluster. */
 export function securityProperties(
   dataDirectory: string,
@@ -68,6 +82,7 @@ export function securityProperties(
     'listener.name.internal.ssl.client.auth': 'required',
     'sasl.enabled.mechanisms': firstUserMechanism,
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'metrics.token.file': tokenFile(dataDirectory, 'metrics'),
     'super.users': `User:${firstUser}`,
   };
 }

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { formatProperties, parseProperties } from '@naru/config';
@@ -9,7 +8,7 @@ import {
   firstUser,
   keystoreFile,
   passwordFile,
-  securityDirectory,
+  tokenFile,
   writePrivately,
 } from './security-files.ts';
 
@@ -44,9 +43,7 @@ export function serviceLine(dataDirectory: string, name: ServiceName, layout: Cl
 
 /** The token with which the brokers' console authenticates to a service. */
 function tokenOf(dataDirectory: string, name: ServiceName): string {
-  const file = join(securityDirectory(dataDirectory), `${name}.token`);
-  if (!existsSync(file)) writePrivately(file, randomBytes(24).toString('hex'));
-  return readFileSync(file, 'utf8').trim();
+  return readFileSync(tokenFile(dataDirectory, name), 'utf8').trim();
 }
 
 /** Points a broker's console at the services that run, and removes the settings for services of an earlier start. */
@@ -94,6 +91,8 @@ export function writeServiceProperties(dataDirectory: string, name: ServiceName,
     const users = join(root, name, 'users.properties');
     const password = readFileSync(passwordFile(root), 'utf8').trim();
     writePrivately(users, formatProperties({ ...read(users), [firstUser]: password }));
+    settings['rest.cluster.users.enable'] ??= 'true';
+    settings['metrics.token.file'] = tokenFile(root, 'metrics');
     settings['rest.users.file'] = users;
     settings['rest.bearer.token'] = tokenOf(root, name);
     settings['listeners.https.ssl.keystore.location'] = keystoreFile(root, name);

@@ -99,3 +99,20 @@ export interface DeletedAcls {
   readonly error: KafkaError | undefined;
   readonly acls: readonly AclBinding[];
 }
+
+/** The argument of `describePermissions`. */
+export interface PermissionQuery {
+  /** A password of SCRAM or PLAIN, or a token of OAUTHBEARER. */
+  readonly credentials: { readonly user: string; readonly password: string } | { readonly token: string };
+  /** The IP address of the user, to which the hosts of ACLs apply. */
+  readonly host: string;
+  /** The topics need not exist. */
+  readonly topics: readonly string[];
+}
+
+/** The operations that a user may perform on the cluster and on each topic of the query. */
+export interface UserPermissions {
+  readonly principal: string;
+  readonly cluster: readonly AclOperation[];
+  readonly topics: Map<string, readonly AclOperation[]>;
+}

@@ -7,6 +7,7 @@ import { FeatureAdmin } from './feature-admin.ts';
 import { GroupAdmin } from './group-admin.ts';
 import { type BasicCalls, KafkaJsAdmin } from './kafkajs-admin.ts';
 import { LogAdmin } from './log-admin.ts';
+import { PermissionAdmin } from './permission-admin.ts';
 import { PlacementAdmin } from './placement-admin.ts';
 import { QuotaAdmin } from './quota-admin.ts';
 import { TopicAdmin } from './topic-admin.ts';
@@ -24,6 +25,7 @@ function createParts(admin: BasicCalls, cluster: Cluster) {
     groupAdmin: new GroupAdmin(cluster),
     placementAdmin: new PlacementAdmin(cluster),
     logAdmin: new LogAdmin(cluster),
+    permissionAdmin: new PermissionAdmin(cluster),
     aclAdmin: new AclAdmin(cluster),
     userAdmin: new UserAdmin(cluster),
     quotaAdmin: new QuotaAdmin(cluster),

@@ -1,8 +1,7 @@
 import { hostname } from 'node:os';
 import { Client, RetriableError } from '@naru/client';
-import { jsonResponse, type Listener, RestServer } from '@naru/http';
+import { type Listener, RestServer } from '@naru/http';
 import type { Logger } from '@naru/observability';
-import { commit, version } from '@naru/observability/version';
 import { type Address, formatAddress, type Runtime, sleep } from '@naru/runtime';
 import type { NodeEdges, RunningNode } from '@naru/service-process';
 import { distributedBacking } from '../herder/distributed.ts';
@@ -11,11 +10,12 @@ import type { HerderBasics } from '../herder/parts.ts';
 import { standaloneBacking } from '../herder/standalone.ts';
 import { Changes, unlessAborted } from '../herder/waiting.ts';
 import { connectorEndpoints } from '../rest/connector-endpoints.ts';
-import { type Endpoint, routeOf, type Started } from '../rest/dispatch.ts';
+import { routeOf, type Started } from '../rest/dispatch.ts';
 import { Loggers } from '../rest/loggers.ts';
 import { health, registerHerderMetrics } from '../rest/monitoring.ts';
 import { pluginEndpoints } from '../rest/plugin-endpoints.ts';
 import { Views } from '../rest/views.ts';
+import { workerEndpoints } from '../rest/worker-endpoints.ts';
 import { ConfigState } from '../storage/config-state.ts';
 import { StatusState } from '../storage/status-state.ts';
 import { createWorker } from '../worker/create-worker.ts';
@@ -25,12 +25,6 @@ import { defaultPort, type WorkerConfig, type WorkerSettings } from './worker-co
 
 const leaveTimeoutMs = 3_000;
 const retryMs = 1_000;
-
-const root: Endpoint = {
-  method: 'GET',
-  path: '/',
-  handle: ({ clusterId }) => jsonResponse({ version, commit: commit ?? 'unknown', kafka_cluster_id: clusterId }),
-};
 
 /** Resolves when the worker has joined its group. The REST API listens earlier, and reports the start at `/health`. */
 export async function startWorker(
@@ -45,9 +39,10 @@ export async function startWorker(
   const connectors = await readConnectorFiles(files, disk, worker);
   const names = settings['rest.host.names'].concat(settings['rest.advertised.host.name'] ?? []);
   const values = { ...settings, 'rest.host.names': names };
-  const rest = await RestServer.listen({ values, properties, defaultPort, logger, metrics, timers });
-  const { address, ...identity } = advertised(rest.listeners, settings);
   const client = new Client({ 'client.id': 'connect-worker', ...connectionOf(properties), runtime, logger });
+  const brokers = { clock, admin: client.admin() };
+  const rest = await RestServer.listen({ values, properties, defaultPort, logger, metrics, brokers, timers });
+  const { address, ...identity } = advertised(rest.listeners, settings);
   const loggers = new Loggers(logThreshold, clock);
   const failure = new AbortController();
   const fail = (error: Error): void => failure.abort(error);
@@ -75,8 +70,13 @@ export async function startWorker(
   let ready: Started | undefined;
   const started = unlessAborted(join(), failure.signal);
   const options = { started, timers, timeoutMs: settings['rest.request.timeout.ms'], tls: () => rest.tls };
-  rest.add([root, ...connectorEndpoints, ...pluginEndpoints, ...loggers.endpoints].map((one) => routeOf(one, options)));
+  rest.add(
+    [...workerEndpoints, ...connectorEndpoints, ...pluginEndpoints, ...loggers.endpoints].map((one) =>
+      routeOf(one, options),
+    ),
+  );
   rest.add([{ method: 'GET', path: '/health', isPublic: true, handle: () => health(ready) }]);
+  rest.add([{ method: 'GET', path: '/livez', isPublic: true, handle: () => ({ body: 'ok\n' }) }]);
   ready = await started;
   registerHerderMetrics(metrics, ready);
   const { herder } = ready;

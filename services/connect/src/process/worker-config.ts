@@ -1,5 +1,12 @@
 import { ConfigError, type ConfigValues, defineConfig, ProblemCollector, type Settings } from '@naru/config';
-import { httpsPrefix, httpsSettings, parseListeners, restSettings } from '@naru/http';
+import {
+  apiListeners,
+  clusterRestSettings,
+  httpsPrefix,
+  httpsSettings,
+  parseListeners,
+  restSettings,
+} from '@naru/http';
 import { logLevels } from '@naru/observability';
 import type { Properties } from '../api/plugin.ts';
 import { connectionOf, taskPrefixes, taskSettings } from '../worker/task-settings.ts';
@@ -55,6 +62,7 @@ export const workerSettings = {
   'topic.tracking.enable': { type: 'boolean', default: true, doc: 'Records the topics that each connector uses' },
   'topic.tracking.allow.reset': { type: 'boolean', default: true, doc: 'Allows requests to reset the recorded topics' },
   ...restSettings,
+  ...clusterRestSettings,
   'rest.host.name': { type: 'string', doc: 'Host of the REST API if listeners is not set, as before Kafka 3.0' },
   'rest.port': {
     type: 'int',
@@ -137,6 +145,11 @@ export function parseWorkerConfig(properties: Properties, written: Properties, m
   const advertised = values['rest.advertised.listener'];
   if (advertised && parsed?.every(({ isEncrypted }) => isEncrypted !== (advertised === 'https'))) {
     reject('rest.advertised.listener', `is ${advertised}: add such an address to 'listeners'`);
+  } else if (advertised === 'http' && parsed && apiListeners(parsed, values).length < parsed.length) {
+    reject(
+      'rest.advertised.listener',
+      "is http, which serves only probes: use https, or set 'rest.http.probes.only=false'",
+    );
   }
   collector.throwIfAny();
   const groupId = isStandalone ? undefined : values['group.id'];

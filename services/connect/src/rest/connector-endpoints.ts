@@ -18,24 +18,33 @@ const one = '/connectors/:name';
 
 export const connectorEndpoints: readonly Endpoint[] = [
   read('/connectors', list),
-  read(one, ({ views, name }) => views.info(name)),
-  read(`${one}/config`, ({ views, name }) => views.config(name)),
-  read(`${one}/status`, ({ views, name }) => views.status(name)),
-  read(`${one}/tasks`, ({ views, name }) => views.tasks(name)),
-  read(`${one}/tasks-config`, ({ views, name }) =>
-    Object.fromEntries(views.tasks(name).map(({ config }, task) => [`${name}-${task}`, config])),
+  read(one, ({ views, name, user }) => views.info(name, user)),
+  read(`${one}/config`, ({ views, name, user }) => views.shown(views.config(name), user)),
+  read(`${one}/status`, ({ views, name, user }) => views.status(name, user)),
+  read(`${one}/tasks`, ({ views, name, user }) => views.shownTasks(name, user)),
+  read(`${one}/tasks-config`, async ({ views, name, user }) =>
+    Object.fromEntries((await views.shownTasks(name, user)).map(({ config }, task) => [`${name}-${task}`, config])),
   ),
   read(`${one}/tasks/:task/status`, async (call) => {
     const task = taskOf(call, 'No status found for task');
-    return (await call.views.status(call.name)).tasks[task];
+    return (await call.views.status(call.name, call.user)).tasks[task];
   }),
   read(`${one}/topics`, (call) => {
     checkTracking(call);
-    return { [call.name]: { topics: [...(call.herder.parts.status.topics.get(call.name) ?? [])] } };
+    const { herder, name, user } = call;
+    const topics = [...(herder.parts.status.topics.get(name) ?? [])];
+    return user.decide(() => ({ [name]: { topics: topics.filter((topic) => user.may('describe', topic)) } }));
   }),
-  read(`${one}/offsets`, async ({ herder, views, name }) => ({
-    offsets: await herder.parts.worker.offsets(views.config(name)),
-  })),
+  read(`${one}/offsets`, async ({ herder, views, name, user }) => {
+    const config = views.config(name);
+    const offsets = await herder.parts.worker.offsets(config);
+    // A partition may be a URL with a password. A user who can change offsets must be able to send it back.
+    const secrets = user.may('alter') ? undefined : await views.secretsOf(config, user);
+    if (secrets === undefined) return { offsets };
+    return JSON.parse(JSON.stringify({ offsets }), (_, value) =>
+      typeof value === 'string' ? secrets.redact(value) : value,
+    );
+  }),
   { method: 'POST', path: '/connectors', hasBody: true, lead: create },
   {
     method: 'PUT',
@@ -75,14 +84,14 @@ function read(path: string, view: (call: Call) => unknown): Endpoint {
   return { method: 'GET', path, handle };
 }
 
-async function list({ herder, views, query }: Call): Promise<unknown> {
+async function list({ herder, views, query, user }: Call): Promise<unknown> {
   const names = [...herder.parts.config.connectors.keys()];
   const expand = query.getAll('expand');
   if (expand.length === 0) return names;
   const expanded = names.map(async (name) => {
     const [status, info] = await Promise.all([
-      expand.includes('status') ? views.status(name) : undefined,
-      expand.includes('info') ? views.info(name) : undefined,
+      expand.includes('status') ? views.status(name, user) : undefined,
+      expand.includes('info') ? views.info(name, user) : undefined,
     ]);
     return [name, { status, info }];
   });
@@ -108,14 +117,16 @@ async function store(
   const { config, worker, url } = herder.parts;
   let isNew = false;
   await leader.change(name, signal, async () => {
-    const properties = withName(name, configure());
+    const given = withName(name, configure());
+    const secrets = await views.secretsOf(config.connectors.get(name) ?? {}, call.user);
+    const properties = secrets?.restore(given) ?? given;
     await checkConnector(worker, properties);
     isNew = !config.connectors.has(name);
     const target = isNew && config.targetOf(name) !== initial ? [configEntries.target(name, initial)] : [];
     return [...target, configEntries.connector(name, properties)];
   });
   await awaitEffect(call, leader);
-  const response = jsonResponse(await views.info(name), isNew ? 201 : 200);
+  const response = jsonResponse(await views.info(name, call.user), isNew ? 201 : 200);
   const location = `${url}/connectors/${encodeURIComponent(name)}`;
   return isNew ? { ...response, headers: { ...response.headers, location } } : response;
 }
@@ -154,7 +165,7 @@ async function restart(call: Call, leader: Leader): Promise<HttpResponse> {
   const includeTasks = query.get('includeTasks')?.toLowerCase() === 'true';
   const onlyFailed = query.get('onlyFailed')?.toLowerCase() === 'true';
   views.config(name, `Unknown connector: ${name}`);
-  const status = await views.status(name);
+  const status = await views.status(name, call.user);
   await leader.change(name, signal, () => [configEntries.restart({ connector: name, includeTasks, onlyFailed })]);
   await awaitEffect(call, leader);
   if (!includeTasks && !onlyFailed) return { status: 204, body: '' };

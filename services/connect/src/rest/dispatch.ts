@@ -1,6 +1,6 @@
 import { KafkaError } from '@naru/client';
 import { ConfigError } from '@naru/config';
-import { HttpError, type HttpRequest, type HttpResponse, type Method, type Route } from '@naru/http';
+import { HttpError, type HttpRequest, type HttpResponse, type Method, type Route, requirePermission } from '@naru/http';
 import { sleep, type Timers, type TlsSettings } from '@naru/runtime';
 import { ConnectError } from '../api/errors.ts';
 import type { Herder } from '../herder/herder.ts';
@@ -19,7 +19,7 @@ export interface Started {
   readonly clusterId: string;
 }
 
-export interface Call extends Started, Pick<HttpRequest, 'params' | 'query' | 'headers' | 'signal'> {
+export interface Call extends Started, Pick<HttpRequest, 'user' | 'params' | 'query' | 'headers' | 'signal'> {
   /** The parameter `:name` of the path. */
   readonly name: string;
   readonly body: unknown;
@@ -28,10 +28,16 @@ export interface Call extends Started, Pick<HttpRequest, 'params' | 'query' | 'h
 type Result = HttpResponse | Promise<HttpResponse>;
 
 /** A route that any worker handles, or one that only the leader handles. */
-export type Endpoint = { readonly method: Method; readonly path: string; readonly hasBody?: boolean } & (
-  | { handle(call: Call): Result }
-  | { lead(call: Call, leader: Leader): Result }
-);
+export type Endpoint = {
+  readonly method: Method;
+  readonly path: string;
+  readonly hasBody?: boolean;
+  /**
+   * The permission on the cluster. The default is DescribeConfigs for GET, and otherwise Alter, because a connector
+   * runs with the identity, the files and the config providers of its worker.
+   */
+  readonly needs?: 'nothing' | 'alter';
+} & ({ handle(call: Call): Result } | { lead(call: Call, leader: Leader): Result });
 
 export interface DispatchOptions {
   readonly started: Promise<Started>;
@@ -58,7 +64,9 @@ class Dispatch {
   }
 
   async run(endpoint: Endpoint): Promise<HttpResponse> {
-    const { params, query, headers, json, audit } = this.#request;
+    const { user, params, query, headers, json, audit } = this.#request;
+    const needs = endpoint.needs ?? (endpoint.method === 'GET' ? 'describe-configs' : 'alter');
+    if (needs !== 'nothing') requirePermission(user, needs);
     const { timers, timeoutMs, started } = this.#options;
     const body = endpoint.hasBody ? await json() : undefined;
     const end = new AbortController();
@@ -69,6 +77,7 @@ class Dispatch {
       const call = {
         ...(await unlessAborted(started, signal)),
         name: params.name ?? '',
+        user,
         params,
         query,
         headers,

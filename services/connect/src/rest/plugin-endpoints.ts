@@ -7,7 +7,8 @@ import type { Call, Endpoint } from './dispatch.ts';
 
 export const pluginEndpoints: readonly Endpoint[] = [
   { method: 'GET', path: '/connector-plugins', handle: list },
-  { method: 'GET', path: '/connector-plugins/:name/config', handle: describe },
+  // The name may be that of any module, which the worker then runs.
+  { method: 'GET', path: '/connector-plugins/:name/config', needs: 'alter', handle: describe },
   { method: 'PUT', path: '/connector-plugins/:name/config/validate', hasBody: true, handle: validate },
 ];
 

@@ -1,4 +1,4 @@
-import { HttpError } from '@naru/http';
+import { ConnectorSecrets, HttpError, mayBeSecret, type RestUser } from '@naru/http';
 import { version } from '@naru/observability/version';
 import type { Properties } from '../api/plugin.ts';
 import type { Herder } from '../herder/herder.ts';
@@ -19,11 +19,16 @@ export interface StatusView {
   readonly type: string;
 }
 
+interface Inspected {
+  readonly type: string;
+  readonly secrets: ConnectorSecrets;
+}
+
 /** Describes connectors in the formats of the REST API. Unknown names fail with status 404. */
 export class Views {
   readonly #herder: Herder;
-  /** Finding the type may start a thread, and user interfaces ask for it every few seconds. */
-  readonly #types = new WeakMap<Properties, Promise<string>>();
+  /** An inspection may start a thread, and user interfaces ask for it every few seconds. */
+  readonly #inspected = new WeakMap<Properties, Promise<Inspected>>();
 
   constructor(herder: Herder) {
     this.#herder = herder;
@@ -41,15 +46,44 @@ export class Views {
     return configs.map((config, task) => ({ id: { connector, task }, config }));
   }
 
-  async info(name: string): Promise<object> {
-    const config = this.config(name);
-    return { name, config, tasks: this.tasks(name).map(({ id }) => id), type: await this.#typeOf(config) };
+  /** Returns undefined if the user may see the secrets. */
+  async secretsOf(properties: Properties, user: RestUser): Promise<ConnectorSecrets | undefined> {
+    return user.isRestricted ? (await this.#inspect(properties)).secrets : undefined;
   }
 
-  async status(name: string): Promise<StatusView> {
+  async shown(properties: Properties, user: RestUser): Promise<Properties> {
+    return (await this.secretsOf(properties, user))?.shown ?? properties;
+  }
+
+  /** A connector may copy a secret into any setting of its tasks. */
+  async shownTasks(name: string, user: RestUser): Promise<ReturnType<Views['tasks']>> {
+    const tasks = this.tasks(name);
+    const common = this.config(name);
+    for (const task of user.isRestricted ? tasks : []) {
+      const { secrets } = await this.#inspect(task.config);
+      const entries = Object.entries(secrets.shown).map(([key, text]) => [
+        key,
+        task.config[key] === common[key] ? text : secrets.redact(text),
+      ]);
+      task.config = Object.fromEntries(entries);
+    }
+    return tasks;
+  }
+
+  async info(name: string, user: RestUser): Promise<object> {
+    const config = this.config(name);
+    const tasks = this.tasks(name).map(({ id }) => id);
+    return { name, config: await this.shown(config, user), tasks, type: (await this.#inspect(config)).type };
+  }
+
+  async status(name: string, user: RestUser): Promise<StatusView> {
     const config = this.config(name, `No status found for connector ${name}`);
+    const connector = this.state(statusKeys.connector(name));
     const tasks = this.tasks(name).map((_, id) => ({ id, ...this.state(statusKeys.task(taskId(name, id))) }));
-    return { name, connector: this.state(statusKeys.connector(name)), tasks, type: await this.#typeOf(config) };
+    const { type, secrets } = await this.#inspect(config);
+    const shown = <View extends StateView>(view: View): View =>
+      user.isRestricted && view.trace ? { ...view, trace: secrets.redact(view.trace) } : view;
+    return { name, connector: shown(connector), tasks: tasks.map(shown), type };
   }
 
   /** The last status of a worker that has left the group is no longer true. */
@@ -67,13 +101,20 @@ export class Views {
     };
   }
 
-  #typeOf(properties: Properties): Promise<string> {
-    const find = async (): Promise<string> => {
-      const validation = await this.#herder.parts.worker.validate(properties).catch(() => undefined);
-      return validation?.type ?? 'unknown';
+  #inspect(properties: Properties): Promise<Inspected> {
+    const find = async (): Promise<Inspected> => {
+      const { type, settings = [] } =
+        (await this.#herder.parts.worker.validate(properties).catch(() => undefined)) ?? {};
+      // The passwords of a converter or a transform that cannot be loaded are not declared.
+      const isComplete = type !== undefined && settings.every(({ errors }) => errors.length === 0);
+      const isSecret = (key: string): boolean => {
+        const setting = settings.find(({ name }) => name === key)?.setting;
+        return setting === undefined ? !isComplete && mayBeSecret(key) : setting.isSecret === true;
+      };
+      return { type: type ?? 'unknown', secrets: new ConnectorSecrets(properties, isSecret) };
     };
-    const type = this.#types.get(properties) ?? find();
-    this.#types.set(properties, type);
-    return type;
+    const inspected = this.#inspected.get(properties) ?? find();
+    this.#inspected.set(properties, inspected);
+    return inspected;
   }
 }

@@ -71,6 +71,8 @@ export interface SubjectSummary {
 /** `GET subject?name=NAME&version=N`. The default is the latest version. */
 export interface SubjectDetail extends SubjectSummary {
   readonly versions: readonly number[];
+  /** The name of the topic whose ACLs apply. The topic need not exist. */
+  readonly aclTopic: string;
   readonly compatibility: string;
   readonly version: number;
   readonly id: number;

@@ -1,3 +1,4 @@
+import type { SubjectDetail } from './applications.ts';
 import type { Acl, QuotaEntity, QuotaName, ScramMechanism } from './security.ts';
 
 /**
@@ -13,11 +14,16 @@ export interface ChangeInputs {
   /** Without `partition`, the change applies to all partitions. */
   'delete-records': { topic: string; partition?: number; before: Position };
   'delete-topic': { topic: string };
+  /** The preview of an incompatible schema has the reasons as its warnings, and cannot be applied. */
+  'register-schema': { subject: string } & Pick<SubjectDetail, 'type' | 'schema'> &
+    Partial<Pick<SubjectDetail, 'references'>>;
+  /** Without `version`, it deletes all versions. Unless the deletion is permanent, the ids remain valid. */
+  'delete-schema': { subject: string; version?: number; permanent?: boolean };
   'reset-offsets': { group: string; topic: string; partition?: number; to: Position };
   'delete-group': { group: string };
   'create-acls': { acls: readonly Acl[] };
   'delete-acls': { acls: readonly Acl[] };
-  /** Creates a user or replaces the password. By default, it sets the credentials of both mechanisms. */
+  /** Creates a user or replaces the password. By default, it sets the credentials of the enabled mechanisms. */
   'set-user': { user: string; password: string; mechanism?: ScramMechanism };
   'delete-user': { user: string };
   /** Null removes a limit. */

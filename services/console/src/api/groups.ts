@@ -12,7 +12,10 @@ export interface GroupSummary {
   readonly type: string;
   /** Null if it was not requested. */
   readonly members: number | null;
+  /** Null if it was not requested, or if the group has no committed offsets. */
   readonly lag: number | null;
+  /** Set if the lag omits a partition that has no leader, or that has records but no committed offset. */
+  readonly isLagPartial?: true;
   /** Absent until the lag has been sampled twice. */
   readonly trend?: LagTrend | undefined;
 }
@@ -22,7 +25,9 @@ export interface GroupDetail {
   readonly state: string;
   readonly assignor: string;
   readonly coordinator: number;
-  readonly lag: number;
+  /** Null if the group has no committed offsets. */
+  readonly lag: number | null;
+  readonly isLagPartial?: true;
   /** Absent until the lag has been sampled twice. */
   readonly trend?: LagTrend | undefined;
   readonly members: readonly GroupMember[];

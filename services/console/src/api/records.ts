@@ -20,6 +20,8 @@ export interface DecodedContent {
   readonly format: string;
   /** The value as JSON, with all digits of its numbers. Absent if `Content.text` is that JSON. */
   readonly json?: string;
+  /** The same with dates and times in ISO 8601, if the value has any. */
+  readonly readable?: string;
   readonly isCut: boolean;
 }
 

@@ -17,6 +17,8 @@ export interface TopicSummary {
   readonly health: Health;
   /** Partitions that are not healthy. */
   readonly unhealthy: number;
+  /** Whether the brokers, Connect or the schema registry keep their state in the topic. */
+  readonly isInternal: boolean;
   readonly cleanup: string;
   readonly isBeingDeleted: boolean;
   /** The size of all replicas. Null if it was not requested or a broker did not respond. */
@@ -28,6 +30,7 @@ export interface TopicSummary {
 export interface TopicDetail {
   readonly name: string;
   readonly id: string;
+  readonly isInternal: boolean;
   readonly isBeingDeleted: boolean;
   readonly minInsyncReplicas: number;
   /** The brokers that have replicas, and whether they are running. */

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import { HttpError } from '@naru/http';
+import { ConnectorSecrets, HttpError, looksSecret, mayBeSecret } from '@naru/http';
 import {
   type Connector,
   type ConnectorDetail,
@@ -12,7 +12,6 @@ import {
 } from '../api/applications.ts';
 import type { ApiRequest } from '../api-route.ts';
 import { type ConnectClient, segment } from './connect-client.ts';
-import { ConnectorSecrets, looksSecret } from './connector-secrets.ts';
 
 interface WireState {
   readonly state: string;
@@ -47,8 +46,6 @@ export interface PlacedConnector extends Connector {
 
 const errorLengthMax = 16_384;
 const cachedMax = 1_000;
-/** The settings that are shown if Connect cannot tell which settings are passwords. */
-const neverSecret = /^(name|connector\.class|tasks\.max|topics?|topics\.regex|transforms|(key|value)\.converter)$/;
 
 /** Shows and changes connectors. The table of routes authorizes the user. */
 export class Connectors {
@@ -175,7 +172,7 @@ export class Connectors {
     if (passwords === undefined) {
       const fields = await this.#validate(settings).catch(() => undefined);
       if (fields?.find(({ name }) => name === 'connector.class')?.errors.length !== 0) {
-        return new ConnectorSecrets(settings, (name) => !neverSecret.test(name));
+        return new ConnectorSecrets(settings, mayBeSecret);
       }
       passwords = new Set(fields.filter(({ isSecret }) => isSecret).map(({ name }) => name));
       if (this.#passwords.size === cachedMax) this.#passwords.clear();

@@ -1,16 +1,18 @@
+import { topicOfSubject } from '@naru/schema-registry/subject-topic';
 import type { SubjectDetail, SubjectSummary } from '../api/applications.ts';
 import type { ApiRequest, User } from '../api-route.ts';
 import type { Registry } from '../formats/registry.ts';
 
-/** The topic to which a subject belongs by the default naming strategy. */
-function topicOf(subject: string): string | undefined {
-  return /^([\w.-]+)-(?:key|value)$/.exec(subject)?.[1];
+/** The same rule as in the registry. */
+export function maySee(user: User, subject: string): boolean {
+  const topic = topicOfSubject(subject);
+  return (
+    user.may('describe-configs', 'cluster') || user.may('read', 'topic', topic) || user.may('write', 'topic', topic)
+  );
 }
 
-/** The registry has no ACLs. A schema tells a reader of its topic little more than the messages do. */
-function maySee(user: User, subject: string): boolean {
-  const topic = topicOf(subject);
-  return user.may('describe-configs', 'cluster') || (topic !== undefined && user.may('read', 'topic', topic));
+export function requireVisible(user: User, subject: string): void {
+  if (!maySee(user, subject)) user.require('read', 'topic', topicOfSubject(subject));
 }
 
 export async function listSubjects({ user, view }: ApiRequest, registry: Registry): Promise<SubjectSummary[] | null> {
@@ -22,21 +24,27 @@ export async function listSubjects({ user, view }: ApiRequest, registry: Registr
 }
 
 function summaryOf({ cluster }: ApiRequest['view'], name: string): SubjectSummary {
-  return { name, topic: cluster.topics.get(topicOf(name) ?? '')?.name ?? null };
+  return { name, topic: cluster.topics.get(topicOfSubject(name))?.name ?? null };
 }
 
 export function describeSubject({ user, view, query }: ApiRequest, registry: Registry): Promise<SubjectDetail> {
   const name = query.text('name');
-  const topic = topicOf(name);
-  if (!maySee(user, name)) {
-    if (topic === undefined) user.require('describe-configs', 'cluster');
-    else user.require('read', 'topic', topic);
-  }
+  requireVisible(user, name);
   const wanted = query.count('version', { default: -1, min: 1, max: 2 ** 31 - 1 });
   return registry.use(async ({ uncached }) => {
     const client = uncached();
     const [{ version, id, schemaType: type = 'AVRO', schema, references = [] }, versions, compatibility] =
       await Promise.all([client.version(name, wanted), client.versions(name), client.compatibility(name)]);
-    return { ...summaryOf(view, name), versions, compatibility, version, id, type, schema, references };
+    return {
+      ...summaryOf(view, name),
+      aclTopic: topicOfSubject(name),
+      versions,
+      compatibility,
+      version,
+      id,
+      type,
+      schema,
+      references,
+    };
   });
 }

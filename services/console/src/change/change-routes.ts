@@ -1,14 +1,17 @@
 import { HttpError } from '@naru/http';
 import { type ApiRequest, type ApiRoute, post } from '../api-route.ts';
 import type { Applied, ChangeKind, Preview } from '../api-types.ts';
+import type { ServiceTopics } from '../applications/service-topics.ts';
 import type { BrokerView } from '../broker-view.ts';
 import type { HangingTransactions } from '../cluster/transactions.ts';
 import { Fields } from '../fields.ts';
+import type { Registry } from '../formats/registry.ts';
 import { TicketStore } from '../ticket-store.ts';
 import { createAcls, deleteAcls } from './acl-changes.ts';
 import { deleteGroup, resetOffsets } from './group-changes.ts';
 import { cancelReassignments, drain, rebalance } from './placement-changes.ts';
 import type { Plan, Planner } from './plan.ts';
+import { deleteSchema, registerSchema } from './schema-changes.ts';
 import { addPartitions, alterTopic, createTopic, deleteRecords, deleteTopic } from './topic-changes.ts';
 import { abortHangingTransaction, abortTransaction } from './transaction-changes.ts';
 import { deleteUser, setQuota, setUser } from './user-changes.ts';
@@ -24,13 +27,28 @@ interface Pending {
 }
 
 /** A route for the preview of each kind of change, and one route that applies a preview. */
-export function changeRoutes({ runtime }: BrokerView, hanging: HangingTransactions): ApiRoute[] {
+export function changeRoutes(
+  { runtime }: BrokerView,
+  hanging: HangingTransactions,
+  registry: Registry,
+  serviceTopics: ServiceTopics,
+): ApiRoute[] {
+  // A change of a topic needs a confirmation exactly if it can destroy records.
+  const withLosses =
+    (planner: Planner): Planner =>
+    async (input, request) => {
+      const plan = await planner(input, request);
+      if (plan.confirmation === undefined) return plan;
+      return { ...plan, warnings: [...(await serviceTopics.warnings(input.text('topic'))), ...(plan.warnings ?? [])] };
+    };
   const planners: Record<ChangeKind, Planner> = {
     'create-topic': createTopic,
-    'alter-topic': alterTopic,
+    'alter-topic': withLosses(alterTopic),
     'add-partitions': addPartitions,
-    'delete-records': deleteRecords,
-    'delete-topic': deleteTopic,
+    'delete-records': withLosses(deleteRecords),
+    'delete-topic': withLosses(deleteTopic),
+    'register-schema': registerSchema(registry),
+    'delete-schema': deleteSchema(registry),
     'reset-offsets': resetOffsets,
     'delete-group': deleteGroup,
     'create-acls': createAcls,
@@ -106,12 +124,18 @@ async function apply(pending: TicketStore<Pending>, request: ApiRequest): Promis
     );
   }
   request.audit({ change: kind, summary: plan.summary });
-  return { message: await plan.apply(request.access.admin) };
+  return { message: await execute(plan, request) };
 }
 
 async function applyDirectly(planner: Planner, input: object, request: ApiRequest): Promise<Plan> {
   const plan = await planner(new Fields(input), request);
   request.audit({ summary: plan.summary });
-  await plan.apply(request.access.admin);
+  await execute(plan, request);
   return plan;
+}
+
+async function execute({ apply, note }: Plan, { view, user, access }: ApiRequest): Promise<string> {
+  const message = await apply(access.admin);
+  if (note !== undefined) view.recordChange(user.principal, note);
+  return message;
 }

@@ -30,6 +30,7 @@ export const resetOffsets: Planner = async (input, request) => {
       ...(distance(-1) > 0 ? [`The group will read ${counted(distance(-1), 'record')} again.`] : []),
     ],
     confirmation: group,
+    note: { text: `reset the offsets of ${group} in ${image.name}`, topic: image.name, group },
     basis: [image.id, positions.map(({ partition }) => before.get(partition))],
     apply: async (admin) => {
       const targets = positions.map(({ topic, partition, offset }) => ({ topic, partition, offset: BigInt(offset) }));

@@ -1,6 +1,7 @@
 import type { Admin } from '@naru/client';
 import type { ApiRequest } from '../api-route.ts';
 import type { Preview } from '../api-types.ts';
+import type { TimelineNote } from '../broker-view.ts';
 import type { Fields } from '../fields.ts';
 
 /** A change that has been validated, but not made. A plan without rows has nothing to change. */
@@ -13,6 +14,8 @@ export interface Plan extends Pick<Preview, 'summary' | 'columns' | 'rows'> {
    * since the preview. Default: the rows.
    */
   readonly basis?: unknown;
+  /** Set if the timeline would not show the change otherwise. */
+  readonly note?: TimelineNote;
   /** Makes exactly the change that the rows show, and describes the result. */
   apply(admin: Admin): Promise<string>;
 }

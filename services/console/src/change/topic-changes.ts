@@ -4,7 +4,7 @@ import type { Operation } from '../api-types.ts';
 import type { TopicImage } from '../broker-view.ts';
 import { groupsOfTopic } from '../cluster/groups.ts';
 import { settingsOf } from '../cluster/settings.ts';
-import { topicNamed } from '../cluster/topics.ts';
+import { replicationFactorOf, topicNamed } from '../cluster/topics.ts';
 import type { Fields } from '../fields.ts';
 import { counted, type Planner, patiently } from './plan.ts';
 import { resolvePositions } from './positions.ts';
@@ -38,7 +38,10 @@ export const createTopic: Planner = async (input, { user, access }) => {
       ['Replication factor', replicas ?? 'default'],
       ...Object.entries<string>(configs),
     ],
-    warnings: replicas === 1 ? ['With one replica, the loss of a disk loses records.'] : [],
+    warnings:
+      replicas === 1
+        ? ['With one replica, the loss of a disk loses records.']
+        : availabilityOf(Object(configs)['min.insync.replicas'], replicas),
     apply: async (admin) => {
       await admin.createTopics([topic], patiently).orThrow();
       return `The topic ${name} was created.`;
@@ -47,7 +50,8 @@ export const createTopic: Planner = async (input, { user, access }) => {
 };
 
 export const alterTopic: Planner = async (input, request) => {
-  const { name, id, config } = topicIn(input.only('topic', 'settings'), 'alter-configs', request);
+  const image = topicIn(input.only('topic', 'settings'), 'alter-configs', request);
+  const { name, id, config } = image;
   const resource = { type: 'topic', name } as const;
   const { set, remove } = settingsIn(input);
   await request.access.admin.incrementalAlterConfigs([{ resource, set, remove }], validateOnly).orThrow();
@@ -57,7 +61,8 @@ export const alterTopic: Planner = async (input, request) => {
     const { value, inherited } = current.find((one) => one.name === setting) ?? {};
     return [setting, value ?? '', set[setting] ?? inherited ?? ''] as const;
   });
-  const warnings = rows.flatMap((row) => lossOf(...row) ?? []);
+  const minimum = rows.find(([setting]) => setting === 'min.insync.replicas');
+  const losses = rows.flatMap((row) => lossOf(...row) ?? []);
   return {
     summary:
       rows.length === 0
@@ -65,8 +70,8 @@ export const alterTopic: Planner = async (input, request) => {
         : `Change ${counted(rows.length, 'setting')} of ${name}.`,
     columns: ['Setting', 'Before', 'After'],
     rows,
-    warnings,
-    confirmation: warnings.length === 0 ? undefined : name,
+    warnings: [...losses, ...availabilityOf(minimum?.[2], replicationFactorOf(image))],
+    confirmation: losses.length === 0 ? undefined : name,
     basis: [id, rows],
     apply: async (admin) => {
       await admin.incrementalAlterConfigs([{ resource, set, remove }]).orThrow();
@@ -74,6 +79,16 @@ export const alterTopic: Planner = async (input, request) => {
     },
   };
 };
+
+/** Describes what a value of `min.insync.replicas` means for a topic, unless it is both available and durable. */
+function availabilityOf(minimum: string | undefined, replicas: number | undefined): string[] {
+  if (minimum === undefined || replicas === undefined) return [];
+  if (Number(minimum) === 1)
+    return replicas > 1 ? ['With min.insync.replicas=1, a write with acks=all may be stored on only one broker.'] : [];
+  if (Number(minimum) < replicas) return [];
+  const cause = `The topic has ${counted(replicas, 'replica')}, and min.insync.replicas=${minimum} requires all of them.`;
+  return [`${cause} It will reject writes with acks=all whenever one of its brokers is down or restarts.`];
+}
 
 /** Describes how the new value of a setting can destroy records. */
 function lossOf(setting: string, before: string, after: string): string | undefined {

@@ -8,7 +8,10 @@ export const setUser: Planner = async (input, request) => {
   const user = input.only('user', 'password', 'mechanism').text('user');
   const existing = await mechanismsOf(user, request);
   const password = input.text('password');
-  const mechanisms = input.has('mechanism') ? [input.oneOf('mechanism', scramMechanisms)] : scramMechanisms;
+  const accepted = request.view.scramMechanisms;
+  // An existing credential is replaced too, because its old password would otherwise remain.
+  const usual = scramMechanisms.filter((one) => accepted.length === 0 || [...accepted, ...existing].includes(one));
+  const mechanisms = input.has('mechanism') ? [input.oneOf('mechanism', scramMechanisms)] : usual;
   const isNew = existing.length === 0;
   const kept = existing.filter((mechanism) => !mechanisms.includes(mechanism));
   const replaced = ['The sessions of this user in the console end, and clients need the new password to reconnect.'];

@@ -42,8 +42,9 @@ export async function groupsOfTopic(request: ApiRequest): Promise<GroupPage> {
   for (let from = 0; from < all.length; from += groupsMax) {
     for (const group of await describe(request, all.slice(from, from + groupsMax))) {
       const offsets = group.offsets.filter(isOwn);
-      const isAssigned = group.members.some(({ assignment }) => assignment.some(isOwn));
-      if (isAssigned || offsets.length > 0) readers.push({ ...group, offsets });
+      const members = group.members.map((member) => ({ ...member, assignment: member.assignment.filter(isOwn) }));
+      if (offsets.length > 0 || members.some(({ assignment }) => assignment.length > 0))
+        readers.push({ ...group, members, offsets });
     }
   }
   return { total: readers.length, groups: await withLag(request, readers.slice(0, groupsMax)) };
@@ -58,6 +59,8 @@ interface DescribedGroup extends GroupListing, Pick<GroupDescription, 'members'>
   readonly offsets: readonly GroupOffset[];
 }
 
+type Reader = Pick<DescribedGroup, 'members' | 'offsets'>;
+
 async function describe({ access: { admin } }: ApiRequest, listed: readonly GroupListing[]): Promise<DescribedGroup[]> {
   if (listed.length === 0) return [];
   const ids = listed.map(({ groupId }) => groupId);
@@ -69,16 +72,29 @@ async function describe({ access: { admin } }: ApiRequest, listed: readonly Grou
 }
 
 async function withLag({ view, access }: ApiRequest, groups: readonly DescribedGroup[]): Promise<GroupSummary[]> {
-  const ends = await endsOf(
-    view,
-    access.admin,
-    groups.flatMap(({ offsets }) => offsets),
-  );
-  return groups.map((group) => {
-    const lag = group.offsets.reduce((sum, offset) => sum + (lagOf(offset, ends) ?? 0), 0);
-    const trend = trendOf(lagHistory(view.history, group.groupId, group.offsets), view.history.intervalMs, lag);
-    return { ...summaryOf(group), members: group.members.length, lag, trend };
-  });
+  const ends = await endsOf(view, access.admin, groups);
+  return groups.map((group) => ({
+    ...summaryOf(group),
+    members: group.members.length,
+    ...totalOf(view, group.groupId, positionsOf(view, group, ends)),
+  }));
+}
+
+/** A group that has committed nothing has not caught up: its lag is unknown. */
+function totalOf(
+  { history }: BrokerView,
+  id: string,
+  positions: readonly GroupPosition[],
+): Pick<GroupSummary, 'lag' | 'isLagPartial' | 'trend'> {
+  const committed = positions.filter((position) => position.committed !== null);
+  if (committed.length === 0) return { lag: null };
+  const lag = committed.reduce((sum, position) => sum + (position.lag ?? 0), 0);
+  const isLagPartial = positions.some((position) => position.lag === null && position.endOffset !== 0);
+  return {
+    lag,
+    ...(isLagPartial && { isLagPartial }),
+    trend: trendOf(lagHistory(history, id, committed), history.intervalMs, lag),
+  };
 }
 
 /** The broker returns only the offsets of topics that the user may describe, so the lag covers only those. */
@@ -94,15 +110,14 @@ export async function groupDetail(view: BrokerView, admin: Admin, id: string): P
   if (group === undefined || group.error !== undefined || (group.state === 'Dead' && committed.length === 0)) {
     throw new HttpError(404, `there is no group ${id}${group?.error === undefined ? '' : `: ${group.error.message}`}`);
   }
-  const offsets = await positionsOf(view, admin, group, committed);
-  const lag = offsets.reduce((sum, position) => sum + (position.lag ?? 0), 0);
+  const reader = { members: group.members, offsets: committed };
+  const offsets = positionsOf(view, reader, await endsOf(view, admin, [reader]));
   return {
     id,
     state: group.state,
     assignor: group.protocol,
     coordinator: group.coordinator.id,
-    lag,
-    trend: trendOf(lagHistory(view.history, id, committed), view.history.intervalMs, lag),
+    ...totalOf(view, id, offsets),
     members: group.members.map((member) => ({
       id: member.memberId,
       instanceId: member.groupInstanceId ?? null,
@@ -115,12 +130,8 @@ export async function groupDetail(view: BrokerView, admin: Admin, id: string): P
 }
 
 /** Returns the positions of all partitions that are assigned or have a committed offset. */
-async function positionsOf(
-  view: BrokerView,
-  admin: Admin,
-  group: GroupDescription,
-  committed: readonly GroupOffset[],
-): Promise<GroupPosition[]> {
+function positionsOf(view: BrokerView, group: Reader, ends: ReadonlyMap<string, number>): GroupPosition[] {
+  const committed = group.offsets;
   const owners = new Map<string, string>();
   for (const { memberId, assignment } of group.members) for (const tp of assignment) owners.set(keyOf(tp), memberId);
   const known = new Set(committed.map(keyOf));
@@ -128,7 +139,6 @@ async function positionsOf(
     .flatMap(({ assignment }) => assignment)
     .filter((tp) => view.cluster.topics.has(tp.topic) && !known.has(keyOf(tp)));
   const all = [...committed, ...unread.map((tp) => ({ ...tp, offset: undefined }))];
-  const ends = await endsOf(view, admin, all);
   return all
     .map((position) => ({
       topic: position.topic,
@@ -157,8 +167,12 @@ function lagOf(
 async function endsOf(
   { cluster }: BrokerView,
   admin: Admin,
-  partitions: readonly TopicPartition[],
+  groups: readonly Reader[],
 ): Promise<ReadonlyMap<string, number>> {
+  const partitions = groups.flatMap(({ offsets, members }) => [
+    ...offsets,
+    ...members.flatMap((one) => one.assignment),
+  ]);
   const asked = new Map(partitions.map((tp) => [keyOf(tp), { topic: tp.topic, partition: tp.partition }]));
   const led = [...asked.values()].filter(({ topic, partition }) => {
     return (cluster.topics.get(topic)?.partitions[partition]?.state?.leader ?? -1) >= 0;

@@ -16,7 +16,12 @@ const topicsMax = 1_000;
 const partitionsMax = 1_000;
 
 /** Returns one page of topics. Filtering and sorting happen here, so the page is equally fast with 10,000 topics. */
-export function topicPage(view: BrokerView, query: Query, sizes: ReadonlyMap<string, number> | undefined): TopicPage {
+export function topicPage(
+  view: BrokerView,
+  query: Query,
+  sizes: ReadonlyMap<string, number> | undefined,
+  isInternal: (topic: string) => boolean,
+): TopicPage {
   const search = query.text('search').trim().toLowerCase();
   const withInternal = query.flag('internal');
   const order = query.oneOf('sort', topicOrders);
@@ -24,8 +29,9 @@ export function topicPage(view: BrokerView, query: Query, sizes: ReadonlyMap<str
   const limit = query.count('limit', { default: 100, min: 1, max: topicsMax });
   const found: TopicSummary[] = [];
   for (const topic of view.cluster.topics.values()) {
-    if (!withInternal && topic.name.startsWith('__') && !search.startsWith('__')) continue;
-    if (topic.name.toLowerCase().includes(search)) found.push(summaryOf(view, topic, sizes));
+    if (!withInternal && isInternal(topic.name) && !search.startsWith('_') && search !== topic.name) continue;
+    if (topic.name.toLowerCase().includes(search))
+      found.push({ ...summaryOf(view, topic, sizes), isInternal: isInternal(topic.name) });
   }
   found.sort(comparing(order, query.flag('descending')));
   const topics = found.slice(from, from + limit).map((topic) => {
@@ -35,7 +41,11 @@ export function topicPage(view: BrokerView, query: Query, sizes: ReadonlyMap<str
   return { total: found.length, topics };
 }
 
-function summaryOf(view: BrokerView, topic: TopicImage, sizes: ReadonlyMap<string, number> | undefined): TopicSummary {
+function summaryOf(
+  view: BrokerView,
+  topic: TopicImage,
+  sizes: ReadonlyMap<string, number> | undefined,
+): Omit<TopicSummary, 'isInternal'> {
   const counts = countHealth(view, topic);
   return {
     name: topic.name,
@@ -49,7 +59,7 @@ function summaryOf(view: BrokerView, topic: TopicImage, sizes: ReadonlyMap<strin
   };
 }
 
-function replicationFactorOf({ partitions: [first] }: TopicImage): number {
+export function replicationFactorOf({ partitions: [first] }: TopicImage): number {
   return first === undefined ? 0 : first.replicas.length - first.adding.length;
 }
 
@@ -77,7 +87,12 @@ export function topicNamed({ cluster }: BrokerView, name: string): TopicImage {
   return topic;
 }
 
-export function topicDetail(view: BrokerView, name: string, query: Query): TopicDetail {
+export function topicDetail(
+  view: BrokerView,
+  name: string,
+  query: Query,
+  isInternal: (topic: string) => boolean,
+): TopicDetail {
   const topic = topicNamed(view, name);
   const from = query.count('from', { default: 0, max: Number.MAX_SAFE_INTEGER });
   const minInsyncReplicas = view.minInsyncReplicas(topic);
@@ -85,6 +100,7 @@ export function topicDetail(view: BrokerView, name: string, query: Query): Topic
   return {
     name,
     id: topic.id,
+    isInternal: isInternal(name),
     isBeingDeleted: topic.markedForDeletion,
     minInsyncReplicas: Math.min(minInsyncReplicas, replicationFactorOf(topic)),
     brokers: [...ids].sort((a, b) => a - b).map((id) => ({ id, isRunning: view.cluster.brokers.has(id) })),

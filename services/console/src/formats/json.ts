@@ -9,6 +9,16 @@ export class Decimal {
   }
 }
 
+/** A number that stands for a date or a time. Filters, downloads and forms use the number. */
+export class Moment extends Decimal {
+  readonly text: () => string | undefined;
+
+  constructor(digits: string, text: () => string | undefined) {
+    super(digits);
+    this.text = text;
+  }
+}
+
 const exact = serdes.json();
 const depthMax = 200;
 
@@ -20,13 +30,18 @@ export function parseJson(text: string): unknown {
 }
 
 /** Writes a decoded value as JSON, with bytes as `{"base64":"…"}`. Stops at `lengthMax` characters. */
-export function printJson(root: unknown, lengthMax: number): { readonly json: string; readonly isCut: boolean } {
+export function printJson(
+  root: unknown,
+  lengthMax: number,
+  spellsTimes = false,
+): { readonly json: string; readonly isCut: boolean } {
   let json = '';
   const write = (text: string): boolean => {
     json += text;
     return json.length <= lengthMax;
   };
   const print = (value: unknown, depth: number): boolean => {
+    if (spellsTimes && value instanceof Moment) return write(JSON.stringify(value.text()) ?? value.digits);
     if (value instanceof Decimal) return write(value.digits);
     if (value instanceof Uint8Array) return write(`{"base64":"${Buffer.from(value).toString('base64')}"}`);
     if (typeof value === 'bigint') return write(String(value));

@@ -1,4 +1,4 @@
-import { Decimal } from './json.ts';
+import { Decimal, Moment } from './json.ts';
 import { shortFloat } from './scalars.ts';
 
 interface AvroSchema {
@@ -38,6 +38,12 @@ export function readableAvro(schemas: readonly unknown[]): (value: unknown) => u
       return { name: type, convert: (value) => convertMembers(value, () => inner) };
     }
     const convert = (value: unknown): unknown => (logicalType === 'decimal' ? decimalOf(value, scale) : value);
+    const timeText = type === 'int' || type === 'long' ? timeFormatOf(logicalType) : undefined;
+    if (timeText)
+      return {
+        name: type as string,
+        convert: (value) => new Moment(String(value), () => timeText(BigInt(value as number))),
+      };
     if (type === 'bytes') return { name: type, convert };
     if (!['record', 'error', 'enum', 'fixed'].includes(type as string)) return compile(type, outer);
     const fullName = name.includes('.') || !namespace ? name : `${namespace}.${name}`;
@@ -67,6 +73,22 @@ function unionOf(branches: readonly Conversion[]): Conversion {
     return byName.get(name)?.convert(inner) ?? inner;
   };
   return { name: 'union', convert };
+}
+
+/** Formats the values of a logical type in ISO 8601. A value outside the type's range has no text. */
+function timeFormatOf(logicalType = ''): ((value: bigint) => string | undefined) | undefined {
+  const iso = (seconds: bigint): string | undefined => new Date(Number(seconds) * 1_000).toJSON()?.slice(0, -5);
+  if (logicalType === 'date') return (days) => iso(days * 86_400n)?.slice(0, -9);
+  const [, kind, unit] = /^(time|timestamp|local-timestamp)-(millis|micros|nanos)$/.exec(logicalType) ?? [];
+  if (kind === undefined) return undefined;
+  const digits = unit === 'millis' ? 3 : unit === 'micros' ? 6 : 9;
+  const perSecond = 10n ** BigInt(digits);
+  return (value) => {
+    const fraction = ((value % perSecond) + perSecond) % perSecond;
+    const whole = iso((value - fraction) / perSecond);
+    const text = whole && `${whole}.${String(fraction).padStart(digits, '0')}${kind === 'timestamp' ? 'Z' : ''}`;
+    return kind === 'time' ? text?.split(/^1970-01-01T/)[1] : text;
+  };
 }
 
 function decimalOf(bytes: unknown, scale: number): unknown {

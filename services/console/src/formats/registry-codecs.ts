@@ -13,6 +13,13 @@ const schemaLengthMax = 256 * 1_024;
 const limits = { validate: false, valuesMax: 300_000 };
 const writeMs = 500;
 
+/** A user who may see only some subjects. A producer can put the id of any schema into a record. */
+export interface Viewer {
+  maySee(subject: string): boolean;
+  /** The ids that have been permitted during this request. */
+  readonly ids: Set<number | string>;
+}
+
 /** Reads and writes data with the schemas of a registry. This module and its libraries are loaded on demand. */
 export class RegistryCodecs {
   readonly client: SchemaRegistryClient;
@@ -34,8 +41,9 @@ export class RegistryCodecs {
   }
 
   /** Returns a promise only if the schema is not cached. */
-  reader(bytes: Buffer, header: Buffer | undefined): SchemaReader | Promise<SchemaReader> {
+  reader(bytes: Buffer, header: Buffer | undefined, viewer?: Viewer): SchemaReader | Promise<SchemaReader> {
     const { id } = readFrame(header ?? bytes, false, header !== undefined);
+    if (viewer?.ids.has(id) === false) return this.#permit(id, viewer).then(() => this.reader(bytes, header));
     const type = this.#byId.get(id);
     if (type === undefined) return this.#load(id).then(() => this.reader(bytes, header));
     const reader = this.#codecs.get(type)!.reader(bytes, header);
@@ -58,11 +66,14 @@ export class RegistryCodecs {
     }
   }
 
+  async #permit(id: number | string, { maySee, ids }: Viewer): Promise<void> {
+    const subjects = await this.client.subjectsOf(id).catch(ifUnknown(id));
+    if (!subjects.some(maySee)) throw new SchemaError(`the schema ${id} belongs to no topic that you may read`);
+    ids.add(id);
+  }
+
   async #load(id: number | string): Promise<void> {
-    const schema = await this.client.schema(id).catch((error: unknown) => {
-      const isUnknown = error instanceof SchemaRegistryError && error.errorCode === 40403;
-      throw isUnknown ? new SchemaError(`the registry has no schema ${id}`) : error;
-    });
+    const schema = await this.client.schema(id).catch(ifUnknown(id));
     const type = await this.#typeOf(schema, id);
     if (!this.#codecs.has(type)) this.#codecs.set(type, new Codecs(this.client, type, { ...limits, wrapUnions: true }));
     this.#byId.set(id, type);
@@ -88,4 +99,11 @@ export class RegistryCodecs {
     this.#readers.set(reader, adapted);
     return adapted;
   }
+}
+
+function ifUnknown(id: number | string): (error: unknown) => never {
+  return (error) => {
+    const isUnknown = error instanceof SchemaRegistryError && error.errorCode === 40403;
+    throw isUnknown ? new SchemaError(`the registry has no schema ${id}`) : error;
+  };
 }

@@ -1,7 +1,7 @@
 import { HttpError } from '@naru/http';
 import type { ServiceSettings } from '../service-settings.ts';
 import type { SchemaReader } from './decode.ts';
-import type { RegistryCodecs } from './registry-codecs.ts';
+import type { RegistryCodecs, Viewer } from './registry-codecs.ts';
 
 /** The console's connection to the schema registry. It does not authorize its callers. */
 export class Registry {
@@ -39,7 +39,11 @@ export class Registry {
       return await action(await this.load());
     } catch (error) {
       if (error instanceof HttpError) throw error;
-      const { name, status } = error as Error & { status?: number };
+      const { name, status, errorCode } = error as Error & { status?: number; errorCode?: number };
+      // The registry's message names the other schema, which the user may not be permitted to see.
+      if (errorCode === 42206) throw new HttpError(400, 'another schema refers to this one, and must be deleted first');
+      // The user's schema is at fault, so the address of the registry is of no interest.
+      if (status === 409 || status === 422) throw new HttpError(400, messageOf(error).replace(/^.*? status \d+: /, ''));
       const isOfService = name === 'SchemaRegistryError' || name === 'ConfigError';
       throw new HttpError(status === 404 ? 404 : isOfService ? 502 : 400, messageOf(error));
     }
@@ -59,11 +63,14 @@ const failuresMax = 20;
 /** Finds the schemas of the keys, or of the values, that one request reads. */
 export class SchemaLookup {
   readonly #registry: Registry;
+  readonly #viewer: Viewer | undefined;
   readonly #failures = new Map<string, SchemaReader>();
   /** Set when further lookups are pointless. */
   #refusal: SchemaReader | undefined;
 
-  constructor(registry: Registry) {
+  /** `maySee` is undefined if the user may see all subjects. */
+  constructor(registry: Registry, maySee: ((subject: string) => boolean) | undefined) {
+    this.#viewer = maySee && { maySee, ids: new Set() };
     this.#registry = registry;
   }
 
@@ -84,7 +91,9 @@ export class SchemaLookup {
       if (failed !== undefined) return failed;
     }
     try {
-      const reader = codecs?.reader(bytes, header) ?? this.#registry.load().then((one) => one.reader(bytes, header));
+      const reader =
+        codecs?.reader(bytes, header, this.#viewer) ??
+        this.#registry.load().then((one) => one.reader(bytes, header, this.#viewer));
       return reader instanceof Promise ? reader.catch((error) => this.#fail(key(), error)) : reader;
     } catch (error) {
       return failing(messageOf(error));

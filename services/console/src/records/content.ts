@@ -37,7 +37,9 @@ export function contentOf(bytes: Buffer, decoded: Decoded, format: Format, bytes
   const kind = text === undefined ? 'binary' : 'text';
   const raw: Content = { bytes: bytes.length, isCut, kind, text: text ?? shown.toString('hex') };
   if (decoded.kind === 'value') {
-    return { ...raw, decoded: { format: decoded.format, ...printJson(decoded.value, bytesMax) } };
+    const printed = printJson(decoded.value, bytesMax);
+    const readable = printJson(decoded.value, printed.isCut ? bytesMax : Number.POSITIVE_INFINITY, true).json;
+    return { ...raw, decoded: { format: decoded.format, ...printed, ...(readable !== printed.json && { readable }) } };
   }
   const isJson = decoded.kind === 'text' && (format === 'json' || (format === 'auto' && looksLikeJson(decoded.text)));
   const problem = decoded.kind === 'text' ? problemOfText(bytes, decoded.text, isJson) : decoded.problem;
@@ -48,6 +50,9 @@ export function contentOf(bytes: Buffer, decoded: Decoded, format: Format, bytes
 /** The approximate size of a view in memory. */
 export function sizeOf({ key, value, headers }: RecordView): number {
   const of = (content: Content | null): number =>
-    100 + (content?.text.length ?? 0) + (content?.decoded?.json?.length ?? 0);
+    100 +
+    (content?.text.length ?? 0) +
+    (content?.decoded?.json?.length ?? 0) +
+    (content?.decoded?.readable?.length ?? 0);
   return headers.reduce((sum, [name, content]) => sum + name.length + of(content), of(key) + of(value));
 }

@@ -1,4 +1,6 @@
 import type { Format, RecordView } from '../api/records.ts';
+import type { ApiRequest } from '../api-route.ts';
+import { maySee } from '../applications/subjects.ts';
 import type { BrokerView } from '../broker-view.ts';
 import { type Decoded, decode, decodedBytesMax, type SchemaReader, tooLarge } from '../formats/decode.ts';
 import { type Registry, SchemaLookup } from '../formats/registry.ts';
@@ -26,11 +28,12 @@ export class MessageDecoder {
   readonly #topic: string;
   readonly #schemas: Readonly<Record<Part, SchemaLookup>>;
 
-  constructor(view: BrokerView, registry: Registry, topic: string, formats: PartFormats) {
+  constructor({ view, topic, user }: ApiRequest, registry: Registry, formats: PartFormats) {
     this.formats = formats;
     this.#view = view;
     this.#topic = topic;
-    this.#schemas = { key: new SchemaLookup(registry), value: new SchemaLookup(registry) };
+    const isVisible = user.may('describe-configs', 'cluster') ? undefined : (subject: string) => maySee(user, subject);
+    this.#schemas = { key: new SchemaLookup(registry, isVisible), value: new SchemaLookup(registry, isVisible) };
   }
 
   /** Returns a promise only while a schema is being loaded. Never fails. */

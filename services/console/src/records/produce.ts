@@ -1,10 +1,12 @@
 import { HttpError } from '@naru/http';
+import { hiddenSecret } from '../api/applications.ts';
 import { type NewContent, type NewRecord, type WrittenRecord, writtenFormats } from '../api/records.ts';
 import type { ApiRequest } from '../api-route.ts';
 import { topicNamed } from '../cluster/topics.ts';
 import { parseJson, withBytes } from '../formats/json.ts';
 import type { Registry } from '../formats/registry.ts';
 import { scalars } from '../formats/scalars.ts';
+import { withoutSecrets } from './connector-records.ts';
 import type { Part } from './message.ts';
 
 /** Writes the record in the body of the request. */
@@ -17,11 +19,14 @@ export async function produce(request: ApiRequest, registry: Registry): Promise<
     if (content?.kind !== 'schema') return bytes;
     return registry.use((codecs) => codecs.write(topic, part, withBytes(parseJson(content.text))));
   };
+  const parts = { key: await encode('key'), value: await encode('value') };
+  if (withoutSecrets(parts) !== parts && parts.value?.includes(hiddenSecret)) {
+    throw new HttpError(400, `this record would replace settings with ${hiddenSecret}: edit the connector on its page`);
+  }
   const sent = await access.producer.send({
     ...record,
     topic,
-    key: await encode('key'),
-    value: await encode('value'),
+    ...parts,
     headers: record.headers.map(([name, content]) => [name, bytesOf(content, `the header ${name}`)] as const),
   });
   const written = { partition: sent.partition, offset: Number(sent.offset) };

@@ -2,6 +2,7 @@ import { keyFormats, type RecordPage, type RecordView, valueFormats, wholeBytesM
 import type { ApiRequest } from '../api-route.ts';
 import type { Registry } from '../formats/registry.ts';
 import type { Budget } from './budget.ts';
+import { withoutSecrets } from './connector-records.ts';
 import { recordView, sizeOf } from './content.ts';
 import { type LogRecord, type Message, MessageDecoder } from './message.ts';
 import { filterOf, type RecordFilter, whyUndecoded } from './record-filter.ts';
@@ -15,18 +16,19 @@ export class Selection {
   readonly #bytesMax: number;
   readonly #hasFields: boolean;
 
-  constructor({ view, topic, query }: ApiRequest, registry: Registry, defaultBytes: number) {
+  constructor(request: ApiRequest, registry: Registry, defaultBytes: number) {
+    const { query } = request;
     const formats = { key: query.oneOf('keyFormat', keyFormats), value: query.oneOf('valueFormat', valueFormats) };
     this.includesUncommitted = query.flag('uncommitted');
     this.filter = filterOf(query);
-    this.#decoder = new MessageDecoder(view, registry, topic, formats);
+    this.#decoder = new MessageDecoder(request, registry, formats);
     this.#bytesMax = query.count('bytes', { default: defaultBytes, min: 1, max: wholeBytesMax });
     this.#hasFields = query.text('where') !== '';
   }
 
   select(record: LogRecord, budget: Budget): RecordView | undefined | Promise<RecordView | undefined> {
     if (!this.includesUncommitted && record.transaction?.outcome === 'aborted') return undefined;
-    const message = this.#decoder.decode(record);
+    const message = this.#decoder.decode(withoutSecrets(record));
     return message instanceof Promise ? message.then((one) => this.#match(one, budget)) : this.#match(message, budget);
   }
 

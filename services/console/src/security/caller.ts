@@ -39,7 +39,7 @@ export function restrictedCaller(security: ConsoleSecurity, principal: string, r
 
 /** Removes the topics that the user may not describe, so that no route has to remember to do so. */
 export function restrictedView(view: BrokerView, user: User): BrokerView {
-  const isVisible = (topic: string): boolean => user.may('describe', 'topic', topic);
+  const isVisible = (name: string, type?: 'group'): boolean => user.may('describe', type ?? 'topic', name);
   let last: { readonly whole: ClusterImage; readonly restricted: ClusterImage } | undefined;
   const cluster = (): ClusterImage => {
     const whole = view.cluster;

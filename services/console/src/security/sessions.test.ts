@@ -19,7 +19,7 @@ function setUp() {
     credentialsFor: () => ({}),
     audit: { refused: () => {}, read: () => {} },
   } as unknown as ConsoleSecurity;
-  const sessions = new Sessions(security, { monotonicMs: () => time.ms, wallMs: () => time.ms });
+  const sessions = new Sessions(security, { monotonicMs: () => time.ms, wallMs: () => time.ms }, 1);
   /** Returns a function that tells whether the session is valid. */
   const signIn = async (user: string, password = 'right', host = 'a') => {
     const { cookie } = await sessions.signIn(requestOf(host, { json: async () => ({ user, password }) }));

@@ -1,5 +1,5 @@
 import { timingSafeEqual } from 'node:crypto';
-import { HttpError, type HttpRequest } from '@naru/http';
+import { credentialsIn, HttpError, type HttpRequest } from '@naru/http';
 import type { Clock } from '@naru/runtime';
 import type { Credentials } from '../api-types.ts';
 import { Fields } from '../fields.ts';
@@ -20,11 +20,13 @@ interface Session {
 /** Authenticates requests by the cookie of a session or, for scripts, by an `Authorization` header. */
 export class Sessions {
   readonly #security: ConsoleSecurity;
+  readonly #brokerId: number;
   readonly #clock: Clock;
   readonly #sessions: TicketStore<Session>;
   readonly #throttle: AttemptThrottle;
 
-  constructor(security: ConsoleSecurity, clock: Clock) {
+  constructor(security: ConsoleSecurity, clock: Clock, brokerId: number) {
+    this.#brokerId = brokerId;
     this.#security = security;
     this.#clock = clock;
     this.#sessions = new TicketStore(clock, { total: 1_000, perOwner: 20 });
@@ -44,7 +46,10 @@ export class Sessions {
       const { principal, audit } = restrictedCaller(this.#security, 'Token:admin.token', request);
       return unrestrictedCaller(principal, audit);
     }
-    const { principal } = await this.#authenticate(request, credentialsIn(authorization));
+    const credentials = credentialsIn(authorization);
+    if (credentials === undefined)
+      throw new HttpError(401, 'the Authorization header must use the scheme Basic or Bearer');
+    const { principal } = await this.#authenticate(request, credentials);
     return restrictedCaller(this.#security, principal, request);
   }
 
@@ -61,7 +66,7 @@ export class Sessions {
     const id = this.#sessions.add(identity.principal, session, lifetimeMs);
     const caller = { ...restrictedCaller(this.#security, identity.principal, request), session };
     caller.audit('signIn', {});
-    return { caller, cookie: cookieOf(request, id) };
+    return { caller, cookie: cookieOf(request, `${this.#brokerId}.${id}`) };
   }
 
   /** Returns the cookie that replaces that of the session. */
@@ -108,14 +113,6 @@ export class Sessions {
   }
 }
 
-function credentialsIn(authorization: string): Credentials {
-  const [, scheme, value = ''] = /^(bearer|basic) +(\S+)$/i.exec(authorization) ?? [];
-  if (scheme === undefined) throw new HttpError(401, 'the Authorization header must use the scheme Basic or Bearer');
-  if (scheme.toLowerCase() === 'bearer') return { token: value };
-  const [user = '', ...password] = Buffer.from(value, 'base64').toString().split(':');
-  return { user, password: password.join(':') };
-}
-
 /** Browsers share cookies between the ports of a host, so each port needs its own name. */
 function cookieName({ peer, headers }: HttpRequest): string {
   return `${peer.isEncrypted ? '__Host-' : ''}naru-session${/:\d+$/.exec(headers.host ?? '')?.[0].replace(':', '-') ?? ''}`;
@@ -125,7 +122,17 @@ function cookieOf(request: HttpRequest, id: string): string {
   return `${cookieName(request)}=${id}; Path=/; HttpOnly; SameSite=Strict${request.peer.isEncrypted ? '; Secure' : ''}`;
 }
 
+/** The id of the broker that keeps the request's session. */
+export function homeOf(request: HttpRequest): number | undefined {
+  const id = /^(\d+)\./.exec(cookieIn(request))?.[1];
+  return id === undefined ? undefined : Number(id);
+}
+
 function sessionIdOf(request: HttpRequest): string {
+  return cookieIn(request).replace(/^\d+\./, '');
+}
+
+function cookieIn(request: HttpRequest): string {
   const prefix = `${cookieName(request)}=`;
   const cookies = (request.headers.cookie ?? '').split(';').map((cookie) => cookie.trim());
   return cookies.find((cookie) => cookie.startsWith(prefix))?.slice(prefix.length) ?? '';

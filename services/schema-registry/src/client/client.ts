@@ -79,6 +79,19 @@ export class SchemaRegistryClient {
     return this.#transport.request('GET', '/subjects');
   }
 
+  /** Returns the subjects that have the schema with an id or a GUID, including the soft-deleted ones. */
+  async subjectsOf(id: number | string): Promise<string[]> {
+    if (typeof id === 'number') return this.#transport.request('GET', `/schemas/ids/${id}/subjects?deleted=true`);
+    const ids = await this.#transport.request<{ id: number }[]>('GET', `/schemas/guids/${encodeURIComponent(id)}/ids`);
+    return (await Promise.all(ids.map((one) => this.subjectsOf(one.id)))).flat();
+  }
+
+  /** Returns the ids of the schemas that refer to a version, with `deleted` also those of soft-deleted ones. */
+  referencedBy(subject: string, version: number, options: { deleted?: boolean } = {}): Promise<number[]> {
+    const path = `${subjectPath(subject)}/versions/${version}/referencedby?deleted=${options.deleted ?? false}`;
+    return this.#transport.request('GET', path);
+  }
+
   /** Returns the texts of the schemas that this schema refers to, directly or indirectly. */
   async dependencies(schema: Schema): Promise<Dependencies> {
     const texts = new Map<string, string>();

@@ -1,65 +1,14 @@
-import { HttpError, type HttpRequest, type Method } from '@naru/http';
 import { version as release } from '@naru/observability/version';
 import { schemaTypes } from '../rules/parsed-schema.ts';
 import type { Schema } from '../schema.ts';
+import type { Call, Endpoints } from './call.ts';
 import * as changes from './changes.ts';
 import { findSame, formattedText, incompatibilities, parse } from './comparison.ts';
 import { guidOf } from './contracts.ts';
 import { fail } from './errors.ts';
-import { latest, readConfig, readMode, readSchema, readSubject, readVersion } from './input.ts';
-import { type Scope, type StoredVersion, schemaFields } from './records.ts';
-import type { State } from './state.ts';
-
-/** A request together with the state on which it runs. */
-export class Call {
-  readonly state: State;
-  readonly body: unknown;
-  readonly params: HttpRequest['params'];
-  readonly query: URLSearchParams;
-
-  constructor(state: State, { params, query }: HttpRequest, body: unknown) {
-    this.state = state;
-    this.body = body;
-    this.params = params;
-    this.query = query;
-  }
-
-  get subject(): string {
-    return readSubject(this.params.subject);
-  }
-
-  get scope(): Scope {
-    return this.params.subject === undefined ? undefined : this.subject;
-  }
-
-  get version(): number {
-    return readVersion(this.params.version);
-  }
-
-  /** Whether the response includes what is soft-deleted. */
-  get deleted(): boolean {
-    return this.flag('deleted') || this.flag('deletedOnly');
-  }
-
-  get normalize(): boolean {
-    return this.flag('normalize') || this.state.effectiveConfig(this.scope).normalize === true;
-  }
-
-  flag(name: string): boolean {
-    return this.query.get(name)?.toLowerCase() === 'true';
-  }
-
-  page<T>(items: readonly T[]): T[] {
-    const [offset, limit] = [Number(this.query.get('offset') || 0), Number(this.query.get('limit') || -1)];
-    if (!Number.isInteger(offset) || offset < 0 || !Number.isInteger(limit)) {
-      throw new HttpError(400, "The parameters 'offset' and 'limit' must be whole numbers");
-    }
-    return items.slice(offset, limit > 0 ? offset + limit : undefined);
-  }
-}
-
-/** Handlers by method and path. A last segment with a question mark is optional. A string is sent without quotes. */
-export type Endpoints<Result> = Readonly<Record<`${Method} /${string}`, (call: Call) => Result>>;
+import { latest, readConfig, readMode, readSchema } from './input.ts';
+import { isReferenced, maySee } from './permissions.ts';
+import { type StoredVersion, schemaFields } from './records.ts';
 
 export const queries: Endpoints<unknown> = {
   'GET /': () => ({}),
@@ -83,11 +32,9 @@ export const queries: Endpoints<unknown> = {
   'GET /schemas/ids/:id/subjects': (call) => call.page([...new Set(usesOf(call).map(({ subject }) => subject))]),
   'GET /schemas/ids/:id/versions': (call) =>
     call.page(usesOf(call).map(({ subject, version }) => ({ subject, version }))),
-  'GET /schemas/guids/:guid'(call) {
-    const wanted = call.params.guid!.toLowerCase();
-    const found = call.state.schemas().find(({ guid, formerGuid }) => guid === wanted || formerGuid === wanted);
-    return schemaBody(call, found ?? fail('schemaNotFound', `Schema ${call.params.guid} not found`));
-  },
+  'GET /schemas/guids/:guid': (call) => schemaBody(call, usesOfGuid(call)[0]!),
+  'GET /schemas/guids/:guid/ids': (call) =>
+    Array.from(new Set(usesOfGuid(call).map(({ id }) => id)), (id) => ({ context: '.', id })),
   'GET /subjects': (call) => call.page(subjectsOf(call)),
   'GET /subjects/:subject/versions'(call) {
     const versions = call.state.subject(call.subject, call.deleted);
@@ -96,7 +43,9 @@ export const queries: Endpoints<unknown> = {
   'GET /subjects/:subject/versions/:version': (call) => versionBody(call, versionOf(call)),
   'GET /subjects/:subject/versions/:version/schema': (call) => textOf(call, versionOf(call)),
   'GET /subjects/:subject/versions/:version/referencedby'(call) {
-    const referrers = call.state.referrers([versionOf(call)], call.deleted);
+    const referrers = call.state
+      .referrers([versionOf(call)], call.deleted)
+      .filter(({ subject }) => maySee(call.user, subject));
     return call.page([...new Set(referrers.map(({ id }) => id))].sort((a, b) => a - b));
   },
   'GET /subjects/:subject/metadata'(call) {
@@ -161,7 +110,9 @@ export const commands: Endpoints<changes.Change<unknown>> = {
 function subjectsOf(call: Call): string[] {
   // Clients put the default context, or the wildcard for all contexts, before the prefix.
   const prefix = (call.query.get('subjectPrefix') ?? '').replace(/^:[.*]:/, '');
-  const subjects = call.state.subjects(call.deleted).filter((subject) => subject.startsWith(prefix));
+  const subjects = call.state
+    .subjects(call.deleted)
+    .filter((subject) => subject.startsWith(prefix) && maySee(call.user, subject));
   return subjects.filter((subject) => !call.flag('deletedOnly') || call.state.versions(subject).length === 0);
 }
 
@@ -170,8 +121,27 @@ function usesOf(call: Call, deleted = call.deleted): StoredVersion[] {
   // In another context, the id would denote another schema.
   if (/^:\.[^:]/.test(call.query.get('subject') ?? '')) fail('invalidSubject', 'Schema contexts are not supported');
   const uses = /^\d+$/.test(id) ? call.state.withId(Number(id)) : [];
+  return visibleUses(call, id, uses).filter((one) => deleted || !one.deleted);
+}
+
+function usesOfGuid(call: Call): StoredVersion[] {
+  const wanted = call.params.guid!.toLowerCase();
+  const found = call.state.schemas().filter(({ guid, formerGuid }) => guid === wanted || formerGuid === wanted);
+  return visibleUses(
+    call,
+    call.params.guid!,
+    found.flatMap(({ id }) => call.state.withId(id)),
+  );
+}
+
+/** A forbidden schema is not reported as missing, because consumers would then treat its records as invalid. */
+function visibleUses(call: Call, id: string, uses: readonly StoredVersion[]): StoredVersion[] {
   if (uses.length === 0) fail('schemaNotFound', `Schema ${id} not found`);
-  return uses.filter((one) => deleted || !one.deleted);
+  const own = uses.filter(({ subject }) => maySee(call.user, subject));
+  const visible = own.length > 0 ? own : uses.filter((one) => isReferenced(call, one));
+  return visible.length > 0
+    ? visible
+    : fail('forbidden', `${call.user.name} needs Read on a topic that has a subject with schema ${id}.`);
 }
 
 function versionOf({ state, subject, version, deleted }: Call): StoredVersion {

@@ -1,7 +1,8 @@
 import { RestError } from '@naru/http';
 
 /** Confluent's error codes. The first three digits are the HTTP status. */
-const codes = {
+export const codes = {
+  forbidden: 40301,
   subjectNotFound: 40401,
   versionNotFound: 40402,
   schemaNotFound: 40403,

@@ -21,7 +21,17 @@ export async function startServer(
   const context = { client, values, runtime, logger, metrics };
   const reader = new StoreReader(context);
   const writer = new StoreWriter(context, reader);
-  const rest = await RestServer.listen({ values, properties, defaultPort: 8081, logger, metrics, timers, contentType });
+  const brokers = { clock: runtime.clock, admin: client.admin() };
+  const rest = await RestServer.listen({
+    values,
+    properties,
+    defaultPort: 8081,
+    logger,
+    metrics,
+    brokers,
+    timers,
+    contentType,
+  });
   const close = async (): Promise<void> => {
     reader.close();
     writer.close();

@@ -8,13 +8,14 @@ import {
   KeyList,
   type Settings,
 } from '@naru/config';
-import { httpsPrefix, httpsSettings, restSettings } from '@naru/http';
+import { clusterRestSettings, httpsPrefix, httpsSettings, restSettings } from '@naru/http';
 import { logLevels } from '@naru/observability';
 import { compatibilityLevels } from '../schema.ts';
 
 /** The settings of the server, besides those of TLS and those of its client, which have the prefix `kafkastore.`. */
 export const registrySettings = {
   ...restSettings,
+  ...clusterRestSettings,
   listeners: {
     type: 'list',
     default: ['http://localhost:8081'],

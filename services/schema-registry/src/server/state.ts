@@ -13,6 +13,8 @@ export class State {
   readonly #defaultLevel: CompatibilityLevel;
   readonly #subjects = new Map<string, Map<number, StoredVersion>>();
   readonly #ids = new Map<number, Set<StoredVersion>>();
+  /** By the version and the subject of their target. */
+  readonly #referrers = new Map<string, Set<StoredVersion>>();
 
   constructor(defaultLevel: CompatibilityLevel) {
     this.#defaultLevel = defaultLevel;
@@ -98,10 +100,8 @@ export class State {
 
   /** Returns the versions that refer to any of the targets. */
   referrers(targets: readonly SubjectVersion[], deleted: boolean): StoredVersion[] {
-    const wanted = new Set(targets.map(({ subject, version }) => `${version} ${subject}`));
-    return this.versions(undefined, deleted).filter(({ references = [] }) =>
-      references.some(({ subject, version }) => wanted.has(`${version} ${subject}`)),
-    );
+    const found = targets.flatMap(({ subject, version }) => [...(this.#referrers.get(`${version} ${subject}`) ?? [])]);
+    return [...new Set(found)].filter((one) => deleted || !one.deleted);
   }
 
   effectiveConfig(scope: Scope): SubjectConfig & { readonly compatibilityLevel: CompatibilityLevel } {
@@ -139,6 +139,8 @@ export class State {
     this.#remove(stored);
     this.#subjects.set(subject, (this.#subjects.get(subject) ?? new Map()).set(version, stored));
     this.#ids.set(id, (this.#ids.get(id) ?? new Set<StoredVersion>()).add(stored));
+    for (const key of targetKeys(stored))
+      this.#referrers.set(key, (this.#referrers.get(key) ?? new Set<StoredVersion>()).add(stored));
   }
 
   #remove({ subject, version }: Pick<SubjectVersion, 'subject' | 'version'>): void {
@@ -150,5 +152,13 @@ export class State {
     uses.delete(stored);
     if (versions.size === 0) this.#subjects.delete(subject);
     if (uses.size === 0) this.#ids.delete(stored.id);
+    for (const key of targetKeys(stored)) {
+      const referrers = this.#referrers.get(key);
+      if (referrers?.delete(stored) && referrers.size === 0) this.#referrers.delete(key);
+    }
   }
+}
+
+function targetKeys({ references = [] }: StoredVersion): string[] {
+  return references.map(({ subject, version }) => `${version} ${subject}`);
 }

@@ -64,10 +64,10 @@ export class StoreReader {
    * Runs a query on a state that contains every change that any instance has acknowledged. During an outage, the query
    * runs on the last state, and cannot report that something does not exist.
    */
-  async read<T>(query: (state: State) => T): Promise<T> {
+  async read<T>(query: (state: State) => T | Promise<T>): Promise<T> {
     if (this.outage === undefined) await this.#refresh();
     try {
-      return query(this.state);
+      return await query(this.state);
     } catch (error) {
       if (this.outage !== undefined) fail('storeFailed', this.outage.text);
       throw error;

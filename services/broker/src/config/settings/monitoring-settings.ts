@@ -1,4 +1,4 @@
-import type { Settings } from '@naru/config';
+import { metricsTokenSettings, type Settings } from '@naru/config';
 import { consoleServiceSettings } from './console-service-settings.ts';
 
 /** The HTTP port for metrics, readiness and the console. */
@@ -15,6 +15,7 @@ export const httpSettings = {
     max: 65_535,
     doc: 'Port of the HTTP endpoints /metrics and /readyz. -1 disables them.',
   },
+  ...metricsTokenSettings,
   'console.enable': {
     type: 'boolean',
     doc: 'Whether metrics.port serves the console. If unset, it is served if users can sign in, or if other machines cannot reach metrics.host and neither TLS, SASL nor authorization is enabled.',
@@ -30,7 +31,15 @@ export const httpSettings = {
   },
   'console.listener.name': {
     type: 'string',
-    doc: 'The SASL listener whose mechanisms and certificate the console uses. Defaults to the first that requires no client certificate, preferably with TLS.',
+    doc: 'The SASL listener whose mechanisms and certificate the console uses. Connect and the schema registry accept the same users. Defaults to the first that requires no client certificate, preferably with TLS.',
+  },
+  'console.trusted.proxies': {
+    type: 'list',
+    doc: 'The IP addresses or CIDR ranges of the proxies whose X-Forwarded-Proto and X-Forwarded-For headers the console believes.',
+  },
+  'console.host.names': {
+    type: 'list',
+    doc: 'Further DNS names by which browsers may address a console without authentication, such as the name of a proxy.',
   },
   'console.session.timeout.ms': {
     type: 'int',

@@ -3,8 +3,11 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { BrokerOutage } from './broker-outage.ts';
 import { type EventKind, GroupedEvents, SingleEvent } from './grouped-events.ts';
 import type { EntrySource, IsVisible, TimelineEntry } from './timeline-entry.ts';
+import { effects, type UserChange } from './user-changes.ts';
 
 const entriesMax = 200;
+/** How far the time of a request on another broker may be from that of its effect on this one. */
+const skewMs = 5_000;
 
 /**
  * The history of the cluster, as this broker observed it in the metadata. Related events are grouped, so the restart of
@@ -31,9 +34,20 @@ export class Timeline {
     this.#outageOf(brokerId, this.sinceMs).started(partitionsBehind(brokerId, image), this.sinceMs);
   }
 
-  /** The newest first. */
-  entries(nowMs: number, isVisible: IsVisible = () => true): TimelineEntry[] {
-    return this.#sources.map(({ id, source }) => source.entry(id, nowMs, isVisible)).reverse();
+  /** The newest first. A change becomes a step of the event that it has caused, or else an entry of its own. */
+  entries(nowMs: number, isVisible: IsVisible = () => true, changes: readonly UserChange[] = []): TimelineEntry[] {
+    const entries = this.#sources.map(({ id, source }) => source.entry(id, nowMs, isVisible));
+    for (const { timeMs, principal, action, topic, ...change } of changes.toSorted((a, b) => a.timeMs - b.timeMs)) {
+      const text = `${principal} ${change.text}`;
+      const index = this.#sources.findLastIndex(({ source }) => {
+        const isEffect = topic !== '' && source instanceof GroupedEvents && source.kind === effects[action];
+        return isEffect && timeMs > source.startedMs - skewMs && source.continuesAt(timeMs);
+      });
+      const event = entries[index];
+      if (event !== undefined) entries[index] = { ...event, steps: [...event.steps, { timeMs, text }] };
+      else entries.push(new SingleEvent(text, timeMs).entry(-entries.length));
+    }
+    return entries.sort((a, b) => a.startedMs - b.startedMs).reverse();
   }
 
   readonly observe = (image: MetadataImage, delta: MetadataDelta): void => {

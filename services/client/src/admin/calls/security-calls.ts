@@ -1,4 +1,12 @@
-import type { AclBinding, AclBindingFilter, AclOutcome, DeletedAcls, NewAcl } from '../acl-results.ts';
+import type {
+  AclBinding,
+  AclBindingFilter,
+  AclOutcome,
+  DeletedAcls,
+  NewAcl,
+  PermissionQuery,
+  UserPermissions,
+} from '../acl-results.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
 import type { Outcomes } from '../outcomes.ts';
@@ -23,6 +31,15 @@ export abstract class SecurityCalls {
   deleteAcls(filters: readonly AclBindingFilter[], options: AdminCallOptions = {}): Outcomes<DeletedAcls> {
     const { calls, aclAdmin } = partsOf(this);
     return calls.change('deleteAcls', options, (limit) => aclAdmin.delete(filters, limit));
+  }
+
+  /**
+   * Checks the credentials of another user, and returns what that user may do, or undefined if they are not valid. It
+   * needs Describe on the cluster, and brokers of Naru.
+   */
+  describePermissions(query: PermissionQuery, options: AdminCallOptions = {}): Promise<UserPermissions | undefined> {
+    const { calls, permissionAdmin } = partsOf(this);
+    return calls.run('describePermissions', options, (limit) => permissionAdmin.describe(query, limit));
   }
 
   /** Sets and removes the SCRAM passwords of users. */

@@ -109,7 +109,7 @@ function ContentBlock({ title, content }: { readonly title: string; readonly con
   const body = useMemo(
     () =>
       decoded ? (
-        <Code text={indentedJson(decoded.json ?? text)} />
+        <Code text={indentedJson(decoded.readable ?? decoded.json ?? text)} />
       ) : (
         <Text value={kind === 'text' ? text : hexDump(text)} />
       ),

@@ -68,7 +68,7 @@ function Message({ record, source }: { readonly record: RecordView; readonly sou
 function Preview({ content, nothing }: { readonly content: Content | null; readonly nothing: string }): VNode {
   if (!content?.bytes) return <i>{content ? 'empty' : nothing}</i>;
   const { kind, text, decoded } = content;
-  const start = (decoded?.json ?? text).replace(/[ \t\r\n]+/g, ' ').slice(0, previewLength);
+  const start = (decoded?.readable ?? decoded?.json ?? text).replace(/[ \t\r\n]+/g, ' ').slice(0, previewLength);
   return (
     <samp>
       {decoded ? <Code text={start} /> : <Text value={kind === 'text' ? start : start.replace(/../g, '$& ')} />}

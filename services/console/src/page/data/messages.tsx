@@ -118,7 +118,11 @@ function Problems({ reading: { page, error, undecoded, hasSkipped } }: { readonl
     <>
       {error && <Notice tone="error">{error}</Notice>}
       {offline.length > 0 && (
-        <Notice tone="error">Partitions skipped because they have no leader: {offline.join(', ')}.</Notice>
+        <Notice tone="error">
+          {offline.length === 1
+            ? `Partition ${offline[0]} was skipped because it has no leader.`
+            : `Partitions ${offline.join(', ')} were skipped because they have no leader.`}
+        </Notice>
       )}
       {open.length > 0 && (
         <Notice tone="info">{`${subject} open: ${named.join(', ')}${others}. Consumers with read_committed wait there.`}</Notice>

@@ -1,16 +1,17 @@
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { SubjectDetail, SubjectSummary } from '../../api/applications.ts';
-import { queryOf } from '../api.ts';
+import { queryOf, session } from '../api.ts';
 import { plural } from '../format.ts';
 import { setQuery, useQuery } from '../router.ts';
+import { useStore } from '../store.ts';
 import { Badge, Card, Empty, Loaded, Name, Options, Page, Search, Stat, Stats, Table, useMatch } from '../ui/index.ts';
 import { useApi } from '../use-api.ts';
 import { type DiffLine, differences } from './differences.ts';
 import { Code, CopyButton, TopicLinks } from './parts.tsx';
+import { RegisterSchema, SubjectActions, schemaTypes } from './schema-changes.tsx';
 import { indentedJson } from './syntax.ts';
 
-const types = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' };
 const refreshMs = 30_000;
 
 export function Schemas(): VNode {
@@ -29,8 +30,9 @@ function subjectLink(subject: string, version?: number): VNode {
 function SubjectList(): VNode {
   const list = useApi<readonly SubjectSummary[] | null>('subjects', {}, refreshMs);
   const matches = useMatch();
+  const state = useStore(session);
   return (
-    <Page title="Schemas">
+    <Page title="Schemas" actions={list.data && state?.isWritable && <RegisterSchema />}>
       {list.data && (
         <div class="toolbar">
           <Search label="Search subjects" />
@@ -71,7 +73,8 @@ function SubjectPage({ name }: { readonly name: string }): VNode {
     <Page
       title={name}
       parent={['Schemas', '/console/schemas']}
-      status={detail.data && <Badge>{types[detail.data.type]}</Badge>}
+      actions={detail.data && <SubjectActions {...detail.data} />}
+      status={detail.data && <Badge>{schemaTypes[detail.data.type]}</Badge>}
     >
       <Loaded from={detail}>
         {(subject) => (

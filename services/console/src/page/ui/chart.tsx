@@ -15,6 +15,10 @@ interface ChartProps {
 }
 
 const height = 150;
+/** The library's own steps jump from one minute to five, which can leave a single label. */
+const timeStepsMs = [1, 2, 5, 10, 15, 30, 60, 120, 180, 300, 600, 900, 1_800, 3_600, 7_200, 21_600, 86_400].map(
+  (s) => s * 1_000,
+);
 
 export const latestOf = (values: Series): number | undefined => values.findLast((value) => value !== null);
 
@@ -94,7 +98,7 @@ function optionsOf(
     hooks: { setCursor: [(plot) => onCursor(plot.cursor.idx ?? null)] },
     scales: { y: { range: (_plot, _min, max) => [0, Math.max(4, max * 1.1)] } },
     axes: [
-      { ...axis, size: 24, space: 80, grid: { show: false }, values: times },
+      { ...axis, size: 24, space: 60, incrs: timeStepsMs, grid: { show: false }, values: times },
       {
         ...axis,
         size: 64,

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { GroupDetail, GroupHistory, GroupMember, GroupPosition, LagTrend } from '../../api-types.ts';
+import type { GroupDetail, GroupHistory, GroupMember, GroupPosition } from '../../api-types.ts';
 import { compactText, durationText, numberText } from '../format.ts';
 import {
   Badge,
@@ -80,21 +80,22 @@ export function GroupState({ state }: { readonly state: string }): VNode {
   return <Badge tone="warning">{/Rebalance|Assigning|Reconciling/.test(state) ? 'rebalancing' : state}</Badge>;
 }
 
-export function Trend({ direction, perSecond, catchUpMs, lag }: LagTrend & { readonly lag: number | null }): VNode {
+export function Trend({ trend, lag, isLagPartial }: Pick<GroupDetail, 'trend' | 'lag' | 'isLagPartial'>): VNode | null {
+  if (lag === null) return <Badge>no committed offsets</Badge>;
+  if (isLagPartial) return <Badge tone="warning">partly unknown</Badge>;
+  if (trend === undefined) return null;
+  const { direction, perSecond, catchUpMs } = trend;
   if (lag === 0 || direction === 'steady') return <small>{lag === 0 ? 'caught up' : 'steady'}</small>;
   if (direction === 'rising') return <Badge tone="warning">rising by {compactText(perSecond)}/s</Badge>;
   return <Badge tone="good">falling{catchUpMs !== null && `, ${durationText(catchUpMs)} left`}</Badge>;
 }
 
-function Summary({ lag, trend, members, offsets, assignor, coordinator }: GroupDetail): VNode {
-  const isIncomplete = offsets.some(({ endOffset }) => endOffset === null);
-  const catchUpMs = isIncomplete ? undefined : lag === 0 ? 0 : trend?.catchUpMs;
+function Summary(group: GroupDetail): VNode {
+  const { lag, isLagPartial, trend, members, assignor, coordinator } = group;
+  const catchUpMs = isLagPartial ? undefined : lag === 0 ? 0 : trend?.catchUpMs;
   return (
     <Stats>
-      <Stat
-        label="Lag"
-        note={isIncomplete ? <Badge tone="error">partly unknown</Badge> : trend && <Trend {...trend} lag={lag} />}
-      >
+      <Stat label="Lag" note={<Trend {...group} />}>
         {numberText(lag)}
       </Stat>
       <Stat label="Time to catch up" note={catchUpMs === null && 'The lag is not falling'}>

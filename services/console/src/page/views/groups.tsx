@@ -60,11 +60,11 @@ const columns: readonly Column<GroupSummary>[] = [
   },
   {
     title: 'Trend',
-    cell: ({ trend, lag }) =>
-      trend && (
+    cell: (group) =>
+      group.members !== null && (
         <span class="meter">
-          <Sparkline values={trend.sparkline} />
-          <Trend {...trend} lag={lag} />
+          {group.trend && <Sparkline values={group.trend.sparkline} />}
+          <Trend {...group} />
         </span>
       ),
   },

@@ -91,7 +91,7 @@ function Summary({
       <Stat label="Records" note="estimated from offsets">
         {numberText(start === undefined || end === undefined ? null : end - start)}
       </Stat>
-      <Stat label="Size" note="of the leaders, without followers">
+      <Stat label="Size of the leaders" note="without followers">
         {bytesText(totalOf('sizeBytes'))}
       </Stat>
     </Stats>

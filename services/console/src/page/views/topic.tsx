@@ -28,7 +28,16 @@ export function Topic({ name }: { readonly name: string }): VNode {
     </>
   );
   return (
-    <Page title={name} parent={['Topics', '/console/topics']} status={status} actions={actions}>
+    <Page
+      title={name}
+      parent={['Topics', '/console/topics']}
+      status={
+        <>
+          {data?.isInternal && <Badge>internal</Badge>} {status}
+        </>
+      }
+      actions={actions}
+    >
       <Tabs
         current={tab ? `${base}/${tab}` : base}
         tabs={[

@@ -31,9 +31,10 @@ const columns: readonly Column<TopicSummary>[] = [
   {
     title: 'Topic',
     sort: 'name',
-    cell: ({ name, cleanup }) => (
+    cell: ({ name, cleanup, isInternal }) => (
       <>
-        <TopicLink name={name} /> {cleanup.includes('compact') && <Badge>compacted</Badge>}
+        <TopicLink name={name} /> {isInternal && <Badge>internal</Badge>}{' '}
+        {cleanup.includes('compact') && <Badge>compacted</Badge>}
       </>
     ),
   },
@@ -52,10 +53,9 @@ const columns: readonly Column<TopicSummary>[] = [
   { title: 'Partitions', sort: 'partitions', isNumber: true, cell: ({ partitions }) => numberText(partitions) },
   { title: 'Replicas', sort: 'replicas', isNumber: true, cell: ({ replicas }) => replicas },
   {
-    title: 'Size',
+    title: 'Size of all replicas',
     sort: 'size',
     isNumber: true,
-    hint: 'Total size of all replicas',
     cell: ({ sizeBytes }) => bytesText(sizeBytes),
   },
   {

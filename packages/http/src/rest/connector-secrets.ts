@@ -1,8 +1,12 @@
-import { HttpError } from '@naru/http';
-import { type ConnectorSettings, hiddenSecret } from '../api/applications.ts';
+import { HttpError } from '../http-error.ts';
 
+type ConnectorSettings = Readonly<Record<string, string>>;
+
+const hiddenSecret = '[hidden]';
 const secretName =
   /(password|passwd|passphrase|secret|token|authorization|credentials?|jaas\.config|user\.info|(secret|api|access|private|keystore)[._-]?key)$/i;
+/** Any header can carry a credential, as `Cookie` and `X-Auth` do. */
+const secretHeader = /^http\.header\.(?!(?:content-type|accept|user-agent)$)/i;
 /** Secrets inside of a URL, a connection string or a list of headers. */
 const embedded =
   /(:\/\/[^/\s:@]*:)([^/\s]+)(?=@)|((?:password|pwd|secret|token|api[_-]?key|signature)=)("[^"]+"|[^&;\s"]+)|((?:authorization|api-key): ?)([^,|\n]+)/gi;
@@ -10,10 +14,17 @@ const embedded =
 const reference = /^\$\{\w+:[^}]+\}$/;
 
 export function looksSecret(name: string): boolean {
-  return secretName.test(name);
+  return secretName.test(name) || secretHeader.test(name);
 }
 
-/** The secrets in the settings of a connector. Connect's REST API returns them in clear text. */
+/** Stands in for the declarations of a plugin that are not available. */
+export function mayBeSecret(name: string): boolean {
+  return !/^(name|(connector|task)\.class|tasks\.max|topics?|topics\.regex|transforms|(key|value)\.converter)$/.test(
+    name,
+  );
+}
+
+/** The secrets in the settings of a connector, which Connect and the console hide from the cluster's users. */
 export class ConnectorSecrets {
   /** The settings without their secrets. */
   readonly shown: ConnectorSettings;
