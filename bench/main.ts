@@ -29,6 +29,7 @@ import { benchNodeClients } from './workloads/node-clients.ts';
 import { benchManyPartitions } from './workloads/partitions.ts';
 import { benchQuotas } from './workloads/quotas.ts';
 import { benchRebalance } from './workloads/rebalance.ts';
+import { benchRegistryAccess } from './workloads/registry-access.ts';
 import { benchRequests } from './workloads/requests.ts';
 import { benchRestart } from './workloads/restart.ts';
 import { benchScaling } from './workloads/scaling.ts';
@@ -106,6 +107,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'worker-threads': benchWorkerThreads,
   access: benchAccess,
   logins: benchAuthentication,
+  'registry-access': benchRegistryAccess,
   tls: benchTls,
   quotas: benchQuotas,
   requests: benchRequests,
