@@ -51,7 +51,12 @@ export async function startDataCluster() {
   });
   const worker = parts.use(new Program(launcher('connect-standalone.sh'), [properties]));
   const store = Object.entries(cluster.clientSettings()).map(([key, value]) => [`kafkastore.${key}`, value]);
-  const settings = { ...Object.fromEntries(store), listeners: registryUrl, 'rest.bearer.token': 'registry-token' };
+  const settings = {
+    ...Object.fromEntries(store),
+    'kafkastore.topic': 'catalog',
+    listeners: registryUrl,
+    'rest.bearer.token': 'registry-token',
+  };
   const services = parts.use(new AsyncDisposableStack());
   services.use(await startRegistry(cluster.bootstrapServers, settings));
   services.use(worker);

@@ -81,6 +81,17 @@ test.skipIf(!chromium)(
   180_000,
 );
 
+test.skipIf(!chromium)(
+  'the topic of the registry is internal under any name',
+  async () => {
+    await admin.visit('/topics/catalog');
+    await admin.see('internal');
+    await admin.button('Delete topic').click();
+    await admin.see('All schemas will be lost', 'dialog');
+  },
+  180_000,
+);
+
 describe.skipIf(!chromium)('messages', () => {
   test('markup stays text, and undecodable and large records are shown in part', async () => {
     const topic = 'orders-odd';

@@ -311,10 +311,12 @@ describe('the console', () => {
   });
 
   test('says on every broker who has made a change', async () => {
+    await as('shop').change('alter-topic', { topic: 'shop.events', settings: { 'retention.ms': '-1' } });
     await as('shop').change('reset-offsets', { group: 'shop.app', topic: 'shop.events', to: 'earliest' });
     for (const port of [broker, broker + 10]) {
       const text = await textOf(as('admin', port), '/v1/timeline');
       expect(text).toContain('User:shop reset the offsets of shop.app');
+      expect(text).toContain('User:shop changed the settings of topic shop.events');
       expect(text).toContain('User:payroll created the topic payroll.events');
       expect(text).toContain('User:admin added ACLs for User:reader');
       expect(text).toContain('User:admin changed the credentials of the user reader');

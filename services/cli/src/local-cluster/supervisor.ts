@@ -20,6 +20,7 @@ import { NodeProcess, type NodeStart, type NodeStatus } from './node-process.ts'
 import type { Resizable } from './resize.ts';
 import { isSecured } from './security-files.ts';
 import { withConsoleServices, writeServiceProperties } from './services.ts';
+import { StartNotices } from './start-notices.ts';
 import { updateFile } from './update-file.ts';
 
 export interface SupervisorOptions {
@@ -38,12 +39,6 @@ export interface SupervisorOptions {
 }
 
 /**
- * During startup, every node waits for other nodes, and on a busy machine for a long time. Conditions are therefore
- * reported only if no further node becomes ready, or if they outlast the start.
- */
-const startGraceMs = { withoutProgress: 15_000, afterStart: 2_000 };
-
-/**
  * Runs the processes of a local cluster and serves `naru cluster status|restart|stop` from other terminals. A node that
  * exits is reported and stays down until it is restarted by name, because a local cluster is meant for observing
  * failures.
@@ -56,9 +51,7 @@ export class Supervisor {
   #hasRunBefore = false;
   #isResizing = false;
   #stopped: Promise<void> | undefined;
-  /** The last notice of each node during the start; undefined afterwards. */
-  #startNotices: Map<string, Notice> | undefined = new Map();
-  #grace: NodeJS.Timeout | undefined;
+  readonly #notices = new StartNotices((node, notice) => this.#noticed(node, notice));
 
   private constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -80,7 +73,7 @@ export class Supervisor {
     await supervisor.#prepareDirectory();
     supervisor.#control = await serveControl(options.dataDirectory, (request) => supervisor.#handle(request));
     options.onStarting?.();
-    supervisor.#extendGrace(startGraceMs.withoutProgress);
+    supervisor.#notices.progressed();
     try {
       await supervisor.#startAll();
     } catch (error) {
@@ -89,7 +82,7 @@ export class Supervisor {
       const hint = message.includes('address is in use') ? '; --port-offset N adds N to every port of the cluster' : '';
       throw new CommandError(`${message}${hint}`);
     }
-    supervisor.#extendGrace(startGraceMs.afterStart);
+    supervisor.#notices.completed();
     return supervisor;
   }
 
@@ -135,7 +128,7 @@ export class Supervisor {
     const start = async (node: NodeProcess): Promise<void> => {
       try {
         await node.start();
-        this.#extendGrace(startGraceMs.withoutProgress);
+        this.#notices.progressed();
       } catch (error) {
         if (!node.name.startsWith('coordinator') || failuresAllowed === 0) throw error;
         failuresAllowed -= 1;
@@ -157,7 +150,7 @@ export class Supervisor {
       node,
       properties,
       onDeath: (status) => this.#options.onDeath?.(status),
-      onNotice: (name, notice) => this.#noticed(name, notice),
+      onNotice: (name, notice) => this.#notices.add(name, notice),
     });
     this.#nodes.set(node.name, added);
     return added;
@@ -172,25 +165,10 @@ export class Supervisor {
   }
 
   #noticed(node: string, notice: Notice): void {
-    if (this.#startNotices !== undefined) this.#startNotices.set(node, notice);
     // Nodes are expected to lose their connections to each other during shutdown. A node that does not stop is
     // reported.
-    else if (this.#stopped === undefined || notice.conditions.some(({ name }) => name === 'stop-slow')) {
+    if (this.#stopped === undefined || notice.conditions.some(({ name }) => name === 'stop-slow')) {
       this.#options.onNotice?.(node, notice.line);
-    }
-  }
-
-  #extendGrace(delayMs: number): void {
-    clearTimeout(this.#grace);
-    this.#grace = setTimeout(() => this.#reportStartNotices(), delayMs).unref();
-  }
-
-  /** Reports the conditions that still exist after the start. */
-  #reportStartNotices(): void {
-    const notices = this.#startNotices ?? [];
-    this.#startNotices = undefined;
-    for (const [node, { conditions }] of notices) {
-      for (const { text } of conditions) this.#noticed(node, { line: text, conditions });
     }
   }
 
