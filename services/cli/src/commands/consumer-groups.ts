@@ -4,8 +4,8 @@ import { withClient } from '../connection.ts';
 import { describeAll } from '../consumer-groups/describe.ts';
 import { flags, statesOf, timeoutOf, typesOf, type Values } from '../consumer-groups/flags.ts';
 import { namedPartitions, resetOffsets } from '../consumer-groups/reset.ts';
-import { printTable } from '../consumer-groups/table.ts';
 import { parseFlags, UsageError } from '../flags.ts';
+import { printTable } from '../table.ts';
 
 const actions = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets', 'validate-regex'] as const;
 type Action = (typeof actions)[number];

@@ -1,8 +1,8 @@
 import type { Admin, TopicDescription } from '@naru/client';
 import type { Command } from '../command.ts';
 import { bootstrapFlags, controllerFlag, withClient } from '../connection.ts';
-import { printTable } from '../consumer-groups/table.ts';
 import { parseFlags, remark, UsageError, wholeNumber } from '../flags.ts';
+import { printTable } from '../table.ts';
 
 const flags = {
   ...bootstrapFlags,

@@ -2,6 +2,7 @@ import type { QuorumInfo, QuorumReplicaState } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, controllerFlag, withClient } from '../connection.ts';
 import { parseFlags, UsageError } from '../flags.ts';
+import { tabbedTable } from '../table.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -95,7 +96,5 @@ function replicationText(quorum: QuorumInfo, nowMs: number | undefined): string 
     ...quorum.voters.filter((voter) => voter !== leader).map(rowOf('Follower')),
     ...quorum.observers.map(rowOf('Observer')),
   ];
-  const padded = (cell: string, column: number): string =>
-    `${cell.padEnd(Math.max(...rows.map((row) => row[column]?.length ?? 0)))}\t`;
-  return rows.map((row) => `${row.map(padded).join('')}\n`).join('');
+  return tabbedTable(rows);
 }

@@ -4,8 +4,8 @@ import type { Command } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { printOffsets } from '../consumer-groups/describe.ts';
 import { flags as shared, statesOf, timeoutOf } from '../consumer-groups/flags.ts';
-import { printTable } from '../consumer-groups/table.ts';
 import { type FlagValues, parseFlags, UsageError } from '../flags.ts';
+import { printTable } from '../table.ts';
 
 const flags = {
   ...bootstrapFlags,

@@ -4,6 +4,7 @@ import { type Command, CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
 import { parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { partitionName, partitionNames, sortedPartitions } from '../partitions.ts';
+import { tabbedTable } from '../table.ts';
 import { type Action, actionNames, actionOf, flags, required, type Values } from '../transactions/flags.ts';
 
 const minuteMs = 60_000;
@@ -196,10 +197,6 @@ async function checkBroker(admin: Admin, brokerId: number): Promise<void> {
   throw new CommandError(`broker ${brokerId} is not running; the running brokers are ${running.join(', ')}`);
 }
 
-/** As in Kafka's tool, every cell is padded to the width of its column and ends with a tab. */
 function print(header: readonly string[], rows: readonly (readonly (string | number | bigint)[])[]): void {
-  const table = [header, ...rows].map((row) => row.map(String));
-  const widths = header.map((_, column) => Math.max(...table.map((row) => (row[column] ?? '').length)));
-  const lines = table.map((row) => row.map((cell, column) => `${cell.padEnd(widths[column] ?? 0)}\t`).join(''));
-  process.stdout.write(`${lines.join('\n')}\n`);
+  process.stdout.write(tabbedTable([header, ...rows].map((row) => row.map(String))));
 }

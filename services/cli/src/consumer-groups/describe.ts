@@ -1,8 +1,8 @@
 import type { Admin, GroupDescription, GroupMemberDescription, GroupOffset, TopicPartition } from '@naru/client';
 import { groupBy } from '@naru/runtime';
 import { partitionName, sortedPartitions } from '../partitions.ts';
+import { printTable } from '../table.ts';
 import { timeoutOf, type Values } from './flags.ts';
-import { printTable } from './table.ts';
 
 const missing = '-';
 const columnMin = 15;

@@ -10,9 +10,9 @@ import { CommandError } from '../command.ts';
 import { describeTopics } from '../connection.ts';
 import { UsageError, wholeNumber } from '../flags.ts';
 import { partitionName, sortedPartitions } from '../partitions.ts';
+import { printTable } from '../table.ts';
 import { parseTopic, timeoutOf, type Values } from './flags.ts';
 import { exportOffsets, type NewOffset, readOffsets } from './offset-plan.ts';
-import { printTable } from './table.ts';
 
 const scenarios = [
   'to-earliest',
