@@ -1,8 +1,13 @@
-import type { OffsetSpec } from '@naru/client';
+import { KafkaError, type OffsetSpec } from '@naru/client';
+import { groupBy } from '@naru/runtime';
 import type { Command } from '../command.ts';
 import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
-import { parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { parseFlags, remark, UsageError, wholeNumber } from '../flags.ts';
+import { partitionName } from '../partitions.ts';
 import { topicPattern } from '../topic-pattern.ts';
+
+/** How long a partition without a leader is given to elect one. */
+const electionMs = 3_000;
 
 const flags = {
   ...bootstrapFlags,
@@ -50,17 +55,30 @@ export const command: Command<typeof flags> = {
       );
       const partitions = described.flatMap((topic) =>
         topic.partitions
-          .map(({ partition }) => ({ topic: topic.name, partition, spec }))
+          .map(({ partition, leader }) => ({ topic: topic.name, partition, leader, spec }))
           .filter(({ partition }) => wanted(topic.name, partition)),
       );
       if (partitions.length === 0) {
         process.stderr.write('Could not match any topic-partitions with the specified filters\n');
         return 1;
       }
-      for (const { topic, partition, offset } of await admin.listOffsets(partitions)) {
-        process.stdout.write(`${topic}:${partition}:${offset ?? ''}\n`);
-      }
-      return 0;
+      // One request for each leader, so that an unavailable partition does not hide the offsets of the others.
+      const lines = new Map<string, string>();
+      const requests = [...groupBy(partitions, ({ leader }) => leader)].map(async ([leader, own]) => {
+        try {
+          for (const found of await admin.listOffsets(own, leader === undefined ? { timeoutMs: electionMs } : {})) {
+            lines.set(partitionName(found), `${found.topic}:${found.partition}:${found.offset ?? ''}\n`);
+          }
+        } catch (error) {
+          if (!(error instanceof KafkaError)) throw error;
+          const cause = leader === undefined ? 'the partition has no leader' : error.message;
+          for (const each of own)
+            remark(`Skip getting offsets for topic-partition ${partitionName(each)} due to error: ${cause}`);
+        }
+      });
+      await Promise.all(requests);
+      process.stdout.write(partitions.map((each) => lines.get(partitionName(each)) ?? '').join(''));
+      return lines.size === partitions.length ? 0 : 1;
     });
   },
 };
