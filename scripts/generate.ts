@@ -6,6 +6,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { conditionsPage } from './generate/conditions-page.ts';
 import { connectPages } from './generate/connect-pages.ts';
 import { dashboardFiles } from './generate/dashboards/index.ts';
 import { kafkaApisPage } from './generate/kafka-apis-page.ts';
@@ -46,6 +47,7 @@ const files = new Map([
   ...rpcTypes(root),
   ...settingsPages(),
   ...(await connectPages()),
+  ['docs/reference/conditions.md', conditionsPage()],
   ['docs/reference/kafka-apis.md', kafkaApisPage()],
   ['docs/reference/metrics.md', await metricsPage()],
   ...dashboardFiles(),

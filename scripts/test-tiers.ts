@@ -40,6 +40,8 @@ const slow = [
   'tests/processes/replica-verification.test.ts',
   'tests/streams/takeover.test.ts',
   'tests/chaos/chaos.test.ts',
+  'tests/chaos/doctor/doctor.test.ts',
+  'tests/processes/moves.test.ts',
   'tests/chaos/sequences.test.ts',
   'tests/package/naru.test.ts',
   'tests/package/toolchains.test.ts',

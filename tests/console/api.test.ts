@@ -65,6 +65,7 @@ test('the overview has brokers and the health of all partitions', async () => {
 test('the disk of every broker, and the coordinators', async () => {
   const disk = { usedBytes: expect.any(Number), freeBytes: expect.any(Number), totalBytes: expect.any(Number) };
   expect(await get('nodes')).toEqual({
+    problems: [],
     disks: [
       { id: 1, ...disk },
       { id: 2, ...disk },

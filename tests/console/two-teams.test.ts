@@ -10,6 +10,7 @@ import { workerEndpoints } from '../../services/connect/src/rest/worker-endpoint
 import type { GroupPage, TopicPage } from '../../services/console/src/api-types.ts';
 import { permissions } from '../../services/schema-registry/src/server/permissions.ts';
 import { freePort } from '../harness/ports.ts';
+import { runTool } from '../harness/processes.ts';
 import { type SharedCluster, startSharedCluster } from '../harness/shared-cluster.ts';
 import { ApiClient, type ApiResponse } from './api-client.ts';
 
@@ -90,6 +91,28 @@ beforeAll(async () => {
 });
 
 afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+test('the first page and the doctor report a failing connector', async () => {
+  await expect.poll(() => textOf(as('admin'), 'nodes'), patiently).toContain('Connect: one connector is failing');
+  await vi.waitFor(async () => {
+    const { stdout } = await runTool('naru', ['doctor', '--data-dir', cluster.dataDirectory]);
+    expect(stdout).toMatch(/warning: connect at https:\S+ reports: one connector is failing/);
+    expect(stdout).not.toMatch(/^error|conditions of broker/m);
+  }, patiently);
+});
+
+test('the texts of conditions need Describe on all topics', async () => {
+  const conditionsFor = async (user: string) =>
+    JSON.stringify(await cluster.client(user).admin().describeConditions({ broker: 1 }));
+  const authorization = `Bearer ${cluster.read('broker-1/admin.token')}`;
+  const maintain = (method: string) =>
+    fetch(`${cluster.url(broker, 'http')}/v1/maintenance`, { method, headers: { authorization } });
+  await maintain('PUT');
+  await expect.poll(() => conditionsFor('admin'), patiently).toContain('in maintenance mode');
+  expect(await conditionsFor('auditor')).toContain('"maintenance (the details require');
+  await expect(conditionsFor('shop')).rejects.toThrow(AuthorizationError);
+  await maintain('DELETE');
+});
 
 test.each(pairs)('%s consumes its Avro records, and cannot use the topics of %s', async (team, other) => {
   const client = cluster.client(team);

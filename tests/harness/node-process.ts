@@ -40,14 +40,14 @@ export class NodeProcess {
     return this.#program?.exitReason ?? 'has not exited';
   }
 
-  /** Starts the node and resolves when it is ready. */
-  async start(): Promise<void> {
+  /** Starts the node and resolves when it is ready. `line` replaces the whole command line. */
+  async start(line?: readonly string[]): Promise<void> {
     if (this.isUp) throw new Error(`${this.name} is already running`);
     const launch = this.#launch;
     const properties = writeProperties(join(this.directory, `${this.name}.properties`), launch.settings);
-    const [command = '', ...argv] = launch.command;
+    const [command = '', ...argv] = line ?? [...launch.command, '--config', properties];
     const options = { cwd: this.directory, logFile: join(this.directory, 'output.txt') };
-    const program = new Program(command, [...argv, '--config', properties], options);
+    const program = new Program(command, argv, options);
     this.#program = program;
     if (program.child.pid !== undefined) launch.onSpawned?.(program.child.pid);
     await program.waitUntilReady(this.name, () => /^ready/m.test(program.stdout), 60_000, 10);

@@ -72,6 +72,27 @@ groups:
             automatically when they can reach the coordinators, so check the coordinators first.
           runbook: docs/operations/alerts.md#narucontrollermissing
 
+      - alert: NaruRacksNotSpread
+        expr: max by (cluster, namespace) (naru_condition{condition="racks-not-spread"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Replicas of a partition share a rack, although another rack is available
+          description: The failure of one rack can make these partitions unavailable. Run naru rebalance.
+          runbook: docs/operations/alerts.md#naruracksnotspread
+
+      - alert: NaruMovesStuck
+        expr: >-
+          max by (cluster, namespace, condition) (
+            avg_over_time(naru_condition{condition=~"reassignment-blocked|throttle-too-low|move-behind"}[5m])
+          ) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A move of replicas does not complete: {{ $labels.condition }}"
+          description: naru rebalance --status names the move and the cause.
+          runbook: docs/operations/alerts.md#narumovesstuck
+
   - name: naru-nodes
     rules:
       - alert: NaruNodeDown
@@ -86,7 +107,10 @@ groups:
           runbook: docs/operations/alerts.md#narunodedown
 
       - alert: NaruNodeBlocked
-        expr: naru_condition{condition=~"coordinators-unreachable|not-registered|metadata-outdated|disk-full|disk-hangs"} == 1
+        expr: >-
+          naru_condition{
+            condition=~"coordinators-unreachable|not-registered|metadata-outdated|disk-full|disk-hangs|truncation-refused"
+          } == 1
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -95,18 +119,20 @@ groups:
           runbook: docs/operations/alerts.md#narunodeblocked
 
       - alert: NaruNodeCondition
-        # Cluster-wide conditions and certificates have their own alerts.
+        # Every condition that has no alert of its own, including those of later releases.
         expr: >-
           naru_condition{
-            condition!~"coordinators-unreachable|not-registered|metadata-outdated|disk-full|disk-hangs",
-            condition!~"no-leader|controller-missing|partitions-without-leader|under-min-isr",
+            condition!~"coordinators-unreachable|not-registered|metadata-outdated|disk-full|disk-hangs|truncation-refused",
+            condition!~"controller-missing|partitions-without-leader|under-min-isr|under-replicated|unclean-election",
+            condition!~"racks-not-spread|reassignment-blocked|throttle-too-low|move-behind|consumers-lagging",
+            condition!~"disk-filling|broker-busy|requests-waiting|compaction-failed|transactions-hanging",
             condition!~"certificate-expiring|certificate-expired"
           } == 1
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.condition }}"
-          description: The node is still running. Its log gives the cause and the fix.
+          description: The node is still running. naru doctor gives the cause and the fix.
           runbook: docs/operations/alerts.md#narunodecondition
 
       - alert: NaruCertificateExpiresSoon

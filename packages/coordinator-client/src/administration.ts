@@ -17,11 +17,11 @@ const defaultTimeoutMs = 3_000;
 export function coordinatorStatus(
   runtime: Runtime,
   address: string,
-  options: { readonly timeoutMs?: number } = {},
+  options: { readonly timeoutMs?: number; readonly withConditions?: boolean } = {},
 ): Promise<CoordinatorStatus> {
-  const { timeoutMs = defaultTimeoutMs } = options;
+  const { timeoutMs = defaultTimeoutMs, withConditions } = options;
   return withChannel(runtime, address, timeoutMs, (channel) =>
-    channel.call(coordinatorMethods.status, {}, { timeoutMs }),
+    channel.call(coordinatorMethods.status, { withConditions }, { timeoutMs }),
   );
 }
 

@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Conditions, type Logger } from '@naru/observability';
+import { Conditions, conditionTableOf, type Logger } from '@naru/observability';
 import { CertificateAuthority } from '@naru/runtime/certificates';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { certificateConditions, watchCertificates } from './certificate-conditions.ts';
+import { watchCertificates } from './certificate-conditions.ts';
 import { openCertificate } from './node-certificate.ts';
 
 const dayMs = 86_400_000;
@@ -28,7 +28,7 @@ test('a node warns before and after its certificate expires, and stops when the 
   issue(30);
   const trust = { 'ssl.truststore.certificates': authority.certificate, 'ssl.expiry.warning.days': 21 };
   const certificate = openCertificate({ ...trust, 'ssl.keystore.location': file }, { clock, logger });
-  const conditions = new Conditions(certificateConditions, { clock, timers: { after }, logger });
+  const conditions = new Conditions(conditionTableOf('coordinator'), { clock, timers: { after }, logger });
   watchCertificates(conditions, () => [certificate.expiry(), certificate.expiry()]);
   const on = (day: number): string[] => {
     nowMs = day * dayMs;

@@ -1,14 +1,5 @@
-import type { ConditionTable, Probe } from '@naru/observability';
+import type { Probe } from '@naru/observability';
 import type { ExpiryProblem } from '@naru/runtime/certificates';
-
-/**
- * The conditions that brokers and coordinators share. Both are warnings, so that the node stays ready: an orchestrator
- * does not continue a rolling restart while nodes are not ready, and such a restart may deliver new certificates.
- */
-export const certificateConditions = {
-  'certificate-expiring': { severity: 'warning', over: 'no certificate is about to expire' },
-  'certificate-expired': { severity: 'warning', over: 'the expired certificate was replaced' },
-} as const satisfies ConditionTable<string>;
 
 const fixes = {
   expiring: 'renew it before new connections fail',
@@ -17,7 +8,7 @@ const fixes = {
 
 /** `problems` returns the problem of each certificate that the node uses. */
 export function watchCertificates(
-  conditions: { watch(name: keyof typeof certificateConditions, probe: Probe): void },
+  conditions: { watch(name: `certificate-${ExpiryProblem['state']}`, probe: Probe): void },
   problems: () => readonly (ExpiryProblem | undefined)[],
 ): void {
   const textsOf = (state: ExpiryProblem['state']): string[] => [
@@ -29,7 +20,7 @@ export function watchCertificates(
   };
   conditions.watch('certificate-expiring', {
     trouble: () => troubleOf('expiring'),
-    over: () => troubleOf('expired') ?? certificateConditions['certificate-expiring'].over,
+    over: () => troubleOf('expired'),
   });
   conditions.watch('certificate-expired', { trouble: () => troubleOf('expired') });
 }

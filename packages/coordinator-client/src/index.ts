@@ -1,5 +1,5 @@
 export * from './administration.ts';
-export { certificateConditions, watchCertificates } from './certificate-conditions.ts';
+export { watchCertificates } from './certificate-conditions.ts';
 export { defaultSessionTimeoutMs, openSession } from './client-session.ts';
 export { KnownQuorum, type QuorumView } from './known-quorum.ts';
 export { type CertificateEdges, type NodeCertificate, openCertificate } from './node-certificate.ts';

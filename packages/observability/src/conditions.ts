@@ -1,6 +1,6 @@
 import { untilNextTick } from '@naru/runtime';
 import type { Logger } from './logger.ts';
-import type { Metrics } from './metrics/index.ts';
+import type { Labels, Metrics } from './metrics/index.ts';
 
 /**
  * A type of non-fatal problem: the node is waiting for an event that may never occur, or is running in a degraded
@@ -13,7 +13,9 @@ export interface ConditionKind {
    */
   readonly severity: 'error' | 'warning';
   /** The text that is reported when the condition clears. */
-  readonly over: string;
+  readonly over?: string;
+  /** Requests of clients fail although the node stays ready, so operators see the condition as an error. */
+  readonly failsClients?: boolean;
 }
 
 export type ConditionTable<Name extends string> = Readonly<Record<Name, ConditionKind>>;
@@ -50,8 +52,18 @@ export interface Probe {
    */
   trouble(): string | undefined;
   /** Replaces the table's `over` text with a more specific one. */
-  over?(): string;
+  over?(): string | undefined;
 }
+
+/** A condition that is evaluated only when somebody asks. It is not logged, and it does not affect readiness. */
+export interface Inspection {
+  trouble(): string | undefined;
+  /** Records a trend. Called at every check, so it must be cheap. */
+  sample?(): void;
+}
+
+/** A condition as operators see it. */
+export type ReportedCondition = Omit<Condition, 'sinceMs'>;
 
 /**
  * Interval between checks. A condition is reported only if it is active at two consecutive checks, so that a brief
@@ -80,24 +92,42 @@ export class Conditions<Name extends string = string> {
   readonly #table: ConditionTable<Name>;
   readonly #options: ConditionsOptions;
   readonly #probes = new Map<Name, Probe>();
+  readonly #inspections = new Map<Name, Inspection>();
   readonly #states = new Map<Name, State>();
   #timer: { cancel(): void } | undefined;
 
   constructor(table: ConditionTable<Name>, options: ConditionsOptions) {
     this.#table = table;
     this.#options = options;
-    for (const name of Object.keys(table) as Name[]) {
-      const read = (): number => (this.#states.get(name)?.isReported ? 1 : 0);
-      options.metrics?.gauge('naru_condition', '1 while the condition holds', read, { condition: name });
-    }
+    if (options.metrics !== undefined) this.publish(options.metrics);
     this.#scheduleCheck();
+  }
+
+  publish(metrics: Metrics, labels: Labels = {}): void {
+    for (const name of Object.keys(this.#table) as Name[]) {
+      const read = (): number => Number(this.#textOf(name) !== undefined);
+      metrics.gauge('naru_condition', '1 while the condition holds', read, { ...labels, condition: name });
+    }
+  }
+
+  inspect(name: Name, inspection: Inspection): void {
+    this.#inspections.set(name, inspection);
+  }
+
+  /** The watched and the inspected conditions that hold, in the order of the table. */
+  report(isWanted: (name: Name) => boolean = () => true): ReportedCondition[] {
+    return (Object.keys(this.#table) as Name[]).filter(isWanted).flatMap((name) => {
+      const { severity, failsClients } = this.#table[name];
+      const text = this.#textOf(name);
+      return text === undefined ? [] : [{ name, severity: failsClients ? 'error' : severity, text }];
+    });
   }
 
   watch(name: Name, probe: Probe): void {
     this.#probes.set(name, probe);
   }
 
-  /** The active conditions, errors first and then oldest first. */
+  /** The watched conditions that hold, errors first and then oldest first. */
   get current(): readonly Condition[] {
     const reported = [...this.#states].filter(([, { isReported }]) => isReported);
     const conditions = reported.map(([name, { text, sinceWallMs }]) => {
@@ -111,9 +141,15 @@ export class Conditions<Name extends string = string> {
     this.#timer?.cancel();
   }
 
+  #textOf(name: Name): string | undefined {
+    const state = this.#states.get(name);
+    return state?.isReported ? state.text : this.#inspections.get(name)?.trouble();
+  }
+
   #scheduleCheck(): void {
     this.#timer = this.#options.timers.after(untilNextTick(this.#options.clock, checkIntervalMs), () => {
       for (const [name, probe] of this.#probes) this.#check(name, probe);
+      for (const inspection of this.#inspections.values()) inspection.sample?.();
       this.#scheduleCheck();
     });
   }
@@ -123,8 +159,9 @@ export class Conditions<Name extends string = string> {
     const state = this.#states.get(name);
     if (text === undefined) {
       this.#states.delete(name);
-      if (state?.isReported)
-        this.#report(name, `${probe.over?.() ?? this.#table[name].over} (after ${this.#durationOf(state)})`);
+      if (!state?.isReported) return;
+      const over = probe.over?.() ?? this.#table[name].over ?? `${name} has ended`;
+      this.#log(name, `${over} (after ${this.#durationOf(state)})`);
       return;
     }
     const nowMs = this.#options.clock.monotonicMs();
@@ -137,11 +174,11 @@ export class Conditions<Name extends string = string> {
     state.text = text;
     if (!state.isReported) {
       state.isReported = true;
-      this.#report(name, text);
+      this.#log(name, text);
     } else if (nowMs >= state.repeatAtMs) {
       state.repeatMs = Math.min(2 * state.repeatMs, repeatMsMax);
       state.repeatAtMs = nowMs + state.repeatMs;
-      this.#report(name, `${text} (for ${this.#durationOf(state)})`);
+      this.#log(name, `${text} (for ${this.#durationOf(state)})`);
     }
   }
 
@@ -149,7 +186,7 @@ export class Conditions<Name extends string = string> {
     return durationText(this.#options.clock.monotonicMs() - sinceMs);
   }
 
-  #report(name: Name, line: string): void {
+  #log(name: Name, line: string): void {
     const { logger, onNotice } = this.#options;
     logger[this.#table[name].severity === 'error' ? 'error' : 'warn']({ condition: name }, line);
     onNotice?.({ line, conditions: this.current });

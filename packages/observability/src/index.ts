@@ -1,4 +1,6 @@
 export * from './audit-log.ts';
+export * from './condition-catalog.ts';
+export * from './condition-probes.ts';
 export * from './conditions.ts';
 export * from './logger.ts';
 export * from './metrics/index.ts';

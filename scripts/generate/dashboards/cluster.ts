@@ -98,7 +98,7 @@ export const cluster: Dashboard = {
       {
         kind: 'table',
         title: 'Active conditions',
-        help: 'naru logs shows the cause and the fix.',
+        help: 'naru doctor shows the cause and the fix.',
         unit: 'none',
         queries: { conditions: `naru_condition{${inCluster}} == 1` },
       },

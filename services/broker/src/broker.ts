@@ -21,6 +21,7 @@ import type { MetadataPublisher } from './metadata/metadata-publisher.ts';
 import type { Member } from './metadata/partition-state.ts';
 import { ProducerIds } from './metadata/producer-ids.ts';
 import { BrokerHealth } from './observability/broker-conditions.ts';
+import { inspectBroker } from './observability/conditions/inspections.ts';
 import { registerBrokerState, registerMetrics } from './observability/metrics/index.ts';
 import { RequestMetrics } from './observability/traffic/request-metrics.ts';
 import type { MaintenanceMode } from './operations/maintenance.ts';
@@ -166,7 +167,8 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   await joinCluster(context, cluster, control);
   replication.gate.removeUnassigned();
   const front = serve(context, serving, handlers, listeners);
-  registerMetrics(context, { ...serving, logs, disk, listeners, front });
+  for (const observe of [registerMetrics, inspectBroker])
+    observe(context, { ...serving, logs, disk, listeners, front });
   const maintenance = prepareMaintenance(context, cluster, handlers.admin, http);
   health.phase = 'running';
   logger.info({ brokerId, endpoints: endpoints.map(formatEndpointUri), clusterId }, 'broker started');

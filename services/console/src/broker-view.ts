@@ -72,6 +72,7 @@ export interface CoordinatorState {
   readonly address: string;
   /** Undefined if the coordinator does not respond. */
   readonly role: string | undefined;
+  readonly conditions: readonly { readonly severity: string; readonly text: string }[];
 }
 
 /** The part of the broker's metadata that the console shows. */

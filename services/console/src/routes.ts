@@ -1,5 +1,5 @@
 import { type ApiRoute, get } from './api-route.ts';
-import { type Nodes, operations, resourceTypes } from './api-types.ts';
+import { operations, resourceTypes } from './api-types.ts';
 import { ServiceTopics } from './applications/service-topics.ts';
 import type { BrokerView } from './broker-view.ts';
 import { changeRoutes } from './change/change-routes.ts';
@@ -8,6 +8,7 @@ import { aclList, quotaList, userList } from './cluster/access-control.ts';
 import { LogSizes } from './cluster/extents.ts';
 import { groupDetail, groupHistory, groupPage, groupsOfTopic } from './cluster/groups.ts';
 import { clusterHistory, topicHistory } from './cluster/history.ts';
+import { describeNodes } from './cluster/nodes.ts';
 import { overviewOf } from './cluster/overview.ts';
 import { reassignmentsOf } from './cluster/reassignments.ts';
 import { settingsOf } from './cluster/settings.ts';
@@ -33,13 +34,10 @@ export function apiRoutes(broker: BrokerView, clients: ClientPool): ApiRoute[] {
       const name = type === 'cluster' ? undefined : query.needed('name');
       return operations.filter((operation) => user.may(operation, type, name));
     }),
-    get('overview', describeCluster, ({ view }) => overviewOf(view)),
+    get('overview', describeCluster, async ({ view }) => overviewOf(view, await serviceTopics.internal())),
     get('timeline', describeCluster, ({ view }) => view.timeline()),
     get('history', describeCluster, clusterHistory),
-    get('nodes', describeCluster, async (request): Promise<Nodes> => {
-      const [disks, coordinators] = await Promise.all([sizes.disks(request), broker.coordinators()]);
-      return { disks, coordinators: coordinators.map(({ address, role }) => ({ address, role: role ?? null })) };
-    }),
+    get('nodes', describeCluster, (request) => describeNodes(broker, sizes.disks(request))),
     get('brokers/:id/directories', describeCluster, (request) => sizes.directories(request)),
     get('broker-settings', ['describe-configs', 'cluster'], ({ view, access, query }) => {
       return settingsOf(view, access.admin, { type: 'broker', name: query.needed('id') });

@@ -1,20 +1,16 @@
-import { certificateConditions } from '@naru/coordinator-client';
-import { Conditions, type ConditionsOptions, type ConditionTable, Distribution } from '@naru/observability';
+import {
+  type ConditionName,
+  Conditions,
+  type ConditionsOptions,
+  conditionTableOf,
+  Distribution,
+  type ReportedCondition,
+  slowSyncs,
+} from '@naru/observability';
 import { recoveryQuorum } from '@naru/raft';
 import type { Clock, Disk, StoreFactory } from '@naru/runtime';
 import type { ReplicatedLog, UnreachablePeer } from './quorum/state-machine.ts';
 import type { VoterCheck } from './voter-check.ts';
-
-/** Problems that block a coordinator or that it tolerates. */
-const coordinatorConditions = {
-  'no-leader': { severity: 'error', over: 'the coordinators have a leader' },
-  'log-damaged': { severity: 'warning', over: 'the log of this coordinator is repaired' },
-  'disk-hangs': { severity: 'error', over: 'the disk responds again' },
-  'descriptors-exhausted': { severity: 'warning', over: 'there are free file descriptors again' },
-  'disk-low': { severity: 'warning', over: 'the disk has free space again' },
-  'peers-unreachable': { severity: 'warning', over: 'all other coordinators can be reached' },
-  ...certificateConditions,
-} as const satisfies ConditionTable<string>;
 
 /**
  * Enough space for a few snapshots and log files. A coordinator stops when the disk is full, because it cannot store a
@@ -24,9 +20,9 @@ const lowBytes = 67_108_864;
 /** Milliseconds after which an unfinished sync means that the disk hangs. */
 const syncMsMax = 3_000;
 
-/** Monitors the components of a coordinator for these conditions. */
+/** Monitors the components of a coordinator for its conditions. */
 export class CoordinatorHealth {
-  readonly conditions: Conditions<keyof typeof coordinatorConditions>;
+  readonly conditions: Conditions<ConditionName<'coordinator'>>;
   readonly #clock: Clock;
   /** The duration of synced writes, in milliseconds. */
   readonly syncMs = new Distribution();
@@ -34,9 +30,15 @@ export class CoordinatorHealth {
   readonly #syncs = new Set<number>();
 
   constructor(options: ConditionsOptions & { readonly clock: Clock }) {
-    this.conditions = new Conditions(coordinatorConditions, options);
+    this.conditions = new Conditions(conditionTableOf('coordinator'), options);
+    this.conditions.inspect('disk-slow', slowSyncs(this.syncMs, options.clock));
     this.#clock = options.clock;
   }
+
+  readonly describe = (): { conditions: ReportedCondition[]; timeMs: number } => ({
+    conditions: this.conditions.report(),
+    timeMs: Math.round(this.#clock.wallMs()),
+  });
 
   /** Returns the function that explains why there is no leader. `waitMsMax` is `recovery.wait.max.ms`. */
   watchQuorum(log: ReplicatedLog, voters: VoterCheck, waitMsMax: number): () => string | undefined {
@@ -47,6 +49,7 @@ export class CoordinatorHealth {
         log.status().standing === 'damaged'
           ? 'the files of this coordinator were damaged and have been moved aside; waiting for a copy from the leader'
           : undefined,
+      over: () => 'the log of this coordinator is repaired',
     });
     this.conditions.watch('peers-unreachable', {
       trouble: () => {

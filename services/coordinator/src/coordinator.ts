@@ -52,6 +52,8 @@ export interface Coordinator {
   tree(): Tree;
   /** The current problems of this node, and of the quorum from this node's view. */
   readonly conditions: readonly Condition[];
+  /** Adds `naru_condition` to the metrics of a broker in the same process, so that alerts cover both. */
+  publishConditions(metrics: Metrics): void;
   /** Called once on a fatal error, such as a failed sync or a violated invariant. The process must exit. */
   onFailure(callback: (error: Error) => void): void;
   /** Closes the session streams (not the sessions), leaves the quorum and releases the lock of the directory. */
@@ -109,7 +111,7 @@ export async function createCoordinator(
     registerMetrics(metrics, quorum, tree);
     const wantsToVote = (): boolean => !config.join && (quorum.hasJoinedLater || generationOf(tree.tree) > 0);
     opened.push(quorum, voters, promoteWhenCaughtUp(security.runtime, quorum, wantsToVote, logger));
-    const services = { ...sessionServices(runtime, { config, security }, quorum, tree, logger), trouble };
+    const services = { ...sessionServices(runtime, { config, security }, quorum, tree, logger), trouble, health };
     late.services = services;
     opened.push({ close: async () => services.recovery.close() });
     const server = await serveClients(runtime, { config, security }, services);
@@ -132,6 +134,7 @@ export async function createCoordinator(
       get conditions() {
         return health.conditions.current;
       },
+      publishConditions: (shared) => health.conditions.publish(shared, { part: 'coordinator' }),
       onFailure: (callback) => quorum.onFailure(callback),
       close,
     };

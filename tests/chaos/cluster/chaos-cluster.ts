@@ -212,6 +212,15 @@ export class ChaosCluster {
     await Promise.all(this.nodes.map((node) => node.kill()));
   }
 
+  /** Runs a command with the network, the limits and the shim of a node. */
+  commandPrefixOf(name: Endpoint): readonly string[] {
+    const { openFilesMax, environmentOf } = this.#options;
+    const limit = name.startsWith('broker') && openFilesMax ? ['prlimit', `--nofile=${openFilesMax}`] : [];
+    // `env` keeps the preloaded shim out of the commands that precede it.
+    const env = ['env', ...Object.entries(environmentOf(name)).map(([key, value]) => `${key}=${value}`)];
+    return [...this.network.commandPrefix(name), ...limit, ...env];
+  }
+
   #makeNode(name: Endpoint, options: ChaosClusterOptions): NodeProcess {
     const [kind] = name.split('-');
     const directory = join(this.directory, name);
@@ -221,13 +230,10 @@ export class ChaosCluster {
       kind === 'broker'
         ? { ...this.#brokerSettings(name, directory), ...options.brokerSettings }
         : this.#coordinatorSettings(name, directory);
-    const limit = kind === 'broker' && options.openFilesMax ? ['prlimit', `--nofile=${options.openFilesMax}`] : [];
-    // `env` keeps the preloaded shim out of the commands that precede it.
-    const env = ['env', ...Object.entries(options.environmentOf(name)).map(([key, value]) => `${key}=${value}`)];
     const main = fileURLToPath(import.meta.resolve(`@naru/${kind}/main`));
     return new NodeProcess(this.directory, name, {
       // A supervised node exits when its standard input closes, so no node outlives the test.
-      command: [...this.network.commandPrefix(name), ...limit, ...env, process.execPath, main, '--supervised'],
+      command: [...this.commandPrefixOf(name), process.execPath, main, '--supervised'],
       settings,
       onSpawned: (pid) => this.network.started(name, pid),
     });

@@ -166,3 +166,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="NaruLogDirectoryOffline",directory="/c"}', value: 1 }
           - { labels: '{alertname="NaruDiskFillsUp",directory="/a"}', value: 1 }
+
+  - name: Partitions in one rack, a move that falls behind, and the coordinator of a combined node
+    interval: 15s
+    input_series:
+      - { series: 'naru_condition{cluster="a",instance="broker-1",condition="racks-not-spread"}', values: "1x80" }
+      - { series: 'naru_condition{cluster="a",instance="broker-2",condition="throttle-too-low"}', values: "1x60 0 1x20" }
+      - { series: 'naru_condition{cluster="a",instance="broker-3",condition="no-leader",part="coordinator"}', values: "1x80" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="NaruRacksNotSpread"}', value: 1 }
+          - { labels: '{alertname="NaruMovesStuck"}', value: 1 }
+          - { labels: '{alertname="NaruNodeCondition"}', value: 1 }

@@ -58,6 +58,7 @@ export const grpcSamples: Samples = {
   AlterUserScramCredentials: [{ request: { alterations: [removal] } }],
   DescribeUserScramCredentials: [{ request: {} }],
   AlterReplicaLogDirs: [{ request: { replicas: [{ topic: 'unknown', partition: 0, path: '/data' }] } }],
+  DescribeConditions: [{ request: {} }],
   DescribeLogDirs: [{ request: {} }],
   DescribeProducers: [{ request: { partitions } }],
   ReadReplica: [{ request: { topic, partition: 0 } }],

@@ -1,4 +1,5 @@
 import { Client, type RebalanceGoal, type RebalanceProgress, type TopicDescription } from '@naru/client';
+import { type ConditionName, conditionCatalog } from '@naru/observability';
 import { expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { readAll, SequentialProducer } from '../workload.ts';
@@ -145,4 +146,34 @@ test('outdated and concurrent plans are refused, and moves that others overrule 
   await run(admin.deleteTopics(['new']).orThrow());
   expect(await finish()).toMatchObject({ movesTotal: 9, movesDone: 7, movesSkipped: 2 });
   await expect(run(rebalancer.start(plan))).rejects.toThrow('The replicas of events-1 have changed');
+});
+
+test('a copy that is slower than the producers never looks nearly complete', async () => {
+  const { sim, run, rebalancer, send, start } = await started(1);
+  const plan = await start(drain, 20_000);
+  for (let second = 0; second < 40; second += 2) {
+    await run(Promise.all(plan.moves.flatMap(({ partition }) => Array.from({ length: 3 }, () => send(partition)))));
+    await sim.runFor(2_000);
+  }
+  const progress = (await run(rebalancer.progress())) as RebalanceProgress;
+  expect(progress.bytesTotal).toBeGreaterThan(plan.bytesToMove + 600_000);
+  expect(progress.remainingMs).toBeUndefined();
+  expect(progress.obstacles.join()).toContain('the throttle is below the write rate');
+});
+
+test('the progress shows every condition that can delay a move, and no other', async () => {
+  const { cluster, sim, run, admin, rebalancer, start } = await started(1);
+  await start(drain, 20_000);
+  await sim.runFor(500);
+  const all = [...conditionCatalog].filter(([, { of }]) => of.includes('broker'));
+  const { conditions } = cluster.broker(4).consoleParts;
+  for (const [name] of all) conditions.inspect(name as ConditionName<'broker'>, { trouble: () => name });
+  const { nodes } = await run(admin.describeConditions({ broker: 4 }));
+  expect(nodes).toMatchObject([{ id: 4, conditions: all.map(([name]) => ({ name })) }, { kind: 'coordinator' }]);
+  const delaying = all.flatMap(([name, { delaysMoves }]) => (delaysMoves ? `Broker 4 reports: ${name}.` : []));
+  expect((await run(rebalancer.currentMoves())).obstacles).toEqual(delaying);
+  // The controller adds the causes of this condition itself.
+  expect((await run(rebalancer.progress()))?.obstacles).toEqual(
+    delaying.filter((text) => !text.includes('reassignment-blocked')),
+  );
 });

@@ -86,6 +86,23 @@ export class Metrics {
     for (const table of this.#tables) tickTable(table, nowMs, intervalMs);
   }
 
+  /** Returns a function that sums the series of a gauge or a counter, so that a condition agrees with its alert. */
+  reader(name: MetricName): () => number {
+    for (const table of this.#tables) {
+      const column = table.columns.find((each) => each.name === name);
+      if (column === undefined) continue;
+      return () => {
+        let sum = 0;
+        for (const row of table.rows()) {
+          const reading = column.read(row) ?? 0;
+          sum += reading instanceof Meter ? reading.value : Number(reading);
+        }
+        return sum;
+      };
+    }
+    throw new TypeError(`metric ${name} is not registered`);
+  }
+
   get definitions(): readonly Definition[] {
     return this.#tables.flatMap(({ columns, labelNames }) => columns.map((column) => ({ ...column, labelNames })));
   }

@@ -1,5 +1,4 @@
 import type { BrokerCondition, BrokerView } from '@naru/console';
-import { coordinatorStatus } from '@naru/coordinator-client';
 import { isScramMechanism } from '@naru/kafka-protocol';
 import { formatAddress } from '@naru/runtime';
 import type { Broker } from '../broker.ts';
@@ -11,8 +10,6 @@ import { decodeInternalRecord } from '../observability/internal-records.ts';
 import type { Timeline } from '../observability/timeline/timeline.ts';
 import { consoleModeOf } from './console-mode.ts';
 import type { ConsolePeers } from './console-peers.ts';
-
-const coordinatorTimeoutMs = 1_000;
 
 /** No setting name has different meanings for brokers and topics, so one map holds both. */
 const defaults: ReadonlyMap<string, string> = new Map(
@@ -33,7 +30,7 @@ export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline,
       return broker.publisher.image;
     },
     get conditions() {
-      const own = broker.conditions.map((condition) => ({ ...condition, brokerId: broker.id }));
+      const own = broker.consoleParts.conditions.report().map((condition) => ({ ...condition, brokerId: broker.id }));
       const others = broker.consoleParts.history.conditions.filter(({ brokerId }) => brokerId !== broker.id);
       return [...own, ...(others as BrokerCondition[])].sort((a, b) => a.brokerId - b.brokerId);
     },
@@ -60,13 +57,9 @@ export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline,
     },
     decodeInternalRecord,
     defaultOf: (name) => defaults.get(name),
-    coordinators: () => {
-      return Promise.all(
-        broker.consoleParts.cluster.coordinators.addresses.map(async (server) => {
-          const status = coordinatorStatus(broker.coordinatorRuntime, server, { timeoutMs: coordinatorTimeoutMs });
-          return { address: server, role: (await status.catch(() => undefined))?.role };
-        }),
-      );
-    },
+    coordinators: async () =>
+      (await broker.consoleParts.coordinators.ask()).map(({ address, status }) => {
+        return { address, role: status?.role, conditions: status?.health?.conditions ?? [] };
+      }),
   };
 }

@@ -1,5 +1,11 @@
-import { type CoordinatorReach, certificateConditions } from '@naru/coordinator-client';
-import { Conditions, type ConditionsOptions, type ConditionTable, durationText } from '@naru/observability';
+import type { CoordinatorReach } from '@naru/coordinator-client';
+import {
+  type ConditionName,
+  Conditions,
+  type ConditionsOptions,
+  conditionTableOf,
+  durationText,
+} from '@naru/observability';
 import type { Clock } from '@naru/runtime';
 import { groupBy } from '@naru/runtime';
 import type { Controller } from '../controller/controller.ts';
@@ -14,39 +20,10 @@ import { noLeader } from '../metadata/partition-state.ts';
 import type { EndGate } from '../replication/removal/end-gate.ts';
 import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
+import { lastOf, list, shown } from './conditions/condition-text.ts';
 
-/**
- * Every state that can block a broker without an error, and every non-fatal problem. A fatal error is reported in the
- * last line of the log instead.
- */
-const brokerConditions = {
-  'coordinators-unreachable': { severity: 'error', over: 'connected to a coordinator' },
-  'not-registered': { severity: 'error', over: 'this broker is registered' },
-  'metadata-outdated': { severity: 'error', over: 'the coordinators have all changes that this broker has seen' },
-  'start-slow': { severity: 'error', over: 'this broker has started' },
-  'stop-slow': { severity: 'error', over: 'this broker has stopped' },
-  'disk-full': { severity: 'error', over: 'the disk has free space again' },
-  'disk-hangs': { severity: 'error', over: 'the disk responds again' },
-  // A warning, so that the broker stays ready for the replicas in its other directories.
-  'directory-unusable': { severity: 'warning', over: 'all data directories are usable again' },
-  impaired: { severity: 'warning', over: 'this broker replicates normally again' },
-  'descriptors-exhausted': { severity: 'warning', over: 'there are free file descriptors again' },
-  'leader-unreachable': { severity: 'warning', over: 'all leaders can be reached' },
-  'log-damaged': { severity: 'warning', over: 'all damaged logs were repaired' },
-  'repair-postponed': { severity: 'warning', over: 'no corrupt segment is waiting for repair' },
-  'truncation-refused': { severity: 'error', over: 'all replicas follow their leaders' },
-  'removal-withheld': { severity: 'warning', over: 'no records are kept for lack of evidence' },
-  'controller-missing': { severity: 'warning', over: 'there is a controller' },
-  'partitions-without-leader': { severity: 'warning', over: 'every partition has a leader' },
-  maintenance: { severity: 'warning', over: 'maintenance mode has ended' },
-  'under-min-isr': { severity: 'warning', over: 'enough replicas are in sync' },
-  ...certificateConditions,
-} as const satisfies ConditionTable<string>;
+type BrokerConditionName = ConditionName<'broker'>;
 
-type BrokerConditionName = keyof typeof brokerConditions;
-
-/** The maximum number of partitions that a message names. The rest are only counted. */
-const shownMax = 3;
 /** A startup or shutdown step that takes longer than this is reported. */
 const stepMsMax = 5_000;
 
@@ -71,7 +48,7 @@ export class BrokerHealth {
   phase: BrokerPhase = 'starting';
 
   constructor(options: ConditionsOptions & { readonly clock: Clock }) {
-    this.conditions = new Conditions<BrokerConditionName>(brokerConditions, options);
+    this.conditions = new Conditions<BrokerConditionName>(conditionTableOf('broker'), options);
     this.#clock = options.clock;
     for (const name of ['start-slow', 'stop-slow'] as const) {
       this.conditions.watch(name, { trouble: () => this.#slowStep(name) });
@@ -238,25 +215,4 @@ function causeOf(image: MetadataImage, topic: TopicImage, index: number): string
   return damaged.length > 0
     ? `(the log is damaged on ${list('broker', damaged)})`
     : `(replicas on ${list('broker', replicas)})`;
-}
-
-function list(what: string, ids: readonly number[]): string {
-  if (ids.length === 0) return 'none';
-  return `${what}${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
-}
-
-function shown(names: readonly string[]): string {
-  const more = names.length - shownMax;
-  return names.slice(0, shownMax).join(', ') + (more > 0 ? ` and ${more} more` : '');
-}
-
-/** Caches the result for the last key, which must change whenever the result may change. */
-function lastOf<Key>(look: (key: Key) => string | undefined): (key: Key) => string | undefined {
-  let seen: Key | undefined;
-  let answer: string | undefined;
-  return (key) => {
-    if (key !== seen) answer = look(key);
-    seen = key;
-    return answer;
-  };
 }

@@ -6,6 +6,7 @@ import { createPartitionsApi } from './admin/create-partitions.ts';
 import { createTopicsApi } from './admin/create-topics.ts';
 import { deleteRecordsApi } from './admin/delete-records.ts';
 import { deleteTopicsApi } from './admin/delete-topics.ts';
+import { describeConditionsApi } from './admin/describe-conditions.ts';
 import { describeConfigsApi } from './admin/describe-configs.ts';
 import { describeLogDirsApi } from './admin/describe-log-dirs.ts';
 import { describePermissionsApi } from './admin/describe-permissions.ts';
@@ -65,6 +66,7 @@ export const clientApis = [
   describeClientQuotasApi,
   describeConfigsApi,
   describeGroupsApi,
+  describeConditionsApi,
   describeLogDirsApi,
   describePermissionsApi,
   describeProducersApi,

@@ -1,3 +1,4 @@
+import type { CoordinatorStatus } from '@naru/coordinator-client';
 import type { broker } from '@naru/rpc';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import type { AuditLog } from '../security/audit-log.ts';
@@ -33,6 +34,10 @@ export interface RequestDependencies {
   /** Undefined without an authorizer. */
   readonly acls: AclDependencies | undefined;
   readonly describe: DescribeConfigsDependencies;
+  readonly health: {
+    readonly conditions: { report(isWanted: (name: string) => boolean): broker.ReportedCondition[] };
+    readonly coordinators: { ask(): Promise<readonly { readonly status: CoordinatorStatus | undefined }[]> };
+  };
   readonly groups: GroupDependencies;
   readonly transactions: TransactionDependencies;
   readonly logs: DeleteRecordsDependencies & DescribeLogDirsDependencies;

@@ -1,5 +1,6 @@
 import { type access, activityMethods, consoleMethods, RpcError } from '@naru/rpc';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
+import { CoordinatorSurvey } from '../observability/conditions/coordinator-survey.ts';
 import { ActivitySampler } from '../observability/history/activity-sampler.ts';
 import { ClusterHistory } from '../observability/history/cluster-history.ts';
 import { UserChanges } from '../observability/timeline/user-changes.ts';
@@ -16,6 +17,8 @@ export interface Activity {
   readonly sampler: ActivitySampler;
   /** Empty unless this broker serves the console. */
   readonly history: ClusterHistory;
+  readonly conditions: BrokerContext['health']['conditions'];
+  readonly coordinators: CoordinatorSurvey;
   readonly changes: UserChanges;
   /** The console sets `serve` if it has sessions. */
   readonly relay: { serve?: (request: access.RelayHttpRequest) => Promise<access.RelayHttpResponse> };
@@ -23,8 +26,8 @@ export interface Activity {
 
 /** Every broker provides samples, because the console of another broker may need them. */
 export function prepareActivity(
-  { runtime: { clock }, config, audit, requests, health: { conditions } }: BrokerContext,
-  { publisher }: Cluster,
+  { runtime: { clock }, coordinatorRuntime, config, audit, requests, health: { conditions } }: BrokerContext,
+  { publisher, coordinators: link }: Cluster,
   { replicas }: Replication,
   groups: GroupCoordinator,
 ): Activity {
@@ -32,7 +35,8 @@ export function prepareActivity(
   const sampler = new ActivitySampler({ clock, intervalMs, publisher, replicas, groups, requests, conditions });
   const changes = new UserChanges(() => clock.wallMs());
   if (audit !== undefined) audit.onChange = changes.audited;
-  return { sampler, history: new ClusterHistory(intervalMs), changes, relay: {} };
+  const coordinators = new CoordinatorSurvey(coordinatorRuntime, () => link.addresses);
+  return { sampler, history: new ClusterHistory(intervalMs), conditions, coordinators, changes, relay: {} };
 }
 
 export function activityTable(

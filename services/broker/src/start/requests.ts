@@ -106,6 +106,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
     fetch: new FetchHandler({ authorizer, replicas, leaders, selector, deadlines, turnEnd, responseBytesMax }),
     listOffsets: new ListOffsetsHandler(replicas, leaders, scheduler),
     logs: { replicas, deadlines, publisher, storage: replication.logs, volume: runtime.disk },
+    health: serving.activity,
     producerIds: serving.producerIds,
     transactions: serving.transactions,
     admin: { publisher, forwarder: control.forwarder, clock, random, creationLimits },

@@ -1,7 +1,11 @@
 import { existsSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from '../command.ts';
 import { bootstrapFlags } from '../connection.ts';
+import type { Subject } from '../doctor/examine.ts';
+import { isHealthy, quoted, textOf } from '../doctor/finding.ts';
 import { type FlagValues, parseFlags, UsageError } from '../flags.ts';
+import { askControl } from '../local-cluster/control.ts';
 import {
   bootstrapServers,
   defaultDataDirectory,
@@ -10,11 +14,13 @@ import {
   readLayout,
 } from '../local-cluster/layout.ts';
 import { clientFile } from '../local-cluster/security-files.ts';
+import { serviceUrl } from '../local-cluster/services.ts';
 
 const flags = {
   'bootstrap-server': { ...bootstrapFlags['bootstrap-server'], doc: 'A cluster to check as a client' },
   'command-config': bootstrapFlags['command-config'],
   config: { kind: 'list', value: 'file', doc: 'Properties file of a broker or coordinator on this host' },
+  service: { kind: 'list', value: 'url', doc: 'A Connect worker or a schema registry to check' },
   'data-dir': {
     kind: 'value',
     value: 'directory',
@@ -27,47 +33,43 @@ const flags = {
 export const command: Command<typeof flags> = {
   name: 'doctor',
   summary:
-    'Explains what is misconfigured in a cluster and on this host, and changes nothing. The exit status is 1 if there is an error or a warning.',
+    'Explains what is wrong in a cluster and on this host, and changes nothing. The exit status is 1 if there is an error or a warning.',
   usage: `naru doctor                                                    the local cluster
        naru doctor --bootstrap-server <host:port> [--config <file> …]`,
   flags,
   run: async (argv) => {
     const { values } = parseFlags(flags, argv);
-    const { servers, files, clientSettings } = whatToExamine(values);
-    const [{ examineCluster }, { examineHost }, { combined, isHealthy, textOf }] = await Promise.all([
-      import('../doctor/cluster.ts'),
-      import('../doctor/host.ts'),
-      import('../doctor/finding.ts'),
-    ]);
-    const connection = { 'command-config': values['command-config'] ?? clientSettings };
-    const examination = combined([
-      ...(servers === undefined ? [] : [await examineCluster({ ...connection, 'bootstrap-server': servers })]),
-      ...(files.length === 0 ? [] : await examineHost(files)),
-    ]);
+    const subject = await whatToExamine(values);
+    const examination = await (await import('../doctor/examine.ts')).examine(subject);
     process.stdout.write(values.json ? `${JSON.stringify(examination)}\n` : textOf(examination));
     return isHealthy(examination) ? 0 : 1;
   },
 };
 
-interface Subject {
-  readonly servers: string | undefined;
-  readonly files: readonly string[];
-  /** The file with which clients connect to a secure local cluster. */
-  readonly clientSettings?: string | undefined;
-}
-
-function whatToExamine(values: FlagValues<typeof flags>): Subject {
-  const { 'bootstrap-server': servers, config: files, 'data-dir': dataDirectory } = values;
-  if (servers !== undefined || files.length > 0) return { servers, files };
+async function whatToExamine(values: FlagValues<typeof flags>): Promise<Subject> {
+  const { 'bootstrap-server': servers, config: files, 'data-dir': dataDirectory, 'command-config': given } = values;
+  const services = values.service.map((url) => {
+    if (/^https?:\/\/[^@]+$/.test(url) && URL.canParse(url)) return { name: 'the service', url };
+    throw new UsageError('--service is a URL without credentials, such as http://localhost:8083');
+  });
+  if (servers !== undefined || files.length + services.length > 0)
+    return { servers, files, services, clientSettings: given };
   const layout = readLayout(dataDirectory);
   if (layout === undefined) {
     throw new UsageError(
       `there is no local cluster in ${dataDirectory}: specify --bootstrap-server, --config or --data-dir`,
     );
   }
+  // A supervisor that is suspended accepts the request and never responds.
+  const hangs = delay(2_000, true, { ref: false });
+  const isRunning = (await Promise.race([askControl(dataDirectory, { command: 'status' }), hangs])) !== undefined;
+  const start = ['start', ...(layout.services ?? []).map((name) => `--${name}`)].join(' ');
   return {
+    services: (layout.services ?? []).map((name) => ({ name, url: serviceUrl(name, layout) })),
+    localStart: (name) => `naru cluster ${isRunning ? `restart ${name}` : start} --data-dir ${quoted(dataDirectory)}`,
     servers: bootstrapServers(layout),
     files: nodesOf(layout).map((node) => propertiesFile(dataDirectory, node)),
-    clientSettings: layout.isSecure && existsSync(clientFile(dataDirectory)) ? clientFile(dataDirectory) : undefined,
+    clientSettings:
+      given ?? (layout.isSecure && existsSync(clientFile(dataDirectory)) ? clientFile(dataDirectory) : undefined),
   };
 }

@@ -20,7 +20,7 @@ export const command: Command<typeof flags> = {
     const isControl = values.status || values.cancel;
     if (brokers.length === 0 && !isControl) throw new UsageError('specify the id of a broker: naru drain 2');
     const goal = brokers.length === 0 ? ({ kind: 'rebalance' } as const) : ({ kind: 'drain', brokers } as const);
-    const status = await withClient(values, {}, (client) => runRebalance(client.admin().rebalancer, goal, values));
+    const status = await withClient(values, {}, (client) => runRebalance(client.admin(), goal, values));
     if (status !== 0 || isControl || values['dry-run'] || values['no-wait']) return status;
     for (const id of brokers) {
       process.stdout.write(`To remove broker ${id}, stop it and run 'naru kafka-cluster unregister --id ${id}'.\n`);

@@ -17,10 +17,12 @@ export function nodeCommand(
   };
 }
 
-export const startCoordinator: CoordinatorStart = async (runtime, settings, { logger, onNotice }) => {
+export const startCoordinator: CoordinatorStart = async (runtime, settings, { logger, metrics, onNotice }) => {
   const { createCoordinator, parseCoordinatorConfig } = await import('@naru/coordinator');
   const edges = { logger: logger.child({ part: 'coordinator' }), onNotice };
-  return createCoordinator(runtime, parseCoordinatorConfig(settings), edges);
+  const coordinator = await createCoordinator(runtime, parseCoordinatorConfig(settings), edges);
+  coordinator.publishConditions(metrics);
+  return coordinator;
 };
 
 /** Loads the main function of a broker, which also runs a coordinator if Kafka's `process.roles` asks for one. */

@@ -4,7 +4,14 @@ import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
 import { type FlagValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { partitionName, partitionNames, sortedPartitions } from '../partitions.ts';
-import { cancelMoves, neededMoves, requestMoves, startMoves, verifyMoves } from '../reassign/directories.ts';
+import {
+  cancelMoves,
+  neededMoves,
+  requestMoves,
+  startMoves,
+  verifyMoves,
+  withDirectories,
+} from '../reassign/directories.ts';
 import { list, verify } from '../reassign/progress.ts';
 import { formatPlacements, type Placement, readReassignment, readTopics } from '../reassign/reassignment-file.ts';
 import {
@@ -154,12 +161,14 @@ async function execute(admin: Admin, values: Values): Promise<number> {
       'Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one.',
     );
   }
-  const current = await currentPlacements(admin, wanted);
+  const placements = await currentPlacements(admin, wanted);
+  const moves = await neededMoves(admin, wanted);
+  const back = moves.flatMap((move) => (move.current === undefined ? [] : { ...move, path: move.current }));
+  const current = withDirectories(placements, back);
   process.stdout.write(
     `Current partition replica assignment\n\n${formatPlacements(current)}\n\n` +
       'Save this to use as the --reassignment-json-file option during rollback\n',
   );
-  const moves = await neededMoves(admin, wanted);
   const directoryRate = throttleOf('replica-alter-log-dirs-throttle', values['replica-alter-log-dirs-throttle']);
   if (directoryRate !== undefined) await throttleDirectories(admin, wanted, directoryRate);
   // A broker that knows the directory of a new replica in advance does not have to copy the replica twice.

@@ -184,7 +184,7 @@ async function alterReplicationFactor(admin: Admin, values: Values, factor: stri
   const topics = await matchingTopics(admin, values, requireTopic(values, '--alter'));
   if (topics.length === 0) return 0;
   const { runRebalance } = await import('../reassign/rebalance-run.ts');
-  return runRebalance(admin.rebalancer, { kind: 'replication-factor', topics, replicationFactor }, values);
+  return runRebalance(admin, { kind: 'replication-factor', topics, replicationFactor }, values);
 }
 
 async function alter(admin: Admin, values: Values): Promise<number> {

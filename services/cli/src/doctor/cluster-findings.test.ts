@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { findingsOf } from './cluster-findings.ts';
 import type { BrokerView, ClusterView, TopicView } from './cluster-view.ts';
-import { leastSkew } from './health-response.ts';
+import { leastSkew } from './node-report.ts';
+import { reportFindings } from './report-findings.ts';
 
-const health = { conditions: [], skewMs: 0 };
 const broker = (id: number, extra: Partial<BrokerView> = {}): BrokerView => {
-  return { id, host: `b${id}`, port: 9092, rack: undefined, unreachable: undefined, health, ...extra };
+  return { id, host: `b${id}`, port: 9092, rack: undefined, unreachable: undefined, reports: [], ...extra };
 };
 
 function topic(name: string, replicas: readonly number[], extra: Partial<TopicView['partitions'][0]> = {}): TopicView {
@@ -17,8 +17,9 @@ function topic(name: string, replicas: readonly number[], extra: Partial<TopicVi
 function whatIn(change: Partial<ClusterView>): readonly string[] {
   const brokers = [1, 2, 3].map((id) => broker(id));
   const cluster = { clusterId: 'c', controller: 1, brokers };
-  const view = { cluster, brokers, topics: [topic('t', [1, 2, 3])], quorum: undefined, ...change };
-  return findingsOf(view).map(({ severity, what }) => `${severity}: ${what}`);
+  const view = { cluster, brokers, topics: [topic('t', [1, 2, 3])], ...change };
+  const reports = view.brokers.flatMap((each) => each.reports);
+  return [...findingsOf(view), ...reportFindings(reports, '')].map(({ severity, what }) => `${severity}: ${what}`);
 }
 
 test('a healthy cluster has no findings', () => {
@@ -33,7 +34,7 @@ test.each<[string, Partial<ClusterView>]>([
   ['error: broker 2 cannot be reached', three((id) => (id === 2 ? { unreachable: 'refused' } : {}))],
   [
     'warning: the clock of broker 1 is at least 4.0 s behind',
-    three((id) => (id === 1 ? { health: { ...health, skewMs: -4_000 } } : {})),
+    three((id) => (id === 1 ? { reports: [{ node: 'broker 1', conditions: [], skewMs: -4_000 }] } : {})),
   ],
   ['error: 1 partition has no leader: t-0', { topics: [topic('t', [1, 2, 3], { leader: undefined })] }],
   ['warning: 1 partition has replicas that are not in sync: t-0', { topics: [topic('t', [1, 2, 3], { isr: [1, 2] })] }],

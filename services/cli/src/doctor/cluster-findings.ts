@@ -1,27 +1,22 @@
 import { groupBy } from '@naru/runtime';
-import { expiryFinding } from './certificates.ts';
 import { type BrokerView, type ClusterView, isLoopback, type TopicView } from './cluster-view.ts';
 import { countText, type Finding, listed } from './finding.ts';
 
-const skewMsMax = 1_000;
-
 /** Returns the problems of a cluster as seen by a client on this machine. The function has no side effects. */
-export function findingsOf({ cluster, brokers, topics, quorum }: ClusterView): readonly Finding[] {
+export function findingsOf({ cluster, brokers, topics }: ClusterView): readonly Finding[] {
   return [
     ...brokers.flatMap(advertisedAddress),
-    ...brokers.flatMap(ownConditions),
-    ...brokers.flatMap(clock),
     ...(cluster.controller === undefined ? [missingController] : []),
     ...replicasInSync(topics),
     ...replication(topics, brokers.length),
     ...racks(brokers),
     ...hosts(brokers),
-    ...(quorum === undefined ? [] : coordinators(quorum.members.filter(({ voter }) => voter).length)),
   ];
 }
 
 const missingController: Finding = {
   severity: 'error',
+  condition: 'controller-missing',
   what: 'the cluster has no controller',
   why: 'no leaders can be elected and no topics can be created.',
   remedy: 'check that a majority of the coordinators is running. /readyz or the log of a broker reports the cause.',
@@ -35,42 +30,18 @@ function advertisedAddress({ id, host, port, unreachable }: BrokerView): readonl
       severity: 'error',
       what: `broker ${id} cannot be reached at its advertised address ${host}:${port}: ${unreachable}`,
       why: `clients learn this address from the cluster and use it for every partition that broker ${id} leads, regardless of their bootstrap servers.${own}`,
-      remedy: `set advertised.listeners of broker ${id} to a name and port that this machine can reach, or open the port in the firewall.`,
-    },
-  ];
-}
-
-function ownConditions({ id, health }: BrokerView): readonly Finding[] {
-  const conditions = (health?.conditions ?? []).filter(({ name }) => name !== 'maintenance');
-  return conditions.flatMap(({ severity, name, text }) => {
-    // A broker stays ready with an expired certificate, so the severity of the condition understates the problem.
-    const state = (['expiring', 'expired'] as const).find((one) => name === `certificate-${one}`);
-    if (state !== undefined) return expiryFinding(`broker ${id}`, { state, text: text.replace(/: [^:]*$/, '') });
-    const why =
-      severity === 'error'
-        ? 'the broker cannot serve requests normally.'
-        : 'the broker serves requests, but is degraded.';
-    const remedy = `see the condition ${name} in docs/operations/monitoring.md.`;
-    return { severity, what: `broker ${id} reports: ${text}`, why, remedy };
-  });
-}
-
-function clock({ id, health }: BrokerView): readonly Finding[] {
-  const skewMs = health?.skewMs ?? 0;
-  if (Math.abs(skewMs) < skewMsMax) return [];
-  return [
-    {
-      severity: 'warning',
-      what: `the clock of broker ${id} is at least ${(Math.abs(skewMs) / 1_000).toFixed(1)} s ${skewMs > 0 ? 'ahead of' : 'behind'} the clock of this machine`,
-      why: 'timestamps of records, retention by time and the order of merged logs depend on clocks.',
-      remedy: 'run chrony or systemd-timesyncd on every host. timedatectl shows whether the clock is synchronized.',
+      remedy: `if broker ${id} is running, set its advertised.listeners to a name and port that this machine can reach, open the port in the firewall, or repair the network.`,
     },
   ];
 }
 
 function replicasInSync(topics: readonly TopicView[]): readonly Finding[] {
   const partitions = topics.flatMap((topic) =>
-    topic.partitions.map((partition) => ({ ...partition, name: `${topic.name}-${partition.partition}`, topic })),
+    topic.partitions.map((partition) => {
+      // A replica that a reassignment is still adding is not missing.
+      const replicas = partition.replicas.filter((id) => !partition.addingReplicas.includes(id));
+      return { ...partition, replicas, name: `${topic.name}-${partition.partition}`, topic };
+    }),
   );
   const offline = partitions.filter(({ leader }) => leader === undefined);
   const behind = partitions.filter(({ leader, isr, replicas }) => leader !== undefined && isr.length < replicas.length);
@@ -93,6 +64,7 @@ function replicasInSync(topics: readonly TopicView[]): readonly Finding[] {
     findings.push({
       severity: refusing.length > 0 ? 'error' : 'warning',
       what: `${countText(behind.length, 'partition')} replicas that are not in sync${refused}: ${listed(behind.map(({ name }) => name))}`,
+      condition: 'under-replicated',
       why: 'they survive fewer failures than planned.',
       remedy: `start broker ${missing.join(', ')}, or wait until it has caught up.`,
     });
@@ -115,7 +87,8 @@ function replication(topics: readonly TopicView[], brokers: number): readonly Fi
       severity: brokers > 1 ? 'warning' : 'note',
       what: `${countText(single.length, 'topic')} a single replica: ${listed(single)}`,
       why: 'their partitions cannot be used while that broker is down, and are lost with its disk.',
-      remedy: 'run naru topics --alter --replication-factor 3; default.replication.factor=3 applies to new topics.',
+      remedy:
+        'run naru topics --alter --topic NAME --replication-factor 3; default.replication.factor=3 applies to new topics.',
     });
   }
   if (tight.length > 0) {
@@ -175,7 +148,7 @@ export function coordinators(count: number): readonly Finding[] {
       severity: 'warning',
       what: `there are ${count} coordinators, an even number`,
       why: `${count} survive no more failures than ${count - 1}, because a majority must run.`,
-      remedy: `run ${count + 1} or ${count - 1}; docs/operations/maintenance.md explains how to add a coordinator.`,
+      remedy: `run ${count + 1} or ${count - 1}; docs/operations/coordinators.md explains how to add a coordinator.`,
     },
   ];
 }

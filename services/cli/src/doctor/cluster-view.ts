@@ -1,7 +1,6 @@
-import type { Admin, Client, ClusterDescription, TopicDescription } from '@naru/client';
-import { type CoordinatorStatus, coordinatorStatus } from '@naru/coordinator-client';
+import { type Admin, type ClusterDescription, KafkaError, type TopicDescription } from '@naru/client';
 import type { Address, Runtime } from '@naru/runtime';
-import { type HealthResponse, healthAt } from './health-response.ts';
+import { askBroker, askHttpPort, type NodeReport } from './node-report.ts';
 
 const connectTimeoutMs = 2_000;
 /** The number of topics in one request for settings. */
@@ -14,8 +13,17 @@ export interface BrokerView {
   readonly rack: string | undefined;
   /** The reason why this machine cannot connect to the advertised address. */
   readonly unreachable: string | undefined;
-  /** Undefined when its HTTP port cannot be reached from here. */
-  readonly health: HealthResponse | undefined;
+  /** The report of the broker comes first. Empty if it gives none to this machine. */
+  readonly reports: readonly NodeReport[];
+  /** The reason why the reports are incomplete or missing. */
+  readonly refusal?: string | undefined;
+  /** The coordinator addresses that refer to the same machines from this host as from the broker. */
+  readonly coordinators?: readonly CoordinatorAddress[];
+}
+
+export interface CoordinatorAddress {
+  readonly address: string;
+  readonly isEncrypted: boolean;
 }
 
 export interface TopicView extends TopicDescription {
@@ -27,12 +35,12 @@ export interface ClusterView {
   readonly cluster: ClusterDescription;
   readonly brokers: readonly BrokerView[];
   readonly topics: readonly TopicView[];
-  /** Undefined if no coordinator responds to this machine. */
-  readonly quorum: CoordinatorStatus | undefined;
+  /** The reason why the topics could not be described. */
+  readonly topicsError?: string | undefined;
 }
 
 /** Returns the reason why this machine cannot connect to an address, or undefined if it can connect. */
-export async function connectProblem({ network }: Runtime, address: Address): Promise<string | undefined> {
+async function connectProblem({ network }: Runtime, address: Address): Promise<string | undefined> {
   try {
     (await network.connect(address, { timeoutMs: connectTimeoutMs })).destroy();
     return undefined;
@@ -41,47 +49,64 @@ export async function connectProblem({ network }: Runtime, address: Address): Pr
   }
 }
 
-/** `encrypted` is used to connect to coordinators that use TLS. */
-export async function viewCluster(runtime: Runtime, client: Client, encrypted?: Runtime): Promise<ClusterView> {
-  const admin = client.admin();
-  const cluster = await admin.describeCluster();
-  const examined = await Promise.all(cluster.brokers.map((broker) => viewBroker(runtime, admin, broker)));
-  const found = examined.find(({ coordinators }) => coordinators.length > 0);
-  const reach = found?.isEncrypted ? encrypted : runtime;
-  const asked = reach === undefined ? undefined : viewQuorum(reach, found?.coordinators ?? []);
-  const [topics, quorum] = await Promise.all([viewTopics(admin), asked]);
-  return { cluster, brokers: examined.map(({ view }) => view), topics, quorum };
+/** Asks each address once. The result is a text if the address does not respond, and an error if the broker refuses. */
+export function brokerAsker(runtime: Runtime, admin: Admin): (address: Address) => Promise<BrokerResponse> {
+  const asked = new Map<string, Promise<BrokerResponse>>();
+  const ask = async (address: Address): Promise<BrokerResponse> => {
+    const response = (await connectProblem(runtime, address)) ?? (await askBroker(admin, address));
+    return response instanceof KafkaError && response.retriable
+      ? `it accepts connections, but does not respond (${response.message})`
+      : response;
+  };
+  return ({ host, port }) => {
+    const response = asked.get(`${host}:${port}`) ?? ask({ host, port });
+    asked.set(`${host}:${port}`, response);
+    return response;
+  };
 }
 
-interface ExaminedBroker {
-  readonly view: BrokerView;
-  /** The coordinator addresses that refer to the same machines from this host as from the broker. */
-  readonly coordinators: readonly string[];
-  /** The broker connects to the coordinators with TLS. */
-  readonly isEncrypted?: boolean;
+type BrokerResponse = readonly NodeReport[] | KafkaError | string;
+type Asker = ReturnType<typeof brokerAsker>;
+
+export async function viewCluster(admin: Admin, ask: Asker): Promise<ClusterView> {
+  const cluster = await admin.describeCluster();
+  const [brokers, topics] = await Promise.all([
+    Promise.all(cluster.brokers.map((broker) => viewBroker(admin, ask, broker))),
+    viewTopics(admin).catch(kafkaError),
+  ]);
+  return topics instanceof Error
+    ? { cluster, brokers, topics: [], topicsError: topics.message }
+    : { cluster, brokers, topics };
+}
+
+function kafkaError(error: unknown): KafkaError {
+  if (error instanceof KafkaError) return error;
+  throw error;
 }
 
 export async function viewBroker(
-  runtime: Runtime,
   admin: Admin,
+  ask: Asker,
   broker: ClusterDescription['brokers'][number],
-): Promise<ExaminedBroker> {
-  const unreachable = await connectProblem(runtime, broker);
-  if (unreachable !== undefined) return { view: { ...broker, unreachable, health: undefined }, coordinators: [] };
-  const [described] = await admin.describeConfigs([{ type: 'broker', name: String(broker.id) }]);
-  const setting = (name: string): string => described?.entries.find((entry) => entry.name === name)?.value ?? '';
-  const address = httpAddressOf(broker.host, setting('metrics.host'), Number(setting('metrics.port') || -1));
-  const health = address === undefined ? undefined : await healthAt(address);
-  const isSeenAlike = (server: string): boolean => !isLoopback(server) || isLoopback(broker.host);
+): Promise<BrokerView> {
+  const response = await ask(broker);
+  if (typeof response === 'string') return { ...broker, unreachable: response, reports: [] };
+  const described = await admin.describeConfigs([{ type: 'broker', name: String(broker.id) }]).catch(kafkaError);
+  const entries = described instanceof Error ? [] : described[0]?.entries;
+  const setting = (name: string): string => entries?.find((entry) => entry.name === name)?.value ?? '';
   const coordinators = setting('coordinator.connect')
     .split(',')
-    .filter((server) => server !== '' && isSeenAlike(server));
-  const isEncrypted = setting('coordinator.security.protocol') === 'SSL';
-  return { view: { ...broker, unreachable, health }, coordinators, isEncrypted };
+    .filter((server) => server !== '' && (!isLoopback(server) || isLoopback(broker.host)))
+    .map((address) => ({ address, isEncrypted: setting('coordinator.security.protocol') === 'SSL' }));
+  const view = { ...broker, unreachable: undefined, coordinators };
+  if (!(response instanceof Error)) return { ...view, reports: response };
+  const address = httpAddressOf(broker.host, setting('metrics.host'), Number(setting('metrics.port') || -1));
+  const report = address && (await askHttpPort(`broker ${broker.id}`, `http://${address}`));
+  return { ...view, refusal: response.message, reports: !report || report instanceof Error ? [] : [report] };
 }
 
 /** A port that is bound to the loopback address of another machine cannot be reached. */
-function httpAddressOf(brokerHost: string, boundTo: string, port: number): string | undefined {
+export function httpAddressOf(brokerHost: string, boundTo: string, port: number): string | undefined {
   if (port <= 0) return undefined;
   if (['', '0.0.0.0', '::', '[::]'].includes(boundTo)) return `${brokerHost}:${port}`;
   return isLoopback(boundTo) && !isLoopback(brokerHost) ? undefined : `${boundTo}:${port}`;
@@ -104,9 +129,4 @@ async function viewTopics(admin: Admin): Promise<TopicView[]> {
     }
   }
   return views;
-}
-
-async function viewQuorum(runtime: Runtime, servers: readonly string[]): Promise<CoordinatorStatus | undefined> {
-  const asked = servers.map((server) => coordinatorStatus(runtime, server, { timeoutMs: connectTimeoutMs }));
-  return Promise.any(asked).catch(() => undefined);
 }

@@ -4,51 +4,80 @@ import { createNodeRuntime } from '@naru/runtime/node';
 import { withClient } from '../connection.ts';
 import { expiryFinding, presentedExpiry, storeFindings } from './certificates.ts';
 import { findingsOf } from './cluster-findings.ts';
-import { type ClusterView, connectProblem, viewCluster } from './cluster-view.ts';
-import { type ClientTls, clientTlsOf, encryptedConnection } from './encrypted-connection.ts';
+import { brokerAsker, type ClusterView, type CoordinatorAddress, viewCluster } from './cluster-view.ts';
+import { type ClientTls, clientTlsOf } from './encrypted-connection.ts';
 import type { Examination, Finding } from './finding.ts';
+import type { NodeReport } from './node-report.ts';
 
 export interface Connection {
   readonly 'bootstrap-server': string;
   readonly 'command-config': string | undefined;
 }
 
+export interface ClusterExamination extends Examination {
+  readonly reports: readonly NodeReport[];
+  readonly coordinators: readonly CoordinatorAddress[];
+}
+
+/** Enough to pass over two brokers that hang. */
+const timeoutMs = 8_000;
+
 /** Checks a cluster as a client on this machine. */
-export async function examineCluster(connection: Connection): Promise<Examination> {
-  const servers = connection['bootstrap-server'].split(',').map((server) => server.trim());
-  const runtime = createNodeRuntime();
+export async function examineCluster(connection: Connection): Promise<ClusterExamination> {
+  const servers = connection['bootstrap-server'].split(',').map((server) => server.trim().replace(/^\w+:\/\//, ''));
+  const ports = servers.filter((server) => URL.canParse(`tcp://${server}`) && addressOf(server).port > 0);
   const tls = clientTlsOf(connection['command-config']);
-  const own = storeFindings(`the client in ${connection['command-config']}`, tls.isEnabled ? [tls] : [], Date.now());
+  const findings = storeFindings(
+    `the client in ${connection['command-config']}`,
+    tls.isEnabled ? [tls] : [],
+    Date.now(),
+  );
+  const reports: NodeReport[] = [];
   try {
-    const encrypted = encryptedConnection(runtime, connection['command-config']);
-    const view = await withClient(connection, {}, (client) => viewCluster(runtime, client, encrypted));
-    const silent = await Promise.all(servers.map(async (server) => unreachableServer(server, await problemAt(server))));
+    const view = await withClient(connection, { 'default.api.timeout.ms': timeoutMs }, async (client) => {
+      const admin = client.admin();
+      const ask = brokerAsker(createNodeRuntime(), admin);
+      // A broker that has lost its session is missing from the metadata, and only that broker knows the cause.
+      const asked = ports.map(async (server) => {
+        const response = await ask(addressOf(server));
+        if (typeof response === 'string') findings.push(unreachableServer(server, response));
+        else if (!(response instanceof Error)) reports.push(...response);
+      });
+      const viewed = viewCluster(admin, ask);
+      await Promise.allSettled([viewed, ...asked]);
+      await Promise.all(asked);
+      return viewed;
+    });
+    const { brokers } = view;
+    const unreported = brokers.filter((broker) => broker.reports.length === 0);
     const presented = await presentedFindings(
       tls,
-      view.brokers.filter(({ health }) => health === undefined).map((broker) => [`broker ${broker.id}`, broker]),
+      unreported.map((broker) => [`broker ${broker.id}`, broker]),
     );
-    const findings = [...own, ...silent.flat(), ...presented, ...findingsOf(view)];
-    return { seen: [summaryOf(view)], findings, notChecked: missingIn(view) };
+    return {
+      seen: [summaryOf(view)],
+      findings: [...findings, ...presented, ...findingsOf(view)],
+      notChecked: missingIn(view),
+      reports: [...reports, ...brokers.flatMap((broker) => broker.reports)],
+      coordinators: brokers.find(({ coordinators }) => coordinators?.length)?.coordinators ?? [],
+    };
   } catch (error) {
     if (!(error instanceof Error) || error.name === 'UsageError' || error.name === 'ConfigError') throw error;
-    const finding: Finding = {
-      severity: 'error',
-      what: `no broker responds at ${servers.join(', ')}: ${error.message}`,
-      why: 'clients cannot start.',
-      remedy:
-        'check the address and port, that the brokers are running, and that no firewall blocks the connection. ' +
-        "A broker that has just started serves nothing while the coordinators have no leader: 'naru coordinator status' names the cause, and 'naru coordinator elect' ends their wait for a lost coordinator.",
-    };
-    const ports = servers.filter((server) => URL.canParse(`tcp://${server}`));
-    const presented = await presentedFindings(
-      tls,
-      ports.map((server) => [`the broker at ${server}`, addressOf(server)]),
+    findings.push(
+      ...(await presentedFindings(
+        tls,
+        ports.map((server) => [`the broker at ${server}`, addressOf(server)]),
+      )),
+      {
+        severity: 'error',
+        what: `no broker responds at ${servers.join(', ')}: ${error.message}`,
+        why: 'clients cannot start.',
+        remedy:
+          'check the address and port, that the brokers are running, and that no firewall blocks the connection. ' +
+          "A broker that has just started serves nothing while the coordinators have no leader: 'naru coordinator status' names the cause, and 'naru coordinator elect' ends their wait for a lost coordinator.",
+      },
     );
-    return { seen: [], findings: [...own, ...presented, finding], notChecked: [] };
-  }
-
-  function problemAt(server: string): Promise<string | undefined> {
-    return connectProblem(runtime, addressOf(server));
+    return { seen: [], findings, notChecked: [], reports, coordinators: [] };
   }
 }
 
@@ -68,16 +97,13 @@ async function presentedFindings(
   return (await Promise.all(findings)).flat();
 }
 
-function unreachableServer(server: string, problem: string | undefined): readonly Finding[] {
-  if (problem === undefined) return [];
-  return [
-    {
-      severity: 'warning',
-      what: `the bootstrap server ${server} cannot be reached: ${problem}`,
-      why: 'clients can start only while another bootstrap server is running.',
-      remedy: 'start it, or remove it from bootstrap.servers of the clients.',
-    },
-  ];
+function unreachableServer(server: string, problem: string): Finding {
+  return {
+    severity: 'warning',
+    what: `the bootstrap server ${server} cannot be reached: ${problem}`,
+    why: 'clients can start only while another bootstrap server is running.',
+    remedy: 'start it, repair the network, or remove it from bootstrap.servers of the clients.',
+  };
 }
 
 function summaryOf({ cluster, brokers, topics }: ClusterView): string {
@@ -86,13 +112,9 @@ function summaryOf({ cluster, brokers, topics }: ClusterView): string {
   return `cluster ${cluster.clusterId}: brokers ${ids}, controller ${cluster.controller ?? 'none'}, ${topics.length} topics with ${partitions} partitions`;
 }
 
-function missingIn({ brokers, quorum }: ClusterView): readonly string[] {
-  const silent = brokers.filter(({ health, unreachable }) => health === undefined && unreachable === undefined);
-  const ids = silent.map(({ id }) => id).join(', ');
-  return [
-    ...(silent.length > 0
-      ? [`clock and conditions of broker ${ids}, whose metrics.port is not open to this machine`]
-      : []),
-    ...(quorum === undefined ? ['the coordinators, which do not respond to this machine'] : []),
-  ];
+function missingIn({ brokers, topicsError }: ClusterView): readonly string[] {
+  const refusals = brokers.flatMap(({ id, refusal, reports }) =>
+    refusal === undefined ? [] : `${reports.length > 0 ? 'some' : 'the'} conditions of broker ${id}: ${refusal}`,
+  );
+  return [...refusals, ...(topicsError === undefined ? [] : [`the topics: ${topicsError}`])];
 }

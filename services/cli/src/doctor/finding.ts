@@ -5,6 +5,10 @@ export interface Finding {
   readonly what: string;
   readonly why: string;
   readonly remedy: string;
+  /** The name of the condition, if the finding is one. */
+  readonly condition?: string | undefined;
+  /** A shell command that ends the problem. */
+  readonly command?: string | undefined;
 }
 
 export interface Examination {
@@ -34,12 +38,20 @@ export function isHealthy({ findings }: Examination): boolean {
 export function textOf(examination: Examination): string {
   const { seen, findings, notChecked } = examination;
   const blocks = findings.map(
-    ({ severity, what, why, remedy }) => `${severity}: ${what}\n  why it matters: ${why}\n  what to do: ${remedy}`,
+    ({ severity, what, why, remedy, command }) =>
+      `${severity}: ${what}\n  why it matters: ${why}\n  what to do: ${remedy}${command ? `\n  run: ${command}` : ''}`,
   );
-  const end = isHealthy(examination) ? ['No problems found.'] : [];
+  const end = isHealthy(examination)
+    ? [notChecked.length === 0 ? 'No problems found.' : 'No problems found. Some items were not checked.']
+    : [];
   return [...seen, ...notChecked.map((each) => `not checked: ${each}`), ...blocks, ...end]
     .map((each) => `${each}\n`)
     .join('');
+}
+
+/** Quotes a word for a POSIX shell. */
+export function quoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 const namedMax = 5;

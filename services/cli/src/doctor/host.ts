@@ -3,7 +3,7 @@ import { coordinators } from './cluster-findings.ts';
 import { examineDisks } from './disk.ts';
 import type { Examination, Finding } from './finding.ts';
 import { type NodeFile, readNodeFile } from './node-files.ts';
-import { nodeProcessIn, type ProcessView } from './node-process.ts';
+import { fatalErrorOf, nodeProcessOf, type ProcessView } from './node-process.ts';
 
 const nodeMajor = 24;
 /** The fractions of a limit above which usage is reported as too high. */
@@ -11,8 +11,12 @@ const openFilesShareMax = 0.7;
 const memoryShareMax = 0.9;
 const swappedBytesMax = 16_777_216;
 
-/** Checks the nodes on this host that use these properties files. */
-export async function examineHost(files: readonly string[]): Promise<readonly Examination[]> {
+/** Returns the command that starts a node, or undefined if the node need not run on this host. */
+export type StartCommand = (node: NodeFile) => string | undefined;
+
+/** Checks the nodes of this host. */
+export async function examineHost(nodes: readonly NodeFile[], startOf: StartCommand): Promise<readonly Examination[]> {
+  if (nodes.length === 0) return [];
   const version = process.versions.node;
   const old: Finding = {
     severity: 'warning',
@@ -20,14 +24,15 @@ export async function examineHost(files: readonly string[]): Promise<readonly Ex
     why: `nodes are tested and measured with Node ${nodeMajor}.`,
     remedy: `install Node ${nodeMajor}, or a release archive that includes it.`,
   };
-  const read = files.map(readNode);
-  const nodes = read.filter((each) => 'name' in each);
-  const unusable = read.filter((each) => 'severity' in each);
-  const findings = [...(Number(version.split('.')[0]) < nodeMajor ? [old] : []), ...unusable];
-  return [{ seen: [], findings, notChecked: [] }, ...(await examineDisks(nodes)), ...nodes.map(examineNode)];
+  const findings = Number(version.split('.')[0]) < nodeMajor ? [old] : [];
+  return [
+    { seen: [], findings, notChecked: [] },
+    ...nodes.map((node) => examineNode(node, startOf)),
+    ...(await examineDisks(nodes)),
+  ];
 }
 
-function readNode(path: string): NodeFile | Finding {
+export function readNode(path: string): NodeFile | Finding {
   try {
     return readNodeFile(path);
   } catch (error) {
@@ -37,14 +42,26 @@ function readNode(path: string): NodeFile | Finding {
   }
 }
 
-function examineNode(node: NodeFile): Examination {
-  const running = nodeProcessIn(node.nodeDirectory, node.kind);
+function examineNode(node: NodeFile, startOf: StartCommand): Examination {
+  const running = nodeProcessOf(node);
   const members = node.members > 0 ? coordinators(node.members) : [];
   const findings = [...members, ...storeFindings(node.name, node.tls, Date.now())];
   if (running !== undefined) {
     return { seen: [], findings: [...findings, ...processFindings(node, running)], notChecked: [] };
   }
-  return { seen: [], findings, notChecked: [`the process of ${node.name}, which does not run on this host`] };
+  const command = startOf(node);
+  if (command === undefined) {
+    return { seen: [], findings, notChecked: [`the process of ${node.name}, which does not run on this host`] };
+  }
+  const error = fatalErrorOf(node);
+  const down: Finding = {
+    severity: 'error',
+    what: `${node.name} is not running${error ? `; it has exited with: ${error}` : ''}`,
+    why: 'the cluster survives fewer failures, and other findings may follow from this one.',
+    remedy: `${error ? 'remove the cause, such as a failed disk, and ' : ''}start the node, with its service manager if it has one.`,
+    command,
+  };
+  return { seen: [], findings: [down, ...findings], notChecked: [] };
 }
 
 function processFindings({ name, connectionsMax }: NodeFile, running: ProcessView): readonly Finding[] {
@@ -57,13 +74,24 @@ function processFindings({ name, connectionsMax }: NodeFile, running: ProcessVie
     outOfMemoryKills,
   } = running;
   const findings: Finding[] = [];
+  if (running.isStopped) {
+    findings.push({
+      severity: 'error',
+      what: `${name} is suspended by a signal such as SIGSTOP or Ctrl-Z`,
+      why: 'it keeps its ports open, but responds to nothing.',
+      remedy: 'resume its process.',
+      command: `kill -CONT ${running.pid}`,
+    });
+  }
   const isShort = (max: number): boolean => openFiles > openFilesShareMax * max || openFiles + connectionsMax > max;
   if (openFilesMax !== undefined && isShort(openFilesMax)) {
     findings.push({
       severity: 'warning',
       what: `${name} may open ${openFilesMax} files and sockets, and has ${openFiles} open${connectionsMax > 0 ? `; max.connections allows ${connectionsMax} connections more` : ''}`,
       why: 'at the limit it accepts no connections and cannot open logs.',
-      remedy: 'raise the limit to 100000: LimitNOFILE= in the systemd unit, or ulimit -n before the start.',
+      remedy:
+        'raise the limit to 100000: LimitNOFILE= in the systemd unit, or ulimit -n before the start. Root can raise it at once.',
+      command: `prlimit --pid ${running.pid} --nofile=${Math.max(100_000, 2 * (openFiles + connectionsMax))}`,
     });
   }
   if (swappedBytes > swappedBytesMax) {

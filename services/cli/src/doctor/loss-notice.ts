@@ -1,6 +1,6 @@
 import type { Admin, RecordsToDelete } from '@naru/client';
 import { createNodeRuntime } from '@naru/runtime/node';
-import { viewBroker } from './cluster-view.ts';
+import { brokerAsker, viewBroker } from './cluster-view.ts';
 
 // Commands say how many records they drop before they act. The notices go to standard error, because scripts parse the
 // standard output of Kafka's tools. The user may lack the permission to count, which must not prevent the command.
@@ -29,10 +29,10 @@ export async function announceDeletion(
 
 /** Only the broker of a damaged log can count its lost records, and it reports them in a condition. */
 export async function announceUncleanElection(admin: Admin): Promise<void> {
-  const runtime = createNodeRuntime();
+  const ask = brokerAsker(createNodeRuntime(), admin);
   for (const broker of (await admin.describeCluster()).brokers) {
-    const examined = await viewBroker(runtime, admin, broker).catch(() => undefined);
-    const damage = examined?.view.health?.conditions.find(({ name }) => name === 'log-damaged');
+    const examined = await viewBroker(admin, ask, broker).catch(() => undefined);
+    const damage = examined?.reports[0]?.conditions.find(({ name }) => name === 'log-damaged');
     if (damage !== undefined) process.stderr.write(`Broker ${broker.id}: ${damage.text}.\n`);
   }
 }

@@ -5,10 +5,17 @@ import { initialMembers, parseCoordinatorConfig } from '@naru/coordinator';
 import { withProviders } from '../config-providers.ts';
 import { readBytes } from '../text-file.ts';
 import type { TlsUse } from './certificates.ts';
+import { type CoordinatorAddress, httpAddressOf } from './cluster-view.ts';
 
 /** The settings in a node's properties file that concern this host. */
 export interface NodeFile {
+  readonly path: string;
   readonly name: string;
+  readonly logFile: string | undefined;
+  /** The HTTP port of a broker, which responds while the broker starts. */
+  readonly httpAddress?: string | undefined;
+  /** The coordinators that the file names. */
+  readonly coordinators: readonly CoordinatorAddress[];
   readonly kind: 'broker' | 'coordinator';
   /** The directories with the records of a broker or the log of a coordinator. */
   readonly dataDirectories: readonly string[];
@@ -31,7 +38,13 @@ export function readNodeFile(path: string): NodeFile {
     const name = `coordinator ${config['node.id']}`;
     const members = config.join ? 0 : initialMembers(config).length;
     return {
+      path,
       name,
+      logFile: config['log.file'],
+      coordinators: initialMembers(config).map(({ clientAddress }) => ({
+        address: clientAddress,
+        isEncrypted: config['security.protocol'] === 'SSL',
+      })),
       kind: 'coordinator',
       dataDirectories: [directory],
       nodeDirectory: directory,
@@ -49,7 +62,14 @@ export function readNodeFile(path: string): NodeFile {
   });
   return {
     name: `broker ${config['broker.id']}`,
+    path,
     kind: 'broker',
+    logFile: config['log.file'],
+    httpAddress: httpAddressOf('localhost', config['metrics.host'], config['metrics.port']),
+    coordinators: config['coordinator.connect'].map((address) => ({
+      address,
+      isEncrypted: config['coordinator.security.protocol'] === 'SSL',
+    })),
     dataDirectories: config.dataDirectories,
     nodeDirectory: config.nodeDirectory,
     connectionsMax: config['max.connections'],

@@ -1,5 +1,6 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { closeSync, existsSync, fstatSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { NodeFile } from './node-files.ts';
 
 /**
  * Information from /proc about the running process of a node. A field is undefined if it is not available to this user
@@ -7,6 +8,8 @@ import { join } from 'node:path';
  */
 export interface ProcessView {
   readonly pid: number;
+  /** A signal such as SIGSTOP has suspended the process. */
+  readonly isStopped: boolean;
   readonly openFiles: number | undefined;
   readonly openFilesMax: number | undefined;
   readonly residentBytes: number | undefined;
@@ -17,17 +20,15 @@ export interface ProcessView {
   readonly outOfMemoryKills: number;
 }
 
-/**
- * Returns the process that `node.pid` names, if it is still running. Another program may have reused the process ID.
- */
-export function nodeProcessIn(directory: string, kind: 'broker' | 'coordinator'): ProcessView | undefined {
-  const pid = Number(read(join(directory, 'node.pid')) ?? Number.NaN);
-  if (!Number.isSafeInteger(pid) || pid <= 0) return undefined;
-  const words = read(`/proc/${pid}/cmdline`)?.split('\0') ?? [];
-  if (!words.some((word) => word.includes(kind))) return undefined;
+/** Returns the process of a node. `node.pid` is missing or outdated until the node is ready. */
+export function nodeProcessOf({ nodeDirectory, path }: NodeFile): ProcessView | undefined {
+  const recorded = Number(read(join(nodeDirectory, 'node.pid')));
+  const pid = isNode(recorded) ? recorded : processIds().find((id) => isNode(id) && usesFile(id, path));
+  if (pid === undefined) return undefined;
   const group = controlGroupOf(pid);
   return {
     pid,
+    isStopped: /^State:\s+T/m.test(read(`/proc/${pid}/status`) ?? ''),
     openFiles: countOf(`/proc/${pid}/fd`),
     openFilesMax: numberIn(read(`/proc/${pid}/limits`), /^Max open files\s+(\d+)/m),
     residentBytes: kibibytesIn(read(`/proc/${pid}/status`), /^VmRSS:\s+(\d+) kB/m),
@@ -35,6 +36,57 @@ export function nodeProcessIn(directory: string, kind: 'broker' | 'coordinator')
     memoryMaxBytes: numberIn(read(join(group, 'memory.max')), /^(\d+)/),
     outOfMemoryKills: numberIn(read(join(group, 'memory.events')), /^oom_kill (\d+)/m) ?? 0,
   };
+}
+
+function processIds(): number[] {
+  return existsSync('/proc/self') ? readdirSync('/proc').map(Number) : [];
+}
+
+/** Another program may have reused the process ID, which only /proc reveals. */
+function isNode(pid: number): boolean {
+  if (!Number.isSafeInteger(pid) || pid <= 0) return false;
+  if (existsSync('/proc/self'))
+    return wordsOf(pid).some((word) =>
+      /^(?:broker|coordinator|server|[\w-]*server-start)$|(?:broker|coordinator)\/(?:src\/)?main\./.test(word),
+    );
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
+  }
+}
+
+function wordsOf(pid: number): string[] {
+  return read(`/proc/${pid}/cmdline`)?.split('\0') ?? [];
+}
+
+function usesFile(pid: number, path: string): boolean {
+  try {
+    const directory = readlinkSync(`/proc/${pid}/cwd`);
+    return wordsOf(pid).some((word) => resolve(directory, word.replace(/^--config=/, '')) === resolve(path));
+  } catch {
+    return false;
+  }
+}
+
+/** Returns the error with which the log of a node ends, if the node has exited because of one. */
+export function fatalErrorOf({ logFile, nodeDirectory }: NodeFile): string | undefined {
+  let file: number | undefined;
+  try {
+    file = openSync(logFile ?? join(nodeDirectory, 'node.log'), 'r');
+    const tail = Buffer.alloc(65_536);
+    const length = readSync(file, tail, 0, tail.length, Math.max(0, fstatSync(file).size - tail.length));
+    const lines = tail.toString('utf8', 0, length).split('\n');
+    // Every start logs the budget.
+    const last = lines.findLast((line) =>
+      /"msg":"(?:fatal error|unexpected error|set the file descriptor budget)"/.test(line),
+    );
+    return last && JSON.parse(last).err?.message;
+  } catch {
+    return undefined;
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
 }
 
 function controlGroupOf(pid: number): string {

@@ -28,7 +28,7 @@ export function directoryMoves(wanted: readonly Placement[]): readonly Directory
   );
 }
 
-async function locate(admin: Admin, moves: readonly DirectoryMove[]): Promise<readonly LocatedMove[]> {
+export async function locate(admin: Admin, moves: readonly DirectoryMove[]): Promise<readonly LocatedMove[]> {
   if (moves.length === 0) return [];
   const described = await admin.describeLogDirs();
   const [current, future] = [new Map<string, string>(), new Map<string, string>()];
@@ -61,6 +61,17 @@ export async function neededMoves(admin: Admin, wanted: readonly Placement[]): P
     );
   }
   return located.filter(({ known, current, future, path }) => known?.length !== 1 && (future ?? current) !== path);
+}
+
+/** Adds `log_dirs`. A replica without an entry in `paths` may be in any directory. */
+export function withDirectories(placements: readonly Placement[], paths: readonly DirectoryMove[]): Placement[] {
+  const byName = new Map(paths.map((move) => [nameOf(move), move.path]));
+  return placements.map((placement) => {
+    return {
+      ...placement,
+      directories: placement.replicas.map((brokerId) => byName.get(nameOf({ ...placement, brokerId })) ?? 'any'),
+    };
+  });
 }
 
 /** Returns the moves whose replica does not exist yet. Their brokers create it in the requested directory. */
@@ -114,6 +125,6 @@ export async function cancelMoves(admin: Admin, wanted: readonly Placement[]): P
 }
 
 /** `t-0-1`: Kafka's name for the replica of `t-0` on broker 1. */
-function nameOf(replica: Omit<DirectoryMove, 'path'>): string {
+export function nameOf(replica: Omit<DirectoryMove, 'path'>): string {
   return `${partitionName(replica)}-${replica.brokerId}`;
 }

@@ -57,8 +57,8 @@ export function readTopics(file: string): readonly string[] {
 }
 
 export function formatPlacements(placements: readonly Placement[]): string {
-  const partitions = sortedPartitions(placements).map(({ topic, partition, replicas }) => {
-    return { topic, partition, replicas, log_dirs: replicas.map(() => 'any') };
+  const partitions = sortedPartitions(placements).map(({ topic, partition, replicas, directories }) => {
+    return { topic, partition, replicas, log_dirs: directories ?? replicas.map(() => 'any') };
   });
   return JSON.stringify({ version: 1, partitions });
 }

@@ -1,6 +1,7 @@
-import type { BrokerLoad, PlannedMove, RebalancePlan, RebalanceProgress } from '@naru/client';
+import type { BrokerLoad, PlannedMove, RebalancePlan, RebalanceProgress, ReplicaCopy } from '@naru/client';
 import { durationText } from '@naru/observability';
 import { partitionName } from '../partitions.ts';
+import { tableLines } from '../table.ts';
 
 const movesShownMax = 20;
 const barWidth = 16;
@@ -45,25 +46,57 @@ export function planText(plan: RebalancePlan, throttle: number): string {
     ];
     parts.push(movesText(moves), table(summary));
   }
-  return `${parts.join('\n\n')}\n`;
+  return `${[...parts, ...directoryParts(plan)].join('\n\n')}\n`;
+}
+
+function directoryParts({ directories = [], directoryMoves = [] }: RebalancePlan): string[] {
+  if (directories.length === 0) return [];
+  const rows = directories.map(({ brokerId, path, isCordoned, bytesBefore, bytesAfter }) => [
+    String(brokerId),
+    isCordoned ? `${path} (cordoned)` : path,
+    `${bytesText(bytesBefore)} -> ${bytesText(bytesAfter)}`,
+  ]);
+  const copied = directoryMoves.filter(({ from }) => from !== undefined);
+  const bytes = bytesText(copied.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+  const summary = `Moves between directories: ${copied.length}, ${bytes}, throttled only by replica.alter.log.dirs.io.max.bytes.per.second`;
+  return [table([['BROKER', 'DIRECTORY', 'SIZE'], ...rows]), ...(copied.length > 0 ? [summary] : [])];
+}
+
+export function copiesText(copies: readonly ReplicaCopy[]): string {
+  const rows = copies.map((copy) => [
+    partitionName(copy),
+    `broker ${copy.brokerId}${copy.directories === undefined ? '' : `, ${copy.directories.to}`}`,
+    `${bytesText(copy.copiedBytes)} of ${bytesText(copy.totalBytes)}`,
+  ]);
+  return shortTable(['PARTITION', 'TARGET', 'COPIED'], rows);
+}
+
+function shortTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  const more = rows.length > movesShownMax ? `\nand ${rows.length - movesShownMax} more` : '';
+  return `${table([header, ...rows.slice(0, movesShownMax)])}${more}`;
 }
 
 /** Lists the largest moves. */
 export function movesText(moves: readonly PlannedMove[]): string {
   const copied = ({ from, to, sizeBytes }: PlannedMove): number =>
     sizeBytes * to.filter((id) => !from.includes(id)).length;
-  const shown = moves.toSorted((a, b) => copied(b) - copied(a)).slice(0, movesShownMax);
+  const shown = moves.toSorted((a, b) => copied(b) - copied(a));
   const rows = shown.map((move) => [partitionName(move), `${move.from} -> ${move.to}`, bytesText(copied(move))]);
-  const more = moves.length > shown.length ? `\nand ${moves.length - shown.length} more` : '';
-  return `${table([['PARTITION', 'REPLICAS', 'COPIES'], ...rows])}${more}`;
+  return shortTable(['PARTITION', 'REPLICAS', 'COPIES'], rows);
 }
 
-export function progressText(progress: RebalanceProgress): string {
+export type ShownProgress = Pick<
+  RebalanceProgress,
+  'state' | 'bytesDone' | 'bytesTotal' | 'movesDone' | 'movesSkipped' | 'movesTotal' | 'remainingMs' | 'obstacles'
+>;
+
+export function progressText(progress: ShownProgress): string {
   const { state, bytesDone, bytesTotal, movesDone, movesSkipped, movesTotal, remainingMs } = progress;
   const exact = bytesTotal > 0 ? bytesDone / bytesTotal : (movesDone + movesSkipped) / Math.max(1, movesTotal);
   const share = Math.min(exact, 0.99);
   const bar = '#'.repeat(Math.floor(share * barWidth)).padEnd(barWidth, '-');
-  const left = remainingMs === undefined ? 'time left unknown' : `${durationText(remainingMs)} left`;
+  const unknown = progress.obstacles.length > 0 ? 'delayed' : 'time left unknown';
+  const left = remainingMs === undefined ? unknown : `${durationText(remainingMs)} left`;
   const counts = `${bytesText(bytesDone)} of ${bytesText(bytesTotal)}, ${movesDone}/${movesTotal} partitions`;
   return `[${bar}] ${Math.floor(100 * share)}% ${counts}, ${state === 'cancelling' ? state : left}`;
 }
@@ -77,7 +110,7 @@ export function resultText(progress: RebalanceProgress): string {
 }
 
 function table(rows: readonly (readonly string[])[]): string {
-  const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
-  const padded = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)));
-  return padded.map((row) => row.join('  ').trimEnd()).join('\n');
+  return tableLines(rows, '  ')
+    .map((line) => line.trimEnd())
+    .join('\n');
 }

@@ -1,12 +1,13 @@
 import { apis, type Decoded, errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
-import { toAnyBroker, toController } from '../cluster/broker-calls.ts';
+import { toAnyBroker, toBroker, toController } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { KafkaError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
-import { isCount, mustBe } from '../usage.ts';
+import { isCount, isText, mustBe } from '../usage.ts';
 import type { ClusterDescription, QuorumInfo, QuorumReplicaState } from './admin-results.ts';
 import type { TimeLimit } from './call-runner.ts';
+import type { ConditionsDescription, ConditionsQuery } from './condition-results.ts';
 import { toError } from './conversions.ts';
 
 /** Kafka's protocol identifies the metadata quorum by this topic. */
@@ -32,6 +33,21 @@ export class ClusterAdmin {
         .map(({ id, host, port, rack }) => ({ id, host, port, rack: rack === '' ? undefined : rack }))
         .sort((a, b) => a.id - b.id),
     };
+  }
+
+  async describeConditions(query: ConditionsQuery, limit: TimeLimit): Promise<ConditionsDescription> {
+    const at = query?.broker;
+    mustBe(
+      typeof at === 'number' ? isCount(at) : isText(at?.host) && isCount(at.port),
+      'describeConditions takes the id or the address of a broker: describeConditions({ broker: 1 })',
+    );
+    const { nodes, timeMs } = await this.#cluster.calls.send(
+      typeof at === 'number' ? toBroker(at) : () => ({ id: -1, rack: undefined, ...at }),
+      brokerMethods.describeConditions,
+      { movesOnly: query.movesOnly === true },
+      { deadlineMs: limit.deadlineMs(), check: ({ errorCode, errorMessage }) => toError(errorCode, errorMessage) },
+    );
+    return { nodes, timeMs };
   }
 
   async unregisterBroker(brokerId: number, limit: TimeLimit): Promise<void> {

@@ -9,6 +9,7 @@ import { Herder } from '../herder/herder.ts';
 import type { HerderBasics } from '../herder/parts.ts';
 import { standaloneBacking } from '../herder/standalone.ts';
 import { Changes, unlessAborted } from '../herder/waiting.ts';
+import { serveConditions } from '../rest/conditions.ts';
 import { connectorEndpoints } from '../rest/connector-endpoints.ts';
 import { routeOf, type Started } from '../rest/dispatch.ts';
 import { Loggers } from '../rest/loggers.ts';
@@ -79,11 +80,13 @@ export async function startWorker(
   rest.add([{ method: 'GET', path: '/livez', isPublic: true, handle: () => ({ body: 'ok\n' }) }]);
   ready = await started;
   registerHerderMetrics(metrics, ready);
+  const conditions = serveConditions(rest, ready, metrics, { ...runtime, logger });
   const { herder } = ready;
   return {
     clientAddress: address,
     onFailure: (callback) => void state.changes.until(() => false, failure.signal).catch(callback),
     close: async () => {
+      conditions.close();
       await Promise.all([rest.close(), herder.close()]);
       await Promise.all([worker.close(), client.close({ timeoutMs: leaveTimeoutMs })]);
     },

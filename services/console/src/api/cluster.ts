@@ -43,6 +43,8 @@ export interface BrokerSummary {
 
 /** The information that requires a request to every node. */
 export interface Nodes {
+  /** The problems of coordinators, Connect and the schema registry, and brokers that do not respond. */
+  readonly problems: readonly Problem[];
   readonly disks: readonly BrokerDisk[];
   /** The role is null if the coordinator did not respond. */
   readonly coordinators: readonly { readonly address: string; readonly role: string | null }[];
@@ -79,6 +81,8 @@ export interface Reassignments {
   readonly totalBytes: number;
   /** The partitions that are being copied now, including those that other tools have reassigned. */
   readonly moves: readonly PartitionMove[];
+  /** The conditions that delay moves, besides the obstacles of the job. */
+  readonly obstacles: readonly string[];
 }
 
 export interface RebalanceJob {
@@ -98,6 +102,8 @@ export interface PartitionMove {
   readonly partition: number;
   readonly adding: readonly number[];
   readonly removing: readonly number[];
+  /** Set for a move within one broker. */
+  readonly directories?: { readonly from: string; readonly to: string } | undefined;
   readonly copiedBytes: number;
   readonly totalBytes: number;
 }

@@ -1,9 +1,12 @@
 import { defaultRebalanceThrottle, isRebalancing, type RebalanceGoal } from '@naru/client';
 import { HttpError } from '@naru/http';
+import { bytesText } from '../api/bytes-text.ts';
 import type { ApiRequest } from '../api-route.ts';
 import { movingPartitions, progressOf } from '../cluster/reassignments.ts';
 import { Fields } from '../fields.ts';
 import { counted, type Plan, type Planner, patiently } from './plan.ts';
+
+const size = (bytes: number): string => bytesText(bytes, 'sentence');
 
 export const rebalance: Planner = (input, request) => {
   const given = input.only('throttle', 'include').has('include') ? input.list('include') : [];
@@ -20,9 +23,12 @@ async function planMoves(goal: RebalanceGoal, input: Fields, { user, access }: A
   if (throttle === 0) throw new HttpError(400, 'throttle must be above 0 bytes per second');
   const plan = await access.admin.rebalancer.plan(goal, patiently);
   // Even without moves, draining or including a broker determines whether it receives new replicas.
-  const isEmpty = plan.moves.length === 0 && goal.kind === 'rebalance' && !goal.include?.length;
-  const copying = `copies ${bytesText(plan.bytesToMove)}, at up to ${bytesText(throttle)}/s per broker`;
-  const effect = `The ${plan.description} changes ${counted(plan.moves.length, 'partition')} and ${copying}.`;
+  const needsController = plan.moves.length > 0 || goal.kind !== 'rebalance' || Boolean(goal.include?.length);
+  const local = (plan.directoryMoves ?? []).filter(({ from }) => from !== undefined).length;
+  const isEmpty = !needsController && local === 0;
+  const locally = local === 0 ? '' : ` It moves ${counted(local, 'replica')} between data directories.`;
+  const copying = `copies ${size(plan.bytesToMove)}, at up to ${size(throttle)}/s per broker`;
+  const effect = `The ${plan.description} changes ${counted(plan.moves.length, 'partition')} and ${copying}.${locally}`;
   return {
     summary: isEmpty ? 'The cluster is already balanced.' : effect,
     columns: ['Broker', 'Replicas', 'Leaders', 'Size', 'Receives'],
@@ -30,14 +36,15 @@ async function planMoves(goal: RebalanceGoal, input: Fields, { user, access }: A
       id,
       `${before.replicas} → ${after.replicas}`,
       `${before.leaders} → ${after.leaders}`,
-      `${bytesText(before.bytes)} → ${bytesText(after.bytes)}`,
-      bytesText(incomingBytes),
+      `${size(before.bytes)} → ${size(after.bytes)}`,
+      size(incomingBytes),
     ]),
     warnings: plan.warnings,
     // Sizes change all the time. The controller verifies the replicas of each move.
     basis: plan.brokers.map(({ id, isOnline, before }) => [id, isOnline, before.replicas]),
     apply: async (admin) => {
-      await admin.rebalancer.start(plan, { throttle, ...patiently });
+      if (needsController) await admin.rebalancer.start(plan, { throttle, ...patiently });
+      await admin.rebalancer.moveDirectories(plan, patiently);
       return `The ${plan.description} has started.`;
     },
   };
@@ -48,6 +55,11 @@ export const cancelReassignments: Planner = async (input, request) => {
   request.user.require('alter', 'cluster');
   input.only();
   const job = await progressOf(request);
+  const { copies } = await request.access.admin.rebalancer.currentMoves();
+  // A move to the current directory ends a copy between directories.
+  const back = copies.flatMap(({ topic, partition, brokerId, directories }) =>
+    directories && request.view.cluster.topics.has(topic) ? { topic, partition, brokerId, path: directories.from } : [],
+  );
   const warnings = ['Partitions that are being copied return to their previous brokers. Completed moves remain.'];
   if (job !== undefined && isRebalancing(job)) {
     return {
@@ -58,25 +70,23 @@ export const cancelReassignments: Planner = async (input, request) => {
       basis: job.id,
       apply: async (admin) => {
         await admin.rebalancer.cancel(patiently);
+        if (back.length > 0) await admin.alterReplicaLogDirs(back, patiently).orThrow();
         return `The ${job.description} was cancelled.`;
       },
     };
   }
-  const moving = movingPartitions(request.view);
+  const reassigned = movingPartitions(request.view);
+  const moving = [...reassigned, ...back];
   return {
     summary: moving.length === 0 ? 'No partitions are moving.' : `Cancel ${counted(moving.length, 'reassignment')}.`,
     columns: ['Topic', 'Partition'],
     rows: moving.map(({ topic, partition }) => [topic, partition]),
     warnings,
     apply: async (admin) => {
-      const cancellations = moving.map(({ topic, partition }) => ({ topic, partition, replicas: undefined }));
-      await admin.alterPartitionReassignments(cancellations, patiently).orThrow();
+      const cancellations = reassigned.map(({ topic, partition }) => ({ topic, partition, replicas: undefined }));
+      if (back.length > 0) await admin.alterReplicaLogDirs(back, patiently).orThrow();
+      if (reassigned.length > 0) await admin.alterPartitionReassignments(cancellations, patiently).orThrow();
       return `Cancelled ${counted(moving.length, 'reassignment')}.`;
     },
   };
 };
-
-function bytesText(bytes: number): string {
-  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
-  return `${Number((bytes / 1_000 ** power).toFixed(1))} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`;
-}

@@ -93,7 +93,7 @@ export class LogSizes {
   }
 }
 
-export async function describeDirectories({ view, access }: ApiRequest): Promise<Directories> {
+async function describeDirectories({ view, access }: ApiRequest): Promise<Directories> {
   const responses = Array.from(view.cluster.brokers.keys(), async (id) => {
     const described = await access.admin.describeLogDirs([id], { timeoutMs: requestTimeoutMs }).catch(() => undefined);
     return [id, described?.get(id)] as const;
@@ -102,7 +102,7 @@ export async function describeDirectories({ view, access }: ApiRequest): Promise
 }
 
 /** Returns a function that looks up the size of a replica of these topics. */
-export function replicaSizes(
+function replicaSizes(
   described: Directories,
   topics: ReadonlySet<string>,
 ): (brokerId: number, topic: string, partition: number) => number | undefined {

@@ -3,7 +3,7 @@ import type { BrokerView, ClusterImage } from '../broker-view.ts';
 import { countHealth } from './partition-health.ts';
 
 /** Returns a summary of the cluster. */
-export function overviewOf(view: BrokerView): Overview {
+export function overviewOf(view: BrokerView, isInternal: (topic: string) => boolean): Overview {
   const { cluster } = view;
   const counts = { offline: 0, 'under-min-isr': 0, 'under-replicated': 0, healthy: 0 };
   const troubled: Record<Health, string[]> = { offline: [], 'under-min-isr': [], 'under-replicated': [], healthy: [] };
@@ -13,19 +13,18 @@ export function overviewOf(view: BrokerView): Overview {
     const affected = affectedBy(own);
     for (const health of Object.keys(counts) as Health[]) if (affected[health] > 0) troubled[health].push(topic.name);
   }
+  const derived = [...clusterProblems(cluster), ...partitionProblems(affectedBy(counts), troubled)];
   return {
     clusterId: cluster.clusterId ?? '',
     servedBy: view.brokerId,
     isWritable: view.isWritable,
     controller: cluster.brokers.has(cluster.controllerId) ? cluster.controllerId : null,
-    problems: [
-      ...conditionsOf(view),
-      ...clusterProblems(cluster),
-      ...partitionProblems(affectedBy(counts), troubled),
-    ].sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning')),
+    problems: [...conditionsOf(view, derived), ...derived.map(({ condition: _, ...problem }) => problem)].sort(
+      (a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'),
+    ),
     brokers: brokersOf(cluster),
     topics: cluster.topics.size,
-    internalTopics: [...cluster.topics.keys()].filter((name) => name.startsWith('__')).length,
+    internalTopics: [...cluster.topics.keys()].filter(isInternal).length,
     partitions: counts,
   };
 }
@@ -35,27 +34,43 @@ function affectedBy(counts: PartitionCounts): PartitionCounts {
   return { ...counts, 'under-replicated': counts['under-replicated'] + counts['under-min-isr'] };
 }
 
-/** These conditions cover some partitions. The overview derives the same problems for all partitions from metadata. */
-const partitionConditions = ['partitions-without-leader', 'under-min-isr', 'controller-missing'];
+/** A condition that the overview finds in the metadata, which is more recent than the samples of other brokers. */
+interface Derived extends Problem {
+  readonly condition: string;
+}
 
-function conditionsOf({ conditions }: BrokerView): Problem[] {
+const pages: Readonly<Record<string, string>> = {
+  'consumers-lagging': 'groups',
+  'transactions-hanging': 'transactions',
+  'racks-not-spread': 'rebalance',
+  'reassignment-blocked': 'rebalance',
+  'throttle-too-low': 'rebalance',
+  'move-behind': 'rebalance',
+};
+
+function conditionsOf({ conditions }: BrokerView, derived: readonly Derived[]): Problem[] {
   return conditions
-    .filter(({ name }) => !partitionConditions.includes(name))
-    .map(({ severity, text, brokerId: id }) => ({
+    .filter(({ name }) => !derived.some(({ condition }) => condition === name))
+    .map(({ name, severity, text, brokerId: id }) => ({
       severity,
       text: `broker ${id}: ${text}`,
-      link: `/console/brokers/${id}`,
+      link: `/console/${pages[name] ?? `brokers/${id}`}`,
     }));
 }
 
-function clusterProblems({ brokers, absences, controllerId }: ClusterImage): Problem[] {
+function clusterProblems({ brokers, absences, controllerId }: ClusterImage): Derived[] {
   const away = [...absences].filter(([id, { unregistered }]) => !unregistered && !brokers.has(id)).map(([id]) => id);
-  const problems: Problem[] = [];
+  const problems: Derived[] = [];
   if (!brokers.has(controllerId))
-    problems.push({ severity: 'error', text: 'No controller: topics cannot be created and leaders cannot be elected' });
+    problems.push({
+      condition: 'controller-missing',
+      severity: 'error',
+      text: 'No controller: topics cannot be created and leaders cannot be elected',
+    });
   if (away.length > 0) {
     const names = `${away.length === 1 ? 'Broker' : 'Brokers'} ${away.sort((a, b) => a - b).join(', ')}`;
     problems.push({
+      condition: 'broker-offline',
       severity: 'warning',
       text: `${names} ${away.length === 1 ? 'is' : 'are'} offline`,
       link: '/console/timeline',
@@ -64,13 +79,16 @@ function clusterProblems({ brokers, absences, controllerId }: ClusterImage): Pro
   return problems;
 }
 
-function partitionProblems(counts: PartitionCounts, topics: Readonly<Record<Health, readonly string[]>>): Problem[] {
-  const problem = (severity: Problem['severity'], health: Health, what: string): Problem[] => {
+function partitionProblems(counts: PartitionCounts, topics: Readonly<Record<Health, readonly string[]>>): Derived[] {
+  const problem = (severity: Problem['severity'], health: Health, what: string): Derived[] => {
     if (counts[health] === 0) return [];
     const names = topics[health];
     const some = names.length === 0 ? '' : ` (${names.slice(0, 3).join(', ')}${names.length > 3 ? ', …' : ''})`;
     const number = counts[health] === 1 ? 'One partition' : `${counts[health].toLocaleString('en')} partitions`;
-    return [{ severity, text: `${number} ${what}${some}`, link: '/console/topics?sort=health&internal=true' }];
+    const condition = health === 'offline' ? 'partitions-without-leader' : health;
+    return [
+      { condition, severity, text: `${number} ${what}${some}`, link: '/console/topics?sort=health&internal=true' },
+    ];
   };
   const plural = (health: Health, one: string, many: string): string => (counts[health] === 1 ? one : many);
   return [

@@ -1,8 +1,8 @@
-import { isRebalancing, type RebalanceProgress, UnsupportedVersionError } from '@naru/client';
+import { type CurrentMoves, isRebalancing, type RebalanceProgress, UnsupportedVersionError } from '@naru/client';
+import { groupBy } from '@naru/runtime';
 import type { ApiRequest } from '../api-route.ts';
-import type { Reassignments } from '../api-types.ts';
+import type { PartitionMove, Reassignments } from '../api-types.ts';
 import type { BrokerView, PartitionImage } from '../broker-view.ts';
-import { describeDirectories, replicaSizes } from './extents.ts';
 
 const movesMax = 200;
 
@@ -15,27 +15,46 @@ export function movingPartitions({ cluster }: BrokerView): (PartitionImage & { t
 }
 
 export async function reassignmentsOf(request: ApiRequest): Promise<Reassignments> {
-  const moving = movingPartitions(request.view);
-  const described = moving.length === 0 ? new Map() : await describeDirectories(request);
-  const sizeOf = replicaSizes(described, new Set(moving.map(({ topic }) => topic)));
-  const moves = moving.map(({ topic, partition, adding, removing, state }) => {
-    const sizeBytes = sizeOf(state?.leader ?? -1, topic, partition) ?? 0;
-    const copiedBytes = adding.reduce((sum, id) => sum + Math.min(sizeBytes, sizeOf(id, topic, partition) ?? 0), 0);
-    return { topic, partition, adding, removing, copiedBytes, totalBytes: sizeBytes * adding.length };
-  });
-  const current = {
-    total: moves.length,
-    copiedBytes: moves.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0),
-    totalBytes: moves.reduce((sum, { totalBytes }) => sum + totalBytes, 0),
-    moves: moves.slice(0, movesMax),
-  };
-  const progress = await progressOf(request);
+  const [all, progress] = await Promise.all([request.access.admin.rebalancer.currentMoves(), progressOf(request)]);
+  const moves = rowsOf(all).filter(({ topic }) => request.view.cluster.topics.has(topic));
+  const obstacles = all.obstacles.filter((text) => !progress?.obstacles.includes(text));
+  const current = { total: moves.length, ...bytesOf(moves), moves: moves.slice(0, movesMax), obstacles };
   if (progress === undefined) return current;
-  const { description, state, movesDone, movesTotal, remainingMs = null, obstacles, drainedBrokers } = progress;
-  const job = { description, state, movesDone, movesTotal, remainingMs, obstacles, drainedBrokers };
+  const { description, state, movesDone, movesTotal, remainingMs = null, drainedBrokers } = progress;
+  const job = { description, state, movesDone, movesTotal, remainingMs, obstacles: progress.obstacles, drainedBrokers };
   if (!isRebalancing(progress)) return { ...current, job };
-  const total = movesTotal - movesDone - progress.movesSkipped;
-  return { ...current, job, total, copiedBytes: progress.bytesDone, totalBytes: progress.bytesTotal };
+  const local = moves.filter(({ directories }) => directories !== undefined);
+  const total = movesTotal - movesDone - progress.movesSkipped + local.length;
+  return {
+    ...current,
+    job,
+    total,
+    ...bytesOf([...local, { copiedBytes: progress.bytesDone, totalBytes: progress.bytesTotal }]),
+  };
+}
+
+function rowsOf({ moves, copies }: CurrentMoves): PartitionMove[] {
+  const byPartition = groupBy(copies, ({ topic, partition, directories }) =>
+    directories ? undefined : `${topic}-${partition}`,
+  );
+  return [
+    ...moves.map(({ topic, partition, from, to }) => {
+      const [adding, removing] = [to.filter((id) => !from.includes(id)), from.filter((id) => !to.includes(id))];
+      return { topic, partition, adding, removing, ...bytesOf(byPartition.get(`${topic}-${partition}`) ?? []) };
+    }),
+    ...(byPartition.get(undefined) ?? []).map(({ brokerId, ...copy }) => ({
+      ...copy,
+      adding: [brokerId],
+      removing: [brokerId],
+    })),
+  ];
+}
+
+type Bytes = Pick<PartitionMove, 'copiedBytes' | 'totalBytes'>;
+
+function bytesOf(parts: readonly Bytes[]): Bytes {
+  const sum = (field: keyof Bytes): number => parts.reduce((total, part) => total + part[field], 0);
+  return { copiedBytes: sum('copiedBytes'), totalBytes: sum('totalBytes') };
 }
 
 /** A controller of an earlier release has no rebalances. */

@@ -1,23 +1,15 @@
+import { bytesText } from '../api/bytes-text.ts';
+
+export { bytesText };
+
 // The first use of `Intl` loads locale data, so the formats that the first paint needs avoid it.
 const clockText = (time: Date): string => [time.getHours(), time.getMinutes(), time.getSeconds()].map(two).join(':');
 const two = (value: number): string => String(value).padStart(2, '0');
-const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
 
 /** Formats a number that may be unknown. */
 export function numberText(value: number | null | undefined): string {
   if (value === null || value === undefined) return '–';
   return Number.isInteger(value) ? String(value).replace(/\B(?=(?:\d{3})+$)/g, ',') : value.toLocaleString('en');
-}
-
-export function bytesText(bytes: number | null | undefined): string {
-  if (bytes === null || bytes === undefined) return '–';
-  let value = bytes;
-  let unit = 0;
-  while (value >= 1_000 && unit < units.length - 1) {
-    value /= 1_000;
-    unit++;
-  }
-  return `${unit === 0 || value >= 100 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`;
 }
 
 export function plural(count: number, one: string, many: string = `${one}s`): string {

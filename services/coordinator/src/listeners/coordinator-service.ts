@@ -19,6 +19,7 @@ export interface ClientServices extends SessionServices {
   readonly configuredIds?: readonly number[];
   /** The text of the condition `no-leader`. */
   readonly trouble?: () => string | undefined;
+  readonly health?: { describe(): wire.NodeHealth };
   readonly recovery: RecoveryElection;
   readonly relays: SessionRelays;
 }
@@ -34,9 +35,9 @@ export function coordinatorService(services: ClientServices, version: string): r
         return relays.open(each, connect, peer) ?? new SessionStream(each, services, peer);
       });
     }),
-    unary(coordinatorMethods.status, (_, { peer }) => {
+    unary(coordinatorMethods.status, ({ withConditions }, { peer }) => {
       allow(roles.refuseClient(peer));
-      return statusOf(services, version);
+      return { ...statusOf(services, version), health: withConditions ? services.health?.describe() : undefined };
     }),
     unary(coordinatorMethods.changeMembership, (request, { peer }) => {
       allow(roles.refuseAdministration(peer));

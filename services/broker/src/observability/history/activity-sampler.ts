@@ -13,7 +13,7 @@ export interface ActivitySources {
   readonly replicas: ReplicaManager;
   readonly groups: GroupCoordinator;
   readonly requests: RequestMetrics;
-  readonly conditions: { readonly current: readonly activity.ActivityCondition[] };
+  readonly conditions: { report(): activity.ActivityCondition[] };
 }
 
 /** Derives rates from this broker's counters on request. All requests in one interval share one sample. */
@@ -67,7 +67,7 @@ export class ActivitySampler {
     const topics = Array.from(replicas.traffic.topics, (of) => ({ topic: of.topic, rates: trafficOf(of) }));
     return {
       totals: [...trafficOf(replicas.traffic.all), count, durationMs, p99Ms, diskBytes],
-      conditions: [...this.#sources.conditions.current],
+      conditions: this.#sources.conditions.report(),
       topics: topics.filter(({ rates }) => rates.some((rate) => rate > 0)),
       positions: known?.version === version ? known : { version, ends: this.#ends(), committed: this.#committed() },
     };

@@ -10,6 +10,7 @@ import type {
   ConfigResource,
   QuorumInfo,
 } from '../admin-results.ts';
+import type { ConditionsDescription, ConditionsQuery } from '../condition-results.ts';
 import type { ApiVersionRange, FeatureMetadata, FeatureUpdate } from '../feature-admin.ts';
 import type { Outcomes } from '../outcomes.ts';
 
@@ -53,6 +54,12 @@ export abstract class ClusterCalls {
     return calls.run('updateFeatures', options, (limit) =>
       featureAdmin.update(updates, options.validateOnly ?? false, limit),
     );
+  }
+
+  /** Returns the current problems of one broker and of the coordinators. Kafka's protocol has no such request. */
+  describeConditions(query: ConditionsQuery, options: AdminCallOptions = {}): Promise<ConditionsDescription> {
+    const { calls, clusterAdmin } = partsOf(this);
+    return calls.run('describeConditions', options, (limit) => clusterAdmin.describeConditions(query, limit));
   }
 
   /**

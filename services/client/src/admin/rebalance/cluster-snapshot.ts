@@ -29,7 +29,7 @@ export async function readSnapshot(
   if (ongoing.length > 0) {
     throw new RebalanceRefusedError(
       `A reassignment of ${listed('partition', ongoing.map(nameOf))} is in progress. ` +
-        'Wait for it, or cancel it with kafka-reassign-partitions.sh --cancel.',
+        'Wait for it, or cancel it with kafka-reassign-partitions.sh --cancel or naru rebalance --cancel-all.',
     );
   }
   const { brokers } = await sources.brokers.describe(limit);
@@ -54,6 +54,7 @@ export async function readSnapshot(
   return {
     brokers: brokers.map(({ id, rack }) => ({ id, rack, disks: disksOf(directories.get(id) ?? []) })),
     partitions,
+    directories,
     minInsyncReplicas: new Map(minima),
   };
 }
@@ -71,5 +72,6 @@ export function replicaSizes(directories: readonly LogDirDescription[]): Readonl
 function disksOf(directories: readonly LogDirDescription[]): BrokerSnapshot['disks'] {
   const working = directories.filter(({ error }) => error === undefined);
   if (working.some(({ totalBytes }) => totalBytes === undefined)) return undefined;
-  return working.map(({ totalBytes = 0, usableBytes = 0 }) => ({ totalBytes, usableBytes }));
+  const open = working.filter(({ isCordoned }) => !isCordoned);
+  return (open.length > 0 ? open : working).map(({ totalBytes = 0, usableBytes = 0 }) => ({ totalBytes, usableBytes }));
 }

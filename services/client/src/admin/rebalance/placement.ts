@@ -1,10 +1,13 @@
 import type { TopicPartition } from '../../topic-partition.ts';
+import type { LogDirDescription } from '../log-results.ts';
 
 /** The planner's input. */
 export interface ClusterSnapshot {
   /** The live brokers. */
   readonly brokers: readonly BrokerSnapshot[];
   readonly partitions: readonly PartitionSnapshot[];
+  /** By broker id. */
+  readonly directories?: ReadonlyMap<number, readonly LogDirDescription[]>;
   readonly drained: readonly number[];
   /** `min.insync.replicas` of the topics whose replication factor changes. */
   readonly minInsyncReplicas?: ReadonlyMap<string, number>;
@@ -13,7 +16,7 @@ export interface ClusterSnapshot {
 export interface BrokerSnapshot {
   readonly id: number;
   readonly rack: string | undefined;
-  /** The working log directories; undefined if their sizes are unknown. */
+  /** The log directories that receive new replicas; undefined if their sizes are unknown. */
   readonly disks: readonly { readonly totalBytes: number; readonly usableBytes: number }[] | undefined;
 }
 
@@ -121,8 +124,12 @@ export function misplacedReplicas(partition: Partition, targets: readonly Broker
  */
 export function hasRoom({ disks }: Broker, bytes: number, largestBytes: number): boolean {
   if (disks === undefined) return true;
-  const rooms = disks.map(({ totalBytes, usableBytes }) => usableBytes - Math.min(totalBytes / 10, usableBytes / 2));
+  const rooms = disks.map(roomOf);
   return bytes <= sumOf(rooms, (room) => room) && rooms.some((room) => room > largestBytes);
+}
+
+export function roomOf({ totalBytes, usableBytes }: { totalBytes: number; usableBytes: number }): number {
+  return usableBytes - Math.min(totalBytes / 10, usableBytes / 2);
 }
 
 export function sumOf<Item>(items: Iterable<Item>, numberOf: (item: Item) => number): number {

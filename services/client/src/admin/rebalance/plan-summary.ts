@@ -1,6 +1,6 @@
 import { RebalanceRefusedError } from '../../errors.ts';
 import type { TopicPartition } from '../../topic-partition.ts';
-import { type Broker, hasRoom, misplacedReplicas, type Partition, type Placement, sumOf } from './placement.ts';
+import { type Broker, hasRoom, misplacedReplicas, type Partition, type Placement, roomOf, sumOf } from './placement.ts';
 import type { PlannedBroker, PlannedMove, RebalanceGoal, RebalancePlan } from './rebalance-results.ts';
 
 /** Compares the new placement with the current one. Throws `RebalanceRefusedError` if it cannot be carried out. */
@@ -72,9 +72,15 @@ function plannedBroker(broker: Broker, { before, after }: Loads): PlannedBroker 
   const usable = sumOf(disks, ({ usableBytes }) => usableBytes);
   if (incoming.length > 0 && !hasRoom(broker, incomingBytes, largestBytes)) {
     const mib = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+    const roomMax = Math.max(0, ...disks.map(roomOf));
+    const cause =
+      disks.length > 1 && largestBytes >= roomMax
+        ? `no single disk can hold a replica of ${mib(largestBytes)}, because the emptiest of its ${disks.length} ` +
+          `disks has room for ${mib(roomMax)} besides its reserve`
+        : `it would receive ${mib(incomingBytes)} in replicas of up to ${mib(largestBytes)}, and ${mib(usable)} of ` +
+          `${mib(total)} are free, including a reserve of ${mib(usable - sumOf(disks, roomOf))}`;
     throw new RebalanceRefusedError(
-      `The plan would fill a disk of broker ${id}: it would receive ${mib(incomingBytes)} in replicas of up to ` +
-        `${mib(largestBytes)}, and ${mib(usable)} of ${mib(total)} are free, including a reserve. ` +
+      `The plan would fill a disk of broker ${id}: ${cause}. ` +
         'Add disk space or a broker first, or shorten the retention of large topics.',
     );
   }

@@ -174,3 +174,74 @@ test.each<[RegExp, ClusterSnapshot, RebalanceGoal]>([
 ])('refuses with %s', (message, cluster, goal) => {
   expect(() => planRebalance(cluster, goal)).toThrow(message);
 });
+
+describe('data directories', () => {
+  const mib = 2 ** 20;
+  type Disk = { readonly logs: readonly number[]; readonly size?: number; readonly isCordoned?: boolean };
+
+  /** Broker 1 has these disks, and all sizes are in MiB. */
+  function planOf(disks: readonly Disk[], others: readonly Row[] = []): RebalancePlan {
+    let partition = 0;
+    const directories = disks.map(({ logs, size = 10_000, isCordoned }, i) => {
+      const replicas = logs.map((log) => ({ topic: 't', partition: partition++, sizeBytes: log * mib, offsetLag: 0 }));
+      const space = { totalBytes: size * mib, usableBytes: (size - sumOf(logs, Number)) * mib };
+      return { path: `/${i}`, error: undefined, replicas, isCordoned, ...space };
+    });
+    const rows = disks.flatMap(({ logs }) => logs.map((log): Row => [[1], log * mib]));
+    const cluster = clusterOf(others.length > 0 ? '--' : '-', [...rows, ...others]);
+    return planRebalance({ ...cluster, directories: new Map([[1, directories]]) }, rebalance);
+  }
+
+  const after = ({ directories = [] }: RebalancePlan): number[] =>
+    directories.map(({ bytesAfter }) => bytesAfter / mib);
+
+  test.each<[string, Disk[], number[], number]>([
+    ['a new disk', [{ logs: [8, 8, 8, 8] }, { logs: [] }], [16, 16], 2],
+    ['a larger disk', [{ logs: [8, 8, 8, 8] }, { logs: [], size: 30_000 }], [8, 24], 3],
+    ['a cordoned disk', [{ logs: [8, 4, 0], isCordoned: true }, { logs: [4] }, { logs: [] }], [0, 8, 8], 3],
+    ['an empty cordoned disk', [{ logs: [8, 8] }, { logs: [], isCordoned: true }], [16, 0], 0],
+    ['one large replica', [{ logs: [100] }, { logs: [] }], [100, 0], 0],
+    ['nearly even disks', [{ logs: [100, 1, 1, 1] }, { logs: [100] }], [103, 100], 0],
+  ])('%s', (_, disks, sizes, moves) => {
+    const plan = planOf(disks);
+    expect([after(plan), plan.directoryMoves?.length]).toEqual([sizes, moves]);
+  });
+
+  test('replicas from other brokers go directly to the emptier disk', () => {
+    const plan = planOf([{ logs: [8, 8] }, { logs: [] }], Array(6).fill([[2], 8 * mib]));
+    expect(plan.directoryMoves).toMatchObject(Array(2).fill({ from: undefined, path: '/1' }));
+  });
+
+  test('a replica that fits nowhere else is named', () => {
+    const plan = planOf([
+      { logs: [90, 5], isCordoned: true },
+      { logs: [], size: 100 },
+    ]);
+    expect([after(plan), plan.warnings]).toEqual([
+      [90, 5],
+      [expect.stringContaining('/0 of broker 1 keeps partition t-0')],
+    ]);
+  });
+
+  test('a second plan moves nothing', () => {
+    const layouts = fc.array(fc.array(fc.nat(200), { maxLength: 8 }), { minLength: 2, maxLength: 4 });
+    fc.assert(
+      fc.property(layouts, (layout) => {
+        const places = layout.flatMap((logs, i) => logs.map(() => `/${i}`));
+        for (const { partition, path } of planOf(layout.map((logs) => ({ logs }))).directoryMoves ?? [])
+          places[partition] = path;
+        const next = layout.map((_, i) => ({ logs: layout.flat().filter((_, at) => places[at] === `/${i}`) }));
+        expect(planOf(next).directoryMoves).toEqual([]);
+      }),
+    );
+  });
+
+  test('a refusal says that no single disk holds the replica', () => {
+    const cluster = clusterOf('--', [[[1], 72.2 * mib]]);
+    const disks = Array(2).fill({ totalBytes: 60 * mib, usableBytes: 59.9 * mib });
+    const brokers = cluster.brokers.map((broker) => ({ ...broker, disks }));
+    expect(() => planRebalance({ ...cluster, brokers }, drain(1))).toThrow(
+      'no single disk can hold a replica of 72.2 MiB',
+    );
+  });
+});

@@ -1,4 +1,5 @@
 import { RebalanceRefusedError } from '../../errors.ts';
+import { withDirectoryMoves } from './directory-balance.ts';
 import { balanceLeaders } from './leader-balance.ts';
 import {
   assign,
@@ -36,7 +37,8 @@ export function planRebalance(cluster: ClusterSnapshot, goal: RebalanceGoal): Re
     const own = placement.partitions.filter(({ current }) => topics?.has(current.topic));
     for (const partition of own) resize(partition, placer, goal.replicationFactor, cluster);
   }
-  return summarize(placement, targets, goal, misplacedBefore);
+  const plan = summarize(placement, targets, goal, misplacedBefore);
+  return goal.kind === 'rebalance' ? withDirectoryMoves(plan, cluster.directories ?? new Map(), topics) : plan;
 }
 
 function refuse(message: string): never {

@@ -36,6 +36,43 @@ export interface PlannedMove extends TopicPartition {
   readonly sizeBytes: number;
 }
 
+/** The move of a replica to another data directory of its broker. */
+export interface PlannedDirectoryMove extends TopicPartition {
+  readonly brokerId: number;
+  /** Undefined for a replica that the broker has yet to receive. */
+  readonly from: string | undefined;
+  readonly path: string;
+  readonly sizeBytes: number;
+}
+
+/** The effect of a plan on one data directory of a broker that has several. */
+export interface PlannedDirectory {
+  readonly brokerId: number;
+  readonly path: string;
+  readonly isCordoned: boolean;
+  readonly bytesBefore: number;
+  readonly bytesAfter: number;
+}
+
+/** A replica that is being copied to a broker, or to another data directory of that broker. */
+export interface ReplicaCopy extends TopicPartition {
+  readonly brokerId: number;
+  /** Set for a move between data directories. */
+  readonly directories?: { readonly from: string; readonly to: string } | undefined;
+  readonly copiedBytes: number;
+  /** The current size of the partition. */
+  readonly totalBytes: number;
+}
+
+/** The moves in progress, regardless of the tool that has started them. */
+export interface CurrentMoves {
+  /** The reassigned partitions. */
+  readonly moves: readonly PlannedMove[];
+  readonly copies: readonly ReplicaCopy[];
+  /** Sentences that explain why moves cannot proceed, or why their progress is unknown. */
+  readonly obstacles: readonly string[];
+}
+
 /** What a broker holds. */
 export interface BrokerLoad {
   readonly replicas: number;
@@ -67,6 +104,10 @@ export interface RebalancePlan {
   /** The number of partitions whose replicas could be spread over more racks. */
   readonly rackViolations: { readonly before: number; readonly after: number };
   readonly brokers: readonly PlannedBroker[];
+  /** Only for the goal `rebalance`. */
+  readonly directories?: readonly PlannedDirectory[];
+  /** The moves that even out the data directories and empty cordoned ones. `moveDirectories` starts them. */
+  readonly directoryMoves?: readonly PlannedDirectoryMove[];
   /** Sentences to show with the plan. */
   readonly warnings: readonly string[];
 }
@@ -85,7 +126,7 @@ export interface RebalanceProgress {
   readonly movesDone: number;
   /** Moves that were dropped, because their topic was deleted or their partition was reassigned by other means. */
   readonly movesSkipped: number;
-  /** The bytes to copy, as planned. */
+  /** The bytes to copy. Active moves count with their current size, and the others as planned. */
   readonly bytesTotal: number;
   readonly bytesDone: number;
   /** An estimate; undefined if there is none. */

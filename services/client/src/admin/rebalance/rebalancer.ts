@@ -7,12 +7,15 @@ import { KafkaError, RebalanceRefusedError, UnsupportedVersionError } from '../.
 import { isCount, isListOf, isObject, isPartition, isText, mustBe } from '../../usage.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import type { CallRunner, TimeLimit } from '../call-runner.ts';
+import { liveBrokerIds } from '../cluster-admin.ts';
 import { toError } from '../conversions.ts';
-import { readSnapshot, replicaSizes, type SnapshotSources } from './cluster-snapshot.ts';
+import { readSnapshot, type SnapshotSources } from './cluster-snapshot.ts';
+import { MoveSurvey, receiversOf } from './move-survey.ts';
 import { sumOf } from './placement.ts';
 import { nameOf } from './plan-summary.ts';
 import { planRebalance } from './planner.ts';
 import {
+  type CurrentMoves,
   defaultRebalanceThrottle,
   isRebalancing,
   type PlannedMove,
@@ -25,9 +28,6 @@ import {
 import { TimeEstimate } from './time-estimate.ts';
 
 type Status = rebalancer.RebalanceStatus;
-
-/** A broker that does not respond must not delay the report of the progress. */
-const sizesTimeoutMs = 2_000;
 
 const refusalCodes: readonly number[] = [
   errorCodes.INVALID_REPLICA_ASSIGNMENT,
@@ -45,6 +45,7 @@ export class Rebalancer {
   readonly #cluster: Cluster;
   readonly #calls: CallRunner;
   readonly #sources: SnapshotSources;
+  readonly #survey: MoveSurvey;
   readonly #estimate = new TimeEstimate();
 
   /** @internal Created by `Admin`. */
@@ -52,6 +53,7 @@ export class Rebalancer {
     this.#cluster = cluster;
     this.#calls = calls;
     this.#sources = sources;
+    this.#survey = new MoveSurvey(calls, sources);
   }
 
   /** Makes a plan and changes nothing. Throws `RebalanceRefusedError` if the goal cannot be reached safely. */
@@ -88,11 +90,58 @@ export class Rebalancer {
     });
   }
 
+  /**
+   * Starts the `directoryMoves` of a plan; call it after `start`. The brokers carry them out, and `currentMoves` shows
+   * their progress. Throws `RebalanceRefusedError` if a broker refuses a move, in which case the others continue.
+   */
+  moveDirectories(plan: RebalancePlan, options: AdminCallOptions = {}): Promise<void> {
+    return this.#calls.run('rebalancer.moveDirectories', options, async (limit) => {
+      mustBe(isObject(plan) && isGoal(plan.goal), 'rebalancer.moveDirectories takes the result of rebalancer.plan');
+      if (!plan.directoryMoves?.length || options.validateOnly) return;
+      // A broker remembers the directory of a replica that it has not received yet.
+      const [failed, ...more] = (await this.#sources.logs.alterDirs(plan.directoryMoves, limit)).filter(
+        ({ error }) => error !== undefined && error.code !== errorCodes.REPLICA_NOT_AVAILABLE,
+      );
+      if (failed === undefined) return;
+      const names = `${nameOf(failed)}${more.length > 0 ? ` and ${more.length} more` : ''}`;
+      throw new RebalanceRefusedError(
+        `${names} cannot move to another directory: ${failed.error?.message}. The other moves continue.`,
+      );
+    });
+  }
+
+  /** Returns all reassignments and all moves between data directories, also those that other tools have started. */
+  currentMoves(options: AdminCallOptions = {}): Promise<CurrentMoves> {
+    return this.#calls.run('rebalancer.currentMoves', options, async (limit) => {
+      const [ids, ongoing] = await Promise.all([
+        liveBrokerIds(this.#cluster, limit),
+        this.#sources.placement.list(undefined, limit),
+      ]);
+      const moves = ongoing.map(({ topic, partition, replicas, addingReplicas, removingReplicas }) => {
+        const without = (others: readonly number[]): number[] => replicas.filter((id) => !others.includes(id));
+        return { topic, partition, from: without(addingReplicas), to: without(removingReplicas), sizeBytes: 0 };
+      });
+      const [current, conditions] = await Promise.all([this.#survey.measure(ids, moves), this.#survey.conditions(ids)]);
+      const isIdle = moves.length + current.copies.length === 0;
+      return isIdle ? current : { ...current, obstacles: [...current.obstacles, ...conditions] };
+    });
+  }
+
   /** Returns the current or most recent rebalance, or undefined if the cluster has never had one. */
   progress(options: AdminCallOptions = {}): Promise<RebalanceProgress | undefined> {
+    return this.#progress(options, true);
+  }
+
+  #progress(options: AdminCallOptions, isShown: boolean): Promise<RebalanceProgress | undefined> {
     return this.#calls.run('rebalancer.progress', options, async (limit) => {
       const status = await this.#describe(limit);
-      return status && this.#progressOf(status);
+      return (
+        status &&
+        this.#progressOf(
+          status,
+          isShown && status.active.length > 0 ? await liveBrokerIds(this.#cluster, limit) : undefined,
+        )
+      );
     });
   }
 
@@ -101,7 +150,7 @@ export class Rebalancer {
     const { onProgress, onError, intervalMs = 500, signal } = options;
     for (;;) {
       try {
-        const progress = await this.progress({ signal });
+        const progress = await this.#progress({ signal }, onProgress !== undefined);
         if (progress !== undefined) onProgress?.(progress);
         if (progress === undefined || !isRebalancing(progress)) return progress;
       } catch (error) {
@@ -164,34 +213,39 @@ export class Rebalancer {
     return status;
   }
 
-  /** The controller knows which moves are done. Only the receiving brokers know how far the active ones are. */
-  async #progressOf(status: Status): Promise<RebalanceProgress> {
+  /**
+   * The controller knows which moves are done, and the receivers know how far the active ones are. With the `live`
+   * brokers, the sources are asked too, because a partition may grow faster than its copy.
+   */
+  async #progressOf(status: Status, live?: readonly number[]): Promise<RebalanceProgress> {
     const { backlogs, ...shown } = status;
-    const copied = await Promise.all(backlogs.map(({ brokerId }) => this.#copiedBy(brokerId, status.active)));
-    const backlog = Math.max(0, ...backlogs.map(({ sizeBytes }, index) => sizeBytes - (copied[index] as number)));
-    const isProceeding = status.state === 'running' && status.obstacles.length === 0;
+    const involved = new Set(status.active.flatMap((move) => (live ? [...move.from, ...move.to] : receiversOf(move))));
+    const ids = (live ?? backlogs.map(({ brokerId }) => brokerId)).filter((id) => involved.has(id));
+    const [current, conditions] = await Promise.all([
+      this.#survey.measure(ids, status.active),
+      // The obstacles of the status are the causes of this condition.
+      this.#survey.conditions(live ? ids : [], 'reassignment-blocked'),
+    ]);
+    const receivers = backlogs.map(({ brokerId, sizeBytes }) => {
+      const own = current.copies.filter((copy) => copy.brokerId === brokerId && copy.directories === undefined);
+      const planned = sumOf(status.active, (move) => (receiversOf(move).includes(brokerId) ? move.sizeBytes : 0));
+      const growth = sumOf(own, ({ totalBytes }) => totalBytes) - planned;
+      const copied = sumOf(own, ({ copiedBytes }) => copiedBytes);
+      return { growth, copied, backlog: sizeBytes + growth - copied };
+    });
+    const backlog = Math.max(0, ...receivers.map((receiver) => receiver.backlog));
+    const obstacles = [...status.obstacles, ...(live ? current.obstacles : []), ...conditions];
+    const isProceeding = status.state === 'running' && obstacles.length === 0;
     return {
       ...shown,
       state: status.state as RebalanceProgress['state'],
       throttle: status.throttle || undefined,
-      bytesDone: status.bytesDone + sumOf(copied, (bytes) => bytes),
+      active: current.moves,
+      obstacles,
+      bytesTotal: status.bytesTotal + sumOf(receivers, ({ growth }) => growth),
+      bytesDone: status.bytesDone + sumOf(receivers, ({ copied }) => copied),
       remainingMs: isProceeding ? this.#estimate.remainingMs(status, backlog, this.#cluster.nowMs()) : undefined,
     };
-  }
-
-  async #copiedBy(id: number, active: readonly PlannedMove[]): Promise<number> {
-    const own = active.filter(({ from, to }) => to.includes(id) && !from.includes(id));
-    if (own.length === 0) return 0;
-    try {
-      const directories = await this.#calls.run('describeLogDirs', { timeoutMs: sizesTimeoutMs }, (limit) =>
-        this.#sources.logs.describeDirs([id], limit),
-      );
-      const sizes = replicaSizes(directories.get(id) ?? []);
-      return sumOf(own, (move) => Math.min(move.sizeBytes, sizes.get(nameOf(move)) ?? 0));
-    } catch (error) {
-      if (error instanceof KafkaError) return 0;
-      throw error;
-    }
   }
 }
 

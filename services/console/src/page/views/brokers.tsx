@@ -24,8 +24,8 @@ import { Settings } from './settings.tsx';
 
 type Space = Pick<BrokerDisk, 'freeBytes' | 'totalBytes'>;
 
-export const isNearlyFull = ({ freeBytes, totalBytes }: Space): boolean =>
-  freeBytes !== null && freeBytes < (totalBytes ?? 0) / 10;
+const isNearlyFull = ({ freeBytes, totalBytes }: Space): boolean =>
+  freeBytes !== null && freeBytes < 0.15 * (totalBytes ?? 0);
 
 export function Brokers(): VNode {
   const [, id] = usePath();

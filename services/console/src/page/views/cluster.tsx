@@ -3,7 +3,7 @@ import type { Nodes, Overview, Problem } from '../../api-types.ts';
 import { bytesText, numberText, sum } from '../format.ts';
 import { Badge, Card, Loaded, Notice, Page, Stat, Stats, Table } from '../ui/index.ts';
 import { useApi } from '../use-api.ts';
-import { BrokerTable, isNearlyFull } from './brokers.tsx';
+import { BrokerTable } from './brokers.tsx';
 import { HistoryCharts } from './charts.tsx';
 import { HealthCounts } from './health.tsx';
 import { Stories } from './timeline.tsx';
@@ -13,7 +13,7 @@ export function Cluster(): VNode {
   const overview = useApi<Overview>('overview');
   // This request queries every node, so it must not delay the overview.
   const nodes = useApi<Nodes>(overview.data ? 'nodes' : null);
-  const problems = [...(overview.data?.problems ?? []), ...(nodes.data ? nodeProblems(nodes.data) : [])];
+  const problems = [...(overview.data?.problems ?? []), ...(nodes.data?.problems ?? [])];
   const isHealthy = problems.length === 0 && [overview, nodes].every(({ data, error }) => data && !error);
   const identity = overview.data && (
     <small>
@@ -44,17 +44,6 @@ export function Cluster(): VNode {
       </Loaded>
     </Page>
   );
-}
-
-function nodeProblems({ disks, coordinators }: Nodes): Problem[] {
-  const full = disks.filter(isNearlyFull).map(({ id, freeBytes }) => ({
-    text: `Broker ${id} has only ${bytesText(freeBytes)} of free disk space`,
-    link: `/console/brokers/${id}`,
-  }));
-  const silent = coordinators
-    .filter(({ role }) => role === null)
-    .map(({ address }) => ({ text: `The coordinator at ${address} is not responding` }));
-  return [...full, ...silent].map((problem) => ({ severity: 'warning', ...problem }));
 }
 
 function Problems({ problems }: { readonly problems: readonly Problem[] }): VNode {

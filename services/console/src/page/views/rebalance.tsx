@@ -50,6 +50,11 @@ export function Rebalance(): VNode {
         {(data) => (
           <>
             <Job {...data} />
+            {[...(job?.obstacles ?? []), ...data.obstacles].map((text) => (
+              <Notice key={text} tone="warning">
+                {text}
+              </Notice>
+            ))}
             <Card title="Distribution">
               <Distribution drained={drained} mayDrain={mayAlter && !isActive} />
             </Card>
@@ -98,10 +103,12 @@ function throttleIn(form: FormData): { throttle?: number } {
 
 const jobTones = { running: 'info', cancelling: 'warning', completed: 'good', cancelled: 'neutral' } as const;
 
-function Job({ job, copiedBytes, totalBytes }: Reassignments): VNode | null {
-  if (job === undefined) return null;
-  const { description, state, movesDone, movesTotal, remainingMs, obstacles } = job;
-  const share = state === 'completed' ? 1 : totalBytes > 0 ? copiedBytes / totalBytes : movesDone / (movesTotal || 1);
+function Job({ job, total, copiedBytes, totalBytes }: Reassignments): VNode | null {
+  // A finished job must not suggest that the current moves are finished too.
+  if (job === undefined || (total > 0 && ['completed', 'cancelled'].includes(job.state))) return null;
+  const { description, state, movesDone, movesTotal, remainingMs } = job;
+  const exact = totalBytes > 0 ? copiedBytes / totalBytes : movesDone / (movesTotal || 1);
+  const share = state === 'completed' ? 1 : Math.min(exact, 0.99);
   return (
     <Card
       title={description.replace(/^./, (first) => first.toUpperCase())}
@@ -114,11 +121,6 @@ function Job({ job, copiedBytes, totalBytes }: Reassignments): VNode | null {
           {bytesText(copiedBytes)} of {bytesText(totalBytes)}
           {state === 'running' && remainingMs !== null && ` · about ${durationText(remainingMs)} left`}
         </p>
-        {obstacles.map((text) => (
-          <Notice key={text} tone="warning">
-            {text}
-          </Notice>
-        ))}
       </div>
     </Card>
   );
@@ -184,8 +186,11 @@ function Distribution({
 const moveColumns: readonly Column<PartitionMove>[] = [
   { title: 'Topic', cell: ({ topic }) => <TopicLink name={topic} /> },
   { title: 'Partition', cell: ({ partition }) => partition },
-  { title: 'From broker', cell: ({ removing }) => removing.join(', ') || '–' },
-  { title: 'To broker', cell: ({ adding }) => adding.join(', ') || '–' },
+  {
+    title: 'From broker',
+    cell: ({ removing, directories }) => [removing, directories?.from ?? []].flat().join(', ') || '–',
+  },
+  { title: 'To broker', cell: ({ adding, directories }) => [adding, directories?.to ?? []].flat().join(', ') || '–' },
   {
     title: 'Copied',
     cell: ({ copiedBytes, totalBytes }) => (

@@ -796,6 +796,34 @@ export interface DeletedAcls {
   acls: Acl[];
 }
 
+export interface DescribeConditionsRequest {
+  /** Only the conditions of this broker that can delay a move of replicas. The coordinators are not asked. */
+  movesOnly: boolean;
+}
+
+export interface DescribeConditionsResponse {
+  errorCode: number;
+  errorMessage: string;
+  /** This broker, followed by the coordinators that have responded to it. */
+  nodes: NodeConditions[];
+  /** The clock of this broker, in milliseconds since the epoch. */
+  timeMs: number;
+}
+
+export interface NodeConditions {
+  /** `broker` or `coordinator`. */
+  kind: string;
+  id: number;
+  conditions: ReportedCondition[];
+}
+
+export interface ReportedCondition {
+  name: string;
+  /** `error` or `warning`. */
+  severity: string;
+  text: string;
+}
+
 function createBaseProduceRequest(): ProduceRequest {
   return { correlationId: 0, acks: 0, timeoutMs: 0, partitions: [], transactionalId: "" };
 }
@@ -7978,6 +8006,267 @@ export const DeletedAcls: MessageFns<DeletedAcls> = {
   },
 };
 
+function createBaseDescribeConditionsRequest(): DescribeConditionsRequest {
+  return { movesOnly: false };
+}
+
+export const DescribeConditionsRequest: MessageFns<DescribeConditionsRequest> = {
+  encode(message: DescribeConditionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.movesOnly !== false) {
+      writer.uint32(8).bool(message.movesOnly);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeConditionsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeConditionsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.movesOnly = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeConditionsResponse(): DescribeConditionsResponse {
+  return { errorCode: 0, errorMessage: "", nodes: [], timeMs: 0 };
+}
+
+export const DescribeConditionsResponse: MessageFns<DescribeConditionsResponse> = {
+  encode(message: DescribeConditionsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.errorCode !== 0) {
+      writer.uint32(8).int32(message.errorCode);
+    }
+    if (message.errorMessage !== "") {
+      writer.uint32(18).string(message.errorMessage);
+    }
+    for (const v of message.nodes) {
+      NodeConditions.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.timeMs !== 0) {
+      writer.uint32(32).int64(message.timeMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeConditionsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeConditionsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.errorCode = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.errorMessage = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nodes.push(NodeConditions.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNodeConditions(): NodeConditions {
+  return { kind: "", id: 0, conditions: [] };
+}
+
+export const NodeConditions: MessageFns<NodeConditions> = {
+  encode(message: NodeConditions, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.id !== 0) {
+      writer.uint32(16).int32(message.id);
+    }
+    for (const v of message.conditions) {
+      ReportedCondition.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeConditions {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeConditions();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.id = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.conditions.push(ReportedCondition.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReportedCondition(): ReportedCondition {
+  return { name: "", severity: "", text: "" };
+}
+
+export const ReportedCondition: MessageFns<ReportedCondition> = {
+  encode(message: ReportedCondition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.severity !== "") {
+      writer.uint32(18).string(message.severity);
+    }
+    if (message.text !== "") {
+      writer.uint32(26).string(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportedCondition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportedCondition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.severity = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 export type BrokerDefinition = typeof BrokerDefinition;
 export const BrokerDefinition = {
   name: "Broker",
@@ -8163,6 +8452,15 @@ export const BrokerDefinition = {
       requestType: DeleteRecordsRequest as typeof DeleteRecordsRequest,
       requestStream: false,
       responseType: DeleteRecordsResponse as typeof DeleteRecordsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Lists the current problems that this broker and the coordinators report. */
+    describeConditions: {
+      name: "DescribeConditions",
+      requestType: DescribeConditionsRequest as typeof DescribeConditionsRequest,
+      requestStream: false,
+      responseType: DescribeConditionsResponse as typeof DescribeConditionsResponse,
       responseStream: false,
       options: {},
     },

@@ -347,6 +347,7 @@ export interface WatchFailed {
 }
 
 export interface StatusRequest {
+  withConditions?: boolean | undefined;
 }
 
 export interface StatusResponse {
@@ -384,7 +385,24 @@ export interface StatusResponse {
     | string
     | undefined;
   /** Why this node has no leader, and what ends the wait. */
-  trouble?: string | undefined;
+  trouble?:
+    | string
+    | undefined;
+  /** Only with `with_conditions`. */
+  health?: NodeHealth | undefined;
+}
+
+export interface NodeHealth {
+  conditions: NodeCondition[];
+  /** The clock of the node, in milliseconds since the epoch. */
+  timeMs: number;
+}
+
+export interface NodeCondition {
+  name: string;
+  /** `error` or `warning`. */
+  severity: string;
+  text: string;
 }
 
 export interface Member {
@@ -2734,11 +2752,14 @@ export const WatchFailed: MessageFns<WatchFailed> = {
 };
 
 function createBaseStatusRequest(): StatusRequest {
-  return {};
+  return { withConditions: undefined };
 }
 
 export const StatusRequest: MessageFns<StatusRequest> = {
-  encode(_: StatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: StatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.withConditions !== undefined) {
+      writer.uint32(8).bool(message.withConditions);
+    }
     return writer;
   },
 
@@ -2755,6 +2776,14 @@ export const StatusRequest: MessageFns<StatusRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.withConditions = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2788,6 +2817,7 @@ function createBaseStatusResponse(): StatusResponse {
     treeId: undefined,
     configuredIds: undefined,
     trouble: undefined,
+    health: undefined,
   };
 }
 
@@ -2846,6 +2876,9 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     }
     if (message.trouble !== undefined) {
       writer.uint32(146).string(message.trouble);
+    }
+    if (message.health !== undefined) {
+      NodeHealth.encode(message.health, writer.uint32(154).fork()).join();
     }
     return writer;
   },
@@ -3005,6 +3038,139 @@ export const StatusResponse: MessageFns<StatusResponse> = {
             }
 
             message.trouble = reader.string();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.health = NodeHealth.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNodeHealth(): NodeHealth {
+  return { conditions: [], timeMs: 0 };
+}
+
+export const NodeHealth: MessageFns<NodeHealth> = {
+  encode(message: NodeHealth, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.conditions) {
+      NodeCondition.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.timeMs !== 0) {
+      writer.uint32(16).int64(message.timeMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeHealth {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeHealth();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.conditions.push(NodeCondition.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNodeCondition(): NodeCondition {
+  return { name: "", severity: "", text: "" };
+}
+
+export const NodeCondition: MessageFns<NodeCondition> = {
+  encode(message: NodeCondition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.severity !== "") {
+      writer.uint32(18).string(message.severity);
+    }
+    if (message.text !== "") {
+      writer.uint32(26).string(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeCondition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeCondition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.severity = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.text = reader.string();
             continue;
           }
         }

@@ -1,0 +1,377 @@
+import type { ConditionKind } from './conditions.ts';
+
+export type Reporter = 'broker' | 'coordinator' | 'connect' | 'schema-registry';
+
+export interface CatalogEntry extends ConditionKind {
+  readonly of: readonly Reporter[];
+  readonly why: string;
+  readonly remedy: string;
+  /** A command that ends the condition, without the flags of the connection. */
+  readonly command?: string;
+  /** The default is NaruNodeCondition. */
+  readonly alerts?: readonly string[];
+  /** The progress of a rebalance shows the condition. */
+  readonly delaysMoves?: boolean;
+  /** The condition usually follows from a decision of the operator, so `naru doctor` reports it without failing. */
+  readonly isRequested?: boolean;
+}
+
+/**
+ * Every condition of the product. The console, `naru doctor`, the alerts and the progress of moves all report these.
+ * A problem that a restart may cure, or that leaves other replicas usable, is a warning: an orchestrator does not
+ * continue a rolling restart while a node is not ready.
+ */
+const catalog = {
+  'coordinators-unreachable': {
+    of: ['broker'],
+    severity: 'error',
+    over: 'connected to a coordinator',
+    why: 'No coordinator serves the broker, so it loses its partitions when its session expires.',
+    remedy: 'Start a majority of the coordinators, or repair the network between them and the broker.',
+    alerts: ['NaruNodeBlocked'],
+    delaysMoves: true,
+  },
+  'coordinator-silent': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'A coordinator does not respond to the broker, so the cluster survives fewer failures.',
+    remedy: 'Start the coordinator, or repair the network between it and the broker.',
+  },
+  'not-registered': {
+    of: ['broker'],
+    severity: 'error',
+    over: 'this broker is registered',
+    why: 'Another running broker has this id. The broker exits after two session timeouts.',
+    remedy: 'Stop the other broker, or change `broker.id`.',
+    alerts: ['NaruNodeBlocked'],
+  },
+  'metadata-outdated': {
+    of: ['broker'],
+    severity: 'error',
+    over: 'the coordinators have all changes that this broker has seen',
+    why: 'The coordinators lack changes that the broker has seen, so it does not register.',
+    remedy: 'Start the missing coordinator. If it is lost, see docs/operations/recovery.md.',
+    alerts: ['NaruNodeBlocked'],
+  },
+  'start-slow': {
+    of: ['broker'],
+    severity: 'error',
+    over: 'this broker has started',
+    why: 'A step of the startup has taken more than 5 seconds.',
+    remedy: 'Wait, and check the disk if the step does not end. A restart repeats the work.',
+  },
+  'stop-slow': {
+    of: ['broker'],
+    severity: 'error',
+    over: 'this broker has stopped',
+    why: 'A step of the shutdown has taken more than 5 seconds.',
+    remedy: 'Wait, or send a second signal to end the process at once.',
+  },
+  'no-leader': {
+    of: ['coordinator'],
+    severity: 'error',
+    over: 'the coordinators have a leader',
+    why: 'The coordinator has no leader. An election needs a majority, or one more after a restart.',
+    remedy: 'Start the missing coordinators, or repair the network between them.',
+    alerts: ['NaruCoordinatorsWithoutLeader', 'NaruNodeCondition'],
+  },
+  'peers-unreachable': {
+    of: ['coordinator'],
+    severity: 'warning',
+    over: 'all other coordinators can be reached',
+    why: 'The coordinators have a leader, but survive fewer failures.',
+    remedy: 'Start the missing coordinators, or repair the network between them.',
+  },
+  'disk-full': {
+    of: ['broker'],
+    severity: 'error',
+    over: 'the disk has free space again',
+    why: 'Less than 1 MiB is free, or a write has failed for lack of space. The broker stores no records.',
+    remedy: 'Free space or enlarge the disk, but do not delete the files of a log. The broker needs no restart.',
+    alerts: ['NaruNodeBlocked'],
+    delaysMoves: true,
+  },
+  'disk-filling': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'Less than 15 % of the disk of a data directory is free.',
+    remedy: 'Lower `retention.ms` or `retention.bytes` of large topics, run `naru rebalance`, or enlarge the disk.',
+    alerts: ['NaruDiskFillsUp'],
+  },
+  'disk-low': {
+    of: ['coordinator'],
+    severity: 'warning',
+    over: 'the disk has free space again',
+    why: 'Less than 64 MiB is free. A coordinator exits if it cannot write.',
+    remedy: 'Free space or enlarge the disk.',
+  },
+  'disk-hangs': {
+    of: ['broker', 'coordinator'],
+    severity: 'error',
+    over: 'the disk responds again',
+    why: 'A sync has taken more than 3 seconds. The node acknowledges nothing until it completes.',
+    remedy: 'Repair or replace the disk. The log of the kernel may give the cause.',
+    alerts: ['NaruNodeBlocked'],
+    delaysMoves: true,
+  },
+  'disk-slow': {
+    of: ['broker', 'coordinator'],
+    severity: 'warning',
+    why: 'Syncs take more than 250 ms, and every acknowledgement waits for one.',
+    remedy: 'Stop other users of the disk, raise the limits of the volume, or replace the disk.',
+    alerts: ['NaruDiskSlow', 'NaruNodeCondition'],
+  },
+  'directory-unusable': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'all data directories are usable again',
+    why: 'One of several data directories is offline, full or hung. The broker serves the others.',
+    remedy: 'Free space in a full directory. Mount or replace the disk of an offline one, and restart the broker.',
+    alerts: ['NaruLogDirectoryOffline', 'NaruNodeCondition'],
+    delaysMoves: true,
+  },
+  impaired: {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'this broker replicates normally again',
+    why: 'The disk of the broker, or its link to another broker, has failed.',
+    remedy: 'Repair the disk, or repair the network between the brokers. The replicas then rejoin by themselves.',
+    delaysMoves: true,
+  },
+  'leader-unreachable': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'all leaders can be reached',
+    why: 'The broker cannot copy records from a leader.',
+    remedy: 'Correct `advertised.listeners` of the leader, or repair the network between the brokers.',
+    delaysMoves: true,
+  },
+  'descriptors-exhausted': {
+    of: ['broker', 'coordinator'],
+    severity: 'warning',
+    over: 'there are free file descriptors again',
+    why: 'Connections were rejected, or disk operations delayed, for lack of file descriptors.',
+    remedy: 'Raise the limit of open files, or close idle connections.',
+    alerts: ['NaruOpenFiles', 'NaruNodeCondition'],
+  },
+  'log-damaged': {
+    of: ['broker', 'coordinator'],
+    severity: 'warning',
+    over: 'all damaged logs were repaired',
+    why: 'A damaged log waits for a copy from an intact leader.',
+    remedy: 'Start the nodes that have the other copies. If there is none, see docs/operations/recovery.md.',
+    delaysMoves: true,
+  },
+  'repair-postponed': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'no corrupt segment is waiting for repair',
+    why: 'A segment is corrupt, but too few other replicas are in sync to repair it. The replica stays in service.',
+    remedy: 'Start the brokers of the other replicas, or see docs/operations/scrubbing.md.',
+  },
+  'truncation-refused': {
+    of: ['broker'],
+    severity: 'error',
+    over: 'all replicas follow their leaders',
+    why: 'A leader lacks committed records that this broker has.',
+    remedy: 'Keep the broker running until the controller has replaced that leader.',
+    alerts: ['NaruNodeBlocked'],
+  },
+  'removal-withheld': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'no records are kept for lack of evidence',
+    why: 'Records stay on the disk, because their removal lacks evidence.',
+    remedy: 'Correct the reported cause, such as a wrong clock. See docs/internals/removal.md.',
+  },
+  'compaction-failed': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'Logs are no longer compacted, so they keep growing.',
+    remedy: 'Correct the error in the log of the broker, and restart the broker.',
+    alerts: ['NaruLogsNotCompacted'],
+  },
+  'controller-missing': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'there is a controller',
+    why: 'No leader can be elected, and no topic can be created.',
+    remedy: 'Start a majority of the coordinators. The brokers then elect a controller within seconds.',
+    alerts: ['NaruControllerMissing'],
+  },
+  'broker-offline': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'A broker of the cluster has no session with the coordinators.',
+    remedy:
+      'Start the broker, or repair the network between it and the coordinators. If it will not return, drain and unregister it.',
+    alerts: ['NaruNodeDown', 'NaruNodeCondition'],
+  },
+  'partitions-without-leader': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'every partition has a leader',
+    why: 'Clients cannot write to these partitions or read from them.',
+    remedy: 'Start the brokers that have their replicas. If they are lost, see docs/operations/recovery.md.',
+    alerts: ['NaruPartitionsOffline'],
+    failsClients: true,
+  },
+  'under-min-isr': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'enough replicas are in sync',
+    why: 'Producers with `acks=all` cannot write to these partitions.',
+    remedy: 'Start the brokers that are not in sync. If they are running, check their disks and their network.',
+    alerts: ['NaruWritesRefused'],
+    failsClients: true,
+  },
+  'under-replicated': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'These partitions survive fewer failures than planned.',
+    remedy: 'Start the brokers that are not in sync, or wait until they have caught up.',
+    alerts: ['NaruUnderReplicated'],
+  },
+  'unclean-election': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'Within the last 15 minutes, a replica that may lack acknowledged records became the leader.',
+    remedy:
+      'Find the partitions in the log of the broker. If nobody requested this, set `unclean.leader.election.enable=false`.',
+    alerts: ['NaruRecordsMayBeLost'],
+    isRequested: true,
+  },
+  'racks-not-spread': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'The failure of one rack affects more replicas of these partitions than necessary.',
+    remedy: 'Spread the replicas over the racks with `naru rebalance`.',
+    alerts: ['NaruRacksNotSpread'],
+    command: 'naru rebalance',
+  },
+  'reassignment-blocked': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'The move cannot complete, and no other rebalance or drain can start.',
+    remedy: 'Start or repair the broker for which the move waits, or cancel all moves.',
+    alerts: ['NaruMovesStuck'],
+    command: 'naru rebalance --cancel-all',
+    delaysMoves: true,
+  },
+  'throttle-too-low': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'The rebalance never completes at this rate.',
+    remedy: 'Raise or remove its throttle.',
+    alerts: ['NaruMovesStuck'],
+    command: 'naru rebalance --throttle none',
+    delaysMoves: true,
+  },
+  'move-behind': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'A move between brokers or data directories never completes at this rate.',
+    remedy: 'Raise the throttle of the move, check the disks and the network, or cancel all moves.',
+    alerts: ['NaruMovesStuck'],
+    command: 'naru rebalance --cancel-all',
+    delaysMoves: true,
+  },
+  maintenance: {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'maintenance mode has ended',
+    why: 'Other brokers lead the partitions of this broker.',
+    remedy: 'End maintenance mode when the work is done. See docs/operations/maintenance.md.',
+    isRequested: true,
+  },
+  'broker-busy': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'A broker handles its requests on one core, which is nearly exhausted.',
+    remedy: 'Add brokers (a host can run one per core) and rebalance, or raise `linger.ms` of the producers.',
+    alerts: ['NaruBrokerBusy'],
+  },
+  'requests-waiting': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'The broker delays its clients, because requests have filled `queued.max.request.bytes`.',
+    remedy: 'Check for slow followers and slow syncs before you raise the setting.',
+    alerts: ['NaruRequestsWait'],
+  },
+  'transactions-hanging': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'An overdue transaction blocks `read_committed` consumers and compaction.',
+    remedy: 'Find it with `kafka-transactions.sh find-hanging`, and abort it.',
+    alerts: ['NaruTransactionsHang'],
+  },
+  'consumers-lagging': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'Consumers process records more slowly than they arrive, or not at all.',
+    remedy:
+      'Find the group with `kafka-consumer-groups.sh --describe --all-groups`. Repair or add consumers, or delete an unused group.',
+    alerts: ['NaruConsumersLag', 'NaruConsumersStuck'],
+  },
+  'certificate-expiring': {
+    of: ['broker', 'coordinator'],
+    severity: 'warning',
+    over: 'no certificate is about to expire',
+    why: 'New TLS connections will fail when the certificate or its CA expires.',
+    remedy: 'Renew the certificate and replace its file. See docs/security/tls.md.',
+    alerts: ['NaruCertificateExpiresSoon'],
+  },
+  'certificate-expired': {
+    of: ['broker', 'coordinator'],
+    severity: 'warning',
+    over: 'the expired certificate was replaced',
+    why: 'New TLS connections fail.',
+    remedy: 'Replace the certificate before you restart the node. See docs/security/tls.md.',
+    alerts: ['NaruCertificateExpired'],
+    failsClients: true,
+  },
+  'connectors-failing': {
+    of: ['connect'],
+    severity: 'warning',
+    why: 'Connectors or their tasks have failed, or are restarting or retrying.',
+    remedy: 'Correct the errors that the console or `GET /connectors?expand=status` shows.',
+    alerts: ['NaruConnectTaskFailing', 'NaruConnectorFailed'],
+  },
+  'worker-not-joined': {
+    of: ['connect'],
+    severity: 'warning',
+    why: 'The worker runs no tasks.',
+    remedy: 'Check its log, its connection to the brokers, and the ACLs of its group and its storage topics.',
+    alerts: ['NaruConnectRebalancing'],
+  },
+  'records-skipped': {
+    of: ['connect'],
+    severity: 'warning',
+    why: 'Within the last 15 minutes, `errors.tolerance=all` has skipped records.',
+    remedy: 'Correct the cause, and send the records of the dead letter queue again.',
+    alerts: ['NaruConnectSkipsRecords'],
+    isRequested: true,
+  },
+  'store-unavailable': {
+    of: ['schema-registry'],
+    severity: 'warning',
+    why: 'New schemas cannot be registered.',
+    remedy: 'Check that the topic of the schemas has a leader, and that the registry has its ACLs.',
+    alerts: ['NaruSchemaRegistryUnavailable'],
+    failsClients: true,
+  },
+} as const satisfies Record<string, CatalogEntry>;
+
+type Catalog = typeof catalog;
+
+export type ConditionName<Of extends Reporter = Reporter> = {
+  [Name in keyof Catalog]: Of extends Catalog[Name]['of'][number] ? Name : never;
+}[keyof Catalog];
+
+/** A node of a later release may report a name that is not listed here. */
+export const conditionCatalog: ReadonlyMap<string, CatalogEntry> = new Map(Object.entries(catalog));
+
+export function conditionTableOf<Of extends Reporter>(reporter: Of): Record<ConditionName<Of>, CatalogEntry> {
+  const own = [...conditionCatalog].filter(([, { of }]) => of.includes(reporter));
+  return Object.fromEntries(own) as Record<ConditionName<Of>, CatalogEntry>;
+}

@@ -1,0 +1,21 @@
+/** The maximum number of partitions that a message names. The rest are only counted. */
+const shownMax = 3;
+
+export function list(what: string, ids: readonly number[]): string {
+  if (ids.length === 0) return 'none';
+  return `${what}${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
+}
+
+export function shown(names: readonly string[]): string {
+  const more = names.length - shownMax;
+  return names.slice(0, shownMax).join(', ') + (more > 0 ? ` and ${more} more` : '');
+}
+
+/** Caches the result for the last key, which must change whenever the result may change. */
+export function lastOf<Key, Result = string | undefined>(look: (key: Key) => Result): (key: Key) => Result {
+  let last: { readonly key: Key; readonly result: Result } | undefined;
+  return (key) => {
+    if (last === undefined || last.key !== key) last = { key, result: look(key) };
+    return last.result;
+  };
+}

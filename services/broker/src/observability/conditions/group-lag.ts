@@ -1,0 +1,55 @@
+import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
+import type { ClusterHistory } from '../history/cluster-history.ts';
+import { shown } from './condition-text.ts';
+
+/** The samples of two, four and ten minutes at the default interval of the history. */
+const windows = { steady: 12, uneven: 24, stuck: 60 };
+/** As in the alert NaruConsumersLag. */
+const largeLag = 1_000;
+
+/** Names only topics, because the permission to see a condition does not depend on groups. */
+export function laggingGroups({ shards }: GroupCoordinator, history: ClusterHistory): string | undefined {
+  const topics = new Set<string>();
+  for (const { committed, classicGroups, serverAssignedGroups, streamsGroups } of shards) {
+    for (const group of committed.groupsWithOffsets) {
+      const hasMembers = [classicGroups, serverAssignedGroups, streamsGroups].some(
+        (kind) => kind.get(group)?.membersCount,
+      );
+      for (const [topic, { size }] of committed.offsetsOf(group)) {
+        const isWritten = (): boolean =>
+          history
+            .ofTopic(topic, 'recordsIn')
+            .slice(-windows.stuck)
+            .some((rate) => rate > 0);
+        if (fallsBehind(history.lagOf(group, topic), { hasMembers, partitions: size, isWritten })) topics.add(topic);
+      }
+    }
+  }
+  return topics.size === 0 ? undefined : `a consumer group does not keep up with ${shown([...topics])}`;
+}
+
+interface Consumption {
+  readonly hasMembers: boolean;
+  readonly partitions: number;
+  readonly isWritten: () => boolean;
+}
+
+export function fallsBehind(history: readonly number[], { hasMembers, partitions, isWritten }: Consumption): boolean {
+  // A lag of one for each partition may consist of transaction markers. An unknown lag is NaN, and never counts.
+  const lastOf = (count: number): number[] | undefined => {
+    const lags = history.slice(-count).filter((lag) => lag > partitions);
+    return lags.length === count ? lags : undefined;
+  };
+  const [steady, uneven, stuck] = [windows.steady, windows.uneven, windows.stuck].map(lastOf);
+  const isRising = (steady && rises(steady, 0, 1) && rises(steady, 1, 2)) || (uneven && rises(uneven, 0, 2));
+  if (isRising) return hasMembers || (history.at(-1) ?? 0) > largeLag;
+  if (!hasMembers || stuck === undefined || stuck.some((lag, i) => lag < (stuck[i - 1] ?? 0))) return false;
+  // A group whose lag is constant while records arrive keeps pace with them.
+  return stuck[0] !== stuck.at(-1) || !isWritten();
+}
+
+/** Whether all lags in one third of the samples exceed all lags in an earlier third. */
+function rises(lags: readonly number[], earlier: number, later: number): boolean {
+  const third = (index: number): number[] => lags.slice((index * lags.length) / 3, ((index + 1) * lags.length) / 3);
+  return Math.min(...third(later)) > Math.max(...third(earlier));
+}

@@ -1,0 +1,109 @@
+import { lasting, recentIncrease, slowSyncs } from '@naru/observability';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import type { BrokerContext } from '../../start/broker-context.ts';
+import type { Activity } from '../../start/history.ts';
+import type { MeasuredParts } from '../metrics/index.ts';
+import { lastOf } from './condition-text.ts';
+import { type Copy, CopyTrends } from './copy-trends.ts';
+import { laggingGroups } from './group-lag.ts';
+import { blockedMoves, crowdedRacks, offlineBrokers, underReplicated } from './placement.ts';
+
+/** The thresholds of the alerts NaruDiskFillsUp and NaruBrokerBusy. */
+const freeShareMin = 0.15;
+const idleShareMin = 0.1;
+const overloadMs = 60_000;
+
+/** Adds the conditions that are evaluated on request. The metrics must be registered first. */
+export function inspectBroker(context: BrokerContext, parts: MeasuredParts & { readonly activity: Activity }): void {
+  const { conditions } = context.health;
+  const { cluster, control, disk, groups, activity } = parts;
+  const ofCluster = [
+    ['broker-offline', offlineBrokers],
+    ['under-replicated', underReplicated],
+    ['racks-not-spread', crowdedRacks],
+    ['reassignment-blocked', blockedMoves],
+  ] as const;
+  for (const [name, find] of ofCluster) {
+    const cached = lastOf(find);
+    conditions.inspect(name, { trouble: () => control.controller.term && cached(cluster.publisher.image) });
+  }
+  conditions.inspect('coordinator-silent', activity.coordinators);
+  conditions.inspect('consumers-lagging', { trouble: () => laggingGroups(groups.coordinator, activity.history) });
+  conditions.inspect('disk-slow', slowSyncs(disk.syncMs, context.runtime.clock));
+  conditions.inspect('disk-filling', {
+    trouble: () => {
+      const filling = disk.online.filter(
+        ({ freeBytes, totalBytes }) => Number.isFinite(totalBytes) && freeBytes < freeShareMin * totalBytes,
+      );
+      const texts = filling.map(
+        (each) => `${each.directory} has ${Math.floor((100 * each.freeBytes) / each.totalBytes)} % free`,
+      );
+      return texts.length === 0 ? undefined : `a disk is nearly full: ${texts.join(', ')}`;
+    },
+  });
+  inspectMetrics(context, parts);
+  inspectCopies(context, parts);
+}
+
+function inspectMetrics(
+  { health: { conditions }, metrics, load, runtime: { clock } }: BrokerContext,
+  { logs, front }: MeasuredParts,
+): void {
+  const unclean = metrics.reader('kafka.controller:type=ControllerStats,name=UncleanLeaderElectionsPerSec');
+  conditions.inspect('unclean-election', recentIncrease(unclean, clock, 'an unclean election may have lost records'));
+  const late = metrics.reader('kafka.server:type=ReplicaManager,name=PartitionsWithLateTransactionsCount');
+  conditions.inspect('transactions-hanging', {
+    trouble: () => (late() > 0 ? 'a transaction has been open for longer than transaction.max.timeout.ms' : undefined),
+  });
+  conditions.inspect('compaction-failed', {
+    trouble: () => (logs.cleanerCounts?.uncleanable ? 'the compaction of a log has failed' : undefined),
+  });
+  const isBusy = (): boolean => (load?.idleShare() ?? 1) < idleShareMin;
+  conditions.inspect(
+    'broker-busy',
+    lasting(isBusy, overloadMs, clock, 'this broker is idle for less than 10 % of the time'),
+  );
+  const isFull = (): boolean => front.budget.waitingCount > 0;
+  conditions.inspect('requests-waiting', lasting(isFull, overloadMs, clock, 'requests are waiting for memory'));
+}
+
+/** Only a leader knows both the end of its log and the position of a new replica. */
+function inspectCopies(
+  { health: { conditions }, runtime: { clock } }: BrokerContext,
+  { cluster: { publisher }, replication: { replicas }, logs }: MeasuredParts,
+): void {
+  const additions = lastOf(({ topics, brokers, rebalance }: MetadataImage) =>
+    replicas.hosted.flatMap((hosted) => {
+      const { topic, topicId, partition } = hosted.identity;
+      const { adding, state } = topics.get(topic)?.partitions[partition] ?? {};
+      if (!adding?.length) return [];
+      const isThrottled = Boolean(rebalance?.throttle && rebalance.moves.get(topicId)?.has(partition));
+      const copying = adding.filter((id) => brokers.has(id) && !state?.isr.some(({ brokerId }) => brokerId === id));
+      return copying.map((id) => ({ hosted, id, isThrottled }));
+    }),
+  );
+  const toBrokers = (wantsThrottled: boolean): Copy[] =>
+    additions(publisher.image).flatMap(({ hosted: { partition }, id, isThrottled }) => {
+      if (!partition?.isLeader || isThrottled !== wantsThrottled) return [];
+      const { topic, index, state, log } = partition;
+      const copied = state.leader?.progressOf(id)?.replicatedOffset ?? 0;
+      return { partition: `${topic}-${index}`, receiver: `broker ${id}`, copied, total: log.logEndOffset };
+    });
+  const toDirectories = (): Copy[] =>
+    logs.mover.moves.map(({ log, copy }) => {
+      const partition = `${log.topic}-${log.partition}`;
+      return { partition, receiver: 'another data directory', copied: copy.sizeBytes, total: log.sizeBytes };
+    });
+  const [throttled, others] = [new CopyTrends(), new CopyTrends()];
+  conditions.inspect('throttle-too-low', {
+    sample: () => throttled.sample(toBrokers(true), clock.monotonicMs()),
+    trouble: () =>
+      throttled
+        .trouble(clock.monotonicMs())
+        ?.concat('; if the throttle is below the write rate, raise it with naru rebalance --throttle'),
+  });
+  conditions.inspect('move-behind', {
+    sample: () => others.sample([...toBrokers(false), ...toDirectories()], clock.monotonicMs()),
+    trouble: () => others.trouble(clock.monotonicMs()),
+  });
+}

@@ -1,0 +1,44 @@
+import { jsonResponse, type Route } from '@naru/http';
+import {
+  Conditions,
+  type ConditionsOptions,
+  conditionTableOf,
+  lasting,
+  type Metrics,
+  recentIncrease,
+} from '@naru/observability';
+import { isFailing, statusKeys, taskId } from '../storage/status-state.ts';
+import type { Started } from './dispatch.ts';
+
+const rebalanceMsMax = 30_000;
+
+/** Adds `/readyz`. The texts name no connector, because anonymous clients can read them. */
+export function serveConditions(
+  rest: { add(routes: readonly Route[]): void },
+  { herder, views }: Started,
+  metrics: Metrics,
+  options: ConditionsOptions,
+): Pick<Conditions, 'close'> {
+  const { clock } = options;
+  const conditions = new Conditions(conditionTableOf('connect'), options);
+  const fails = (name: string): boolean =>
+    [statusKeys.connector(name), ...views.tasks(name).map((_, id) => statusKeys.task(taskId(name, id)))]
+      .map((key) => views.state(key))
+      .some((status) => isFailing(status) || status.trace !== undefined);
+  conditions.inspect('connectors-failing', {
+    trouble: () => {
+      const count = [...herder.parts.config.connectors.keys()].filter(fails).length;
+      return count === 0 ? undefined : `${count === 1 ? 'one connector is' : `${count} connectors are`} failing`;
+    },
+  });
+  const isOutside = (): boolean => herder.isRebalancing || herder.round === undefined;
+  conditions.inspect('worker-not-joined', lasting(isOutside, rebalanceMsMax, clock, 'a worker cannot join its group'));
+  const skipped = metrics.reader('naru_connect_task_records_skipped_total');
+  conditions.inspect('records-skipped', recentIncrease(skipped, clock, 'a connector has skipped records'));
+  const handle: Route['handle'] = () => {
+    const ready = herder.round !== undefined;
+    return jsonResponse({ ready, conditions: conditions.report() }, ready ? 200 : 503);
+  };
+  rest.add([{ method: 'GET', path: '/readyz', isPublic: true, handle }]);
+  return conditions;
+}
