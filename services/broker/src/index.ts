@@ -1,5 +1,7 @@
 export { type Broker, createBroker } from './broker.ts';
 export { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './config/broker-config.ts';
 export { readBrokerConfig } from './config/process-config.ts';
+export { parseServerConfig, type ServerHost } from './config/server-defaults.ts';
 export { assignReplicas } from './controller/core/assignment.ts';
 export { addUser, type NewUser } from './start/add-user.ts';
+export { storeInitialUsers } from './start/initial-users.ts';

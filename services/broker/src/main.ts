@@ -11,6 +11,7 @@ import { consoleModeOf } from './console/console-mode.ts';
 import { readIdentity } from './log/files/directory-identity.ts';
 import { StorageError } from './log/log-errors.ts';
 import type { Endpoint } from './metadata/endpoint.ts';
+import { addInitialUsers } from './start/initial-users.ts';
 import { withWritableNodeDirectory } from './start/node-directory.ts';
 
 export const service: Service<BrokerConfig> = {
@@ -25,7 +26,7 @@ export const service: Service<BrokerConfig> = {
     logFile: config['log.file'],
     openFilesMax: config['max.open.files'],
   }),
-  remarksOn: (config) => config.remarks,
+  remarksOn: (config) => [...(config.advice ?? []), ...config.remarks],
   start: async (runtime, config, edges) => {
     // Wrong settings of the console must fail before the broker joins the cluster.
     consoleModeOf(config);
@@ -53,7 +54,7 @@ export async function startRoles(
   edges: NodeEdges,
   startCoordinator: CoordinatorStart | undefined,
 ): Promise<RunningNode> {
-  if (config.ownCoordinator === undefined) return service.start(runtime, config, edges);
+  if (config.ownCoordinator === undefined) return startWithUsers(runtime, config, edges);
   if (startCoordinator === undefined) throw new ConfigError('process.roles', "start this node with 'naru broker'");
   // Kafka would no longer start with the coordinator's folder in its directory. The broker handles all other errors.
   await readIdentity(runtime.disk, dirname(String(config.ownCoordinator.settings['data.dir']))).catch((error) => {
@@ -64,7 +65,8 @@ export async function startRoles(
   const connected = hasFreePort
     ? { ...config, 'coordinator.connect': [formatAddress(coordinator.clientAddress)] }
     : config;
-  const broker = config.ownCoordinator.isAlone ? undefined : await service.start(runtime, connected, edges);
+  if (config.ownCoordinator.isAlone) await addInitialUsers(runtime, connected);
+  const broker = config.ownCoordinator.isAlone ? undefined : await startWithUsers(runtime, connected, edges);
   return {
     name: broker === undefined ? 'coordinator' : 'broker',
     clientAddress: (broker ?? coordinator).clientAddress,
@@ -77,6 +79,15 @@ export async function startRoles(
       await coordinator.close();
     },
   };
+}
+
+/** The users should exist before a port opens. But only a starting broker reports that it waits for other nodes. */
+async function startWithUsers(runtime: Runtime, config: BrokerConfig, edges: NodeEdges): Promise<RunningNode> {
+  const hasQuorum = config.ownCoordinator !== undefined && config['coordinator.connect'].length === 1;
+  if (hasQuorum) await addInitialUsers(runtime, config);
+  const broker = await service.start(runtime, config, edges);
+  if (!hasQuorum) await addInitialUsers(runtime, config);
+  return broker;
 }
 
 /** Runs one broker and resolves with its exit status. */

@@ -1,21 +1,10 @@
-import process from 'node:process';
-import type { ConfigInput } from '@naru/config';
+import type { ConfigInput, JaasFile } from '@naru/config';
 import { runService, type Service } from '@naru/service-process';
-import { type BrokerConfig, parseBrokerConfig } from './config/broker-config.ts';
-import { withKafkaForms } from './config/kafka-forms.ts';
+import type { BrokerConfig } from './config/broker-config.ts';
 import { readBrokerConfig } from './config/process-config.ts';
-import { withServerDefaults } from './config/server-defaults.ts';
+import { parseServerConfig, type ServerHost } from './config/server-defaults.ts';
 import { type CoordinatorStart, service, startRoles } from './main.ts';
 import { withWritableNodeDirectory } from './start/node-directory.ts';
-
-const parse: typeof parseBrokerConfig = (input, jaas) => {
-  const forms = withKafkaForms(input);
-  const { settings, remarks } = withServerDefaults(forms.settings, process.env.NARU_CONTAINER === 'true');
-  const config = parseBrokerConfig(settings, jaas);
-  // In a server, this setting identifies the coordinator's listener.
-  const applicable = config.remarks.filter((line) => !line.startsWith('without effect: controller.listener.names ('));
-  return { ...config, remarks: [...forms.remarks, ...remarks, ...applicable] };
-};
 
 /** The settings that the coordinator takes from the broker. Without a broker, it also serves the HTTP port. */
 function sharedSettings(config: BrokerConfig): ConfigInput {
@@ -24,7 +13,8 @@ function sharedSettings(config: BrokerConfig): ConfigInput {
 }
 
 /** Runs `naru server`: a broker and a coordinator in one process. Resolves with the exit status. */
-export function main(argv: readonly string[], startCoordinator: CoordinatorStart): Promise<number> {
+export function main(argv: readonly string[], startCoordinator: CoordinatorStart, host: ServerHost): Promise<number> {
+  const parse = (input: ConfigInput, jaas?: JaasFile): BrokerConfig => parseServerConfig(input, jaas, host);
   const start: Service<BrokerConfig>['start'] = async (runtime, config, edges) => {
     const node = await startRoles(runtime, config, edges, (_, settings) =>
       startCoordinator(runtime, { ...settings, ...sharedSettings(config) }, edges),

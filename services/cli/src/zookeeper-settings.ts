@@ -105,11 +105,18 @@ function idIn(path: string, read: (path: string) => string | undefined, configur
 }
 
 function alone(server: Server | undefined, translated: Values, remarks: string[]): Values {
-  if (translated['listen.host'] === undefined) {
+  // Testcontainers starts ZooKeeper with this directory, and waits until its port is reachable from outside.
+  const isPublished = process.env.NARU_CONTAINER === 'true' && translated['data.dir'] === '/var/lib/zookeeper/data';
+  if (translated['listen.host'] === undefined && !isPublished) {
     remarks.push('only this machine can connect; set clientPortAddress=0.0.0.0 for brokers on other machines');
   }
   const clientPort = server?.clientPort === undefined ? {} : { 'client.port': server.clientPort };
-  return { 'node.id': '1', 'peer.port': server?.peerPort ?? '0', ...clientPort };
+  return {
+    'node.id': '1',
+    'peer.port': server?.peerPort ?? '0',
+    ...clientPort,
+    ...(isPublished && { 'listen.host': '0.0.0.0' }),
+  };
 }
 
 function ensemble(servers: readonly Server[], id: number, translated: Values, remarks: string[]): Values {

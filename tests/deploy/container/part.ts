@@ -7,6 +7,7 @@ import type { Part, Results } from '../part.ts';
 import { Engine, runFlags } from './engine.ts';
 import type { ComposeFile } from './project.ts';
 import { checkDefaults, checkEntryPoint, checkProject, checkTestcontainers } from './scenarios.ts';
+import { checkTestcontainersForNode } from './testcontainers.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const base = 'localhost/naru-base';
@@ -15,6 +16,8 @@ const composeFiles = [
   'deploy/container/compose.yaml',
   'deploy/container/three-nodes/compose.yaml',
   'tests/deploy/container/apache-kafka.yaml',
+  'tests/deploy/container/bitnami.yaml',
+  'tests/deploy/container/zookeeper.yaml',
 ];
 
 /** Checks the Compose files. The whole form also builds the image and runs their services. */
@@ -67,6 +70,7 @@ async function checkImage(results: Results, files: readonly ComposeFile[]): Prom
   await checkDefaults(results, engine, image);
   await checkTestcontainers(results, engine, image);
   for (const file of files) await checkProject(results, engine, file);
+  await checkTestcontainersForNode(results, engine, image);
 }
 
 async function checkMachine(): Promise<void> {

@@ -14,6 +14,8 @@ interface ComposeService {
   readonly image: string;
   readonly command?: readonly string[] | null;
   readonly environment?: Readonly<Record<string, string>>;
+  /** Files to copy into the container, by path. Compose has no such field. */
+  readonly files?: Readonly<Record<string, string | Uint8Array>>;
   readonly read_only?: boolean;
   readonly volumes?: readonly { readonly source: string; readonly target: string }[];
 }
@@ -46,6 +48,8 @@ export class Project implements AsyncDisposable {
     const service = this.#file.services[name] as ComposeService;
     const { root, image } = await this.engine.mount(service.image);
     writeFileSync(join(root, 'etc/hosts'), this.#hosts);
+    for (const [path, content] of Object.entries(service.files ?? {}))
+      writeFileSync(join(root, path), content, { mode: 0o755 });
     const volumePrefix = join(this.engine.folder, this.#file.name);
     const container = new Container({
       name,

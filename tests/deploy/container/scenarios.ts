@@ -4,8 +4,10 @@ import type { Engine } from './engine.ts';
 import { type ComposeFile, Project } from './project.ts';
 
 /** Kafka's tools in one container, at their path in the image apache/kafka. */
-function toolsIn(project: Project, name: string, server: string) {
-  const tool = (kind: string) => `/opt/kafka/bin/kafka-console-${kind}.sh --bootstrap-server ${server} --topic numbers`;
+export function toolsIn(project: Project, name: string, server: string, config?: string) {
+  const tool = (kind: string) =>
+    `/opt/kafka/bin/kafka-console-${kind}.sh --bootstrap-server ${server} --topic numbers` +
+    (config ? ` --${kind}.config ${config}` : '');
   return {
     write: (from: number, to: number) => project.shell(name, `seq ${from} ${to} | ${tool('producer')}`),
     /** Whether the topic starts with the numbers from 1 to `count`. */
@@ -67,6 +69,18 @@ export async function checkDefaults(results: Results, engine: Engine, image: str
   results.check('without any setting, a container serves localhost:9092', await tools.has(3));
   const probes = await project.shell('plain', 'nc -z plain 9092 && echo open; nc -z -w 1 plain 9093 || echo closed');
   results.check('nc -z distinguishes an open from a closed port', probes === 'open\nclosed', probes);
+  const healthChecks: [command: string, status: number][] = [
+    ['nc plain 9092 -z', 0],
+    ['nc plain -w1 9093 -vz', 1],
+    ['/usr/bin/kafka-topics --bootstrap-server localhost:9092 --list', 0],
+    ['/opt/bitnami/kafka/bin/kafka-topics.sh --bootstrap-server localhost:9092 --list', 0],
+    ['cub kafka-ready -b localhost:9092 1 60', 0],
+    ['cub kafka-ready 2 3 -b localhost:9092', 1],
+  ];
+  for (const [command, expected] of healthChecks) {
+    const { status, stderr } = await project.container('plain').exec(command.split(' '));
+    results.check(`${command} exits with ${expected}`, status === expected, stderr);
+  }
 }
 
 /** Testcontainers starts a shell, copies a script in once it knows the published port, and waits for a log line. */

@@ -18,7 +18,7 @@ import { withKafkaForms } from './kafka-forms.ts';
 import { type Listeners, listenerKeys, parseListeners } from './listener-config.ts';
 import { type ListenerLimits, listenerLimitsOf, separateListenerLimits } from './listener-limits.ts';
 import { listenerSettings } from './listener-settings.ts';
-import { type OwnCoordinator, withCoordinators } from './metadata-service.ts';
+import { type OwnCoordinator, withCoordinators } from './process-roles.ts';
 import { type ListenerSasl, saslOfListeners, saslRemarks, saslSettings, separateListenerSasl } from './sasl-config.ts';
 import { coordinatorSettings } from './settings/coordinator-settings.ts';
 import { groupSettings, offsetSettings } from './settings/group-settings.ts';
@@ -109,13 +109,27 @@ export type BrokerConfig = Omit<Parsed, 'broker.id' | 'node.id'> & {
   readonly ownCoordinator?: OwnCoordinator | undefined;
   /** One line for each reason why some of the given settings have no effect. */
   readonly remarks: readonly string[];
+  /** Warnings that may require a change. They are printed before the remarks. */
+  readonly advice?: readonly string[];
+  /** The passwords of the SCRAM users that the environment defines, by name. */
+  readonly initialUsers?: ReadonlyMap<string, string>;
 };
 
+interface NodeFacts {
+  readonly hostName?: string | undefined;
+  /** Whether no other node can join the cluster, so that no broker has to authenticate. */
+  readonly hasNoPeers?: boolean;
+}
+
 /** `jaas` is the file that `KAFKA_OPTS` names. Throws one `ConfigError` that names all problems. */
-export function parseBrokerConfig(input: ConfigInput, jaas?: JaasFile): BrokerConfig {
+export function parseBrokerConfig(
+  input: ConfigInput,
+  jaas?: JaasFile,
+  { hostName, hasNoPeers }: NodeFacts = {},
+): BrokerConfig {
   const problems = new ProblemCollector();
   const forms = withKafkaForms(input);
-  const service = problems.attempt(() => withCoordinators(forms.settings));
+  const service = problems.attempt(() => withCoordinators(forms.settings, hostName));
   const { rest: ofAll, limits: ownLimits } = separateListenerLimits(service?.settings ?? forms.settings);
   const { rest, ofListeners: ownSasl } = separateListenerSasl(ofAll);
   const { settings: general, ofListeners } = separateListenerTls(rest);
@@ -125,12 +139,16 @@ export function parseBrokerConfig(input: ConfigInput, jaas?: JaasFile): BrokerCo
   const id = problems.concerns(['broker.id', 'node.id']) ? undefined : problems.attempt(() => brokerIdOf(parsed));
   for (const name of boundedGroupSettings) problems.attempt(() => checkGroupBounds(name, parsed));
   // If a listener setting is invalid, further errors about listeners would be misleading.
-  const listening = problems.concerns(listenerKeys) ? undefined : problems.attempt(() => parseListeners(parsed));
+  const listening = problems.concerns(listenerKeys)
+    ? undefined
+    : problems.attempt(() => parseListeners(parsed, hasNoPeers));
   const listenerTls = listening && problems.attempt(() => listenerTlsOf(parsed, ofListeners, listening.bound));
   const brokerPrincipals =
-    listening &&
-    listenerTls &&
-    problems.attempt(() => brokerPrincipalsOf(parsed['broker.principals'], listening, listenerTls));
+    hasNoPeers && parsed['broker.principals'] === ''
+      ? undefined
+      : listening &&
+        listenerTls &&
+        problems.attempt(() => brokerPrincipalsOf(parsed['broker.principals'], listening, listenerTls));
   const sasl = saslOfListeners(listening?.bound ?? [], parsed, listening === undefined ? [] : ownSasl, problems, jaas);
   const { logins } = sasl;
   const { limits: listenerLimits, remarks: limitRemarks } = listenerLimitsOf(

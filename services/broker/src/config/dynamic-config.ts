@@ -14,7 +14,7 @@ import {
 } from './listener-limits.ts';
 import { topicDefaultsOf } from './settings/topic-defaults.ts';
 import { dynamicListenerTls, dynamicTls } from './tls-config.ts';
-import { unsupportedBrokerSetting, unusedBrokerSettings } from './unused-broker-settings.ts';
+import { unsupportedBrokerSetting, unusedBrokerSettings } from './unsupported-settings.ts';
 
 /**
  * Settings that can be changed at run time (KIP-226), for one broker in `/config/brokers/ID` or for all brokers in
@@ -97,7 +97,10 @@ export const dynamicConfigDefinition = defineConfig(
       doc: 'Maximum replication rate for the replicas that their topics list in follower.replication.throttled.replicas, in bytes per second.',
     },
   },
-  (key) => dynamicListenerLimit(key) ?? dynamicListenerTls(key) ?? unsupportedBrokerSetting(key),
+  (key) =>
+    dynamicListenerLimit(key) ??
+    dynamicListenerTls(key) ??
+    unsupportedBrokerSetting(key, Object.keys(brokerConfigDefinition.settings)),
 );
 
 /** A setting that is not in the table may be a secret of a plug-in. */

@@ -38,7 +38,7 @@ export interface Listeners {
 }
 
 /** Applies Kafka's rules (`SocketServerConfigs`, `KafkaConfig.validateValues`). Throws `ConfigError`. */
-export function parseListeners(settings: ListenerSettings): Listeners {
+export function parseListeners(settings: ListenerSettings, hasNoPeers = false): Listeners {
   const protocols = protocolsByName(settings['listener.security.protocol.map']);
   const bound = endpointsOf('listeners', settings.listeners, protocols);
   requireDistinctPorts(bound, settings.listeners);
@@ -47,7 +47,7 @@ export function parseListeners(settings: ListenerSettings): Listeners {
   requireAdvertisable(bound, advertised);
   const named = interBrokerOf(settings, advertised);
   const interBroker = substituteFor(named, settings, advertised) ?? named;
-  rejectSasl(interBroker, settings, bound);
+  if (!hasNoPeers) rejectSasl(interBroker, settings, bound);
   const listeners = {
     bound,
     advertised,

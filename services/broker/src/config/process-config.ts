@@ -1,13 +1,6 @@
-import {
-  ConfigError,
-  jaasFileOf,
-  joinProblems,
-  type ProviderSources,
-  resolveProviders,
-  UnknownKeyError,
-} from '@naru/config';
+import { ConfigError, joinProblems, type ProviderSources, resolveProviders, UnknownKeyError } from '@naru/config';
 import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './broker-config.ts';
-import { imageVariables, jaasFileOfUsers, namesIn, type Variable } from './image-variables.ts';
+import { jaasOf, namesIn, settingVariables, usersOf, type Variable } from './environment.ts';
 import { isKnownKey } from './unsupported-settings.ts';
 
 type Values = Readonly<Record<string, string>>;
@@ -36,13 +29,17 @@ export function readBrokerConfig(
   parse = parseBrokerConfig,
 ): BrokerConfig {
   const listeners = namesIn(`${given.file.listeners},${given.overrides.listeners}`);
-  const variables = new Map(imageVariables(sources, listeners));
+  const variables = new Map(settingVariables(sources, listeners));
   const ignored = leaveOutUnusable(variables, given.overrides);
-  const jaas = jaasFileOf(sources) ?? jaasFileOfUsers(sources.environment);
+  const jaas = jaasOf(sources);
+  const hasUsers = Boolean(sources.environment.KAFKA_CLIENT_USERS && sources.environment.KAFKA_CLIENT_PASSWORDS);
+  // This is the default of Bitnami's image.
+  const defaults = hasUsers ? { 'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512' } : undefined;
   for (;;) {
     try {
-      const config = parse(resolveProviders(merged(given, variables), sources), jaas);
-      return { ...config, remarks: [...remarksOn(variables, ignored, given.file), ...config.remarks] };
+      const config = parse(resolveProviders({ ...defaults, ...merged(given, variables) }, sources), jaas);
+      const users = hasUsers && config.logins.size > 0 && { initialUsers: usersOf(sources.environment) };
+      return { ...config, ...users, remarks: [...remarksOn(variables, ignored, given.file), ...config.remarks] };
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       const harmless = error.problems.filter((problem) => variables.has(problem.key) && isForOtherPrograms(problem));

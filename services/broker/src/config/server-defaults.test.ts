@@ -1,10 +1,34 @@
 import type { ConfigInput } from '@naru/config';
-import { expect, test } from 'vitest';
-import { type BrokerConfig, parseBrokerConfig } from './broker-config.ts';
-import { withServerDefaults } from './server-defaults.ts';
+import { describe, expect, test } from 'vitest';
+import type { BrokerConfig } from './broker-config.ts';
+import type { ContainerFiles } from './data-volume.ts';
+import { readBrokerConfig } from './process-config.ts';
+import { parseServerConfig } from './server-defaults.ts';
+
+/** Docker mounts an anonymous volume at each VOLUME of the image for which the user has none. */
+function containerWith(volumes: readonly string[], more: Partial<ContainerFiles> = {}): ContainerFiles {
+  const line = (name: string, path: string) =>
+    `7 1 8:1 /var/lib/docker/volumes/${name}/_data ${path} rw - ext4 /dev/sda1 rw`;
+  const anonymous = ['/data', '/var/lib/kafka/data'].filter((path) => !volumes.includes(path));
+  const lines = [
+    ...volumes.map((path) => line('shop_kafka', path)),
+    ...anonymous.map((path) => line('5e'.repeat(32), path)),
+  ];
+  const mountInfo = ['1 0 0:50 / / rw - overlay overlay rw', ...lines, ''].join('\n');
+  return { mountInfo, workingDirectory: '/data', hasData: () => false, isWritable: () => true, ...more };
+}
 
 function parse(given: ConfigInput, isInContainer = false): BrokerConfig {
-  return parseBrokerConfig(withServerDefaults(given, isInContainer).settings);
+  return parseServerConfig(given, undefined, { container: isInContainer ? containerWith([]) : undefined });
+}
+
+function read(environment: Record<string, string>, hostName?: string): BrokerConfig {
+  const readFile = (path: string): never => {
+    throw Object.assign(new Error(path), { code: 'ENOENT' });
+  };
+  return readBrokerConfig({ file: {}, overrides: {} }, { environment, readFile }, (input, jaas) =>
+    parseServerConfig(input, jaas, { hostName }),
+  );
 }
 
 const listeners = 'PLAINTEXT://:9092,CONTROLLER://:9093';
@@ -34,4 +58,105 @@ test('with ACLs, a single coordinator keeps its id and is private, and several a
   const { ownCoordinator } = parse({ ...acls, listeners, 'controller.quorum.voters': '2@b:9093' });
   expect(ownCoordinator?.settings).toMatchObject({ 'node.id': 2, 'listen.host': '127.0.0.1', 'client.port': 9093 });
   expect(() => parse({ ...acls, ...ofThree })).toThrow('ACLs do not protect');
+});
+
+describe('the data directory in a container', () => {
+  const inContainer = (given: ConfigInput, ...files: Parameters<typeof containerWith>): BrokerConfig =>
+    parseServerConfig(given, undefined, { container: containerWith(...files) });
+
+  test.each([
+    ['/bitnami/kafka', {}, '/bitnami/kafka/data'],
+    ['/bitnami', {}, '/bitnami/kafka/data'],
+    ['/tmp/kraft-combined-logs', {}, '/tmp/kraft-combined-logs'],
+    ['/var/lib/kafka', {}, '/var/lib/kafka/naru'],
+    ['/var/lib/kafka/data', { 'log.dirs': '/tmp/kraft-combined-logs' }, '/var/lib/kafka/data'],
+    ['/var/lib/kafka/data', { 'metadata.log.dir': '/tmp/metadata' }, '/var/lib/kafka/data'],
+    ['/my\\040disk', { 'log.dir': '/my disk/logs' }, '/my disk/logs'],
+  ])('with a volume at %s and %j is %s', (volume, given, directory) => {
+    expect(inContainer(given, [volume, '/etc/hosts'])).toMatchObject({
+      dataDirectories: [directory],
+      ownCoordinator: { settings: { 'data.dir': `${directory}/coordinator` } },
+    });
+  });
+
+  test('stays where an earlier release has put its data, with a warning', () => {
+    expect(inContainer({}, ['/bitnami/kafka'], { hasData: (path) => path === '/var/lib/kafka/data' })).toMatchObject({
+      dataDirectories: ['/var/lib/kafka/data'],
+      advice: [expect.stringContaining('move the data to /bitnami/kafka/data')],
+    });
+  });
+
+  test('does not avoid a volume that is not writable', () => {
+    expect(() => inContainer({}, ['/bitnami'], { isWritable: () => false })).toThrow('give it to the user 10001');
+  });
+
+  test('causes a warning if it is on no volume', () => {
+    expect(inContainer({}, ['/scripts']).advice).toEqual([expect.stringContaining('lost with the container')]);
+    expect(inContainer({}, ['/var/lib/kafka/data']).advice).toEqual([]);
+  });
+});
+
+describe('SASL between nodes', () => {
+  const single = {
+    KAFKA_NODE_ID: '1',
+    KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:9093',
+    KAFKA_LISTENERS: 'CLIENT://:9092,CONTROLLER://:9093',
+    KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'CLIENT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+    KAFKA_INTER_BROKER_LISTENER_NAME: 'CLIENT',
+    KAFKA_CLIENT_USERS: 'ann',
+    KAFKA_CLIENT_PASSWORDS: 'secret',
+    KAFKA_OPTS: '-Djava.security.auth.login.config=/opt/bitnami/kafka/config/kafka_jaas.conf',
+  };
+
+  test('is unnecessary for a single node, which opens no unprotected port to others', () => {
+    const { listening, ownCoordinator, logins } = read(single);
+    expect(listening.bound.map(({ protocol }) => protocol)).toEqual(['SASL_PLAINTEXT']);
+    expect(ownCoordinator?.settings['listen.host']).toBe('127.0.0.1');
+    expect(logins.get('CLIENT')?.plainPasswords).toEqual(new Map([['ann', 'secret']]));
+  });
+
+  test.each([
+    { KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:9093,2@b:9093' },
+    { KAFKA_CONTROLLER_QUORUM_VOTERS: '2@b:9093' },
+    { KAFKA_CONTROLLER_QUORUM_VOTERS: '', KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: 'b:9093' },
+    { KAFKA_PROCESS_ROLES: 'broker' },
+  ])('is rejected with %j', (other) => {
+    expect(() => read({ ...single, ...other }, 'a')).toThrow('the controllers use SASL_PLAINTEXT');
+  });
+});
+
+describe('a quorum without voters', () => {
+  const node = {
+    KAFKA_NODE_ID: '2',
+    KAFKA_LISTENERS: listeners,
+    KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: 'b:9093,c:9093,a:9093',
+  };
+  const initial = '1@a:9093:x-1,2@b:9093:y_2,3@c:9093:z';
+
+  test.each([
+    [{}, 'b'],
+    [{ KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://b:9092' }, undefined],
+    [{ KAFKA_INITIAL_CONTROLLERS: initial }, undefined],
+    [{ STORAGE_FORMAT_ARGS: `--initial-controllers ${initial}` }, undefined],
+  ])('recognizes its member by %j or the host name %s', (more, hostName) => {
+    expect(read({ ...node, ...more }, hostName).ownCoordinator?.settings).toMatchObject({
+      'node.id': 2,
+      members: expect.arrayContaining(['1@a:10093:9093', '2@b:10093:9093', '3@c:10093:9093']),
+    });
+  });
+
+  test('does not guess', () => {
+    expect(() => read(node, 'd')).toThrow('list every controller');
+    expect(() => read({ ...node, KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://b:9092' }, 'a')).toThrow(
+      'list every controller',
+    );
+  });
+});
+
+test('a file for ZooKeeper is told what to remove, and is a whole cluster without it', () => {
+  const rest = { KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka:9092' };
+  const file = { ...rest, KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181' };
+  expect(read({ ...file, KAFKA_BROKER_ID: '1' }).advice?.[0]).toMatch(/remove .*KAFKA_ZOOKEEPER_CONNECT/);
+  expect(() => read(file)).toThrow(/remove .*KAFKA_ZOOKEEPER_CONNECT/);
+  expect(read(rest).ownCoordinator).toBeDefined();
 });

@@ -1,3 +1,5 @@
+import type { Setting } from '@naru/config';
+
 /**
  * Settings of Kafka's brokers that Naru does not have. They are listed so that Kafka's `server.properties` can be used
  * unchanged. A setting for a component that Naru lacks, or that needs no tuning, is ignored, and the reason is logged.
@@ -6,17 +8,69 @@
  */
 export interface UnsupportedKeys {
   /** Names, separated by white space. `*` stands for any characters. */
-  readonly keys: string;
+  readonly keys?: string;
+  /** Further names, which Kafka allows changing at run time, with the values that Kafka accepts. */
+  readonly dynamic?: Readonly<Record<string, Pick<Setting, 'type'> & { readonly min?: number; readonly max?: number }>>;
   readonly reason: string;
+  /** Marks a setting that requests a feature, and matches the values that do not request it. */
+  readonly refusedUnless?: RegExp;
   /** Kafka's brokers do not know these keys either, so they can be changed at any time. */
   readonly isUnknownToKafka?: boolean;
 }
 
-export const unusedKeys: readonly UnsupportedKeys[] = [
+const positive = { type: 'int', min: 1 } as const;
+const bytes = { type: 'long', min: 1 } as const;
+const count = { type: 'long', min: 0 } as const;
+const flag = { type: 'boolean' } as const;
+const text = { type: 'string' } as const;
+const noValue = /^$/;
+
+/** The first entry that matches a key applies. */
+export const unsupportedKeys: readonly UnsupportedKeys[] = [
+  {
+    keys: 'transaction.two.phase.commit.enable',
+    reason: 'a transaction cannot participate in the two-phase commit of another system',
+    refusedUnless: /^false$/i,
+  },
+  {
+    keys: 'sasl.*.callback.handler.class',
+    reason: 'Java classes cannot be loaded; the supported mechanisms need none',
+    refusedUnless:
+      /^org\.apache\.kafka\.common\.security\.oauthbearer\.(secured\.)?OAuthBearer(Validator|Login)CallbackHandler$/,
+  },
+  {
+    keys: 'sasl.oauthbearer.jwt.validator.class',
+    reason: 'Java classes cannot be loaded; tokens are always validated',
+    refusedUnless: /^org\.apache\.kafka\.common\.security\.oauthbearer\.(Default|Broker)JwtValidator$/,
+  },
+  {
+    keys: 'sasl.login.class listener.name.*.sasl.*.class',
+    reason: 'these authentication methods are not supported; see sasl.enabled.mechanisms for the supported mechanisms',
+    refusedUnless: noValue,
+  },
+  {
+    keys: 'principal.builder.class',
+    reason: 'Java classes cannot be loaded; ssl.principal.mapping.rules maps certificates to user names',
+    refusedUnless: /\.DefaultKafkaPrincipalBuilder$/,
+  },
   {
     keys: `
-      num.io.threads num.network.threads num.recovery.threads.per.data.dir num.replica.fetchers
-      background.threads log.cleaner.threads group.coordinator.threads group.coordinator.background.threads`,
+      ssl.engine.factory.class listener.name.*.ssl.engine.factory.class
+      create.topic.policy.class.name alter.config.policy.class.name client.quota.callback.class`,
+    reason: 'Java classes cannot be loaded',
+    refusedUnless: noValue,
+  },
+  { keys: 'remote.log.storage.system.enable', reason: 'tiered storage is not supported', refusedUnless: /^false$/i },
+  {
+    keys: 'group.coordinator.threads group.coordinator.background.threads',
+    dynamic: {
+      'background.threads': positive,
+      'log.cleaner.threads': count,
+      'num.io.threads': positive,
+      'num.network.threads': positive,
+      'num.recovery.threads.per.data.dir': positive,
+      'num.replica.fetchers': positive,
+    },
     reason: 'a single event loop does the work of these threads',
   },
   {
@@ -45,20 +99,29 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   { keys: 'broker.id.generation.enable reserved.broker.max.id', reason: 'broker.id is always required' },
   {
     keys: `
-      transaction.partition.verification.enable add.partitions.to.txn.* transaction.state.log.load.buffer.size
+      add.partitions.to.txn.* transaction.state.log.load.buffer.size
       transaction.remove.expired.transaction.cleanup.interval.ms`,
+    dynamic: { 'transaction.partition.verification.enable': flag },
     reason: 'the partitions of a transaction are always verified, and verification needs no tuning',
   },
   {
     keys: 'share.* group.share.* errors.deadletterqueue.*',
+    dynamic: {
+      'errors.deadletterqueue.auto.create.topics.enable': flag,
+      'errors.deadletterqueue.topic.name.prefix': text,
+      'group.share.assignment.interval.ms': count,
+      'group.share.assignor.offload.enable': flag,
+      'share.coordinator.cached.buffer.max.bytes': bytes,
+    },
     reason: 'there are no share groups',
   },
   {
     keys: `
-      group.streams.acceptable.recovery.lag group.streams.assignment.interval.ms group.streams.assignor.offload.enable
-      group.streams.assignors group.streams.min.assignment.interval.ms group.streams.max.assignment.interval.ms
-      group.streams.num.warmup.replicas group.streams.max.warmup.replicas group.streams.task.offset.interval.ms
-      group.streams.min.task.offset.interval.ms group.streams.rack.aware.assignment.tags group.streams.topology.*`,
+      group.streams.acceptable.recovery.lag group.streams.assignors group.streams.min.assignment.interval.ms
+      group.streams.max.assignment.interval.ms group.streams.num.warmup.replicas group.streams.max.warmup.replicas
+      group.streams.task.offset.interval.ms group.streams.min.task.offset.interval.ms
+      group.streams.rack.aware.assignment.tags group.streams.topology.*`,
+    dynamic: { 'group.streams.assignment.interval.ms': count, 'group.streams.assignor.offload.enable': flag },
     reason: 'streams groups have one sticky assignor, which runs immediately and has no warm-up tasks, tags or plugins',
   },
   {
@@ -67,23 +130,31 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   },
   {
     keys: `
-      group.coordinator.append.linger.ms group.coordinator.cached.buffer.max.bytes
-      offsets.load.buffer.size offsets.commit.required.acks offsets.topic.compression.codec
-      group.consumer.assignment.interval.ms group.consumer.min.assignment.interval.ms
-      group.consumer.max.assignment.interval.ms group.consumer.regex.refresh.interval.ms
-      group.consumer.assignor.offload.enable`,
+      group.coordinator.append.linger.ms offsets.load.buffer.size offsets.commit.required.acks
+      offsets.topic.compression.codec group.consumer.min.assignment.interval.ms
+      group.consumer.max.assignment.interval.ms group.consumer.regex.refresh.interval.ms`,
+    dynamic: {
+      'group.consumer.assignment.interval.ms': count,
+      'group.consumer.assignor.offload.enable': flag,
+      'group.coordinator.cached.buffer.max.bytes': bytes,
+    },
     reason: 'the group coordinator needs no tuning',
   },
   {
     keys: `
-      log.flush.interval.messages log.flush.interval.ms log.flush.scheduler.interval.ms
-      log.flush.start.offset.checkpoint.interval.ms replica.high.watermark.checkpoint.interval.ms`,
+      log.flush.scheduler.interval.ms log.flush.start.offset.checkpoint.interval.ms
+      replica.high.watermark.checkpoint.interval.ms`,
+    dynamic: { 'log.flush.interval.messages': bytes, 'log.flush.interval.ms': { type: 'long' } },
     reason: 'flush.before.ack and log.flush.offset.checkpoint.interval.ms control flushing',
   },
   {
-    keys: `
-      log.preallocate log.roll.jitter.* log.initial.task.delay.ms log.cleaner.io.buffer.size
-      log.cleaner.io.buffer.load.factor producer.id.expiration.check.interval.ms`,
+    keys: 'log.roll.jitter.* log.initial.task.delay.ms producer.id.expiration.check.interval.ms',
+    dynamic: {
+      'log.cleaner.io.buffer.load.factor': { type: 'double' },
+      'log.cleaner.io.buffer.size': count,
+      'log.preallocate': flag,
+      'log.roll.jitter.ms': { type: 'long' },
+    },
     reason: 'the log needs no tuning',
   },
   {
@@ -95,11 +166,32 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
     reason: 'there is only record format v2, and one protocol between brokers',
   },
   {
-    keys: 'compression.type compression.gzip.level compression.lz4.level compression.zstd.level',
+    dynamic: {
+      'compression.gzip.level': { type: 'int', min: -1, max: 9 },
+      'compression.lz4.level': { type: 'int', min: 1, max: 17 },
+      'compression.type': text,
+      'compression.zstd.level': { type: 'int', min: -131_072, max: 22 },
+    },
     reason: 'batches are stored as the producer compressed them',
   },
   {
-    keys: 'log.local.retention.* log.remote.* remote.* rsm.config.* rlmm.config.* follower.fetch.last.tiered.offset.enable',
+    keys: 'log.local.retention.* log.remote.* remote.* rsm.config.* rlmm.config.*',
+    dynamic: {
+      'follower.fetch.last.tiered.offset.enable': flag,
+      'log.local.retention.bytes': { type: 'long', min: -2 },
+      'log.local.retention.ms': { type: 'long', min: -2 },
+      'log.remote.copy.lag.bytes': { type: 'long', min: -1 },
+      'log.remote.copy.lag.ms': { type: 'long', min: -1 },
+      'remote.fetch.max.wait.ms': positive,
+      'remote.list.offsets.request.timeout.ms': bytes,
+      'remote.log.index.file.cache.total.size.bytes': bytes,
+      'remote.log.manager.copier.thread.pool.size': positive,
+      'remote.log.manager.copy.max.bytes.per.second': bytes,
+      'remote.log.manager.expiration.thread.pool.size': positive,
+      'remote.log.manager.fetch.max.bytes.per.second': bytes,
+      'remote.log.manager.follower.thread.pool.size': positive,
+      'remote.log.reader.threads': positive,
+    },
     reason: 'tiered storage is not supported',
   },
   {
@@ -114,15 +206,16 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   },
   {
     keys: `
-      metric.reporters kafka.metrics.* metrics.num.samples metrics.recording.level
-      metrics.sample.window.ms auto.include.jmx.reporter telemetry.max.bytes`,
+      kafka.metrics.* metrics.num.samples metrics.recording.level metrics.sample.window.ms auto.include.jmx.reporter
+      telemetry.max.bytes`,
+    dynamic: { 'metric.reporters': { type: 'list' } },
     reason: 'metrics.port serves the metrics',
   },
   {
     keys: 'controlled.shutdown.max.retries controlled.shutdown.retry.backoff.ms',
     reason: 'controlled.shutdown.timeout.ms limits the retries',
   },
-  { keys: 'max.decompressed.message.bytes', reason: 'message.max.bytes limits the compressed size' },
+  { dynamic: { 'max.decompressed.message.bytes': positive }, reason: 'message.max.bytes limits the compressed size' },
   {
     keys: 'sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol',
     reason: 'brokers and coordinators do not use SASL with each other',
@@ -143,7 +236,7 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
     reason: 'it selects a Java implementation',
   },
   {
-    keys: 'leader.replication.throttled.rate',
+    dynamic: { 'leader.replication.throttled.rate': count },
     reason: 'follower.replication.throttled.rate limits the followers instead',
   },
   {
@@ -167,7 +260,7 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
     reason: 'only connection limits, TLS settings and SASL settings can be set per listener',
   },
   {
-    keys: 'config.providers',
+    dynamic: { 'config.providers': { type: 'list' } },
     reason: 'references are replaced only in the properties file of a broker, at startup',
   },
   {
@@ -180,49 +273,12 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   { keys: 'unstable.* alter.config.policy.kraft.compatibility.enable', reason: 'these features do not exist' },
 ];
 
-export const refusedKeys: readonly (UnsupportedKeys & {
-  /** Values that do not request the feature. */
-  readonly harmless?: RegExp;
-})[] = [
-  {
-    keys: 'transaction.two.phase.commit.enable',
-    reason: 'a transaction cannot participate in the two-phase commit of another system',
-    harmless: /^false$/i,
-  },
-  {
-    keys: 'sasl.*.callback.handler.class',
-    reason: 'Java classes cannot be loaded; the supported mechanisms need none',
-    harmless:
-      /^org\.apache\.kafka\.common\.security\.oauthbearer\.(secured\.)?OAuthBearer(Validator|Login)CallbackHandler$/,
-  },
-  {
-    keys: 'sasl.oauthbearer.jwt.validator.class',
-    reason: 'Java classes cannot be loaded; tokens are always validated',
-    harmless: /^org\.apache\.kafka\.common\.security\.oauthbearer\.(Default|Broker)JwtValidator$/,
-  },
-  {
-    keys: 'sasl.login.class listener.name.*.sasl.*.class',
-    reason: 'these authentication methods are not supported; see sasl.enabled.mechanisms for the supported mechanisms',
-  },
-  {
-    keys: 'principal.builder.class',
-    reason: 'Java classes cannot be loaded; ssl.principal.mapping.rules maps certificates to user names',
-    harmless: /\.DefaultKafkaPrincipalBuilder$/,
-  },
-  {
-    keys: `
-      ssl.engine.factory.class listener.name.*.ssl.engine.factory.class
-      create.topic.policy.class.name alter.config.policy.class.name client.quota.callback.class`,
-    reason: 'Java classes cannot be loaded',
-  },
-  { keys: 'remote.log.storage.system.enable', reason: 'tiered storage is not supported', harmless: /^false$/i },
-];
+export function namesOf({ keys = '', dynamic = {} }: UnsupportedKeys): readonly string[] {
+  return [...(keys.match(/\S+/g) ?? []), ...Object.keys(dynamic)];
+}
 
-export function matchesKey({ keys }: UnsupportedKeys, key: string): boolean {
-  return keys
-    .trim()
-    .split(/\s+/)
-    .some((name) => matches(name, key));
+export function entryOf(key: string): UnsupportedKeys | undefined {
+  return unsupportedKeys.find((entry) => namesOf(entry).some((name) => matches(name, key)));
 }
 
 function matches(name: string, key: string): boolean {

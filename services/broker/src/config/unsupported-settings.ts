@@ -1,9 +1,18 @@
-import { type ConfigError, type ConfigInput, cannotBeUsed, closest, misspelled, ProblemCollector } from '@naru/config';
+import {
+  type ConfigError,
+  type ConfigInput,
+  cannotBeUsed,
+  closest,
+  misspelled,
+  ProblemCollector,
+  type Setting,
+  type Settings,
+} from '@naru/config';
 import { logConfigDefinition } from '../log/log-config.ts';
-import { matchesKey, refusedKeys, type UnsupportedKeys, unusedKeys } from './unsupported-keys.ts';
+import { entryOf, namesOf, type UnsupportedKeys, unsupportedKeys } from './unsupported-keys.ts';
 
 /** Older names of settings in Kafka. The value of an older name applies if the newer name is not specified. */
-export const olderNames: ReadonlyMap<string, readonly string[]> = new Map([
+const olderNames: ReadonlyMap<string, readonly string[]> = new Map([
   ['broker.session.timeout.ms', ['session.timeout.ms']],
   ['log.dir', ['log.dirs']],
   [
@@ -49,22 +58,43 @@ export function supportedSettings(input: ConfigInput, ownKeys: readonly string[]
   };
 }
 
-/** A setting of Kafka's brokers that Naru does not have. */
-export interface UnsupportedKey {
-  readonly reason: string;
-  /** Whether this value requests an unsupported feature. */
-  readonly refuses: (value: string) => boolean;
-  readonly isUnknownToKafka: boolean;
+export function unsupportedKeyOf(key: string): UnsupportedKeys | undefined {
+  return entryOf(key) ?? topicKey(key);
 }
 
-export function unsupportedKeyOf(key: string): UnsupportedKey | undefined {
-  const refusal = refusedKeys.find((entry) => matchesKey(entry, key));
-  const known = refusal ?? unusedKeys.find((entry) => matchesKey(entry, key)) ?? topicKey(key);
-  if (known === undefined) return undefined;
+function refuses({ refusedUnless }: UnsupportedKeys, value: string): boolean {
+  return value !== '' && refusedUnless?.test(value) === false;
+}
+
+/** The settings without effect that Kafka allows changing at run time. */
+export const unusedBrokerSettings: Settings = Object.fromEntries(
+  unsupportedKeys.flatMap(({ dynamic = {}, reason }) =>
+    Object.entries(dynamic).map(([key, form]) => [
+      key,
+      { ...form, withoutEffect: reason, doc: 'A setting of Kafka.' } as Setting,
+    ]),
+  ),
+);
+
+/** The settings of `ssl.*` and `sasl.*` that Kafka allows changing for one broker. */
+const dynamicSecurityKeys =
+  /^(ssl\.(?!allow|principal)|sasl\.(kerberos|login\.refresh|enabled|jaas|mechanism\.inter)|principal\.builder|listener\.name)/;
+
+/**
+ * The definition of a dynamic setting that none of Naru's tables lists. As in a properties file, the setting is either
+ * unused or rejected. It is static if Kafka reads it only at startup.
+ */
+export function unsupportedBrokerSetting(key: string, ownKeys: readonly string[]): Setting | undefined {
+  if (olderNames.has(key)) return { type: 'string', isStatic: true, doc: 'An older name of another setting.' };
+  const known = unsupportedKeyOf(key);
+  if (known === undefined && !isPluginKey(key, ownKeys)) return undefined;
+  const entry = known ?? { reason: pluginReason, isUnknownToKafka: true };
   return {
-    reason: known.reason,
-    refuses: (value) => refusal !== undefined && value !== '' && refusal.harmless?.test(value) !== true,
-    isUnknownToKafka: known.isUnknownToKafka ?? false,
+    type: 'string',
+    withoutEffect: entry.reason,
+    refuse: (value) => (refuses(entry, value) ? entry.reason : undefined),
+    isStatic: !entry.isUnknownToKafka && !dynamicSecurityKeys.test(key),
+    doc: 'A setting of Kafka.',
   };
 }
 
@@ -75,7 +105,6 @@ export function unsupportedKeyOf(key: string): UnsupportedKey | undefined {
 function topicKey(key: string): UnsupportedKeys | undefined {
   if (!logConfigDefinition.has(key)) return undefined;
   return {
-    keys: key,
     reason: 'a topic setting; the default for all topics has a name that starts with log.',
     isUnknownToKafka: true,
   };
@@ -88,7 +117,7 @@ export const pluginReason = 'not a setting of a broker; assumed to belong to a p
  * setting if no known key has the same first component. However, if both the first component and the whole key resemble
  * a known key, the key is treated as a typing error and rejected like any other unknown key.
  */
-export function isPluginKey(key: string, ownKeys: readonly string[]): boolean {
+function isPluginKey(key: string, ownKeys: readonly string[]): boolean {
   const [first = '', ...rest] = key.split('.');
   const parts = firstParts(ownKeys);
   if (rest.length === 0 || parts.has(first)) return false;
@@ -106,7 +135,7 @@ export function isKnownKey(key: string, ownKeys: readonly string[]): boolean {
 }
 
 function firstParts(ownKeys: readonly string[]): ReadonlySet<string> {
-  const unsupported = [...unusedKeys, ...refusedKeys].flatMap(({ keys }) => keys.trim().split(/\s+/));
+  const unsupported = unsupportedKeys.flatMap(namesOf);
   return new Set([...ownKeys, ...unsupported].map((key) => key.split('.', 1)[0] as string));
 }
 
@@ -123,7 +152,7 @@ function reasonUnused(key: string, value: string): string | undefined {
     throw cannotBeUsed(key, "this process is a broker; coordinators store the metadata, see 'naru coordinator --help'");
   }
   const unsupported = unsupportedKeyOf(key);
-  if (unsupported?.refuses(value)) throw cannotBeUsed(key, unsupported.reason);
+  if (unsupported !== undefined && refuses(unsupported, value)) throw cannotBeUsed(key, unsupported.reason);
   return unsupported?.reason;
 }
 

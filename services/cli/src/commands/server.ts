@@ -1,4 +1,5 @@
 import type { Command } from '../command.ts';
+import { serverHost } from '../server-host.ts';
 import { startCoordinator } from './node.ts';
 
 const summary = 'Runs a coordinator and a broker in one process.';
@@ -33,6 +34,6 @@ export const command: Command = {
     }
     const { main } = await import('@naru/broker/server');
     // After a fatal error the ports are still open, so the event loop would not become empty.
-    return process.exit(await main(argv, startCoordinator));
+    return process.exit(await main(argv, startCoordinator, serverHost()));
   },
 };

@@ -1,11 +1,14 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { BrokerConfig } from '@naru/broker';
 import { randomUuid } from '@naru/runtime';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { type Command, CommandError, Redirection } from '../command.ts';
 import { hostSources } from '../config-providers.ts';
 import { readPropertiesFile } from '../connection.ts';
 import { parseFlags, UsageError } from '../flags.ts';
+import { addedUser } from '../scram-text.ts';
+import { serverHost } from '../server-host.ts';
 
 const ofQuorum = { doc: 'The coordinators form the quorum', compatibility: 'ignored' } as const;
 const ofFeatures = { doc: 'Each feature has only one level', compatibility: 'ignored' } as const;
@@ -16,7 +19,7 @@ const flags = {
   'add-scram': {
     kind: 'list',
     value: 'SCRAM-SHA-256=[name=alice,password=…]',
-    doc: 'With format: a user to add, as with naru add-user; the coordinators must be running',
+    doc: 'With format: a user to add; the coordinators must be running, unless process.roles includes controller',
   },
   'cluster-id': {
     kind: 'value',
@@ -58,9 +61,8 @@ export const command: Command<typeof flags> = {
     if (action === undefined) throw new UsageError(`specify one of ${actions.join(', ')}`);
     if (action === 'random-uuid') return print(uuid());
     if (values.config === undefined) throw new UsageError(`${action} needs --config`);
-    const { readBrokerConfig } = await import('@naru/broker');
-    const given = { file: readPropertiesFile(values.config), overrides: {} };
-    const { dataDirectories } = readBrokerConfig(given, hostSources);
+    const config = await configOf(values.config);
+    const { dataDirectories } = config;
     if (action === 'info') return Math.max(...dataDirectories.map(info));
     const used = dataDirectories.find((directory) => existsSync(join(directory, 'meta.properties')));
     if (used !== undefined && !values['ignore-formatted']) {
@@ -71,10 +73,38 @@ export const command: Command<typeof flags> = {
       print(`Log directory ${directory} is ready. A broker formats a new directory when it starts.`);
     }
     if (values['add-scram'].length === 0) return 0;
+    if (await hasStoppedCoordinator(config)) {
+      const { storeInitialUsers } = await import('@naru/broker');
+      await storeInitialUsers(createNodeRuntime(), config, values['add-scram'].map(addedUser)).catch((cause: Error) => {
+        throw new CommandError(`could not add the users: ${cause.message}`, { cause });
+      });
+      return print('The node adds the users when it starts.');
+    }
     const users = values['add-scram'].flatMap((user) => ['--add-scram', user]);
     throw new Redirection(['add-user', '--config', values.config, ...users]);
   },
 };
+
+/** The image has an empty file where Confluent's image generates one. It stands for the settings of `naru server`. */
+async function configOf(path: string): Promise<BrokerConfig> {
+  const { parseServerConfig, readBrokerConfig } = await import('@naru/broker');
+  const given = { file: readPropertiesFile(path), overrides: {} };
+  const host = serverHost();
+  if (host.container === undefined || Object.keys(given.file).length > 0) return readBrokerConfig(given, hostSources);
+  return readBrokerConfig(given, hostSources, (input, jaas) => parseServerConfig(input, jaas, host));
+}
+
+/** Whether the node runs a coordinator itself, and no majority of the coordinators is running. */
+async function hasStoppedCoordinator(config: BrokerConfig): Promise<boolean> {
+  if (config.ownCoordinator === undefined) return false;
+  const { parseAddress } = await import('@naru/coordinator-client');
+  const { network } = createNodeRuntime();
+  const attempts = config['coordinator.connect'].map(async (server) =>
+    (await network.connect(parseAddress(server), { timeoutMs: 2_000 })).destroy(),
+  );
+  const reached = (await Promise.allSettled(attempts)).filter(({ status }) => status === 'fulfilled');
+  return reached.length <= attempts.length / 2;
+}
 
 /** An id that begins with a dash would be taken for a flag. */
 function uuid(): string {

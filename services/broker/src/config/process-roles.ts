@@ -12,7 +12,7 @@ export interface OwnCoordinator {
   readonly isAlone: boolean;
 }
 
-export interface MetadataService extends Rewritten {
+export interface ProcessRoles extends Rewritten {
   readonly ownCoordinator?: OwnCoordinator;
 }
 
@@ -28,19 +28,40 @@ const separately =
 /** Coordinators reach each other on a second port, which Kafka's file does not have. */
 const peerPortOffset = 1_000;
 
+const loopback = /^(localhost|127\.[\d.]+|\[::1\])$/;
+
 /** Derives `coordinator.connect` if it is not set. Throws `ConfigError` if that would lose a protection. */
-export function withCoordinators(input: ConfigInput): MetadataService {
+export function withCoordinators(input: ConfigInput, hostName?: string): ProcessRoles {
   if (input['coordinator.connect'] !== undefined || input.coordinatorConnect !== undefined)
     return { settings: input, remarks: [] };
-  const key = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers'].find((one) => textOf(input, one));
+  const key = quorumKeyOf(input);
   const hasZooKeeper = textOf(input, 'zookeeper.connect') !== '';
   // During a migration to KRaft, a ZooKeeper broker has both addresses and no roles.
   if (hasZooKeeper && (key === undefined || input['process.roles'] === undefined)) return ofZooKeeper(input);
-  if (key !== undefined) return ofControllers(key, input);
+  if (key !== undefined) return ofControllers(key, input, hostName);
   return { settings: input, remarks: [] };
 }
 
-function ofZooKeeper({ 'zookeeper.connect': connect, ...others }: ConfigInput): MetadataService {
+function quorumKeyOf(input: ConfigInput): string | undefined {
+  return ['controller.quorum.voters', 'controller.quorum.bootstrap.servers'].find((key) => textOf(input, key));
+}
+
+/** Whether the settings name one controller, which is this node. */
+export function isOnlyController(input: ConfigInput, hostName: string | undefined): boolean {
+  const key = quorumKeyOf(input) ?? '';
+  const items = itemsOf(input, key);
+  return items.length === 1 && items.every((item) => isOwn(voterOf(key, item), input, hostName));
+}
+
+/** A controller without an id is recognized by the name of the machine or by the hosts of this node's listeners. */
+function isOwn({ id, host }: Voter, input: ConfigInput, hostName: string | undefined): boolean {
+  if (id !== undefined) return id === Number(textOf(input, 'node.id') || textOf(input, 'broker.id') || Number.NaN);
+  const uris = [...itemsOf(input, 'listeners'), ...itemsOf(input, 'advertised.listeners')];
+  const names = [hostName, ...uris.map((uri) => parseEndpointUri(uri)?.address.host)];
+  return loopback.test(host) || names.some((name) => name && [host, host.split('.')[0]].includes(name));
+}
+
+function ofZooKeeper({ 'zookeeper.connect': connect, ...others }: ConfigInput): ProcessRoles {
   const isEncrypted = textOf(others, 'zookeeper.ssl.client.enable').toLowerCase() === 'true';
   if (isEncrypted && textOf(others, 'coordinator.security.protocol') === '') {
     const fix = 'set coordinator.security.protocol=SSL, which uses the ssl.* settings, or PLAINTEXT';
@@ -53,7 +74,7 @@ function ofZooKeeper({ 'zookeeper.connect': connect, ...others }: ConfigInput): 
   return { settings: { ...others, 'coordinator.connect': servers }, remarks };
 }
 
-function ofControllers(key: string, input: ConfigInput): MetadataService {
+function ofControllers(key: string, input: ConfigInput, hostName: string | undefined): ProcessRoles {
   const voters = itemsOf(input, key).map((item) => voterOf(key, item));
   const name = itemsOf(input, 'controller.listener.names')[0]?.toUpperCase() ?? 'CONTROLLER';
   const mapped = itemsOf(input, 'listener.security.protocol.map').map((item) => item.toUpperCase().split(/\s*:\s*/));
@@ -72,7 +93,7 @@ function ofControllers(key: string, input: ConfigInput): MetadataService {
   if (!roles.includes('controller')) {
     return { settings, remarks: [`the coordinators are expected at ${servers.join(',')}, from ${key}`] };
   }
-  const own = coordinatorOf(key, input, voters, name);
+  const own = coordinatorOf(key, input, voters, name, hostName);
   const isAlone = !roles.includes('broker');
   const peers = voters.length === 1 ? '' : `, and on port ${own['peer.port']} for the other coordinators`;
   const port = own['client.port'] === 0 ? 'a free port' : `port ${own['client.port']}`;
@@ -95,19 +116,27 @@ function voterOf(key: string, item: string): Voter {
   return { id: id === undefined ? undefined : Number(id), host: host || 'localhost', port: Number(port) };
 }
 
-function coordinatorOf(key: string, input: ConfigInput, voters: readonly Voter[], listener: string): ConfigInput {
-  const nodeId = Number(textOf(input, 'node.id') || textOf(input, 'broker.id') || Number.NaN);
+function coordinatorOf(
+  key: string,
+  input: ConfigInput,
+  voters: readonly Voter[],
+  listener: string,
+  hostName: string | undefined,
+): ConfigInput {
   const bound = itemsOf(input, 'listeners')
     .map(parseEndpointUri)
     .find((endpoint) => endpoint?.listener === listener);
   if (bound === undefined) throw cannotBeUsed(key, `'listeners' has no listener ${listener} for the controller`);
   const isOnly = voters.length === 1;
-  const own = voters.find(({ id, port }) => (id === undefined ? isOnly && port === bound.address.port : id === nodeId));
-  if (own === undefined) {
+  const candidates = voters.filter(({ id, port }) => id !== undefined || port === bound.address.port);
+  const [own, other] = candidates.filter(
+    (voter) => (isOnly && voter.id === undefined) || isOwn(voter, input, hostName),
+  );
+  if (own === undefined || other !== undefined || new Set(voters.map(({ id }) => typeof id)).size > 1) {
     const fix = 'list every controller as id@host:port in controller.quorum.voters and set node.id';
     throw cannotBeUsed(key, `it does not say which controller this node is: ${fix}, or ${separately}`);
   }
-  const isLocal = voters.every(({ host }) => /^(localhost|127\.[\d.]+|\[::1\])$/.test(host));
+  const isLocal = voters.every(({ host }) => loopback.test(host));
   if (!isLocal && textOf(input, 'authorizer.class.name') !== '') {
     throw cannotBeUsed(
       key,
@@ -116,7 +145,10 @@ function coordinatorOf(key: string, input: ConfigInput, voters: readonly Voter[]
   }
   // The ids of coordinators begin at 1.
   const shift = voters.some(({ id }) => id === 0) ? 1 : 0;
-  const idOf = ({ id }: Voter): number => (id === undefined ? 1 : id + shift);
+  // Without ids, every node must derive the same ones, in whichever order it lists the addresses.
+  const addresses = voters.map(({ host, port }) => `${host}:${port}`).sort();
+  const idOf = ({ id, host, port }: Voter): number =>
+    id === undefined ? addresses.indexOf(`${host}:${port}`) + 1 : id + shift;
   const peerPortOf = ({ port }: Voter): number =>
     isOnly ? 0 : port + (port > 64_000 ? -peerPortOffset : peerPortOffset);
   const localHost = own.host === 'localhost' ? '127.0.0.1' : own.host.replace(/[[\]]/g, '');

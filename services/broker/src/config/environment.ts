@@ -4,6 +4,7 @@ import {
   ConfigError,
   decodeText,
   type JaasFile,
+  jaasFileOf,
   javaVariables,
   type ProviderSources,
   readNamedFile,
@@ -23,7 +24,7 @@ export interface Variable {
 const serviceLink = /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_\w+)?$/;
 /** These variables describe an installation. */
 const ofInstallation = /^KAFKA_(VERSION|HOME|SCALA_VERSION)$/;
-/** `jaasFileOfUsers` reads these variables. */
+/** `usersOf` reads these variables. */
 const ofUsers = /^KAFKA_CLIENT_(USERS|PASSWORDS)$/;
 
 /** Variables whose setting does not follow from their name. */
@@ -41,7 +42,7 @@ const secretsDirectory = '/etc/kafka/secrets';
  * Returns the settings in the environment, by key. `KAFKA_CFG_` takes precedence over `KAFKA_`. `listenerNames` are the
  * names that the file and the command line define. Throws `ConfigError` if a password file cannot be read.
  */
-export function imageVariables(
+export function settingVariables(
   sources: ProviderSources,
   listenerNames: readonly string[],
 ): ReadonlyMap<string, Variable> {
@@ -63,6 +64,20 @@ export function imageVariables(
     else if (kind === 'credentials')
       variables.set(`ssl.${store}.password`, { name, value: passwordIn(sources, name, value) });
     else variables.set(key, { name, value: key === 'log.level' ? value.toLowerCase() : value });
+  }
+  return withInitialControllers(variables, environment);
+}
+
+/** The bootstrap servers of a dynamic quorum (KIP-853) have no ids. The images take them from another variable. */
+function withInitialControllers(variables: Map<string, Variable>, environment: Environment): Map<string, Variable> {
+  const key = 'controller.quorum.voters';
+  if (variables.has(key) || !variables.get('controller.quorum.bootstrap.servers')?.value.includes(','))
+    return variables;
+  for (const name of ['KAFKA_INITIAL_CONTROLLERS', 'STORAGE_FORMAT_ARGS']) {
+    const voters = environment[name]?.match(/\d+@(\[[^\]]+\]|[^:\s]+):\d+/g);
+    if (!voters) continue;
+    variables.delete('initial.controllers');
+    return variables.set(key, { name, value: voters.join(',') });
   }
   return variables;
 }
@@ -108,24 +123,38 @@ function passwordIn(sources: ProviderSources, name: string, file: string): strin
   }
 }
 
-/** Bitnami's image writes a JAAS file with the users in `KAFKA_CLIENT_USERS`. */
-export function jaasFileOfUsers({
-  KAFKA_CLIENT_USERS: users,
-  KAFKA_CLIENT_PASSWORDS: passwords = '',
-}: Environment): JaasFile | undefined {
-  if (!users) return undefined;
-  const path = 'KAFKA_CLIENT_USERS';
+/** The passwords of the users of Bitnami's image, by name. Throws `ConfigError`. */
+export function usersOf(environment: Environment): ReadonlyMap<string, string> {
+  const { KAFKA_CLIENT_USERS: users = '', KAFKA_CLIENT_PASSWORDS: passwords = '' } = environment;
+  const [names = [], secrets = []] = [users, passwords].map((list) => list.split(/[,;\s]+/).filter(Boolean));
+  if (names.length > 0 && names.length !== secrets.length) {
+    const key = 'KAFKA_CLIENT_USERS';
+    throw new ConfigError(key, `${key} and KAFKA_CLIENT_PASSWORDS must have the same number of entries`);
+  }
+  return new Map(names.map((name, i) => [name, secrets[i] as string]));
+}
+
+/** The file that `KAFKA_OPTS` names. Unless that file exists, Bitnami's image generates it from its users. */
+export function jaasOf(sources: ProviderSources): JaasFile | undefined {
+  const file = jaasFileOf(sources);
+  if (!sources.environment.KAFKA_CLIENT_USERS || (file !== undefined && !isMissing(file.path, sources))) return file;
   return {
-    path,
+    path: 'KAFKA_CLIENT_USERS',
     read: () => {
-      const [names = [], secrets = []] = [users, passwords].map((list) => list.split(/[,;\s]+/).filter(Boolean));
-      if (names.length !== secrets.length) {
-        throw new ConfigError(path, `${path} and KAFKA_CLIENT_PASSWORDS must have the same number of entries`);
-      }
-      const optionNames = names.map((name) => `user_${name}`);
-      const options = optionNames.map((option, i) => `${option}="${secrets[i]?.replace(/[\\"]/g, '\\$&')}"`);
+      const users = [...usersOf(sources.environment)];
+      const optionNames = users.map(([name]) => `user_${name}`);
+      const options = users.map(([name, password]) => `user_${name}="${password.replace(/[\\"]/g, '\\$&')}"`);
       const name = 'PlainLoginModule';
       return new Map([['KafkaServer', [{ name, optionNames, text: `${name} required ${options.join(' ')};` }]]]);
     },
   };
+}
+
+function isMissing(path: string, { readFile }: ProviderSources): boolean {
+  try {
+    readFile(path);
+    return false;
+  } catch (error) {
+    return (error as { readonly code?: string }).code === 'ENOENT';
+  }
 }

@@ -1,0 +1,42 @@
+// The SCRAM users that are defined before a node starts: by `kafka-storage.sh format`, or by the environment.
+import { join } from 'node:path';
+import { isScramMechanism } from '@naru/kafka-protocol';
+import type { Runtime } from '@naru/runtime';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { type Credential, credentialOf, type NewUser, writeCredentials } from './add-user.ts';
+
+const fileOf = ({ dataDirectories }: BrokerConfig): string => join(dataDirectories[0] as string, 'initial-users.json');
+
+/** Leaves salted credentials for the next start of the node. Throws a `RangeError` for an invalid user. */
+export async function storeInitialUsers(
+  runtime: Runtime,
+  config: BrokerConfig,
+  users: readonly NewUser[],
+): Promise<void> {
+  const credentials = [...users.map((user) => credentialOf(runtime, user)), ...(await storedUsers(runtime, config))];
+  await runtime.disk.replaceFile(fileOf(config), Buffer.from(JSON.stringify(credentials)));
+}
+
+/** An existing credential is kept, because its password may have been changed since. */
+export async function addInitialUsers(runtime: Runtime, config: BrokerConfig): Promise<void> {
+  const stored = await storedUsers(runtime, config);
+  const mechanisms = new Set([...config.logins.values()].flatMap((login) => login.mechanisms.filter(isScramMechanism)));
+  const ofEnvironment = [...(config.initialUsers ?? [])].flatMap(([name, password]) =>
+    Array.from(mechanisms, (mechanism) => credentialOf(runtime, { name, password, mechanism })),
+  );
+  if (stored.length + ofEnvironment.length === 0) return;
+  await writeCredentials(runtime, config, [...stored, ...ofEnvironment], 'keep');
+  // A user who is deleted later must not return at the next start.
+  if (stored.length > 0) await runtime.disk.replaceFile(fileOf(config), Buffer.from('[]'));
+}
+
+async function storedUsers({ disk }: Runtime, config: BrokerConfig): Promise<readonly Credential[]> {
+  const path = fileOf(config);
+  // The broker reports a data directory that has failed, and starts with the others.
+  if (config.ownCoordinator === undefined || !(await disk.stat(path).catch(() => undefined))) return [];
+  try {
+    return [...JSON.parse(Buffer.from(await disk.readFile(path)).toString())];
+  } catch (cause) {
+    throw new Error(`${path} is damaged: delete it, and repeat 'kafka-storage.sh format --add-scram'`, { cause });
+  }
+}
