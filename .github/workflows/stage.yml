@@ -20,15 +20,28 @@ jobs:
     # The stages use Debian's packages. Faults need root, network namespaces and mounts.
     container:
       image: node:20-bookworm
-      options: --privileged --init
+      # The tests create overlay mounts in /tmp, which the container's own overlay file system does not support.
+      options: --privileged --init --volume /tmp
+    env:
+      # A missing program or a failed download fails the job (scripts/ci/expected-skips.ts).
+      NARU_CI_STRICT: 'true'
     steps:
       - uses: actions/checkout@v4
         with:
           # The upgrade tests check out earlier releases.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - if: inputs.stage == 'workflows'
-        uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v2
+      - run: apt-get update -qq && apt-get install -qq -y --no-install-recommends python3-venv prometheus-node-exporter
+      - name: Install a current Python for the newest Ansible, and a kubectl that supports components
+        if: inputs.stage == 'deploy' || inputs.stage == 'end-to-end'
+        run: micromamba create --yes --prefix "$PWD/.cache/conda" --channel conda-forge python kubernetes-client
+      # Debian's Go is too old for Kubernetes and for the Go clients.
+      - if: inputs.profile == 'nightly'
+        uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
       - name: Install dependencies and system packages
         run: .ci/setup ${{ inputs.profile }} ${{ inputs.stage }}
       - name: Run ${{ inputs.stage }}

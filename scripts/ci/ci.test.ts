@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { tiers } from '../test-tiers.ts';
+import { unexpectedSkips } from './expected-skips.ts';
 import { profiles, selectStages } from './profiles.ts';
 import { root } from './programs.ts';
 import { runStage } from './run-stage.ts';
@@ -23,16 +24,37 @@ test.each(Object.keys(profiles))('the workflow %s has a job for every stage of i
   expect(jobs).toEqual(selectStages([profile]).map(({ name }) => name));
 });
 
+const strict = { isStrict: true, isPrepared: true };
+/** A passed and a skipped test, as vitest reports them. */
+const junitOf = (file: string, name: string): string =>
+  `<testcase classname="a" name="b" time="1">\n</testcase>
+  <testcase classname="${file}" name="${name}" time="0">\n<skipped/>\n</testcase>`;
+
+test.each([
+  ['oracles', 'tests/connect/oracle/values.test.ts', 'other databases &gt; &apos;MySQL&apos;', [0, 0]],
+  ['connect', 'tests/connect/oracle/values.test.ts', 'other databases &gt; &apos;MySQL&apos;', [1, 0]],
+  ['conformance', 'conformance', 'kafka-python', [1, 0]],
+  ['deploy', 'kubernetes', 'an API server and controllers of Kubernetes', [1, 0]],
+  ['deploy', 'checks', 'shellcheck', [1, 1]],
+  ['end-to-end', 'tests/console/page.test.ts', 'the views in Chromium', [1, 1]],
+  ['tests', 'services/client/src/producer/producer.test.ts', 'any test', [1, 1]],
+])('a skip of %s > %s > %s counts as %j failures in a workflow and elsewhere', (stage, file, name, expected) => {
+  const failures = (isStrict: boolean, isPrepared: boolean): number =>
+    unexpectedSkips(stage, junitOf(file, name), { isStrict, isPrepared }).length;
+  expect([failures(true, true), failures(false, true)]).toEqual(expected);
+  expect([failures(true, false), failures(false, false)]).toEqual([expected[0], 0]);
+});
+
 describe('a stage', () => {
   async function run(command: string, minutesMax = 1) {
     const folder = mkdtempSync(join(tmpdir(), 'naru-ci-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
-    const outcome = await runStage({ name: 'a', command, minutesMax }, folder, new AbortController().signal);
+    const outcome = await runStage({ name: 'a', command, minutesMax }, folder, new AbortController().signal, strict);
     const files = readdirSync(folder).map((file) => [file, readFileSync(join(folder, file), 'utf8')]);
     return { ...outcome, files: Object.fromEntries(files) };
   }
-  const counts = (passed: number): string =>
-    `echo '{"numPassedTests":${passed},"numFailedTests":0,"numPendingTests":0}' > "$NARU_TEST_REPORT"`;
+  const counts = (passed: number, skipped = 0): string =>
+    `echo '{"numPassedTests":${passed},"numFailedTests":0,"numPendingTests":${skipped}}' > "$NARU_TEST_REPORT"`;
 
   test('that succeeds leaves only a JUnit report', async () => {
     const files = { 'a.xml': expect.stringContaining('failures="0"') };
@@ -43,6 +65,11 @@ describe('a stage', () => {
     const files = { 'a.log': '\n', 'a.xml': expect.stringContaining('failures="1"') };
     const outcome = await run(`${counts(5)}; echo >&2; exit 3`);
     expect(outcome).toEqual({ passed: 5, failed: 1, skipped: 0, remarks: ['exit status 3'], files });
+  });
+
+  test('that skips a test unexpectedly is a failure', async () => {
+    const outcome = await run(`${counts(1, 1)}; echo '${junitOf('c', 'd')}' > "$NARU_TEST_JUNIT"`);
+    expect(outcome).toMatchObject({ passed: 1, failed: 1, skipped: 0, remarks: [expect.stringMatching(/: c > d$/)] });
   });
 
   test('that finds no tests is a failure', async () => {

@@ -8,7 +8,7 @@ export interface Stage {
   readonly command: string;
   /** A stage that runs longer is considered hung. It is killed and fails. */
   readonly minutesMax: number;
-  /** The programs that `.ci/setup` installs for the stage. A test that lacks its program is reported as skipped. */
+  /** The programs that `.ci/setup` installs for the stage. `expected-skips.ts` says when a test may be skipped. */
   readonly programs?: readonly string[];
 }
 
@@ -36,7 +36,16 @@ export const debianPackages: Readonly<Record<string, string>> = {
 
 const java = ['javac', 'mvn'];
 const faults = ['cc', 'ip'];
-const deployChecks = ['ansible-playbook', 'ansible-lint', 'shellcheck', 'systemd-analyze', 'kubectl', 'promtool', 'ip'];
+const deployChecks = [
+  'ansible-playbook',
+  'ansible-lint',
+  'yamllint',
+  'shellcheck',
+  'systemd-analyze',
+  'kubectl',
+  'promtool',
+  'ip',
+];
 const deployHosts = ['systemd-nspawn', 'mmdebstrap', 'ssh', 'pgrep', 'kcat', 'curl', 'buildah', 'podman', 'crun'];
 
 const common: readonly Stage[] = [
@@ -89,7 +98,7 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
   nightly: [
     ...common,
     { name: 'exhaustive', command: 'npm run sim:exhaustive', minutesMax: 30 },
-    { name: 'slow', command: 'npm run test:slow', minutesMax: 60, programs: ['chromium', ...java, ...faults] },
+    { name: 'slow', command: 'npm run test:slow', minutesMax: 60, programs: ['chromium', 'nginx', ...java, ...faults] },
     {
       name: 'streams',
       command: 'NARU_SEEDS=100 NARU_INTERRUPTIONS=25 npm run test:streams',

@@ -5,6 +5,7 @@ import { join, relative } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { JsonTestResults } from 'vitest/node';
 import { type Counts, writeReport } from '../../tests/harness/report.ts';
+import { machineFor, unexpectedSkips } from './expected-skips.ts';
 import type { Stage } from './profiles.ts';
 import { root, searchPath } from './programs.ts';
 
@@ -26,7 +27,12 @@ type Report = Pick<Counts, 'numPassedTests' | 'numFailedTests' | 'numPendingTest
  * A command can write its counts to `$NARU_TEST_REPORT` and its JUnit report to `$NARU_TEST_JUNIT`. A command that
  * writes no counts is counted as one test.
  */
-export async function runStage(stage: Stage, folder: string, signal: AbortSignal): Promise<Outcome> {
+export async function runStage(
+  stage: Stage,
+  folder: string,
+  signal: AbortSignal,
+  machine = machineFor(stage),
+): Promise<Outcome> {
   const [json, xml, log] = ['json', 'xml', 'log'].map((type) => join(folder, `${stage.name}.${type}`)) as [
     string,
     string,
@@ -45,6 +51,15 @@ export async function runStage(stage: Stage, folder: string, signal: AbortSignal
     const detail = failure ?? 'no test ran';
     outcome = { ...outcome, failed: 1, remarks: [...outcome.remarks, detail] };
     writeReport(stage.name, [{ name: stage.command, outcome: 'failed', detail }], { NARU_TEST_JUNIT: xml });
+  }
+  // A failed hook also skips tests, and they would hide the failure.
+  if (outcome.failed === 0 && outcome.skipped > 0) {
+    const titles = unexpectedSkips(stage.name, readFileSync(xml, 'utf8'), machine);
+    const remarks = [
+      ...titles.map((title) => `skipped, but not declared in expected-skips.ts: ${title}`),
+      ...outcome.remarks,
+    ];
+    outcome = { ...outcome, failed: titles.length, skipped: outcome.skipped - titles.length, remarks };
   }
   rmSync(json);
   if (outcome.failed === 0) rmSync(log, { force: true });
