@@ -22,5 +22,6 @@
 # aws_ssh_key: ~/.ssh/id_ed25519
 # aws_node_ids: [1, 2, 3]                # add an id to add a host
 # aws_instance_type: m7i.large
+# aws_instance_profile: naru-connect     # an instance profile for the nodes, for the S3 sink
 # aws_volumes: 2                         # data volumes of each host
 # aws_volume_gb: 100

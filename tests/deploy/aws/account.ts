@@ -22,6 +22,7 @@ export interface Instance extends Tagged {
   readonly PrivateIpAddress: string;
   readonly PublicIpAddress?: string;
   readonly Placement: { AvailabilityZone: string };
+  readonly IamInstanceProfile?: { Arn: string };
   readonly State: { Name: string };
 }
 
@@ -37,6 +38,10 @@ export interface Resources {
   readonly groups: readonly (Tagged & { IpPermissions: { FromPort: number; IpRanges: { CidrIp: string }[] }[] })[];
   readonly records: readonly { Name: string; ResourceRecords: { Value: string }[] }[];
   readonly nats: readonly Tagged[];
+  readonly tables: readonly { RouteTableId: string; Routes: { NatGatewayId?: string }[] }[];
+  readonly endpoints: readonly (Tagged & { ServiceName: string; RouteTableIds: string[] })[];
+  /** The ids of what the action `obstruct` has created. */
+  readonly obstacles: readonly string[];
 }
 
 export function tagOf({ Tags }: Tagged, name: string): string | undefined {
@@ -86,7 +91,7 @@ export class Account {
   }
 
   /** Performs an action of moto-account.py, and returns the resources after it. */
-  async act(action: 'list' | 'lookalikes' | 'launch' | 'stop' | 'terminate', id = ''): Promise<Resources> {
+  async act(action: 'list' | 'lookalikes' | 'obstruct' | 'clear' | 'stop' | 'terminate', id = ''): Promise<Resources> {
     const url = `http://127.0.0.1:${actionPort}/${action}/${id}`;
     return JSON.parse(await this.#world.must(...this.#isolated(['curl', '-sSf', '-X', 'POST', url]))) as Resources;
   }

@@ -54,10 +54,14 @@ export async function checkDeployment(account: Account, world: World, results: R
   await account.play('kafka-scaleout.yml', { move_partitions: true });
   const second = machines.hosts[2] as Host;
   check('the new host receives replicas', await second.must(volumesInUse), /disk\d/);
-  const query = `http://${bastion.address}:9090/api/v1/query?query=sum(up)`;
-  const scraped = async (): Promise<string> => (await curl(['-sS', '--noproxy', '*', query])).stdout;
+  const get = 'import sys, urllib.request as r; print(r.urlopen(sys.argv[1]).read())';
+  const ask = (path: string): Promise<string> =>
+    bastion.must(`python3 -c '${get}' 'http://127.0.0.1:9090/api/v1/${path}'`);
+  const scraped = (): Promise<string> => ask('query?query=sum(up)');
   await waitUntil(async () => (await scraped()).includes('"7"'), waitMs, 2_000);
   check('Prometheus scrapes three nodes, two services and two hosts', await scraped(), /"7"/);
+  check('Prometheus has the metrics of topics', await ask('label/topic/values'), /"orders"/);
+  check('other hosts cannot query Prometheus', await bastion.must('ss -Hltn sport = :9090'), / 127\.0\.0\.1:9090 /);
 
   await second.must('systemctl stop naru-broker@2; umount /data/naru/disk1; systemctl start naru-broker@2');
   const alert = /"alertname":"NaruLogDirectoryOffline"[^}]*disk1\/broker-2/;

@@ -22,8 +22,11 @@ REGION = "ap-northeast-2"
 endpoint = os.environ["AWS_ENDPOINT_URL"]
 logging.getLogger("werkzeug").setLevel(logging.ERROR)
 ThreadedMotoServer("127.0.0.1", int(endpoint.rsplit(":")[-1]), verbose=False).start()
-ec2, dns = (boto3.client(name, REGION, endpoint_url=endpoint) for name in ("ec2", "route53"))
+ec2, dns, iam = (boto3.client(name, REGION, endpoint_url=endpoint) for name in ("ec2", "route53", "iam"))
+iam.create_instance_profile(InstanceProfileName="connect")
 image = ec2.register_image(Name="host", RootDeviceName="/dev/xvda")["ImageId"]
+# The function that removes each obstacle, by the id that aws-down.yml must report.
+obstacles = {}
 
 
 def resources():
@@ -42,6 +45,8 @@ def resources():
         "tables": ec2.describe_route_tables()["RouteTables"],
         "gateways": ec2.describe_internet_gateways()["InternetGateways"],
         "nats": [one for one in ec2.describe_nat_gateways()["NatGateways"] if one["State"] != "deleted"],
+        "endpoints": [one for one in ec2.describe_vpc_endpoints()["VpcEndpoints"] if one["State"] != "deleted"],
+        "obstacles": list(obstacles),
         "addresses": ec2.describe_addresses()["Addresses"],
     }
 
@@ -86,7 +91,50 @@ def lookalikes():
         dns.change_resource_record_sets(HostedZoneId=zone, ChangeBatch={"Changes": [change]})
 
 
-ACTIONS = {"list": lambda: None, "launch": launch, "stop": stop, "terminate": terminate, "lookalikes": lookalikes}
+def obstruct(instance):
+    """Creates one of each kind of resource that prevents the deletion of the instance or of its VPC."""
+    host = ec2.describe_instances(InstanceIds=[instance])["Reservations"][0]["Instances"][0]
+    vpc = {"VpcId": host["VpcId"]}
+    other = ec2.describe_vpcs(Filters=[{"Name": "is-default", "Values": ["true"]}])["Vpcs"][0]["VpcId"]
+
+    def add(kind, create, delete, **parameters):
+        key = f"{kind}Id"
+        made = create(**parameters)[kind][key]
+        obstacles[made] = lambda: delete(**{key: made})
+        return made
+
+    def protect(value):
+        ec2.modify_instance_attribute(InstanceId=instance, DisableApiTermination={"Value": value})
+
+    application = launch(host["SubnetId"])
+    obstacles[application] = lambda: terminate(application)
+    protect(True)
+    obstacles[instance] = lambda: protect(False)
+    add("NetworkInterface", ec2.create_network_interface, ec2.delete_network_interface, SubnetId=host["SubnetId"])
+    add("NetworkAcl", ec2.create_network_acl, ec2.delete_network_acl, **vpc)
+    add("RouteTable", ec2.create_route_table, ec2.delete_route_table, **vpc)
+    add("Subnet", ec2.create_subnet, ec2.delete_subnet, CidrBlock="10.42.200.0/24", **vpc)
+    egress = ec2.create_egress_only_internet_gateway, ec2.delete_egress_only_internet_gateway
+    add("EgressOnlyInternetGateway", *egress, **vpc)
+    peering = ec2.create_vpc_peering_connection, ec2.delete_vpc_peering_connection
+    add("VpcPeeringConnection", *peering, PeerVpcId=other, **vpc)
+    vpn = add("VpnGateway", ec2.create_vpn_gateway, lambda **ids: ec2.detach_vpn_gateway(**ids, **vpc), Type="ipsec.1")
+    ec2.attach_vpn_gateway(VpnGatewayId=vpn, **vpc)
+    endpoints = ec2.create_vpc_endpoint, lambda **ids: ec2.delete_vpc_endpoints(VpcEndpointIds=list(ids.values()))
+    add("VpcEndpoint", *endpoints, ServiceName=f"com.amazonaws.{REGION}.dynamodb", VpcEndpointType="Gateway", **vpc)
+    group = ec2.create_security_group(GroupName="application", Description="other", **vpc)["GroupId"]
+    obstacles[group] = lambda: ec2.delete_security_group(GroupId=group)
+    zone = next(one["Id"] for one in dns.list_hosted_zones()["HostedZones"] if one["Config"].get("Comment"))
+    association = {"HostedZoneId": zone, "VPC": {"VPCRegion": REGION, "VPCId": other}}
+    dns.associate_vpc_with_hosted_zone(**association)
+    obstacles[other] = lambda: dns.disassociate_vpc_from_hosted_zone(**association)
+
+
+def clear(obstacle):
+    obstacles.pop(obstacle)()
+
+
+ACTIONS = {"list": lambda: None, **{one.__name__: one for one in (stop, terminate, lookalikes, obstruct, clear)}}
 
 
 class Actions(BaseHTTPRequestHandler):

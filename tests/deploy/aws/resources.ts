@@ -10,9 +10,19 @@ const confirmed = { delete_all_data_of: 'naru' };
 
 export async function checkResources(account: Account, form: Form, results: Results): Promise<void> {
   const foreign = await account.act('lookalikes');
+  if (form === 'whole') await refuseBeforeCreating(account, foreign, results);
   await account.play(up);
   const created = await account.act('list');
   checkHosts(created, 3, results);
+  const behindNat = created.tables.find(({ Routes }) => Routes.some(({ NatGatewayId }) => NatGatewayId))?.RouteTableId;
+  const endpoints = own(created.endpoints)
+    .map((one) => `${one.ServiceName} ${one.RouteTableIds}`)
+    .join();
+  results.check(
+    'the private subnets reach S3 through an endpoint',
+    endpoints === `com.amazonaws.ap-northeast-2.s3 ${behindNat}`,
+    endpoints,
+  );
   const sources = own(created.groups)
     .flatMap(({ IpPermissions }) => IpPermissions)
     .flatMap(({ FromPort, IpRanges }) => IpRanges.map(({ CidrIp }) => `${CidrIp} to ${FromPort}`));
@@ -58,6 +68,26 @@ function checkHosts({ instances, volumes, records }: Resources, count: number, r
   );
 }
 
+/** The zones and their instance types are those of moto's copy of the offerings of AWS. */
+async function refuseBeforeCreating(account: Account, before: Resources, results: Results): Promise<void> {
+  const zones = [...'abc'].map((letter) => `ap-northeast-2${letter}`);
+  const cases: [what: string, variables: object, message: RegExp][] = [
+    [
+      'a zone without the instance type',
+      { aws_instance_type: 'm6id.large', aws_zones: zones },
+      /-2b does not offer m6id.large/,
+    ],
+    // The check of the profile follows that of the zones, so this case also shows that other zones are chosen.
+    ['an unknown instance profile', { aws_instance_type: 'm6id.large', aws_instance_profile: 'absent' }, /absent/],
+    ['a type with another processor', { aws_instance_type: 'm7g.large' }, /another processor than m7g.large/],
+  ];
+  for (const [what, variables, message] of cases) {
+    const { isGood, reason } = await account.attempt(up, variables);
+    results.check(`${what} is refused`, !isGood && message.test(reason), reason);
+  }
+  checkEqual('the refused runs created nothing', await account.act('list'), before, results);
+}
+
 async function refuseBadInput(account: Account, results: Results): Promise<void> {
   const cases: [what: string, command: string, variables: object, message: RegExp][] = [
     ['no address for SSH', up, { aws_ssh_cidrs: [] }, /aws_ssh_cidrs must list/],
@@ -77,16 +107,23 @@ async function growAndRepair(account: Account, before: Resources, results: Resul
   await account.act('stop', own(before.instances, 3)[0]?.InstanceId);
   const { reason } = await account.attempt('checks.yml --connection local');
   results.check('a terminated coordinator does not shrink the quorum', /2 of its 3.*aws-up/.test(reason), reason);
-  await account.play(up, { aws_node_ids: [1, 2, 3, 4] });
+  await account.play(up, { aws_node_ids: [1, 2, 3, 4], aws_instance_profile: 'connect' });
   const after = await account.act('list');
   checkHosts(after, 4, results);
   const disksOf = ({ volumes }: Resources): string[] =>
     own(volumes, 2).flatMap((volume) => (tagOf(volume, 'volume') ? volume.VolumeId : []));
   results.check('a new instance gets the volumes of the old one', isDeepStrictEqual(disksOf(after), disksOf(before)));
-  results.check(
-    'a running instance is unchanged',
-    isDeepStrictEqual(own(after.instances, 1), own(before.instances, 1)),
-  );
+  const withProfile = own(after.instances).filter((one) => one.IamInstanceProfile?.Arn.endsWith('/connect'));
+  const ids = withProfile
+    .map((one) => tagOf(one, 'node-id'))
+    .sort()
+    .join();
+  results.check('old and new nodes have the instance profile, and the bastion does not', ids === '1,2,3,4', ids);
+  const [is, was] = [after, before].map(({ instances }) => ({
+    ...own(instances, 1)[0],
+    IamInstanceProfile: undefined,
+  }));
+  results.check('a running instance is otherwise unchanged', isDeepStrictEqual(is, was));
 }
 
 async function removeHost(account: Account, results: Results): Promise<void> {
@@ -101,12 +138,21 @@ async function removeHost(account: Account, results: Results): Promise<void> {
 }
 
 async function keepSharedNetwork(account: Account, results: Results): Promise<void> {
-  const subnet = own((await account.act('list')).instances, 1)[0]?.SubnetId;
-  const application = (await account.act('launch', subnet)).instances.at(-1)?.InstanceId as string;
-  const { reason } = await account.attempt(down, confirmed);
-  const { instances, nats } = await account.act('list');
-  const isKept = instances.some(({ InstanceId }) => InstanceId === application) && own(nats).length === 1;
-  const isGood = isKept && own(instances).length === 0 && reason.includes(application);
-  results.check("a foreign instance in the cluster's VPC is reported, and keeps its network", isGood, reason);
-  await account.act('terminate', application);
+  const protectedId = own((await account.act('list')).instances, 1)[0]?.InstanceId;
+  const before = await account.act('obstruct', protectedId);
+  const { output } = await account.attempt(down, confirmed);
+  const message = /Nothing was deleted.*/.exec(output)?.[0] ?? '';
+  const unnamed = before.obstacles.filter((id) => !message.includes(id));
+  results.check(
+    `aws-down.yml names all ${before.obstacles.length} obstacles`,
+    unnamed.length === 0,
+    `${unnamed}: ${message}`,
+  );
+  checkEqual('it deletes nothing while there is an obstacle', await account.act('list'), before, results);
+  await account.act('clear', protectedId);
+  await account.play(down, { ...confirmed, aws_keep_network: true });
+  const { instances, nats, obstacles } = await account.act('list');
+  const isKept = instances.some(({ InstanceId }) => obstacles.includes(InstanceId)) && own(nats).length === 1;
+  results.check('aws_keep_network deletes only the hosts', isKept && own(instances).length === 0);
+  for (const id of obstacles) await account.act('clear', id);
 }

@@ -7,6 +7,7 @@ aws_client_cidrs: ["{{ aws_vpc_cidr }}"]
 
 aws_vpc_cidr: 10.42.0.0/16
 aws_zones: []
+aws_s3_endpoint: true
 aws_domain: "{{ aws_cluster }}.internal"
 
 aws_node_ids: [1, 2, 3]
@@ -16,8 +17,11 @@ aws_architecture: x86_64
 aws_bastion_type: "{{ 't4g.small' if aws_architecture == 'arm64' else 't3.small' }}"
 aws_system: amazon-linux
 aws_image_id: ""
+aws_instance_profile: ""
 
 aws_volumes: 2
 aws_volume_gb: 100
 aws_volume_iops: 3000
 aws_volume_throughput: 125
+
+aws_keep_network: false

@@ -12,7 +12,8 @@
     aws_old_records: "{{ aws_records | selectattr('type', 'equalto', 'A') | selectattr('name', 'match', own) | list }}"
     aws_old_network: >-
       {{ (aws_found_vpcs.vpcs + aws_dns_zones) | map(attribute='id') | list
-         + aws_found_addresses.addresses | map(attribute='public_ip') | list if aws_only_node is undefined else [] }}
+         + aws_found_addresses.addresses | map(attribute='public_ip') | list
+         if aws_only_node is undefined and not aws_keep_network | bool else [] }}
   vars:
     id: "{{ '[0-9]+' if aws_only_node is undefined else aws_only_node | int }}"
     own: >-
@@ -38,6 +39,9 @@
       data volumes: "{{ aws_old_volumes | map(attribute='id') | list }}"
       DNS names: "{{ aws_old_records | map(attribute='name') | list }}"
       network: "{{ aws_old_network }}"
+
+- name: Check that everything can be deleted
+  ansible.builtin.import_tasks: down-check.yml
 
 - name: Stop if there is nothing to delete
   ansible.builtin.meta: end_play
@@ -88,5 +92,3 @@
 - name: Delete the network
   ansible.builtin.include_tasks: down-network.yml
   when: aws_old_network | length > 0
-  vars:
-    aws_in_vpc: {vpc-id: "{{ aws_vpc.id | default('none') }}"}

@@ -44,6 +44,19 @@
   retries: 60
   delay: 5
 
+# This needs no restart, so it also applies to existing nodes.
+- name: Attach the instance profile to the nodes that have none
+  aws_calls:
+    calls:
+      - name: associate_iam_instance_profile
+        with:
+          InstanceId: "{{ item.instance_id }}"
+          IamInstanceProfile: {Name: "{{ aws_instance_profile | basename }}"}
+  loop: "{{ aws_running.instances if aws_instance_profile else [] }}"
+  loop_control:
+    label: "{{ item.tags['naru:host'] }}"
+  when: item.tags['naru:node-id'] != '0' and 'iam_instance_profile' not in item
+
 # A data volume outlives its instance, and is attached to the next instance with the same node id.
 - name: Create and attach the data volumes
   amazon.aws.ec2_vol:

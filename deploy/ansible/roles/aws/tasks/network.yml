@@ -67,6 +67,30 @@
     purge_subnets: false
     purge_tags: false
   loop: [private, public]
+  register: aws_tables
+
+# A route table can have only one endpoint for S3, and the operator may have created it.
+- name: Find the endpoint for S3
+  aws_calls:
+    calls:
+      - name: describe_vpc_endpoints
+        with: {Filters: [{Name: vpc-id, Values: ["{{ aws_network.vpc.id }}"]}]}
+        select: VpcEndpoints[?ServiceName=='{{ aws_s3_service }}' && State!='deleted'].RouteTableIds[]
+  register: aws_s3_tables
+  when: aws_s3_endpoint | bool
+
+# The endpoint is free, whereas the NAT gateway bills every byte and fails with its zone.
+- name: Create the endpoint for S3
+  aws_calls:
+    calls:
+      - name: create_vpc_endpoint
+        with:
+          VpcId: "{{ aws_network.vpc.id }}"
+          VpcEndpointType: Gateway
+          ServiceName: "{{ aws_s3_service }}"
+          RouteTableIds: ["{{ aws_tables.results[0].route_table.id }}"]
+          TagSpecifications: [{ResourceType: vpc-endpoint, Tags: [{Key: "naru:cluster", Value: "{{ aws_cluster }}"}]}]
+  when: aws_s3_endpoint | bool and aws_tables.results[0].route_table.id not in aws_s3_tables.found[0]
 
 - name: Create the security group of the bastion
   amazon.aws.ec2_security_group:

@@ -1,17 +1,30 @@
 ---
 # Sets aws_chosen_zones, aws_hosts and aws_images, and compares the settings with what exists. Changes nothing.
 
-- name: List the availability zones
-  amazon.aws.aws_az_info:
-    filters: {zone-type: availability-zone}
+- name: List the availability zones, and those that offer the instance types
+  aws_calls:
+    calls:
+      - name: describe_availability_zones
+        with: {Filters: [{Name: zone-type, Values: [availability-zone]}]}
+        select: sort(AvailabilityZones[].ZoneName)
+      - name: describe_instance_type_offerings
+        with: {LocationType: availability-zone, Filters: [{Name: instance-type, Values: ["{{ aws_instance_type }}"]}]}
+        select: sort(InstanceTypeOfferings[].Location)
+      - name: describe_instance_type_offerings
+        with: {LocationType: availability-zone, Filters: [{Name: instance-type, Values: ["{{ aws_bastion_type }}"]}]}
+        select: sort(InstanceTypeOfferings[].Location)
   register: aws_found_zones
 
+# The bastion is in the first zone. Zones without the types come last, and the check of the hosts rejects them.
 - name: Choose the zones
   ansible.builtin.set_fact:
-    aws_chosen_zones: "{{ aws_zones or (aws_vpc.tags['naru:zones'].split() if aws_vpc else names[:3]) }}"
-    aws_all_zones: "{{ names }}"
+    aws_chosen_zones: "{{ aws_zones or (aws_vpc.tags['naru:zones'].split() if aws_vpc else preferred[:3]) }}"
+    aws_all_zones: "{{ aws_found_zones.found[0] }}"
   vars:
-    names: "{{ aws_found_zones.availability_zones | map(attribute='zone_name') | sort }}"
+    usable: "{{ aws_found_zones.found[0] | select('in', aws_found_zones.found[1]) | list }}"
+    preferred: >-
+      {{ ((usable | select('in', aws_found_zones.found[2]) | list)[:1] + usable + aws_found_zones.found[0])
+         | unique | list }}
 
 - name: Check that there are three zones
   ansible.builtin.assert:
@@ -24,7 +37,7 @@
     that: aws_vpc.tags[item] == aws_fixed_tags[item] | string
     fail_msg: >-
       The cluster was created with {{ item | replace('naru:', 'aws_') }} set to {{ aws_vpc.tags[item] }}, which cannot
-      change. Restore that value, or create another cluster.
+      change. Restore that value, create another cluster, or delete this one and its data with aws-down.yml.
     quiet: true
   loop: "{{ aws_fixed_tags | list if aws_vpc else [] }}"
 
@@ -61,6 +74,28 @@
       {%- endfor -%}
       {{ hosts }}
 
+- name: Check that the zone of each new host offers its instance type
+  ansible.builtin.assert:
+    that: aws_chosen_zones[item.subnet % 3] in offering
+    fail_msg: >-
+      Nothing was created. {{ aws_chosen_zones[item.subnet % 3] }} does not offer {{ item.type }}, which is available in
+      {{ offering | join(', ') or 'no zone of the region' }}. Change {{ 'aws_instance_type' if item.id else
+      'aws_bastion_type' }}{{ '' if aws_vpc else ' or aws_zones' }}.
+    quiet: true
+  loop: "{{ aws_hosts | rejectattr('found_type') | list }}"
+  loop_control:
+    label: "{{ item.name }}"
+  vars:
+    offering: "{{ aws_found_zones.found[1 if item.id else 2] }}"
+
+- name: Check that aws_instance_profile names an instance profile
+  aws_calls:
+    calls:
+      - service: iam
+        name: get_instance_profile
+        with: {InstanceProfileName: "{{ aws_instance_profile | basename }}"}
+  when: aws_instance_profile != ''
+
 - name: Report the resources that differ from the settings
   ansible.builtin.debug:
     msg: >-
@@ -72,6 +107,10 @@
       {%- set names = [] -%}
       {%- for host in aws_hosts if host.found_type not in ['', host.type] -%}
       {%- set _ = names.append(host.name) -%}
+      {%- endfor -%}
+      {%- for instance in aws_instances if aws_instance_profile and 'iam_instance_profile' in instance
+        and instance.iam_instance_profile.arn | basename != aws_instance_profile | basename -%}
+      {%- set _ = names.append('the instance profile of ' ~ instance.tags['naru:host']) -%}
       {%- endfor -%}
       {%- for volume in aws_found_volumes.volumes
         if volume.tags['naru:volume'] | int > aws_volumes | int or [volume.size, volume.iops, volume.get('throughput')]
@@ -96,4 +135,22 @@
         fail_msg: >-
           {{ aws_cluster_region }} has no image {{ aws_image_id or aws_systems[aws_system].image }}. Set aws_image_id to
           an image of {{ aws_system }} in that region.
+        quiet: true
+
+    - name: Find the instance types that cannot run the image
+      aws_calls:
+        calls:
+          - name: describe_instance_types
+            with: {InstanceTypes: "{{ aws_hosts | rejectattr('found_type') | map(attribute='type') | unique | list }}"}
+            select: InstanceTypes[?!contains(ProcessorInfo.SupportedArchitectures, '{{ architecture }}')].InstanceType
+      register: aws_other_types
+      vars:
+        architecture: "{{ aws_images.images[0].architecture | default(aws_architecture, true) }}"
+
+    - name: Check that the instance types can run the image
+      ansible.builtin.assert:
+        that: aws_other_types.found[0] | length == 0
+        fail_msg: >-
+          Nothing was created. The image is for another processor than {{ aws_other_types.found[0] | join(' and ') }}.
+          Change aws_architecture or the instance type.
         quiet: true

@@ -26,11 +26,14 @@ aws_bastion_ports: [22, 9100, 9404-9434]
 
 # What find.yml has found.
 aws_vpc: "{{ aws_found_vpcs.vpcs | first | default({}) }}"
+aws_vpc_id: "{{ aws_vpc.id | default('none') }}"
 aws_instances: "{{ aws_found_instances.instances }}"
 aws_dns_zones: >-
   {{ aws_found_dns.hosted_zones | selectattr('config.comment', 'defined')
      | selectattr('config.comment', 'equalto', aws_dns_comment) | list }}
 aws_records: "{{ aws_found_records.resource_record_sets | default([]) | rejectattr('type', 'in', ['NS', 'SOA']) }}"
+# What down-check.yml has found.
+aws_parts: "{{ dict(['endpoints', 'tables', 'nats', 'groups', 'subnets'] | zip(aws_found_parts.found)) }}"
 
 # The settings that cannot change, as tags of the VPC.
 aws_fixed_tags:
@@ -38,3 +41,7 @@ aws_fixed_tags:
   naru:domain: "{{ aws_domain }}"
   naru:coordinators: "{{ aws_coordinators | string }}"
   naru:zones: "{{ aws_chosen_zones | join(' ') }}"
+
+# A JMESPath condition for the resources that have the tag of the cluster.
+aws_is_own: (Tags[?Key=='naru:cluster' && Value=='{{ aws_cluster }}'])
+aws_s3_service: com.amazonaws.{{ aws_cluster_region }}.s3
