@@ -9,6 +9,10 @@ export interface DeployedServices {
   readonly registry: string;
   /** Returns the password of the REST API's user admin. */
   passwordOf(service: 'connect' | 'schema-registry'): string;
+  readonly broker: string;
+  /** The password of the cluster's user schema-registry, which no file of users lists. */
+  readonly registryPassword: string;
+  readonly metricsToken: string;
   /** A source connector that writes at least one record. */
   readonly source: Readonly<Record<string, string>>;
   readonly sinkFile: string;
@@ -54,4 +58,46 @@ export async function checkRestApis(results: Results, deployed: DeployedServices
     500,
   );
   results.check('records pass from the source to the sink', hasRead, await send(`${first}?expand=status`, user));
+  await checkAccess(results, deployed, send);
+}
+
+type Send = (url: string, ...argv: string[]) => Promise<string>;
+
+async function checkAccess(results: Results, deployed: DeployedServices, send: Send): Promise<void> {
+  const check = (what: string, response: string, expected: RegExp) =>
+    results.check(what, expected.test(response), response);
+  const first = `https://${deployed.workers[0]}:8083/connectors`;
+  const restricted = `-uschema-registry:${deployed.registryPassword}`;
+  const subjects = `https://${deployed.registry}:8081/subjects`;
+  check(
+    "the registry accepts a user of the cluster, and hides others' subjects",
+    await send(subjects, restricted),
+    /^\[\]\s* 200$/,
+  );
+  check(
+    'a worker accepts that user, who may not delete a connector',
+    await send(`${first}/in`, restricted, '-XDELETE'),
+    / 403$/,
+  );
+  for (const url of [`http://${deployed.workers[0]}:9406/connectors`, `http://${deployed.registry}:9407/subjects`]) {
+    check(`${url} is not served`, await send(url, restricted), / 404$/);
+  }
+  const ports = [
+    `${deployed.broker}:9404`,
+    `${deployed.registry}:9407`,
+    ...deployed.workers.map((host) => `${host}:9406`),
+  ];
+  const scrape = (...argv: string[]) => Promise.all(ports.map((port) => send(`http://${port}/metrics`, ...argv)));
+  const namesIn = (pages: string[]): string =>
+    [
+      pages.every((page) => page.endsWith(' 200')),
+      ...['topic="lines"', 'connector="out"'].map((name) => pages.join().includes(name)),
+    ].join();
+  check('anonymous metrics name no topic or connector', namesIn(await scrape()), /^true,false,false$/);
+  check(
+    'with the token, they name both',
+    namesIn(await scrape('--oauth2-bearer', deployed.metricsToken)),
+    /^true,true,true$/,
+  );
+  check('the timeline needs a user', await send(`http://${deployed.broker}:9404/v1/timeline`), / 40[13]$/);
 }

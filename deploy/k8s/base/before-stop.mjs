@@ -1,7 +1,7 @@
 // The preStop hook of every pod: node before-stop.mjs HTTP-PORT SECONDS
 // The node keeps running until it is safe to stop, but for at most SECONDS. A rolling update therefore waits for the
 // previously restarted broker to catch up before it stops the next one.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 
 const [port, seconds] = process.argv.slice(2);
 const node = `http://127.0.0.1:${port}`;
@@ -9,15 +9,18 @@ const end = Date.now() + seconds * 1000;
 const pauseMs = 2_000;
 /** A secured broker writes its token to its data directory, `log.dirs` in broker.properties. */
 const tokenFile = process.env.ADMIN_TOKEN_FILE ?? '/data/broker/admin.token';
+/** The operator creates this file before stopping all pods, when no stop is safe. It disappears with the pod. */
+const clusterStopFile = '/dev/shm/cluster-stops';
 
 const reason = await waitUntilSafeToStop();
-if (reason === undefined) await moveLeadersAway();
+if (existsSync(clusterStopFile)) log('not waiting, because the whole cluster stops');
+else if (reason === undefined) await moveLeadersAway();
 else log(`stopping after ${seconds} seconds, although it is not safe: ${reason}`);
 
 /** Returns undefined when the node is safe to stop, or the reasons why it is not when the time has run out. */
 async function waitUntilSafeToStop() {
-  for (let logged; ; ) {
-    const response = await request('GET', '/v1/can-restart', 10_000);
+  for (let logged; !existsSync(clusterStopFile); ) {
+    const response = await request('GET', '/v1/can-restart', 10_000, authorization());
     // There is no reason to wait for a node that does not respond.
     if (response?.status !== 503) return undefined;
     const text = response.body.reasons.join('; ');
@@ -26,6 +29,7 @@ async function waitUntilSafeToStop() {
     if (Date.now() + pauseMs > end) return text;
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
+  return undefined;
 }
 
 /** A coordinator responds with 404. The remaining coordinators elect a new leader when it stops. */

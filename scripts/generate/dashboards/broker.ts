@@ -90,7 +90,8 @@ const load: readonly Panel[] = [
     title: 'Time to sync the disk',
     unit: 's',
     queries: {
-      '{{instance}} 50 %': `naru_disk_sync_seconds{${here},quantile="0.50"}`,
+      // Prometheus 3 stores the label 0.50 as 0.5.
+      '{{instance}} 50 %': `naru_disk_sync_seconds{${here},quantile=~"0.50|0.5"}`,
       '{{instance}} 99 %': `naru_disk_sync_seconds{${here},quantile="0.99"}`,
     },
   },

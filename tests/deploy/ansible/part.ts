@@ -3,7 +3,19 @@
  * run, on this machine and on the files of a temporary folder.
  */
 import { createHash } from 'node:crypto';
-import { globSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { run } from '../../harness/processes.ts';
@@ -26,7 +38,7 @@ const layouts = [
 
 export const part: Part = {
   name: 'ansible',
-  async run(results) {
+  async run(results, form) {
     checkShippedInventory(results);
     for (const age of ['oldest', 'newest'] as const) {
       const ansible = await installAnsible(age).catch(({ message }: Error) => {
@@ -38,6 +50,7 @@ export const part: Part = {
         await checkRules(ansible, results);
         await checkHostsWithData(ansible, folder, results);
         await checkCases(ansible, folder, results);
+        if (form === 'whole') await checkDownloads(ansible, folder, results);
       } finally {
         rmSync(folder, { recursive: true });
       }
@@ -106,6 +119,29 @@ async function checkCases(ansible: Ansible, folder: string, results: Results): P
   for (const [index, { what, result }] of diskCases.entries()) check(what, `disk-${index}`, result);
   for (const [index, { what, result }] of layouts.entries()) check(what, `layout-${index}`, new RegExp(`: ${result}"`));
   results.check(`${ansible.version}: the cases cause no warning`, warnings.length === 0, warnings.join(' '));
+}
+
+async function checkDownloads(ansible: Ansible, folder: string, results: Results): Promise<void> {
+  const [right, wrong] = ['archive', 'other'].map((text) => createHash('sha256').update(text).digest('hex'));
+  const sums: Readonly<Record<string, string>> = {
+    bare: `${right}\n`,
+    renamed: `${right}  dist/grafana_12.4.3_1_linux_amd64.tar.gz\n`,
+    list: `${wrong}  other.tar.gz\n${right}  grafana.tar.gz\n`,
+    wrong: `${wrong}\n`,
+  };
+  await using server = createServer(({ url = '' }, response) => response.end(sums[url.slice(1)] ?? 'archive'));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const argv = [
+    join(import.meta.dirname, 'downloads.yml'),
+    `-eserver=http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  ];
+  const { reason } = await play(ansible, folder, Object.keys(sums).join('\n'), argv);
+  const accepted = Object.keys(sums).filter((name) => existsSync(join(folder, `${name}.tar.gz`)));
+  results.check(
+    `${ansible.version}: each form of a checksum file is verified`,
+    `${accepted}` === 'bare,renamed,list',
+    `${accepted}: ${reason}`,
+  );
 }
 
 async function play(ansible: Ansible, folder: string, inventory: string, argv: readonly string[]): Promise<Played> {

@@ -28,15 +28,21 @@ export async function deployServices(cluster: Cluster, results: Results): Promis
   cluster.addGroup('schema_registry', [first]);
   const variables = JSON.stringify({
     connect_plugins: `${plugins}.tar.gz`,
+    // Without a host for monitoring, the ports for probes would be bound to the loopback interface.
+    http_host: '',
     connect_secrets: { own: secret },
     connect_settings: { 'exactly.once.source.support': 'enabled' },
   });
   await cluster.play('connect', '-e', variables);
+  const secretIn = (name: string): string => readFileSync(join(cluster.securityFolder, name), 'utf8').trim();
   await checkRestApis(results, {
     curl: (argv) => world.run(['curl', '--cacert', join(cluster.securityFolder, 'ca.pem'), ...argv]),
     workers: [second.name, third.name],
     registry: first.name,
-    passwordOf: (service) => readFileSync(join(cluster.securityFolder, `${service}-rest-password`), 'utf8').trim(),
+    broker: first.name,
+    passwordOf: (service) => secretIn(`${service}-rest-password`),
+    registryPassword: secretIn('schema-registry-password'),
+    metricsToken: secretIn('metrics-token'),
     source: { 'connector.class': './own.mjs', secret: `\${file:/etc/naru-connect/secrets.properties:own}` },
     sinkFile: '/var/lib/naru-connect/lines.txt',
   });

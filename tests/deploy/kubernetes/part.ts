@@ -32,7 +32,13 @@ async function run(results: Results, form: Form): Promise<void> {
   for (const kustomization of kustomizations) await judge(results, kustomization, await render(kustomization));
   for (const step of stepsToTls)
     await judge(results, step, await renderOwn('three-zones-plaintext', [step, 'outside']));
-  const complete = await renderOwn('three-zones', ['pod-monitor', 'outside', 'connect', 'schema-registry']);
+  const complete = await renderOwn('three-zones', [
+    'pod-monitor',
+    'outside',
+    'connect',
+    'schema-registry',
+    'metrics-token',
+  ]);
   await judge(results, 'connect and schema-registry', complete);
   await checkPods(results, complete, form);
   if (form === 'whole') await askKubernetes(results);

@@ -11,6 +11,7 @@ export const services = ['connect', 'schema-registry'] as const;
 /** The Secrets of a secured cluster in the namespace `naru`, created as described in docs/operations/kubernetes.md. */
 export class ClusterSecrets {
   readonly password = randomBytes(24).toString('hex');
+  readonly metricsToken = randomBytes(24).toString('hex');
   readonly #folder = mkdtempSync(join(tmpdir(), 'naru-secrets-'));
 
   constructor() {
@@ -39,6 +40,7 @@ export class ClusterSecrets {
       this.#certificatesOf('coordinator'),
       this.#certificatesOf('broker'),
       secretOf('naru-admin', { password: this.password }),
+      secretOf('naru-metrics', { token: this.metricsToken }),
       ...services.map((service) =>
         secretOf(`naru-${service}`, {
           'ca.pem': readFileSync(join(this.#folder, 'ca.pem'), 'utf8'),

@@ -1,7 +1,7 @@
 import type { Expression } from './expressions.ts';
 
 /**
- * The queries of a widely used Kafka dashboard (onlybooks/kafka2, chapter 7), with one entry for each of its 45
+ * The queries of a public Grafana dashboard (github.com/onlybooks/kafka2), with one entry for each of its 45
  * expressions. An entry has the metric's default name in jmx_exporter, its grouping, and the values of the label
  * `name`. The value of the label `request` follows a slash.
  */
@@ -46,11 +46,14 @@ function requests(names: readonly string[], apis: readonly string[]): string[] {
 /** Labels that the dashboard excludes, because series with these labels would be counted twice. */
 const absent = 'partition="",processor=""';
 
-export const bookExpressions: readonly Expression[] = reads.flatMap(([metric, grouping, names]) =>
+export const jmxExpressions: readonly Expression[] = reads.flatMap(([metric, grouping, names]) =>
   names.map((entry) => {
     const [name = '', request = ''] = entry.split('/');
     const topic = grouping === 'topic' ? ',topic!=""' : '';
     const series = `${metric}{job="jmx",name="${name}",request="${request}",${absent}${topic}}`;
-    return { place: `the book's dashboard, ${name || metric} ${request}`, text: `sum by (${grouping}) (${series})` };
+    return {
+      place: `the dashboard for Kafka's JMX names, ${name || metric} ${request}`,
+      text: `sum by (${grouping}) (${series})`,
+    };
   }),
 );

@@ -11,8 +11,8 @@ import { freePort } from '../../harness/ports.ts';
 import { isInstalled, Program, run } from '../../harness/processes.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import type { Part, Results } from '../part.ts';
-import { bookExpressions } from './book-dashboard.ts';
 import { dashboardExpressions, dashboardFiles, type Expression, withBoolComparisons } from './expressions.ts';
+import { jmxExpressions } from './jmx-dashboard.ts';
 import { copyConfiguration, Prometheus, shippedFolder } from './prometheus.ts';
 import { startServices } from './services.ts';
 import { Traffic } from './traffic.ts';
@@ -76,7 +76,7 @@ async function checkHealthyCluster(results: Results, cluster: LocalCluster, prom
   }
   const alerts = (await prometheus.alerts()).map(({ name, query }) => ({ place: name, text: query }));
   await checkExpressions(results, prometheus, 'the alerts', alerts);
-  await checkExpressions(results, prometheus, "the book's dashboard", bookExpressions);
+  await checkExpressions(results, prometheus, "the dashboard for Kafka's JMX names", jmxExpressions);
   const fired = await prometheus.firedAlerts();
   results.check('no alert fires on a healthy cluster', fired.length === 0, fired.join(', '));
 }

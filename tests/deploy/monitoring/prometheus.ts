@@ -87,13 +87,13 @@ export function copyConfiguration(folder: string, { portOffset, hostPort }: Test
   );
   const host = `- { targets: ["127.0.0.1:${hostPort}"], labels: { cluster: local } }\n`;
   if (hostPort !== undefined) writeFileSync(join(folder, 'hosts/local.yml'), host);
-  // The book's dashboard uses the JMX metric names. This job has its own cluster label, so that its series are not
+  // A dashboard for Kafka uses the JMX metric names. This job has its own cluster label, so that its series are not
   // added to those of the first job.
   const jmx = `
   - job_name: jmx
     params: { names: [jmx] }
     file_sd_configs: [{ files: [targets/*.yml] }]
-    relabel_configs: [{ target_label: cluster, replacement: book }]
+    relabel_configs: [{ target_label: cluster, replacement: jmx }]
 `;
   edit(join(folder, 'prometheus.yml'), (text) => text.replaceAll('_interval: 15s', '_interval: 1s') + jmx);
   for (const file of readdirSync(join(folder, 'rules'))) edit(join(folder, 'rules', file), withShortDelays);

@@ -27,3 +27,7 @@
   path: /spec/template/spec/containers/0/args/-
   value: --override=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 - {op: add, path: /spec/template/spec/containers/0/args/-, value: '--override=super.users=User:admin'}
+# The component metrics-token provides this file. Without it, the HTTP port names topics only to the broker's own token.
+- op: add
+  path: /spec/template/spec/containers/0/args/-
+  value: --override=metrics.token.file=/run/secrets/naru-metrics/token

@@ -14,7 +14,11 @@ spec:
           command:
             - sh
             - -c
-            - until naru add-user "$@" < /run/secrets/naru-admin/password; do sleep 2; done
+            # Process 1 receives SIGTERM only if it has a handler, and the shell runs a handler at once only in `wait`.
+            - |
+              trap 'exit 143' TERM
+              until naru add-user "$@" < /run/secrets/naru-admin/password; do sleep 2; done &
+              wait $!
             - sh
           args:
             - --add-scram=SCRAM-SHA-512=[name=admin]

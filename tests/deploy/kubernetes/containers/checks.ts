@@ -1,6 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { waitUntil } from '../../../harness/wait.ts';
+import { read } from '../../../manual/pages.ts';
 import type { Form, Results } from '../../part.ts';
 import { deploymentOf } from '../deployment.ts';
 import { type Manifest, replacingCommand } from '../manifests.ts';
@@ -43,6 +45,7 @@ export async function checkPods(results: Results, manifests: readonly Manifest[]
     await checkLostDisk(results, cluster);
     await renewal;
     await checkRollingUpdate(results, cluster);
+    await checkClusterStop(results, cluster);
   } finally {
     await cluster.remove();
     secrets.remove();
@@ -122,6 +125,23 @@ async function checkRollingUpdate(results: Results, cluster: PodCluster): Promis
   ending.abort();
   const { sent, acked, errors } = await writing;
   results.check(`no write failed during the rolling update (${sent} records)`, sent > 0 && sent === acked, errors);
+}
+
+/** Follows the manual's procedure for stopping all pods. */
+async function checkClusterStop(results: Results, cluster: PodCluster): Promise<void> {
+  const marking = /-- (touch \S+)/.exec(read('docs/operations/kubernetes.md'))?.[1] ?? 'false';
+  for (const pod of cluster.pods) await pod.exec(marking.split(' '));
+  for (const pods of [cluster.brokers, cluster.coordinators]) await Promise.all(pods.map((pod) => cluster.stop(pod)));
+  const late = cluster.pods.filter(
+    ({ output }) => !output.includes('not waiting') || output.includes('did not finish'),
+  );
+  results.check('no pod waits when the whole cluster stops', late.length === 0, late.map(lastWords).join('; '));
+  const [broker] = cluster.brokers as [RunningPod];
+  const { length } = broker.output;
+  cluster.start([broker]);
+  await waitUntil(() => broker.output.includes('could not add user', length), readyLimitMs, 500);
+  void broker.terminate();
+  results.check('an init container ends on SIGTERM', await waitUntil(() => broker.hasEnded, 60_000, 100));
 }
 
 async function checkRestart(results: Results, cluster: PodCluster, pod: RunningPod): Promise<void> {

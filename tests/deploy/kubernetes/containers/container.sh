@@ -36,6 +36,8 @@ for device in null urandom; do
   touch "$root/dev/$device"
   mount --bind "/dev/$device" "$root/dev/$device"
 done
+mkdir "$root/dev/shm"
+mount -t tmpfs shm "$root/dev/shm"
 mount -o remount,ro "$root"
 
 # The group of the volume, as fsGroup sets it. Container runtimes also give the output to the user.

@@ -133,6 +133,11 @@ export class RunningPod {
     return { beforeStopMs: terminated - started, shutdownMs: Date.now() - terminated };
   }
 
+  /** Sends SIGTERM, as the kubelet does to an init container. */
+  terminate(): Promise<void> {
+    return this.#end('SIGTERM');
+  }
+
   /** Kills the container immediately, regardless of its state. */
   async kill(): Promise<void> {
     if (this.#process === undefined || this.hasEnded) return;

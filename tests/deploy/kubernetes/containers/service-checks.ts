@@ -23,7 +23,7 @@ export async function createServiceUsers(
 export async function checkServices(
   results: Results,
   cluster: PodCluster,
-  { password }: ClusterSecrets,
+  { password, metricsToken }: ClusterSecrets,
 ): Promise<void> {
   const curl: Curl = (argv) =>
     cluster.client.exec(['curl', '--cacert', '/run/secrets/naru-broker-certificates/ca.pem', ...argv]);
@@ -31,7 +31,10 @@ export async function checkServices(
     curl,
     workers: ['naru-connect-1.naru-workers', 'naru-connect-2.naru-workers'],
     registry: 'naru-schema-registry',
+    broker: 'naru-broker-1.naru-brokers.naru.svc',
     passwordOf: () => password,
+    registryPassword: password,
+    metricsToken,
     source: { 'connector.class': 'FileStreamSource', file: '/etc/naru/connect.properties' },
     sinkFile: '/data/lines.txt',
   });

@@ -9,6 +9,7 @@ resources:
 components:
   - ../../../../deploy/k8s/components/pod-monitor
   - ../../../../deploy/k8s/components/outside
+  - ../../../../deploy/k8s/components/metrics-token
 
 configMapGenerator:
   - name: naru-outside

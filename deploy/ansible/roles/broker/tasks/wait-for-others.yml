@@ -2,6 +2,7 @@
 - name: Query whether it is safe to stop broker {{ broker_id }}
   ansible.builtin.uri:
     url: http://127.0.0.1:{{ broker_http_port }}/v1/can-restart
+    headers: "{{ broker_headers }}"
     return_content: true
     status_code: [200, 503, 404, -1]
   register: broker_can_restart

@@ -24,6 +24,7 @@
 - name: Wait for broker {{ broker_id }}
   ansible.builtin.uri:
     url: http://127.0.0.1:{{ broker_http_port }}/readyz
+    headers: "{{ broker_headers }}"
     return_content: true
     status_code: [200, 503, -1]
   register: broker_ready

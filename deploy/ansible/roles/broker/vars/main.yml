@@ -18,6 +18,8 @@ broker_dirs: >-
 broker_node_dir: "{{ broker_dirs[0] if broker_dirs | length == 1 else '/var/lib/naru/broker-' ~ broker_id }}"
 # The console is served on the HTTP port, and requires authentication in a secured cluster.
 broker_has_console: "{{ security_stage | int == 4 and naru_version is version('0.3.0', '>=') }}"
+# Without the token, a secured broker does not say why it is not ready or not safe to stop.
+broker_headers: "{{ {'Authorization': 'Bearer ' ~ metrics_token} if uses_metrics_token | bool else {} }}"
 # Replicas are spread over zones and, within a zone, over hosts.
 broker_rack: >-
   {{ zone ~ '/' ~ inventory_hostname if zone is defined and brokers_per_host | int > 1

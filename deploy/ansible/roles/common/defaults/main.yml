@@ -30,6 +30,11 @@ security_dir: "{{ ansible_inventory_sources | first | dirname }}/{{ cluster_name
 certificate_names: []
 # Password of the user admin. Default: a random password.
 admin_password: ""
+# The token with which Prometheus reads the metrics that name topics. The lookup creates its file.
+metrics_token: >-
+  {{ lookup('ansible.builtin.password', security_dir ~ '/metrics-token', length=32,
+            chars=['ascii_letters', 'digits']) }}
+uses_metrics_token: "{{ security_stage | int >= 3 and naru_version is version('0.4.0', '>=') }}"
 
 # Time allowed for a node to open its ports, and time allowed for it to become ready or safe to stop.
 start_seconds: 90

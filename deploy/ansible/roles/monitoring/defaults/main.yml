@@ -5,6 +5,8 @@ monitoring_dir: /etc/prometheus
 
 # The URL to which Alertmanager posts the alerts.
 alert_webhook_url: ""
+# Bind address of Prometheus, which has no authentication. An empty value binds all interfaces.
+prometheus_host: "{{ '127.0.0.1' if monitoring_has_token | bool else '' }}"
 # Whether to install Grafana on a host that has none.
 monitoring_installs_grafana: true
 # Whether Prometheus and node_exporter come from the system's packages instead of release archives.

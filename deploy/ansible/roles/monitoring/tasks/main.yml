@@ -46,6 +46,10 @@
   ansible.builtin.include_tasks: prometheus.yml
   when: monitoring_is_own | bool
 
+- name: Install the token for the metrics
+  ansible.builtin.include_tasks: token.yml
+  when: monitoring_has_token | bool
+
 - name: Write the entries for the configuration of the existing Prometheus
   ansible.builtin.template:
     src: additions.yml.j2
@@ -66,7 +70,7 @@
   ansible.builtin.debug:
     msg:
       - >-
-        Prometheus: {{ 'http://' ~ advertised_host ~ ':9090' if monitoring_is_own | bool
+        Prometheus: {{ 'http://' ~ (prometheus_host or advertised_host) ~ ':9090' if monitoring_is_own | bool
           else 'the existing installation was not changed. Reload it to apply the current alert rules.'
           if monitoring_home ~ '/targets' in monitoring_config.stdout
           else 'the existing installation was not changed and does NOT monitor the cluster yet. Add the entries in '

@@ -42,3 +42,9 @@
       host, it makes the port reachable through a rolling restart.
     quiet: true
   when: inventory_hostname not in groups.monitoring
+
+- name: Determine whether the metrics of the brokers need a token
+  ansible.builtin.command: grep -rqs --include=broker-*.properties ^metrics.token.file= /etc/naru
+  register: monitoring_token
+  changed_when: false
+  failed_when: false

@@ -9,13 +9,8 @@
 - name: Install the release of {{ monitoring_name }}
   when: not monitoring_unpacked.stat.exists
   block:
-    - name: Download {{ monitoring_archive }}
-      ansible.builtin.get_url:
-        url: "{{ monitoring_archive }}"
-        checksum: sha256:{{ monitoring_checksums }}
-        dest: /var/cache/{{ monitoring_archive | basename }}
-        mode: "0600"
-        timeout: 60
+    - name: Download the release of {{ monitoring_name }}
+      ansible.builtin.import_tasks: download.yml
 
     # The final rename prevents an interrupted run from leaving an incomplete release.
     - name: Unpack {{ monitoring_name }}
@@ -27,7 +22,7 @@
           rm "$archive"
           mv {{ monitoring_release }}.partial {{ monitoring_release }}
       environment:
-        archive: /var/cache/{{ monitoring_archive | basename }}
+        archive: "{{ monitoring_download }}"
       changed_when: true
 
 - name: Create the user {{ monitoring_name }}

@@ -22,6 +22,15 @@
   vars:
     monitoring_name: prometheus
 
+# Arguments that the operator has set are kept.
+- name: Set the address of the packaged Prometheus
+  ansible.builtin.replace:
+    path: /etc/default/prometheus
+    regexp: ^ARGS="(?:--web.listen-address=\S*:9090 )?(?!.*--web.listen-address)
+    replace: ARGS="{{ '--web.listen-address=' ~ prometheus_host ~ ':9090 ' if prometheus_host else '' }}
+  when: monitoring_uses_packages | bool
+  notify: Restart Prometheus
+
 - name: Check the configuration
   ansible.builtin.command: >-
     {{ '' if monitoring_uses_packages | bool else monitoring_release ~ '/' }}promtool check config

@@ -16,6 +16,10 @@ monitoring_alerting: |
 # Whether the operator has configured where Prometheus sends its alerts.
 monitoring_has_other_alerting: >-
   {{ monitoring_config.stdout is search('(?m)^alerting:') and monitoring_alertmanager not in monitoring_config.stdout }}
+# Whether the nodes name topics and groups only to a client that has the token.
+monitoring_has_token: >-
+  {{ naru_hosts | map('extract', hostvars) | map(attribute='monitoring_token.rc', default=1) | min == 0 }}
+monitoring_authorization: "authorization: {credentials_file: {{ monitoring_home }}/naru.token}"
 
 # The programs that program.yml installs. Each command is relative to the unpacked archive.
 monitoring_programs:
@@ -27,8 +31,8 @@ monitoring_programs:
     unit: prometheus
     command: >-
       prometheus --config.file={{ monitoring_dir }}/prometheus.yml --storage.tsdb.path=/var/lib/prometheus
-      --storage.tsdb.retention.time=15d --storage.tsdb.retention.size=15GB
-    ready: 127.0.0.1:9090/-/ready
+      --storage.tsdb.retention.time=15d --storage.tsdb.retention.size=15GB --web.listen-address={{ prometheus_host }}:9090
+    ready: "{{ prometheus_host or '127.0.0.1' }}:9090/-/ready"
   alertmanager:
     unit: naru-alertmanager
     command: >-
@@ -52,6 +56,7 @@ monitoring_source: >-
 monitoring_archive: >-
   {{ monitoring_source }}/{{ monitoring_release | basename }}.linux-{{
   {'x86_64': 'amd64', 'aarch64': 'arm64'}[ansible_facts.architecture] | default(ansible_facts.architecture) }}.tar.gz
+monitoring_download: /var/cache/{{ monitoring_archive | basename }}
 monitoring_checksums: >-
   {{ monitoring_archive ~ '.sha256' if monitoring_name == 'grafana' and not monitoring_mirror
      else monitoring_source ~ '/sha256sums.txt' }}

@@ -30,3 +30,13 @@
     group: naru
     mode: "0640"
   when: inventory_hostname in groups.brokers
+
+- name: Copy the token for the metrics
+  ansible.builtin.copy:
+    content: "{{ metrics_token }}"
+    dest: /etc/naru/metrics.token
+    owner: root
+    group: naru
+    mode: "0640"
+  diff: false
+  when: inventory_hostname in groups.brokers

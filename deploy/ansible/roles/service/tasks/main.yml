@@ -28,13 +28,13 @@
     mode: u=rwX,go=rX
   when: service_has_plugins | bool
 
-- name: Copy the certificates and the user of the REST API
+- name: Copy the certificates, the user of the REST API and the token for the metrics
   ansible.builtin.copy:
     content: "{{ contents[item] }}\n"
     dest: "{{ service_dir }}/{{ item }}"
     group: "{{ service_user }}"
     mode: "0640"
-  loop: [ca.pem, service.pem, users.properties]
+  loop: [ca.pem, service.pem, users.properties, metrics.token]
   when: service_is_secured | bool
   diff: false
   vars:
@@ -42,6 +42,7 @@
       ca.pem: "{{ lookup('ansible.builtin.file', security_dir ~ '/ca.pem') }}"
       service.pem: "{{ lookup('ansible.builtin.file', security_dir ~ '/' ~ service_kind ~ '.pem') }}"
       users.properties: admin={{ service_rest_password }}
+      metrics.token: "{{ metrics_token }}"
 
 - name: Write the settings
   ansible.builtin.template:
