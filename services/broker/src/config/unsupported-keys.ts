@@ -81,7 +81,7 @@ export const unsupportedKeys: readonly UnsupportedKeys[] = [
   },
   {
     keys: 'queued.max.requests',
-    reason: 'there is no request queue; queued.max.request.bytes limits open requests',
+    reason: 'queued.max.request.bytes limits the open requests instead',
   },
   { keys: 'zookeeper.*', reason: 'there is no ZooKeeper; coordinator.connect and session.timeout.ms are used instead' },
   {

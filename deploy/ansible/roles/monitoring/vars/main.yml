@@ -31,7 +31,8 @@ monitoring_programs:
     unit: prometheus
     command: >-
       prometheus --config.file={{ monitoring_dir }}/prometheus.yml --storage.tsdb.path=/var/lib/prometheus
-      --storage.tsdb.retention.time=15d --storage.tsdb.retention.size=15GB --web.listen-address={{ prometheus_host }}:9090
+      --storage.tsdb.retention.time=15d --storage.tsdb.retention.size=15GB
+      --web.listen-address={{ prometheus_host }}:9090
     ready: "{{ prometheus_host or '127.0.0.1' }}:9090/-/ready"
   alertmanager:
     unit: naru-alertmanager
