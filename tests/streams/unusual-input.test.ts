@@ -65,6 +65,29 @@ describe('a timestamp in the future', () => {
     expect(await world.read('out')).toHaveLength(1);
   });
 
+  test.each([
+    { logging: false, counted: 2 },
+    { logging: { 'message.timestamp.after.max.ms': 1_000 * minute }, counted: 2 },
+    { logging: true, counted: 1 },
+  ])('is skipped without windows only if the changelog would reject it: %j', async ({ logging, counted }) => {
+    const world = await World.start(['in']);
+    const counts: unknown[] = [];
+    const topology = () => {
+      const builder = new StreamsBuilder();
+      const stream = builder.stream('in', { ...text, timestamp: ({ value }) => Number(value) });
+      stream
+        .groupByKey()
+        .count({ caching: false, logging })
+        .toStream()
+        .forEach(({ value }) => void counts.push(value));
+      return builder.build();
+    };
+    const instance = await world.run(topology, { onDeserializationError: 'skip' });
+    await writeAhead(world, 600, 0);
+    await world.sim.runFor(2_000);
+    expect([counts.length, instance.failure]).toEqual([counted, undefined]);
+  });
+
   test('is accepted by the test driver, unless the test sets a limit', () => {
     const pipe = (options: object) => () =>
       new TopologyTestDriver(timed('windows')(), options)

@@ -58,6 +58,7 @@ export type { Aggregator } from './operators/aggregate.ts';
 export type { Joiner } from './operators/joins.ts';
 export type { KeyValue, Predicate, ValueMapper } from './operators/stateless.ts';
 export type { JoinWindows, SessionWindows, SlidingWindows, TimeWindows } from './operators/windows.ts';
+export { setStrictOptions } from './option-checks.ts';
 export {
   InvalidQueryError,
   QueryError,

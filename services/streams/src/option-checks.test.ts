@@ -1,10 +1,13 @@
-import { describe, expect, test } from 'vitest';
-import { StreamsBuilder, serdes, stores, Topology, TopologyTestDriver, windows } from './index.ts';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { StreamsBuilder, serdes, setStrictOptions, stores, Topology, TopologyTestDriver, windows } from './index.ts';
 
 const text = { key: serdes.string(), value: serdes.string() };
 const tumbling = windows.tumbling({ size: 10, grace: 0 });
 const f = (() => '') as never;
 const pair = { add: f, subtract: f, merge: f };
+
+beforeEach(() => setStrictOptions(true));
+afterEach(() => setStrictOptions(false));
 
 /** Each call passes the options to one function of the API. */
 function calls(options: never): Record<string, () => unknown> {
@@ -59,6 +62,48 @@ function calls(options: never): Record<string, () => unknown> {
 
 test.each(Object.keys(calls({} as never)))('%s names an unknown option', (name) => {
   expect(calls({ colour: 'red' } as never)[name]).toThrow("has no option 'colour'");
+});
+
+describe('without the strict mode', () => {
+  beforeEach(() => setStrictOptions(false));
+
+  test.each(Object.keys(calls({} as never)))('%s only warns of an unknown option, once', (name) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    // Some of these calls lack a required option.
+    const errorOf = (options: object): string | undefined => {
+      try {
+        return void calls(options as never)[name]?.();
+      } catch (error) {
+        return String(error);
+      }
+    };
+    const extra = `extra${name.replace('.', '')}`;
+    for (const value of [1, 2]) expect(errorOf({ [extra]: value })).toBe(errorOf({}));
+    expect(warn.mock.calls).toMatchObject([[expect.stringContaining(`'${extra}'`), { code: 'NARU_STREAMS_OPTION' }]]);
+  });
+
+  test('a program with the mistakes that release 0.2.0 tolerated has its results', () => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const builder = new StreamsBuilder();
+    const shared = { ...text, topic: 'in' };
+    const seen = { ...stores.keyValue('seen', text), caching: true };
+    builder
+      .stream('in', shared)
+      .processValues(({ forward }) => ({ process: (record) => forward(record) }), { ...text, stores: [seen] })
+      .groupByKey('by-key' as never)
+      .reduce(() => 'several', { caching: 0 as never })
+      .toStream()
+      .process(({ forward }) => ({ process: ({ value }) => forward({ value } as never) }))
+      .selectKey(() => 'k')
+      .to('out', text);
+    using driver = new TopologyTestDriver(builder.build());
+    for (const value of ['one', 'two']) driver.createInputTopic('in').pipeInput({ key: 'k', value });
+    expect([...driver.createOutputTopic('out', text).readRecords()]).toMatchObject([
+      { value: 'one' },
+      { value: 'several' },
+    ]);
+    expect(warn).toHaveBeenCalledTimes(5);
+  });
 });
 
 describe('the error names the option and the fix', () => {

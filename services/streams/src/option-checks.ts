@@ -1,4 +1,5 @@
 // JavaScript has no compiler that finds a misspelled option, and an ignored option changes results.
+import process from 'node:process';
 import { closest } from '@naru/config';
 import { type Duration, milliseconds } from './duration.ts';
 import { TopologyError } from './errors.ts';
@@ -41,9 +42,30 @@ const rules: Readonly<Record<string, Rule>> = {
   windows: ['the result of windows.join(…)', (value) => typeof Object(value).before === 'number'],
 };
 
+let isStrict = false;
+/** A topology is often built many times, such as once for each test. */
+const warned = new Set<string>();
+
 /**
- * Returns the options, or throws a `TopologyError` that names an option that is unknown, invalid or missing. `owner`
- * names the call that has received them.
+ * With `true`, an unknown or invalid option of an operator, a window, a store or the test driver throws a
+ * `TopologyError`. By default, it causes a process warning with the code `NARU_STREAMS_OPTION`. The mode applies to the
+ * whole thread, because windows and stores are defined without a builder.
+ */
+export function setStrictOptions(strict: boolean): void {
+  isStrict = strict;
+}
+
+/** Reports a mistake that release 0.2.0 tolerated. Its programs must keep running, so the default is a warning. */
+export function reportOption(message: string): void {
+  if (isStrict) throw new TopologyError(message);
+  if (warned.has(message)) return;
+  warned.add(message);
+  process.emitWarning(message, { code: 'NARU_STREAMS_OPTION', detail: 'setStrictOptions(true) makes this an error.' });
+}
+
+/**
+ * Returns the options. Reports those that are unknown or invalid, and throws a `TopologyError` if one is missing.
+ * `owner` names the call that has received them.
  */
 export function checked<T>(
   owner: string,
@@ -53,16 +75,18 @@ export function checked<T>(
 ): T {
   const known = [...required, ...optional];
   const given = options ?? {};
-  if (typeof given !== 'object' || Array.isArray(given))
-    throw new TopologyError(
-      `The options of ${inSentence(owner)} must be an object. Its options are ${known.join(', ')}`,
-    );
-  for (const [name, value] of Object.entries(given)) {
+  const isObject = typeof given === 'object' && !Array.isArray(given);
+  if (!isObject)
+    reportOption(`The options of ${inSentence(owner)} must be an object. Its options are ${known.join(', ')}`);
+  for (const [name, value] of isObject ? Object.entries(given) : []) {
     if (value === undefined) continue;
-    if (!known.includes(name)) throw new TopologyError(`${owner} has no option '${name}'${hintFor(name, known)}`);
+    if (!known.includes(name)) {
+      reportOption(`${owner} has no option '${name}'${hintFor(name, known)}`);
+      continue;
+    }
     const [wanted, isValid] = rules[name] ?? [];
     if (value !== null && isValid?.(value) === false)
-      throw new TopologyError(`The option '${name}' of ${inSentence(owner)} must be ${wanted}`);
+      reportOption(`The option '${name}' of ${inSentence(owner)} must be ${wanted}`);
   }
   const missing = required.find((name) => (given as Record<string, unknown>)[name] == null);
   if (missing !== undefined) throw new TopologyError(`${owner} needs the option '${missing}'`);

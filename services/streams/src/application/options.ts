@@ -34,7 +34,7 @@ export interface StreamsOptions extends ClientOptions, ErrorHandlers {
   readonly maxTaskIdle?: Duration | undefined;
   /**
    * A timestamp that is further ahead of the wall clock is invalid, and `onDeserializationError` applies. -1 disables
-   * the check. Default: the grace period, but from 15 minutes to 1 hour, and no limit for records that reach no store.
+   * the check. Default: the grace period, but from 15 minutes to 1 hour, for records that can close a window.
    */
   readonly maxTimestampAhead?: Duration | undefined;
   /** A partition is paused while more than this number of its records are buffered. Default: 1,000. */

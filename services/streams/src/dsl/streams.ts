@@ -275,7 +275,7 @@ export class KTable<K, V> {
   /** Drops the rows that match the predicate. */
   filterNot(predicate: (row: KeyValue<K, V>) => boolean, options: Stored<K, V> = {}): KTable<K, V> {
     checked('filterNot', options, names.stored);
-    return this.filter((row) => !resultOf(predicate(row)), options);
+    return new KTable(derive(this.origin, 'FILTER', (row) => (resultOf(predicate(row)) ? null : row.value), options));
   }
 
   /** Transforms the value of each row. If the function returns null, the result has no row for that key. */

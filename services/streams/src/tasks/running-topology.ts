@@ -1,5 +1,6 @@
 import { isPromise, notPromise } from '../awaitable.ts';
 import { ProcessingError } from '../errors.ts';
+import { reportOption } from '../option-checks.ts';
 import type { StreamRecord } from '../record.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
 import type { CurrentRecord, StoreChange, StoreDefinition } from '../stores/store-definition.ts';
@@ -181,8 +182,9 @@ export class RunningTopology {
   #completed(given: Partial<StreamRecord<unknown, unknown>>): StreamRecord<unknown, unknown> {
     const current = this.stepQueue.record ?? noRecord;
     const { key, value, timestamp = current.timestamp, headers = current.headers } = given ?? {};
-    if (typeof given !== 'object' || given === null || !('key' in given && 'value' in given))
-      throw new TypeError('forward needs a record with a key and a value, such as { ...record, value }');
+    const incomplete = 'forward needs a record with a key and a value, such as { ...record, value }';
+    if (typeof given !== 'object' || given === null) throw new TypeError(incomplete);
+    if (!('key' in given && 'value' in given)) reportOption(incomplete);
     if (typeof timestamp !== 'number')
       throw new TypeError('the timestamp of a record must be a number of milliseconds');
     return { key, value, timestamp, headers };

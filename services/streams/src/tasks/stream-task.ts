@@ -82,8 +82,10 @@ export class StreamTask {
     const source = this.#sourceOf(topic);
     if (source === undefined) throw new RangeError(`the task does not read the topic ${topic}`);
     const { topology, host } = this.#parts;
+    const { onDeserializationError = 'fail', deadLetter } = host.handlers;
+    const hasHandler = onDeserializationError !== 'fail' || deadLetter !== undefined;
     const queue = new RecordQueue(source, {
-      aheadMaxMs: aheadMaxOf(topology, source, host.maxTimestampAhead),
+      aheadMaxMs: aheadMaxOf(topology, source, host.maxTimestampAhead, hasHandler),
       now: () => host.now(),
       onReady: (ready) => {
         this.#reading.delete(ready);

@@ -42,7 +42,7 @@ function checkDriverOptions({ wallClockTime: _, logger: __, ...options }: TestDr
   checked('TopologyTestDriver', Object.fromEntries(own), optionNames);
 }
 
-/** A test may pass the options with which the topology uses the topic, so only names such as `keySerde` are errors. */
+/** A test may pass the options with which the topology uses the topic, so only names like `keySerde` are reported. */
 function checkSerdeNames<T extends object>(owner: string, serdes: T): T {
   checked(owner, Object.fromEntries(Object.entries(serdes).filter(([name]) => /^(key|val)/.test(name))), [
     'key',

@@ -1,5 +1,5 @@
 // Finds the parts of a topology whose results depend on the order of timestamps.
-import type { Timing } from '../stores/store-definition.ts';
+import type { StoreDefinition, Timing } from '../stores/store-definition.ts';
 import type { SourceNode, TopologyNode } from './node.ts';
 import { readsTopic, type Topology } from './topology.ts';
 
@@ -41,14 +41,27 @@ const aheadMs = { min: 900_000, max: 3_600_000 };
 
 /**
  * Returns how far the timestamps of a source may be ahead of the wall clock. By default, the limit applies only if a
- * timestamp can reach a store. A record that is ahead by less than the grace period closes no window early.
+ * timestamp can close a window, or if it lets a handler skip a record that a changelog topic would reject. A record
+ * that is ahead by less than the grace period closes no window early.
  */
-export function aheadMaxOf(topology: Topology, source: SourceNode, setting: number | undefined): number {
+export function aheadMaxOf(
+  topology: Topology,
+  source: SourceNode,
+  setting: number | undefined,
+  hasHandler: boolean,
+): number {
   const { topics } = source;
   const isInternal = !(topics instanceof RegExp) && topics.every((topic) => topology.internalTopics.has(topic));
   if (isInternal || setting === -1) return Number.POSITIVE_INFINITY;
   if (setting !== undefined) return setting;
-  const nodes = downstreamOf(topology, source);
-  if (!nodes.some((node) => node.kind === 'processor' && node.stores.size > 0)) return Number.POSITIVE_INFINITY;
-  return Math.max(aheadMs.min, Math.min(aheadMs.max, ...timingsOf(topology, nodes).map(({ grace }) => grace)));
+  const stores = downstreamOf(topology, source)
+    .flatMap((node) => (node.kind === 'processor' ? [...node.stores] : []))
+    .flatMap((name) => topology.stores.get(name) ?? []);
+  const graces = stores.flatMap(({ timing }) => timing?.grace ?? []);
+  if (graces.length > 0) return Math.max(aheadMs.min, Math.min(aheadMs.max, ...graces));
+  return hasHandler && stores.some(hasDefaultLimit) ? aheadMs.max : Number.POSITIVE_INFINITY;
+}
+
+function hasDefaultLimit({ isLogged, topicConfigs }: StoreDefinition): boolean {
+  return isLogged !== false && !Object.keys(topicConfigs ?? {}).some((name) => name.startsWith('message.timestamp.'));
 }

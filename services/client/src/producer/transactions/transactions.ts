@@ -32,8 +32,8 @@ export interface TransactionHost {
 const enclosing = new AsyncLocalStorage<readonly OpenTransaction[]>();
 
 /**
- * How long a transaction that was requested by the function of another one waits for that function to return. If the
- * function awaits the request, each is waiting for the other.
+ * How long a transaction that was requested by the function of another one waits before a warning. If the function
+ * awaits the request, each is waiting for the other. Otherwise the request succeeds when the function has returned.
  */
 const nestedWaitMs = 1_000;
 
@@ -233,7 +233,9 @@ export class Transactions {
     );
     const limit = { deadlineMs: Math.min(deadlineMs, nowMs + nestedWaitMs), timeoutError: () => nested };
     return this.#waiters.waitUntil(take, limit).catch((error: unknown) => {
-      if (error !== nested || (outer.isWorking && outer.state === 'open')) throw error;
+      if (error !== nested) throw error;
+      if (outer.isWorking && outer.state === 'open')
+        this.#cluster.logger.warn({ transactionalId: this.transactionalId }, nested.message);
       return wait();
     });
   }
