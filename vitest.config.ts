@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { defaultExclude, defineConfig } from 'vitest/config';
 import { tiers } from './scripts/test-tiers.ts';
 
@@ -8,6 +9,8 @@ export default defineConfig(({ mode }) => ({
   test: {
     include: [...(tiers[mode]?.include ?? ['{packages,services,scripts,tests,bench}/**/*.test.ts'])],
     exclude: [...defaultExclude, ...(tiers[mode]?.exclude ?? [])],
+    // `npm test` must need only `npm install`, so its tests and their child processes find no program of the system.
+    env: mode === 'quick' ? { PATH: join(import.meta.dirname, 'node_modules/.bin') } : {},
     testTimeout: 60_000,
     hookTimeout: 60_000,
     // A busy machine can exceed the default of one second.

@@ -1,24 +1,31 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Lists the files below `paths` that are tracked or not ignored, relative to `root`. A source archive has no `.git`, so
- * an empty temporary repository is used to apply its `.gitignore`.
+ * Lists the files below `paths` that git does not ignore, relative to `root`. It does not run git, which a user of a
+ * source archive may not have, and which refuses a clone that belongs to another user.
  */
 export function repositoryFiles(root: string, paths: readonly string[] = []): string[] {
-  const git = (...argv: string[]): string => execFileSync('git', argv, { cwd: root, encoding: 'utf8' });
-  const list = (...options: string[]): string[] =>
-    git(...options, 'ls-files', '--cached', '--others', '--exclude-standard', '-z', '--', ...paths)
-      .split('\0')
-      .filter((file) => file !== '' && existsSync(join(root, file)));
-  if (existsSync(join(root, '.git'))) return list();
-  const empty = mkdtempSync(join(tmpdir(), 'naru-git-'));
-  try {
-    git('-c', 'init.defaultBranch=main', 'init', '--quiet', '--bare', empty);
-    return list('--git-dir', empty, '--work-tree', root);
-  } finally {
-    rmSync(empty, { recursive: true });
-  }
+  const list = (folder: string, isIgnoredAbove: (path: string) => boolean): string[] => {
+    const rules = ['.gitignore', '.git/info/exclude'].flatMap((name) => rulesOf(join(root, folder, name)));
+    const isIgnored = (path: string): boolean =>
+      isIgnoredAbove(path) || rules.some((rule) => rule.test(path.slice(folder.length)));
+    return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+      const path = `${folder}${entry.name}${entry.isDirectory() ? '/' : ''}`;
+      if (entry.name === '.git' || isIgnored(path)) return [];
+      if (entry.isDirectory()) return list(path, isIgnored);
+      return entry.isFile() ? [path] : [];
+    });
+  };
+  const files = list('', () => false).sort();
+  return paths.length === 0 ? files : files.filter((file) => paths.some((path) => `${file}/`.startsWith(`${path}/`)));
+}
+
+/** Understands names, `*`, and slashes at any position. Other syntax matches nothing, so more files are checked. */
+function rulesOf(file: string): RegExp[] {
+  if (!existsSync(file)) return [];
+  return (readFileSync(file, 'utf8').match(/^[^#\s].*/gm) ?? []).map((line) => {
+    const pattern = line.replace(/^\//, '').split('*').map(RegExp.escape).join('[^/]*');
+    return new RegExp(`${/\/./.test(line) ? '^' : '(?:^|/)'}${pattern}/?$`);
+  });
 }

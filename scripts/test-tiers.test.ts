@@ -1,16 +1,18 @@
+import { readFileSync } from 'node:fs';
 import { join, matchesGlob } from 'node:path';
 import { expect, test } from 'vitest';
 import { repositoryFiles } from './repository-files.ts';
 import { tiers } from './test-tiers.ts';
 
-const files = repositoryFiles(join(import.meta.dirname, '..'), ['*.test.ts']);
+const root = join(import.meta.dirname, '..');
+const files = repositoryFiles(root).filter((file) => file.endsWith('.test.ts'));
+const matches = (file: string, patterns: readonly string[]) => patterns.some((pattern) => matchesGlob(file, pattern));
+const tiersOf = (file: string): string[] =>
+  Object.entries(tiers).flatMap(([name, { include, exclude }]) =>
+    matches(file, include) && !matches(file, exclude) ? [name] : [],
+  );
 
 test('every test file belongs to exactly one tier', () => {
-  const matches = (file: string, patterns: readonly string[]) => patterns.some((pattern) => matchesGlob(file, pattern));
-  const tiersOf = (file: string): string[] =>
-    Object.entries(tiers).flatMap(([name, { include, exclude }]) =>
-      matches(file, include) && !matches(file, exclude) ? [name] : [],
-    );
   expect(files).toContain('scripts/test-tiers.test.ts');
   expect(files.map((file) => [file, tiersOf(file)] as const).filter(([, found]) => found.length !== 1)).toEqual([]);
 });
@@ -18,4 +20,16 @@ test('every test file belongs to exactly one tier', () => {
 test('every pattern of a tier matches a file, so that a renamed file does not change its tier unnoticed', () => {
   const patterns = Object.values(tiers).flatMap(({ include }) => include);
   expect(patterns.filter((pattern) => !files.some((file) => matchesGlob(file, pattern)))).toEqual([]);
+});
+
+/** The uses of the system that the PATH of the quick tier cannot prevent: devices, absolute paths, shells and root. */
+const systemUse =
+  /['"`]\/(?:dev|proc|sys)\/|(?:spawn|execFile|run|Program)\w*\(\s*['"`]\/(?:usr|s?bin)\/|\bexecSync\(|\bshell: |\b(?:l?chown|sete?[ug]id)(?:Sync)?\(/;
+
+test('a test that needs a device, a shell or root is named *.system.test.ts, and is not part of npm test', () => {
+  const users = files.filter((file) => systemUse.test(readFileSync(join(root, file), 'utf8')));
+  expect(users).toEqual(
+    expect.arrayContaining(['packages/runtime/src/node/disk.system.test.ts', 'tests/package/release.test.ts']),
+  );
+  expect(users.filter((file) => tiersOf(file).includes('quick'))).toEqual([]);
 });

@@ -57,8 +57,9 @@ const slow = [
 
 const simulationsBesideCode = 'services/**/*.{simulation,faults}.test.ts';
 const processesBesideCode = [
-  // It runs `openssl`, and `npm test` must not need a system package.
-  'packages/runtime/src/certificates/trust.test.ts',
+  // These need a program or a device of the system, which `npm test` must not.
+  '{packages,services,scripts}/**/*.system.test.ts',
+  'scripts/ci/ci.test.ts',
   // It starts many processes in sequence.
   'services/coordinator/src/main.test.ts',
 ];

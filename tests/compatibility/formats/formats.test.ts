@@ -1,10 +1,10 @@
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { expect, test } from 'vitest';
 import { startLocalCluster } from '../../harness/local-cluster.ts';
+import { extract } from '../archives.ts';
 import { expected, read, size } from './stored-data.ts';
 
 const archives = readdirSync(import.meta.dirname).filter((name) => name.endsWith('.tar.gz'));
@@ -12,7 +12,7 @@ const archives = readdirSync(import.meta.dirname).filter((name) => name.endsWith
 test.each(archives)('%s opens completely, and the cluster accepts new records', async (archive) => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'naru-format-'));
   try {
-    execFileSync('tar', ['-xzf', join(import.meta.dirname, archive), '-C', dataDirectory]);
+    await extract(join(import.meta.dirname, archive), dataDirectory);
     await using cluster = await startLocalCluster({ ...size, dataDirectory });
     await using client = new Client({ bootstrapServers: cluster.bootstrapServers });
     expect(await read(client)).toEqual(expected);

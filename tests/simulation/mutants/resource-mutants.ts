@@ -71,6 +71,6 @@ export const resourceMutants: readonly Mutant[] = [
     line: 'this.#waitingBytes += bytes.length;',
     wrong: '',
     guard,
-    test: 'packages/service-process/src/log-output.test.ts',
+    test: 'packages/service-process/src/log-output.system.test.ts',
   },
 ];

@@ -4,7 +4,7 @@ const runtime = 'packages/runtime/src/';
 const client = 'services/client/src/';
 
 const tests = {
-  anchors: `${runtime}certificates/trust.test.ts`,
+  anchors: `${runtime}certificates/trust.system.test.ts`,
   changes: 'packages/http/src/change-guard.test.ts',
   positions: 'tests/simulation/sdk/positions.test.ts',
   refusals: 'tests/simulation/sdk/refused-records.test.ts',

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect as connectHttp2, createServer } from 'node:http2';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -58,14 +58,6 @@ describe('the disk of the Node runtime', () => {
     const lock = await disk.lock(directory);
     await expect(disk.lock(directory)).rejects.toMatchObject({ code: 'locked' });
     await lock.release();
-  });
-
-  test('an append to a full device fails with full and leaves the size unchanged', async () => {
-    await symlink('/dev/full', join(directory, 'full'));
-    const file = await disk.open(join(directory, 'full'));
-    expect(() => file.append([Buffer.from('a'), Buffer.from('b')])).toThrow('no space left on device');
-    expect(file.size).toBe(0);
-    await file.close();
   });
 
   test('errors are one line with action, path and cause', async () => {
