@@ -1,0 +1,101 @@
+// The examples of every release run unchanged. Other tests run today's examples with faults.
+import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Client } from '@naru/client';
+import { startCluster } from '@naru/testing';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePortOffset } from '../harness/ports.ts';
+import { Program } from '../harness/processes.ts';
+import { root, runOrThrow } from '../package/packed.ts';
+import { extract, recorded, temporaryDirectory } from './archives.ts';
+import { releases } from './releases.ts';
+
+interface Expectation {
+  readonly flags?: readonly string[];
+  /** Matches the output, followed by the content of the file `--out`. */
+  readonly result: RegExp;
+  /** By default, SIGTERM stops the example with status 0. */
+  readonly end?: 'by-itself' | 'killed';
+}
+
+const input = {
+  numbers: ['0', '1', '2', '3'],
+  lines: ['to be or not to be'],
+  customers: ['Ada Lovelace'],
+  orders: ['{"customer":"ada","total":30}', '{"customer":"ada","total":12}'],
+  squares: [],
+  log: [],
+  spread: [],
+};
+const handled = /\n0\n1\n2\n3\n$/;
+const expectations: Readonly<Record<string, Expectation>> = {
+  'at-least-once.ts': { result: /offset 3\n0\n1\n2\n3\n$/, end: 'killed' },
+  'at-most-once.ts': { result: handled, end: 'killed' },
+  'custom-partitioner.ts': { flags: ['--topic=spread', '--count=10'], result: /0: 5 records/, end: 'by-itself' },
+  'exactly-once.ts': { result: /stored up to offset 3/ },
+  'graceful-shutdown.ts': { result: /(\n[0-3]){4}\n$/ },
+  'idempotent.ts': { flags: ['--topic=log', '--count=10'], result: /10 records are in/, end: 'by-itself' },
+  'orders-with-customers.ts': { result: /Ada Lovelace ordered for 12/ },
+  'plain-grpc.ts': { result: /numbers-0: end offset 4/, end: 'by-itself' },
+  'rebalance-listener.ts': { result: handled },
+  'retry-topics.ts': { result: /numbers-retry-1 3 processed/ },
+  'revenue-by-window.ts': { flags: [`--port=${9092 + (await freePortOffset(1, 1))}`], result: /ada: 42/ },
+  'transactions.ts': { result: /numbers-0: at offset 0/ },
+  'word-count.ts': { result: /be: 2/ },
+};
+const sharedModules = ['orders.ts', 'settings.ts'];
+
+const versions = Object.keys(releases);
+const directory = await temporaryDirectory();
+
+beforeAll(async () => {
+  await symlink(join(root, 'node_modules'), join(directory.path, 'node_modules'));
+  await writeFile(join(directory.path, 'package.json'), '{"type":"module"}');
+  for (const version of versions) {
+    await extract(recorded(`${version}/examples.tar.gz`), join(directory.path, version));
+    await symlink(join(root, 'proto'), join(directory.path, version, 'proto'));
+  }
+});
+afterAll(() => directory[Symbol.asyncDispose]());
+
+test.each(versions)('the examples of release %s give their results', { timeout: 300_000 }, async (version) => {
+  await using cluster = await startCluster({ brokers: 1 });
+  const { bootstrapServers } = cluster;
+  await using client = new Client({ bootstrapServers });
+  const topics = Object.keys(input).map((name) => ({ name, partitions: name === 'spread' ? 2 : 1 }));
+  await client.admin().createTopics(topics).orThrow();
+  // The orders share one window, and are later than their customer.
+  const now = Date.now();
+  const records = Object.entries(input).flatMap(([topic, values], i) =>
+    values.map((value) => ({ topic, key: 'ada', value, timestamp: now + i })),
+  );
+  await client.producer().sendMany(records);
+
+  const cwd = join(directory.path, version, 'examples');
+  const examples = (await readdir(cwd)).filter((name) => !sharedModules.includes(name));
+  expect(Object.keys(expectations)).toEqual(expect.arrayContaining(examples));
+  expect(examples.length).toBeGreaterThan(5);
+  for (const name of examples) {
+    const { flags = [], result, end } = expectations[name] as Expectation;
+    const out = join(cwd, `${name}.out`);
+    const argv = [name, '--bootstrap-server', bootstrapServers, '--out', out, ...flags];
+    await using program = new Program(process.execPath, argv, { cwd, env: { TMPDIR: cwd } });
+    const seen = async () => program.stderr + program.stdout + (await readFile(out, 'latin1').catch(() => ''));
+    await expect.poll(seen, { message: name, timeout: 60_000 }).toMatch(result);
+    const status = await (end === 'by-itself' ? program.closeInput() : program.stop());
+    expect(status, `${name}: ${program.output}`).toBe(end === 'killed' ? null : 0);
+  }
+});
+
+test('the examples of the test cluster pass', { timeout: 300_000 }, async () => {
+  const forNode = ['--test', '--test-isolation=none', '--test-reporter=tap', '*/services/testing/examples/*.mjs'];
+  expect(await runOrThrow(process.execPath, forNode, directory.path)).toContain(`# pass ${versions.length}\n`);
+  // With its globals, vitest also runs the examples for jest.
+  const configuration = `export default { test: {
+    include: ['*/services/testing/examples/*.test.{js,ts}'], server: { deps: { external: [/src.index/] } },
+    globals: true, isolate: false, maxWorkers: 1, testTimeout: 60_000, hookTimeout: 60_000,
+  } };`;
+  await writeFile(join(directory.path, 'vitest.config.js'), configuration);
+  const forVitest = [join(root, 'node_modules/vitest/vitest.mjs'), 'run'];
+  expect(await runOrThrow(process.execPath, forVitest, directory.path)).toContain(`${2 * versions.length} passed`);
+});
