@@ -1,4 +1,4 @@
-# Builds the archives and the npm package for a tag such as v0.3.0, and attaches them to a draft release.
+# Builds the archives and the npm packages for a tag such as v0.3.0, and attaches them to a draft release.
 name: Release
 
 on:
@@ -26,7 +26,6 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./package.json').version")"
       - run: npm ci
       - run: npm run release
-      - run: npm pack --pack-destination release
       - uses: actions/upload-artifact@v4
         with:
           name: release

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
-import { join } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 import { type OutputChunk, type Plugin, rolldown } from 'rolldown';
 import { consolePage } from './console-page.ts';
 import { isLazyBuiltIn, lazyBuiltIns } from './lazy-built-ins.ts';
-import { bundleName, type Manifest, readManifest, root } from './manifest.ts';
+import { bundleName, isInstalledWith, type Manifest, readManifest, root } from './manifest.ts';
 import { workerProgram } from './worker-program.ts';
 
 /** The oldest Node version that the published packages support. */
@@ -37,7 +37,7 @@ export async function writeBundles(bundling: Bundling): Promise<void> {
     cwd: service,
     input: Object.fromEntries(Object.entries(sources).map(([subpath, source]) => [bundleName(subpath), source])),
     platform: 'node',
-    external: (id) => isExternal(id) && !(isProgram && isLazyBuiltIn(id)),
+    external: (id) => isInstalledWith(manifest, id) || (isExternal(id) && !(isProgram && isLazyBuiltIn(id))),
     plugins: [
       versionOnly(commit),
       consolePage((path) => pageInputs.push(path)),
@@ -86,7 +86,7 @@ function versionOnly(commit: string | undefined): Plugin {
 }
 
 export function isExternal(id: string): boolean {
-  if (id.startsWith('.') || id.startsWith('/') || id.startsWith('\0')) return false;
+  if (id.startsWith('.') || isAbsolute(id) || id.startsWith('\0')) return false;
   return isBuiltin(id) || !['@naru', ...bundledPackages].some((name) => id.startsWith(`${name}/`) || id === name);
 }
 
@@ -94,13 +94,12 @@ export function isExternal(id: string): boolean {
  * Every package that a bundle imports must be installed with the bundle. This includes lazily imported packages,
  * because the bundler of an application resolves all imports.
  */
-function checkImports({ name, dependencies, peerDependencies }: Manifest, chunks: readonly OutputChunk[]): void {
+function checkImports(manifest: Manifest, chunks: readonly OutputChunk[]): void {
   const own = new Set(chunks.map((chunk) => chunk.fileName));
-  const installed = Object.keys({ ...dependencies, ...peerDependencies });
   for (const imported of chunks.flatMap((chunk) => [...chunk.imports, ...chunk.dynamicImports])) {
     if (own.has(imported) || isBuiltin(imported)) continue;
-    if (installed.some((known) => imported === known || imported.startsWith(`${known}/`))) continue;
-    throw new Error(`${name} imports ${imported}: add it to its dependencies`);
+    if (!isInstalledWith(manifest, imported))
+      throw new Error(`${manifest.name} imports ${imported}: add it to its dependencies`);
   }
 }
 

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { isBuiltin } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { DeclarationFile, type Origin } from './declaration-file.ts';
-import { bundleName, type Manifest, readManifest, root, sourcesOf } from './manifest.ts';
+import { bundleName, isInstalledWith, type Manifest, readManifest, root, sourcesOf } from './manifest.ts';
 
 /**
  * Writes the type declarations of a service into `dist`: the exports of its entries, and all types that they refer to,
@@ -23,7 +23,7 @@ export function writeDeclarations(
   const emitted = mkdtempSync(join(root, 'node_modules', '.declarations-'));
   try {
     emit(service, emitted);
-    const reach = new Reach(emitted, Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }));
+    const reach = new Reach(emitted, manifest);
     const entries = Object.entries(sources).map(([subpath, source]) => {
       return { name: bundleName(subpath), source: join(relative(root, service), source) };
     });
@@ -91,13 +91,12 @@ function emit(service: string, outDir: string): void {
  */
 class Reach {
   readonly #emitted: string;
-  readonly #installed: readonly string[];
+  readonly #manifest: Manifest;
   readonly #files = new Map<string, DeclarationFile>();
 
-  /** `installed` lists the packages that a user's compiler can resolve. */
-  constructor(emitted: string, installed: readonly string[]) {
+  constructor(emitted: string, manifest: Manifest) {
     this.#emitted = emitted;
-    this.#installed = installed;
+    this.#manifest = manifest;
   }
 
   /** Adds everything that the file exports, re-exports included. */
@@ -107,7 +106,7 @@ class Reach {
     file.isWhole = true;
     for (const name of file.exportedNames) this.#need(source, name);
     for (const origin of file.reexports.values()) this.#follow(source, origin);
-    for (const specifier of file.stars) this.everythingOf(sourceOf(specifier, source) as string);
+    for (const specifier of file.stars) this.#follow(source, { specifier, name: '*' });
   }
 
   /** The text of every file that is needed. Names are imported from the files that declare them. */
@@ -124,7 +123,7 @@ class Reach {
   }
 
   #follow(from: string, origin: Origin): void {
-    const target = sourceOf(origin.specifier, from);
+    const target = this.#bundled(origin.specifier, from);
     if (target === undefined) {
       this.#assertInstalled(from, origin.specifier);
       return;
@@ -139,8 +138,13 @@ class Reach {
     else this.#need(home.source, home.name);
   }
 
+  /** The source file that a specifier names, unless its declarations come from another package. */
+  #bundled(specifier: string, from: string): string | undefined {
+    return isInstalledWith(this.#manifest, specifier) ? undefined : sourceOf(specifier, from);
+  }
+
   #assertInstalled(from: string, specifier: string): void {
-    if (isBuiltin(specifier) || this.#installed.some((name) => `${specifier}/`.startsWith(`${name}/`))) return;
+    if (isBuiltin(specifier) || isInstalledWith(this.#manifest, specifier)) return;
     throw new Error(
       `${from}: the published types would import ${specifier}, which users do not install; mark the constructor or property that leads to this file as @internal`,
     );
@@ -164,7 +168,7 @@ class Reach {
 
   /** Returns the origin with the specifier that `from` must use to import the name directly from its declaring file. */
   #place(from: string, origin: Origin): Origin {
-    const target = sourceOf(origin.specifier, from);
+    const target = this.#bundled(origin.specifier, from);
     if (target === undefined) return origin;
     const home = origin.name === '*' ? { source: target, name: '*' } : this.#home(target, origin.name);
     if (home === undefined) throw new Error(`${from}: ${target} does not export ${origin.name}`);

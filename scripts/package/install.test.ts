@@ -22,6 +22,10 @@ test('npm pack in a clone without dependencies says to install them', () => {
   const cwd = mkdtempSync(join(tmpdir(), 'naru-clone-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   const env = { PATH: process.env.PATH, npm_package_resolved: cwd };
-  const { status, stderr } = spawnSync(join(root, 'scripts/package/prepare.sh'), { cwd, env, encoding: 'utf8' });
+  const { status, stderr } = spawnSync(process.execPath, [join(root, 'scripts/package/prepare.mjs')], {
+    cwd,
+    env,
+    encoding: 'utf8',
+  });
   expect([status, stderr]).toEqual([1, expect.stringContaining("Run 'npm install'")]);
 });

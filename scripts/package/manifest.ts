@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { driverVersions } from '../../services/connect/src/connectors/driver-versions.ts';
 
 export const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
@@ -31,6 +32,20 @@ export function sourcesOf({ name, exports }: Manifest): Record<string, string> {
   );
 }
 
+/** Leaves out the entry that only Naru's other packages import. */
+export function publicSourcesOf(manifest: Manifest): Record<string, string> {
+  const { './internal': _, ...sources } = sourcesOf(manifest);
+  return sources;
+}
+
+/** Whether the specifier names a package that users install with this one. Even a workspace is then not bundled. */
+export function isInstalledWith({ dependencies, peerDependencies }: Manifest, specifier: string): boolean {
+  // The drivers of connectors are peers, but no entry may depend on them.
+  return Object.keys({ ...dependencies, ...peerDependencies })
+    .filter((name) => !(name in driverVersions))
+    .some((name) => `${specifier}/`.startsWith(`${name}/`));
+}
+
 /** `.` → index, `./opentelemetry` → opentelemetry. */
 export function bundleName(subpath: string): string {
   return subpath === '.' ? 'index' : subpath.slice(2);
@@ -38,7 +53,7 @@ export function bundleName(subpath: string): string {
 
 /**
  * Replaces the repository's manifest, whose `exports` are source files, with the manifest to publish. The two differ
- * only in the paths of the entries, so the fields that npm has already read remain valid.
+ * only in the paths of the entries, and in the version of the SDK, which must be that of a package that builds on it.
  */
 export function publishManifest(directory: string, subpaths: readonly string[]): void {
   const path = join(directory, 'package.json');
@@ -49,6 +64,7 @@ export function publishManifest(directory: string, subpaths: readonly string[]):
   const text = readFileSync(path, 'utf8');
   const entries = Object.fromEntries(subpaths.map((subpath) => [subpath, `./dist/${bundleName(subpath)}`]));
   const published = { ...JSON.parse(text), ...publishedEntries(entries) };
+  if (published.peerDependencies?.['@naru/client']) published.peerDependencies['@naru/client'] = published.version;
   renameSync(path, join(directory, asideName));
   writeFileSync(path, `${JSON.stringify(published, null, 2)}\n`);
 }

@@ -11,6 +11,7 @@ test('links between published pages are adapted, and others to the repository be
 });
 
 test('samples on published pages import the SDK from its own package', () => {
+  expect(withSdkImports("from 'naru/streams' from 'naru/connect'")).toBe("from '@naru/streams' from 'naru/connect'");
   const text = "import { Client } from 'naru';\nimport { traced } from 'naru/opentelemetry'; // not from 'narus'";
   expect(withSdkImports(text)).toBe(
     "import { Client } from '@naru/client';\nimport { traced } from '@naru/client/opentelemetry'; // not from 'narus'",

@@ -56,9 +56,11 @@ export function withLinksTo(pages: ReadonlySet<string>, text: string, from: stri
   });
 }
 
-/** Returns the text with samples that import the SDK from its own package. In `docs/` they import it from `naru`. */
+/** Returns the text with samples that import from the separate packages. In `docs/` they import from `naru`. */
 export function withSdkImports(text: string): string {
-  return text.replaceAll(/(?<=from ')naru(?=['/])/g, '@naru/client');
+  return text
+    .replaceAll(/(?<=from ')naru(?='|\/opentelemetry')/g, '@naru/client')
+    .replaceAll(/(?<=from ')naru(?=\/(?:streams|testing)')/g, '@naru');
 }
 
 /** The path of a link's target in the repository. */

@@ -7,7 +7,7 @@ import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeBundles } from './bundle.ts';
 import { writeDeclarations } from './declarations.ts';
-import { publishManifest, readManifest, root, sourcesOf } from './manifest.ts';
+import { publicSourcesOf, publishManifest, readManifest, root, sourcesOf } from './manifest.ts';
 import { publishPages } from './pages.ts';
 
 const service = process.cwd();
@@ -16,7 +16,7 @@ const manifest = readManifest(service);
 const sources = sourcesOf(manifest);
 rmSync(dist, { recursive: true, force: true });
 await writeBundles({ service, sources, dist, formats: ['es', 'cjs'], manifest });
-writeDeclarations(service, sources, dist, manifest);
+writeDeclarations(service, publicSourcesOf(manifest), dist, manifest);
 copyFileSync(join(root, 'LICENSE'), join(service, 'LICENSE'));
 publishPages(service);
 publishManifest(service, Object.keys(sources));

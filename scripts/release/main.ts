@@ -1,5 +1,5 @@
 /**
- * `npm run release`: writes the archives that are installed on hosts. docs/operations/installation.md describes them.
+ * `npm run release`: writes the archives and the npm packages. docs/operations/installation.md describes them.
  */
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -7,24 +7,28 @@ import { parseArgs } from 'node:util';
 import { readManifest, root } from '../package/manifest.ts';
 import { sha256, writeArchive } from './archive.ts';
 import { Contents } from './contents.ts';
+import { writePackages } from './packages.ts';
 import { ReleaseError } from './run.ts';
 import { readSource, type Source } from './source.ts';
-import { type Target, targets } from './target.ts';
+import { targets } from './target.ts';
 
-const help = `Writes the archives of a release, and SHA256SUMS.
+const targetNames = [...targets.map(({ name }) => name), 'npm'];
+
+const help = `Writes the archives and the npm packages of a release, and SHA256SUMS.
 
 Usage: npm run release [-- flags]
 
-  --target NAME   write only this archive; may be repeated: ${targets.map(({ name }) => name).join(', ')}
+  --target NAME   write only this target; may be repeated: ${targetNames.join(', ')}
   --output DIR    the output directory; default: release
   --help
 
 The archive 'linux' needs Node on the host; the other archives include Node.
+The target 'npm' is the packages naru, @naru/client, @naru/streams and @naru/testing.
 `;
 
 interface Flags {
   readonly output: string;
-  readonly chosen: readonly Target[];
+  readonly chosen: readonly string[];
 }
 
 async function main(): Promise<void> {
@@ -45,30 +49,29 @@ async function main(): Promise<void> {
   const folder = `naru-${version}`;
   const contents = new Contents(join(workshop, 'parts'), source);
   const archives: string[] = [];
-  for (const target of flags.chosen) {
+  for (const target of targets.filter(({ name }) => flags.chosen.includes(name))) {
     const name = `${folder}-${target.name}.tar.gz`;
     const directory = join(workshop, target.name);
     await contents.write(target, join(directory, folder));
     await writeArchive(join(workshop, name), directory, folder, source.time);
     rmSync(directory, { recursive: true });
     archives.push(name);
-    console.log(`${name}  ${(statSync(join(workshop, name)).size / 1e6).toFixed(1)} MB`);
   }
+  if (flags.chosen.includes('npm')) archives.push(...writePackages(workshop));
+  for (const name of archives) console.log(`${name}  ${(statSync(join(workshop, name)).size / 1e6).toFixed(1)} MB`);
   // The archives are moved last, so that a failed build leaves the previous release unchanged.
   for (const name of archives) renameSync(join(workshop, name), join(flags.output, name));
-  await writeChecksums(flags.output, `${folder}-`);
+  await writeChecksums(flags.output, version);
   console.log(`written to ${flags.output}, with SHA256SUMS`);
 }
 
 function readFlags(): Flags | 'help' {
   const { values } = parseFlags();
   if (values.help) return 'help';
-  const unknown = values.target.find((name) => !targets.some((target) => target.name === name));
+  const unknown = values.target.find((name) => !targetNames.includes(name));
   if (unknown !== undefined)
-    throw new ReleaseError(
-      `there is no target '${unknown}'; the targets are ${targets.map(({ name }) => name).join(', ')}`,
-    );
-  const chosen = values.target.length === 0 ? targets : targets.filter(({ name }) => values.target.includes(name));
+    throw new ReleaseError(`there is no target '${unknown}'; the targets are ${targetNames.join(', ')}`);
+  const chosen = values.target.length === 0 ? targetNames : values.target;
   return { output: resolve(root, values.output), chosen };
 }
 
@@ -93,8 +96,10 @@ function warnOfChanges({ changed, commit }: Source): void {
 }
 
 /** Covers all archives of this version, including archives from an earlier run. */
-async function writeChecksums(directory: string, prefix: string): Promise<void> {
-  const archives = readdirSync(directory).filter((name) => name.startsWith(prefix) && name.endsWith('.tar.gz'));
+async function writeChecksums(directory: string, version: string): Promise<void> {
+  const archives = readdirSync(directory).filter(
+    (name) => (name.startsWith(`naru-${version}-`) && name.endsWith('.tar.gz')) || name.endsWith(`-${version}.tgz`),
+  );
   const lines = await Promise.all(
     archives.sort().map(async (name) => `${await sha256(join(directory, name))}  ${name}\n`),
   );

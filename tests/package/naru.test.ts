@@ -4,7 +4,7 @@ import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { bundleName, publishedEntries, readManifest } from '../../scripts/package/manifest.ts';
+import { bundleName, publicSourcesOf, publishedEntries, readManifest } from '../../scripts/package/manifest.ts';
 import { freePortOffset } from '../harness/ports.ts';
 import { checkInstalledConnect } from './installed-connect.ts';
 import {
@@ -19,6 +19,7 @@ import {
   run,
   runOrThrow,
 } from './packed.ts';
+import { streamsProgram, topologyModule } from './streams-program.ts';
 
 let project: string;
 /** Why the package's dependencies are not available. */
@@ -36,7 +37,10 @@ describe('the package.json of the repository, which is that of the package naru'
   const manifest = readManifest(root);
 
   test('has every command of bin/', async () => {
-    const commands = (await readdir(join(root, 'bin'))).map((name) => [name, `bin/${name}`]);
+    const commands = (await readdir(join(root, 'bin'))).map((name) => [
+      name,
+      `services/cli/bin/${name.replace('.sh', '')}.mjs`,
+    ]);
     expect(manifest).toMatchObject({ bin: Object.fromEntries(commands) });
     expect(Object.keys((manifest as unknown as { bin: object }).bin)).toHaveLength(commands.length);
   });
@@ -44,7 +48,7 @@ describe('the package.json of the repository, which is that of the package naru'
   test('exports the SDK and the test cluster, and has their dependencies', async () => {
     const ofClient = readManifest(join(root, 'services/client'));
     const ofTesting = readManifest(join(root, 'services/testing'));
-    const client = Object.keys(ofClient.exports).map((path) => [path, `./dist/client/${bundleName(path)}`]);
+    const client = Object.keys(publicSourcesOf(ofClient)).map((path) => [path, `./dist/client/${bundleName(path)}`]);
     const libraries = ['streams', 'connect', 'schema-registry'].map((name) => [`./${name}`, `./dist/client/${name}`]);
     const entries = { ...Object.fromEntries([...client, ...libraries]), './testing': './dist/testing/index' };
     const { dependencies, optionalDependencies } = ofTesting;
@@ -141,34 +145,6 @@ test('Connect and the schema registry run and load on Node 20 and on the pinned 
     await checkInstalledConnect(command('naru'), project, node);
   }
 }, 300_000);
-
-const topologyModule = `
-import { StreamsBuilder, serdes } from 'naru/streams';
-
-const builder = new StreamsBuilder();
-builder.stream('visits', { key: serdes.string() }).groupByKey().count({ store: 'visits' });
-export default builder.build();
-`;
-
-const streamsProgram = `
-import { setTimeout } from 'node:timers/promises';
-import { Client } from 'naru';
-import { Streams } from 'naru/streams';
-import { startCluster } from 'naru/testing';
-
-const cluster = await startCluster({ brokers: 1 });
-const { bootstrapServers } = cluster;
-const client = new Client({ bootstrapServers });
-await client.admin().createTopics([{ name: 'visits', partitions: 1 }]);
-await client.producer().send({ topic: 'visits', key: 'ada', value: '' });
-const options = { bootstrapServers, applicationId: 'visits', stateDir: 'state', logger: false };
-const app = new Streams(new URL('./topology.mjs', import.meta.url), options);
-await app.start();
-while ((await app.store('visits').get('ada')) === undefined) await setTimeout(20);
-console.log(String(await app.store('visits').get('ada')));
-await Promise.all([app.close(), client.close()]);
-await cluster.stop();
-`;
 
 test('an application of streams runs in a worker thread, and its process exits', async ({ skip }) => {
   skip(missing !== undefined, missing);

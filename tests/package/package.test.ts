@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Client } from '@naru/client';
 import { startCluster, type TestCluster } from '@naru/testing';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { readManifest } from '../../scripts/package/manifest.ts';
+import { withSdkImports } from '../../scripts/package/pages.ts';
 import {
   emptyProject,
   exampleOf,
@@ -15,20 +17,29 @@ import {
   run,
   runOrThrow,
 } from './packed.ts';
+import { streamsProgram, topologyModule } from './streams-program.ts';
 
 let project: string;
 let cluster: TestCluster;
 
 beforeAll(async () => {
   [project, cluster] = await Promise.all([emptyProject(), startCluster({ brokers: 1 })]);
-  const [client, testing] = await pack(['client', 'testing'], project);
+  const [client, streams, testing] = await pack(['client', 'streams', 'testing'], project);
   // Works without a registry, because all dependencies of the client are optional.
-  const argv = ['install', '--offline', '--omit=optional', '--no-audit', '--no-fund', client as string];
+  const argv = [
+    'install',
+    '--offline',
+    '--omit=optional',
+    '--no-audit',
+    '--no-fund',
+    client as string,
+    streams as string,
+  ];
   await runOrThrow('npm', argv, project);
   const directory = join(project, 'node_modules', '@naru', 'testing');
   await mkdir(directory);
   await runOrThrow('tar', ['-xzf', testing as string, '--strip-components=1', '-C', directory], project);
-}, 300_000);
+}, 500_000);
 
 afterAll(async () => {
   await cluster?.stop();
@@ -46,6 +57,26 @@ describe('the tarball of @naru/client in an empty project', () => {
     ]);
     const installed = (await readdir(join(project, 'node_modules'))).filter((name) => !name.startsWith('.'));
     expect(installed).toEqual(['@naru']);
+  });
+
+  test('takes less than 8 MB together with its native modules', async () => {
+    const client = join(project, 'node_modules/@naru/client');
+    const { packages } = JSON.parse(await readFile(join(root, 'package-lock.json'), 'utf8'));
+    const natives = Object.keys(readManifest(client).optionalDependencies ?? {})
+      .flatMap((name) => [name, ...Object.keys(packages[`node_modules/${name}`].optionalDependencies)])
+      // npm 10 also installs the binaries for the other C library.
+      .filter((name) => !name.includes('musl'))
+      .map((name) => join(root, 'node_modules', name));
+    let bytes = 0;
+    for (const folder of [client, ...natives.filter((path) => existsSync(path))])
+      for (const file of await readdir(folder, { recursive: true })) bytes += (await stat(join(folder, file))).size;
+    expect(bytes).toBeLessThan(8e6);
+  });
+
+  test("runs the sample of the project's README", async () => {
+    const sample = await exampleOf('README.md', 'app.mjs');
+    await writeFile(join(project, 'app.mjs'), sample.replace(/localhost:9092[^']*/, cluster.bootstrapServers));
+    for (const node of await nodes()) expect(await runOrThrow(node, ['app.mjs'], project)).toBe('u1: hello\n');
   });
 
   test('has the pages for its users, and their links lead to files of the package', async () => {
@@ -190,6 +221,15 @@ describe('the tarball of @naru/testing in the same project', () => {
       const { status, stdout, stderr } = await run(node, [name], project);
       expect({ node, status, stdout, stderr }).toEqual({ node, status: 0, stdout: 'before after\n', stderr: '' });
     }
+  });
+
+  test('runs @naru/streams, which uses the classes of the installed SDK', async () => {
+    await writeFile(join(project, 'topology.mjs'), withSdkImports(topologyModule));
+    await writeFile(join(project, 'visits.mjs'), withSdkImports(streamsProgram));
+    for (const node of await nodes()) expect(await runOrThrow(node, ['visits.mjs'], project)).toBe('1\n');
+    const folder = join(project, 'node_modules/@naru/streams');
+    expect(readManifest(folder).peerDependencies).toEqual({ '@naru/client': readManifest(root).version });
+    expect(await readFile(join(folder, 'dist/index.js'), 'utf8')).not.toMatch(/(?:Kafka|Network|Config)Error = class/);
   });
 
   test("its example for Node's test runner passes", async () => {

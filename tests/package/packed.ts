@@ -69,7 +69,8 @@ const copied = [
 
 /** Packs services like `npm pack -w`. Returns the tarballs in the same order. */
 export function pack(services: readonly string[], into: string): Promise<string[]> {
-  return inCopy((copy) => Promise.all(services.map((service) => packIn(copy, into, ['-w', `services/${service}`]))));
+  // One at a time: while npm packs a workspace, the other workspaces cannot import its sources.
+  return inCopy((copy) => Array.fromAsync(services, (service) => packIn(copy, into, ['-w', `services/${service}`])));
 }
 
 /** Packs the repository itself, the package `naru`, like `npm pack`. */
@@ -78,7 +79,10 @@ export function packNaru(into: string): Promise<string> {
 }
 
 async function packIn(copy: string, into: string, argv: readonly string[]): Promise<string> {
-  const printed = await runOrThrow('npm', ['pack', ...argv, '--json', '--pack-destination', into], copy);
+  const printed = await runOrThrow('npm', ['pack', ...argv, '--json', '--pack-destination', into], {
+    cwd: copy,
+    timeoutMs: 400_000,
+  });
   return join(into, /[\w.-]+\.tgz/.exec(printed)?.[0] as string);
 }
 

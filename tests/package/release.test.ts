@@ -108,7 +108,7 @@ test('invalid flags are reported by name', async () => {
   expect(wrong).toEqual({
     status: 1,
     stdout: '',
-    stderr: "there is no target 'windows'; the targets are linux, linux-x64, linux-arm64\n",
+    stderr: "there is no target 'windows'; the targets are linux, linux-x64, linux-arm64, npm\n",
   });
 });
 

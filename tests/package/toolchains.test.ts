@@ -26,9 +26,12 @@ let missing: string | undefined;
 
 beforeAll(async () => {
   [project, toolbox, cluster] = await Promise.all([emptyProject(), emptyProject(), startCluster({ brokers: 1 })]);
-  const [tarballs, reason] = await Promise.all([pack(['client', 'testing'], project), install(toolbox, tools)]);
+  const [tarballs, reason] = await Promise.all([
+    pack(['client', 'streams', 'testing'], project),
+    install(toolbox, tools),
+  ]);
   missing = reason;
-  for (const [i, name] of ['client', 'testing'].entries()) {
+  for (const [i, name] of ['client', 'streams', 'testing'].entries()) {
     const directory = join(project, 'node_modules', '@naru', name);
     await mkdir(directory, { recursive: true });
     await runOrThrow('tar', ['-xzf', tarballs[i] as string, '--strip-components=1', '-C', directory], project);
@@ -119,6 +122,7 @@ console.log(JSON.stringify(results));
 const typed = `
 import { Client, type ConsumerRecord, KafkaError, Producer, type ProducerRecord, type Serializer } from '@naru/client';
 import { instrument, traced } from '@naru/client/opentelemetry';
+import { StreamsBuilder } from '@naru/streams';
 import { startCluster, type TestCluster } from '@naru/testing';
 
 const numbers: Serializer<number> = { serialize: (value) => Buffer.from(String(value)) };
@@ -146,6 +150,9 @@ export async function use(cluster: TestCluster): Promise<bigint> {
   new Producer();
   return first?.offset ?? -1n;
 }
+
+// @ts-expect-error: a serializer cannot read
+new StreamsBuilder().stream('t', { value: numbers });
 
 export const started: Promise<TestCluster> = startCluster({ brokers: 1 });
 `;

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { Client, type ClientLogger, ConfigError, IllegalStateError } from '@naru/client';
+import { createClientRuntime } from '@naru/client/internal';
 import { randomUuid } from '@naru/runtime';
-import { createClientRuntime } from '@naru/runtime/node';
 import { prepareTopics } from '../assignment/topics.ts';
 import { TopologyError } from '../errors.ts';
 import { type Metric, metricsOf } from '../metrics/metric.ts';

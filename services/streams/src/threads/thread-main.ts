@@ -1,7 +1,7 @@
 // The code that runs inside a worker thread.
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ClientLogger } from '@naru/client';
-import { createClientRuntime } from '@naru/runtime/node';
+import { createClientRuntime } from '@naru/client/internal';
 import { StateDirectory } from '../stores/engine/state-directory.ts';
 import { Worker } from '../worker/worker.ts';
 import { type Call, packError, type ThreadMessage, type ThreadStart } from './messages.ts';
