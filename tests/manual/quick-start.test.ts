@@ -2,7 +2,7 @@
 // pages. Only the ports are changed.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -37,17 +37,12 @@ async function shell(commands: string): Promise<string> {
   return stdout;
 }
 
-/** Creates a directory that has the repository's scripts and tools, and in which `naru` resolves to the sources. */
+/** Creates a directory that has the scripts, tools and packages of a clone. */
 async function createProject(): Promise<void> {
   directory = await mkdtemp(join(tmpdir(), 'naru-start-'));
-  await symlink(join(root, 'bin'), join(directory, 'bin'));
+  for (const name of ['bin', 'services', 'node_modules']) await symlink(join(root, name), join(directory, name));
   const { scripts } = JSON.parse(read('package.json'));
   await writeFile(join(directory, 'package.json'), JSON.stringify({ scripts }));
-  const naru = join(directory, 'node_modules/naru');
-  await mkdir(naru, { recursive: true });
-  await symlink(join(root, 'services'), join(naru, 'services'));
-  const exports = { '.': './services/client/src/index.ts', './testing': './services/testing/src/index.ts' };
-  await writeFile(join(naru, 'package.json'), JSON.stringify({ exports }));
 }
 
 beforeAll(async () => {
@@ -80,8 +75,14 @@ test('the cluster prints the output that the README shows', () => {
   expect(normalize(startOutput)).toContain(normalize(shown as string));
 });
 
+test("the README's sample runs in a clone", { timeout }, async () => {
+  const readme = read('README.md');
+  await writeFile(join(directory, 'app.mjs'), codeIn(codeBlocks(readme), 'js').join(''));
+  expect(await shell(/`(npx .*?)`/.exec(readme)?.[1] as string)).toBe('u1: hello\n');
+});
+
 test('the first program prints the output that its page shows, and its test passes', { timeout }, async () => {
-  for (const code of codeIn(firstProgram, 'ts'))
+  for (const code of codeIn(firstProgram, 'js'))
     await writeFile(join(directory, /^\/\/ (\S+)/.exec(code)?.[1] as string), code);
   const [runProgram = '', runTest = ''] = codeIn(firstProgram, 'sh').filter((code) => code.startsWith('node '));
   expect(await shell(runProgram)).toContain(codeIn(firstProgram, 'text')[0]);
