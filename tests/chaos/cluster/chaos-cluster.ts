@@ -53,6 +53,8 @@ export interface ChaosClusterOptions {
   readonly dataDirectories?: readonly string[] | undefined;
   /** The open file limit of each broker. If undefined, brokers inherit the limit of the harness. */
   readonly openFilesMax?: number | undefined;
+  /** Starts the nodes with `bin/naru`, whose bundle loads faster than the sources but cannot contain a mutant. */
+  readonly usesLauncher?: boolean | undefined;
   /** Additional environment variables of a node's process. */
   readonly environmentOf: (name: Endpoint) => Readonly<Record<string, string>>;
 }
@@ -222,7 +224,7 @@ export class ChaosCluster {
   }
 
   #makeNode(name: Endpoint, options: ChaosClusterOptions): NodeProcess {
-    const [kind] = name.split('-');
+    const [kind = ''] = name.split('-');
     const directory = join(this.directory, name);
     // `environmentOf` may create files here.
     mkdirSync(directory, { recursive: true });
@@ -231,9 +233,10 @@ export class ChaosCluster {
         ? { ...this.#brokerSettings(name, directory), ...options.brokerSettings }
         : this.#coordinatorSettings(name, directory);
     const main = fileURLToPath(import.meta.resolve(`@naru/${kind}/main`));
+    const program = options.usesLauncher ? [launcher('naru'), kind] : [process.execPath, main];
     return new NodeProcess(this.directory, name, {
       // A supervised node exits when its standard input closes, so no node outlives the test.
-      command: [...this.commandPrefixOf(name), process.execPath, main, '--supervised'],
+      command: [...this.commandPrefixOf(name), ...program, '--supervised'],
       settings,
       onSpawned: (pid) => this.network.started(name, pid),
     });

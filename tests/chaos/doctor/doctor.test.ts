@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { Finding } from '../../../services/cli/src/doctor/finding.ts';
+import { runTool } from '../../harness/processes.ts';
 import type { Fault, FaultContext } from '../faults/fault.ts';
 import { type Host, missing, probeHost } from '../run/host.ts';
 import { allFaults, type Diagnosis, diagnosisOf, type Injury } from './diagnoses.ts';
@@ -14,7 +15,9 @@ const canRaiseLimits = spawnSync('prlimit', ['--nofile=256', 'prlimit', '--nofil
 
 let host: Host;
 
-beforeAll(() => {
+beforeAll(async () => {
+  // Builds the bundle once, instead of in six nodes at a time.
+  await runTool('naru', ['help']);
   host = probeHost(undefined);
   return () => host.close();
 }, timeout);
@@ -70,7 +73,7 @@ async function cure(stage: Stage): Promise<void> {
     const commands = new Set(problems.flatMap(({ command }) => (command && !followed.has(command) ? command : [])));
     for (const command of commands) followed.add(command);
     await Promise.all([...commands].map((command) => stage.follow(command).catch((error) => failures.push(error))));
-    if (failures.length === 0) expect(problems.map(({ what }) => what)).toEqual([]);
+    if (failures.length === 0 && problems.length > 0) expect.fail(problems.map(({ what }) => what).join('\n'));
   }, patiently);
   expect(failures).toEqual([]);
   // The observer and the producer confirm the doctor's verdict.

@@ -51,6 +51,7 @@ export interface CellRunOptions {
   readonly library: string;
   /** A mutant that is injected into all nodes. */
   readonly mutant?: Mutant | undefined;
+  readonly usesLauncher?: boolean;
   readonly streams?: StreamsOverrides | undefined;
 }
 
@@ -204,6 +205,7 @@ export class CellRun {
         ...cell.fault.brokerSettings,
       },
       dataDirectories: cell.fault.dataDirectories,
+      usesLauncher: this.#options.usesLauncher,
       openFilesMax: cell.fault.openFilesMax,
       environmentOf: (name) => ({ ...this.#shims.get(name)?.environment, ...mutantEnvironment(this.#options.mutant) }),
     });

@@ -26,9 +26,10 @@ export async function examine(subject: Subject): Promise<Examination> {
   const read = subject.files.map(readNode);
   const nodes = read.filter((each) => 'kind' in each);
   const unusable = read.filter((each) => 'severity' in each);
+  const configured = nodes.flatMap(({ members }) => (members > 0 ? coordinators(members) : []));
   const services = await askServices(subject);
   if (servers === undefined) {
-    const findings = [...unusable, ...services.findings, ...reportFindings(services.reports, '')];
+    const findings = [...unusable, ...configured, ...services.findings, ...reportFindings(services.reports, '')];
     return combined([{ seen: [], findings, notChecked: [] }, ...(await examineHost(nodes, () => undefined))]);
   }
   const cluster = await examineCluster({ 'bootstrap-server': servers, 'command-config': clientSettings });
@@ -57,12 +58,13 @@ export async function examine(subject: Subject): Promise<Examination> {
   const reported = reportFindings(reports, flags.map(quoted).join(' ')).filter(
     ({ condition = '' }) => !derived.has(condition),
   );
+  // The files still list the old members after a coordinator has been replaced.
   const voters = quorum[0]?.status.members.filter(({ voter }) => voter);
   const findings = [
     ...unusable,
     ...services.findings,
     ...reported,
-    ...(voters?.length ? coordinators(voters.length) : []),
+    ...(voters?.length ? coordinators(voters.length) : configured),
   ];
   const missing = reports.some(({ node }) => node.startsWith('coordinator')) ? 'the clocks and the number of ' : '';
   const notChecked = quorum.length === 0 ? [`${missing}the coordinators, which do not respond to this machine`] : [];

@@ -1,5 +1,4 @@
 import { storeFindings } from './certificates.ts';
-import { coordinators } from './cluster-findings.ts';
 import { examineDisks } from './disk.ts';
 import type { Examination, Finding } from './finding.ts';
 import { type NodeFile, readNodeFile } from './node-files.ts';
@@ -44,8 +43,7 @@ export function readNode(path: string): NodeFile | Finding {
 
 function examineNode(node: NodeFile, startOf: StartCommand): Examination {
   const running = nodeProcessOf(node);
-  const members = node.members > 0 ? coordinators(node.members) : [];
-  const findings = [...members, ...storeFindings(node.name, node.tls, Date.now())];
+  const findings = storeFindings(node.name, node.tls, Date.now());
   if (running !== undefined) {
     return { seen: [], findings: [...findings, ...processFindings(node, running)], notChecked: [] };
   }

@@ -81,7 +81,8 @@ export function fatalErrorOf({ logFile, nodeDirectory }: NodeFile): string | und
     const last = lines.findLast((line) =>
       /"msg":"(?:fatal error|unexpected error|set the file descriptor budget)"/.test(line),
     );
-    return last && JSON.parse(last).err?.message;
+    // The log appends the messages of the causes, which the error usually contains already.
+    return last && [...new Set(JSON.parse(last).err?.message.split(': '))].join(': ');
   } catch {
     return undefined;
   } finally {
