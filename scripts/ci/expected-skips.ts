@@ -25,7 +25,7 @@ const unlessStrict: Skips = {
   'earlier releases come from the history of the repository': / > tests\/(compatibility\/|processes\/rolling-upgrade)/,
   'faults need the permission to mount and to create namespaces':
     /^chaos > | > tests\/(chaos\/|processes\/(handover|resource-limits|waiting))/,
-  'a sandbox may lack /dev/full': /(log-output|node-runtime)[\w.-]*\.test\.ts > .*\bfull\b/,
+  'a sandbox may lack /dev/full': /\/(log-output|disk)\.system\.test\.ts > .*(full|space)/,
   'these parts need downloads, namespaces, IPv6 or loop devices': /^deploy > (?!checks >|monitoring >)/,
   'only the nightly profile installs node_exporter': /^deploy > monitoring > the dashboard hosts$/,
 };

@@ -98,7 +98,12 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
   nightly: [
     ...common,
     { name: 'exhaustive', command: 'npm run sim:exhaustive', minutesMax: 30 },
-    { name: 'slow', command: 'npm run test:slow', minutesMax: 120, programs: ['chromium', 'nginx', ...java, ...faults] },
+    {
+      name: 'slow',
+      command: 'npm run test:slow',
+      minutesMax: 120,
+      programs: ['chromium', 'nginx', ...java, ...faults],
+    },
     {
       name: 'streams',
       command: 'NARU_SEEDS=100 NARU_INTERRUPTIONS=25 npm run test:streams',

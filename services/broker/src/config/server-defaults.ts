@@ -48,11 +48,13 @@ function adviceOnZooKeeper(settings: ConfigInput): readonly string[] {
  */
 function parseWithOrWithoutPeers(settings: ConfigInput, jaas: JaasFile | undefined, host: ServerHost): BrokerConfig {
   const { hostName } = host;
+  const isCombined = new Set(rolesOf(settings)).size === 2 && textOf(settings, 'coordinator.connect') === '';
+  const isSingle = isCombined && isOnlyController(settings, hostName);
+  const hasAcls = textOf(settings, 'authorizer.class.name') !== '' && textOf(settings, votersKey) !== '';
   try {
-    return parseBrokerConfig(settings, jaas, { hostName });
+    if (!(isSingle && hasAcls)) return parseBrokerConfig(settings, jaas, { hostName });
   } catch (error) {
-    const isCombined = new Set(rolesOf(settings)).size === 2 && textOf(settings, 'coordinator.connect') === '';
-    if (!(error instanceof ConfigError && isCombined && isOnlyController(settings, hostName))) throw error;
+    if (!(isSingle && error instanceof ConfigError)) throw error;
   }
   const config = parseBrokerConfig(withLocalCoordinator(settings), jaas, { hasNoPeers: true });
   const remarks = [

@@ -1,19 +1,18 @@
 ---
 # Gives Prometheus the token for the metrics that name topics, groups, users and connectors.
 
-- name: Read the token of the other clusters that this Prometheus monitors
+- name: Read the hash of the token of the other clusters that this Prometheus monitors
   ansible.builtin.shell:
     cmd: |
-      [ "$(cat naru.token.cluster)" = {{ cluster_name | quote }} ] || cat naru.token
+      [ "$(cat naru.token.cluster)" = {{ cluster_name | quote }} ] || sha256sum naru.token
     chdir: "{{ monitoring_home }}"
   register: monitoring_other_token
   changed_when: false
   failed_when: false
-  no_log: true
 
 - name: Check that all clusters have the same token
   ansible.builtin.assert:
-    that: monitoring_other_token.stdout in ['', metrics_token]
+    that: monitoring_other_token.stdout[:64] in ['', metrics_token | hash('sha256')]
     fail_msg: >-
       This Prometheus sends the token of another cluster. Copy the file metrics-token of that cluster to
       {{ security_dir }}, and run site.yml, connect.yml if you use it, and this playbook again.
