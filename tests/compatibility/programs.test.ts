@@ -10,6 +10,14 @@ let directory: TemporaryDirectory;
 /** A project with today's packages in `node_modules`, and the declarations of each release in a folder of its name. */
 let project: string;
 
+/**
+ * The methods that were added to classes with private members. A program can pass only real instances of such a class,
+ * so a parameter of that type must not demand these methods from the released declaration. They are made optional, which
+ * fails the check if a release has one of them.
+ */
+const addedMethods =
+  /^\s+(?:describeConditions|describePermissions|currentMoves|moveDirectories|subjectsOf|referencedBy)(?=\()/gm;
+
 beforeAll(async () => {
   directory = await temporaryDirectory();
   project = join(directory.path, 'project');
@@ -24,7 +32,9 @@ beforeAll(async () => {
   await writeFile(join(project, 'package.json'), '{"type":"module"}');
   // Private members would make classes nominal. Only the public members must be compatible.
   for await (const file of glob(join(project, '**/*.d.ts'))) {
-    await writeFile(file, (await readFile(file, 'utf8')).replaceAll(/^\s*(?:#private|private .*);$/gm, ''));
+    const text = (await readFile(file, 'utf8')).replaceAll(/^\s*(?:#private|private .*);$/gm, '');
+    const isCurrent = file.startsWith(join(project, 'node_modules'));
+    await writeFile(file, isCurrent ? text.replaceAll(addedMethods, '$&?') : text);
   }
 }, 500_000);
 
