@@ -12,8 +12,8 @@ let project: string;
 
 /**
  * The methods that were added to classes with private members. A program can pass only real instances of such a class,
- * so a parameter of that type must not demand these methods from the released declaration. They are made optional, which
- * fails the check if a release has one of them.
+ * so a parameter of that type must not demand these methods from the released declaration. They are made optional,
+ * which fails the check if a release has one of them.
  */
 const addedMethods =
   /^\s+(?:describeConditions|describePermissions|currentMoves|moveDirectories|subjectsOf|referencedBy)(?=\()/gm;

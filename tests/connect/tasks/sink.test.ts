@@ -118,7 +118,8 @@ it('restarts with the records of a failed flush', async () => {
   });
   const task = await (await fixture.worker(connector)).start(await fixture.sinkOf('buffered', numbers(3)));
   await eventually(() => expect(stored).toEqual(numbers(3)));
-  expect(task.statuses.map(({ state }) => state)).toEqual(['RUNNING', 'RESTARTING', 'RUNNING']);
+  // The task reports its recovery after the flush has returned.
+  await eventually(() => expect(task.statuses.map(({ state }) => state)).toEqual(['RUNNING', 'RESTARTING', 'RUNNING']));
 });
 
 it.runIf(process.platform === 'linux')('commits nothing if the disk of FileStreamSink is full', async () => {
