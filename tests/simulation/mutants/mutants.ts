@@ -48,7 +48,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return Math.min(leaderEnd.endOffset, ownEnd?.endOffset ?? ownLogStartOffset);',
     wrong: 'return leaderEnd.endOffset;',
     guard: 'row 3 (KIP-279): L7, by liveness',
-    known: { seed: 3, taken: 32 },
+    known: { seed: 4, taken: 4 },
   },
   {
     name: 'high-watermark-over-the-isr-alone',
@@ -80,7 +80,7 @@ export const mutants: readonly Mutant[] = [
     line: 'progress.replicatedOffset >= this.leadership.epochStartOffset',
     wrong: 'true',
     guard: 'row 11: R2',
-    known: { seed: 27, taken: 26 },
+    known: { seed: 24, taken: 24 },
   },
   {
     name: 'admit-below-the-high-watermark',
@@ -130,7 +130,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'version: -1,',
     guard: 'rows 5, 24: R5, R9, Z13',
     weather: 'slow-quorum',
-    known: { seed: 86, taken: 4 },
+    known: { seed: 17, taken: 4 },
   },
   {
     name: 'isr-change-without-the-creation-of-the-topic',
@@ -156,7 +156,7 @@ export const mutants: readonly Mutant[] = [
     line: 'const unclean = candidate.unclean ? (returned ?? bestCandidate(candidate, liveReplicas(candidate))) : undefined;',
     wrong: 'const unclean = bestCandidate(candidate, liveReplicas(candidate));',
     guard: 'row 7: R1',
-    known: { seed: 2, taken: 4 },
+    known: { seed: 4, taken: 4 },
   },
   // A replica that is elected with a damaged log detects the damage, and neither leads nor follows. Nothing is lost,
   // but the partition makes no progress.
@@ -243,7 +243,7 @@ export const mutants: readonly Mutant[] = [
     line: "return this.#role.kind === 'leader' && this.#highWatermark >= this.#role.state.leadership.epochStartOffset;",
     wrong: "return this.#role.kind === 'leader';",
     guard: 'row 15: C10',
-    known: { seed: 2, taken: 4 },
+    known: { seed: 27, taken: 27 },
   },
   {
     name: 'keep-waiting-acks-over-a-change-of-leader',
@@ -319,7 +319,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'if (metadata.classic === null) return undefined;',
     guard: 'row 49 (KIP-848): G4',
     protocol: 'consumer',
-    known: { seed: 195, taken: 62 },
+    known: { seed: 28, taken: 62 },
   },
   {
     name: 'tell-a-member-epoch-that-is-not-replicated',

@@ -1,8 +1,9 @@
 // Tests where a consumer resumes when its offsets are no longer valid or belong to an undecided transaction.
 import { CommitFailedError, type Consumer, type ConsumerOptions, NoOffsetForPartitionError } from '@naru/client';
+import { errorCodes } from '@naru/kafka-protocol';
 import { describe, expect, test } from 'vitest';
 import { createTopic, numbers, type Stage, text } from '../../conformance/on-kafka/stage.ts';
-import { sdkProtocols, withSdk } from './sdk-stage.ts';
+import { sdkProtocols, stageOf, withSdk } from './sdk-stage.ts';
 
 type Reader = Consumer<string, string>;
 type Options = ConsumerOptions<string, string>;
@@ -125,6 +126,21 @@ describe.each(sdkProtocols)('%s: after a topic was deleted and created again', (
       await read(consumer, 15);
       await consumer.commitSync([{ ...place, offset: 10 }]);
       expect(await consumer.committed([place])).toMatchObject([{ offset: 10n }]);
+    }));
+
+  test('the broker rejects an offset of the old topic if the consumer has not noticed the new topic', () =>
+    withSdk(protocol, async (stage, cluster) => {
+      const consumer = await consumerOfOldTopic(stage, { groupId: 'g', enableAutoCommit: false });
+      await read(consumer, 10);
+      await consumer.commitSync([{ ...place, offset: 5 }]);
+      // A fetch, or an admin call of the same client, would refresh the consumer's metadata.
+      consumer.pause([place]);
+      await stage.pause(2_000);
+      await recreate(stageOf(protocol, cluster), 15);
+      await expect(consumer.commitSync([{ ...place, offset: 10 }])).rejects.toMatchObject({
+        code: errorCodes.UNKNOWN_TOPIC_ID,
+      });
+      expect(await consumer.committed([place])).toMatchObject([{ offset: undefined }]);
     }));
 
   test('closing does not commit the positions in the old topic', () =>

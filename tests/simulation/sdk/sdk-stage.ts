@@ -17,7 +17,12 @@ export async function withSdk(
   work: (stage: Stage, cluster: SimulatedCluster) => Promise<void>,
 ): Promise<void> {
   const cluster = await SimulatedCluster.start({ seed: 1, brokers: 1, coordinators: 1, brokerConfig });
+  await cluster.sim.complete(work(stageOf(protocol, cluster), cluster));
+}
+
+/** Creates a client that shares no connection and no metadata with other clients. */
+export function stageOf(protocol: (typeof sdkProtocols)[number], cluster: SimulatedCluster): Stage {
   const client = new Client({ bootstrapServers: 'b1:9092', protocol, runtime: cluster.client.runtime, logger: false });
   const pause = (ms: number): Promise<void> => new Promise((resolve) => cluster.sim.at(ms, resolve));
-  await cluster.sim.complete(work({ client, pause }, cluster));
+  return { client, pause };
 }
