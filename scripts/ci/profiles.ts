@@ -10,6 +10,8 @@ export interface Stage {
   readonly minutesMax: number;
   /** The programs that `.ci/setup` installs for the stage. `expected-skips.ts` says when a test may be skipped. */
   readonly programs?: readonly string[];
+  /** The stage leaves about one core idle. Such stages run last, two at a time. */
+  readonly sharesMachine?: boolean;
 }
 
 /** The ignored folder for JUnit reports and for the logs of failed stages. */
@@ -57,16 +59,16 @@ const common: readonly Stage[] = [
     minutesMax: 20,
     programs: ['chromium', 'openssl', 'kubectl', ...faults],
   },
-  { name: 'compatibility', command: 'npm run test:compatibility', minutesMax: 10 },
+  { name: 'compatibility', command: 'npm run test:compatibility', minutesMax: 15, sharesMachine: true },
   // Fails if a public name of the SDK has no documentation.
-  { name: 'docs', command: 'npm run docs -- --emit none', minutesMax: 5 },
+  { name: 'docs', command: 'npm run docs -- --emit none', minutesMax: 5, sharesMachine: true },
   { name: 'workflows', command: 'node scripts/ci/check-workflows.ts', minutesMax: 2, programs: ['actionlint'] },
 ];
 
 const chaos = `npm run chaos -- --out ${reportsFolder}/chaos`;
 
 export const profiles: Readonly<Record<string, readonly Stage[]>> = {
-  // Designed for 20 minutes on two cores, including the installation. It must stay below 25 minutes.
+  // It must stay below 25 minutes on two cores, including the installation.
   'pull-request': [
     ...common,
     {
@@ -75,6 +77,7 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       command:
         'npm run test:connect -- tasks/ worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
       minutesMax: 10,
+      sharesMachine: true,
     },
     {
       name: 'oracles',
@@ -92,8 +95,14 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       minutesMax: 12,
       programs: ['kcat', ...java],
     },
-    { name: 'deploy', command: 'npm run test:deploy -- --short', minutesMax: 10, programs: deployChecks },
-    { name: 'chaos', command: `${chaos} --short`, minutesMax: 6, programs: faults },
+    {
+      name: 'deploy',
+      command: 'npm run test:deploy -- --short',
+      minutesMax: 10,
+      programs: deployChecks,
+      sharesMachine: true,
+    },
+    { name: 'chaos', command: `${chaos} --short`, minutesMax: 6, programs: faults, sharesMachine: true },
   ],
   nightly: [
     ...common,

@@ -97,7 +97,7 @@ async function execute(stage: Stage, env: object, log: string, signal: AbortSign
     await Promise.race([closed, delay(20_000, undefined, { ref: false })]);
   }
   const wasStopped = stopped.aborted;
-  // No process of this stage may run concurrently with the next stage.
+  // No process may outlive its stage.
   killGroup('SIGKILL');
   const [status, killedBy] = await exited;
   // A daemon outside the group can keep the pipes open.
