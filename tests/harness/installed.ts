@@ -22,7 +22,8 @@ export async function ifAvailable<T>(start: () => Promise<T>): Promise<T | Unava
 /** Third-party clients are installed here, outside the project, and reused by the next run. */
 const cacheDirectory = process.env.NARU_CONFORMANCE_CACHE ?? join(tmpdir(), 'naru-conformance');
 const installTimeoutMs = 180_000;
-const buildTimeoutMs = 300_000;
+/** Compiling librdkafka takes several minutes of one core. */
+const buildTimeoutMs = 1_200_000;
 
 /** Installs packages from the npm registry. Returns the directory that contains their node_modules. */
 export async function npmPackages(name: string, packages: readonly string[]): Promise<string> {
