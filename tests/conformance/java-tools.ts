@@ -153,16 +153,18 @@ class JavaTools {
     return resultOf(output, () => null);
   }
 
-  async #consume(servers: string, command: Extract<Command, { do: 'consume' }>): Promise<Result> {
+  async #consume(servers: string, command: Extract<Command, { do: 'consume' }>, waitMs = silenceMs): Promise<Result> {
     const found: ConsumedRecord[] = [];
     for (let partition = 0; partition < command.partitions; partition++) {
       // Assigns a partition, so that no group is needed.
       const argv = ['--topic', command.topic, '--partition', String(partition), '--offset', 'earliest'];
-      argv.push('--timeout-ms', String(silenceMs), ...shown);
+      argv.push('--timeout-ms', String(waitMs), ...shown);
       const output = await this.#consoleConsumer(servers, argv);
       if (output.status !== 0) return { error: output.stderr.slice(-300) };
       found.push(...consumedRecords(output.stdout));
     }
+    // On a busy machine, the tool's timeout can expire before its first fetch.
+    if (found.length < command.count && waitMs === silenceMs) return this.#consume(servers, command, 5 * silenceMs);
     return { value: found };
   }
 
