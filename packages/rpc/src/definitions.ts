@@ -5,6 +5,7 @@ import { BrokerDefinition } from './generated/naru/broker/v1/broker.ts';
 import { GroupsDefinition } from './generated/naru/broker/v1/groups.ts';
 import { RebalancerDefinition } from './generated/naru/broker/v1/rebalancer.ts';
 import { ControllerDefinition, PeerDefinition, ReplicationDefinition } from './generated/naru/broker/v1/replication.ts';
+import { SharesDefinition } from './generated/naru/broker/v1/shares.ts';
 import { TransactionsDefinition } from './generated/naru/broker/v1/transactions.ts';
 import { CoordinatorDefinition } from './generated/naru/coordinator/v1/coordinator.ts';
 import { QuorumDefinition } from './generated/naru/coordinator/v1/quorum.ts';
@@ -57,6 +58,8 @@ export function methodsOf<Definition extends ServiceDefinition>(definition: Defi
 export const brokerMethods = /* @__PURE__ */ methodsOf(BrokerDefinition);
 /** Requests from group members and tools to a broker. */
 export const groupMethods = /* @__PURE__ */ methodsOf(GroupsDefinition);
+/** Requests from the members of share groups and from tools to a broker. */
+export const shareMethods = /* @__PURE__ */ methodsOf(SharesDefinition);
 /** Requests from transactional producers and tools to a broker. */
 export const transactionMethods = /* @__PURE__ */ methodsOf(TransactionsDefinition);
 /** Requests from tools to the controller. */

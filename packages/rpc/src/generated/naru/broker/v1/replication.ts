@@ -24,6 +24,16 @@ import {
   EpochEnd,
 } from "./broker.ts";
 import { AlterClientQuotasRequest, AlterClientQuotasResponse } from "./quotas.ts";
+import {
+  AppendDeadLettersRequest,
+  AppendDeadLettersResponse,
+  DescribeSharePartitionsRequest,
+  DescribeSharePartitionsResponse,
+  LoadShareStateRequest,
+  LoadShareStateResponse,
+  WriteShareStateRequest,
+  WriteShareStateResponse,
+} from "./share_state.ts";
 
 export const protobufPackage = "naru.broker.v1";
 
@@ -2066,6 +2076,42 @@ export const PeerDefinition = {
       requestType: WriteTransactionMarkersRequest as typeof WriteTransactionMarkersRequest,
       requestStream: false,
       responseType: WriteTransactionMarkersResponse as typeof WriteTransactionMarkersResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** A leader reads the state of a share partition from the group's coordinator, and fences earlier leaders. */
+    loadShareState: {
+      name: "LoadShareState",
+      requestType: LoadShareStateRequest as typeof LoadShareStateRequest,
+      requestStream: false,
+      responseType: LoadShareStateResponse as typeof LoadShareStateResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The coordinator responds when the writes are replicated. */
+    writeShareState: {
+      name: "WriteShareState",
+      requestType: WriteShareStateRequest as typeof WriteShareStateRequest,
+      requestStream: false,
+      responseType: WriteShareStateResponse as typeof WriteShareStateResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** A group's coordinator asks a leader for what the stored state lacks. */
+    describeSharePartitions: {
+      name: "DescribeSharePartitions",
+      requestType: DescribeSharePartitionsRequest as typeof DescribeSharePartitionsRequest,
+      requestStream: false,
+      responseType: DescribeSharePartitionsResponse as typeof DescribeSharePartitionsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The leader of a dead-letter partition responds when the batch is committed. */
+    appendDeadLetters: {
+      name: "AppendDeadLetters",
+      requestType: AppendDeadLettersRequest as typeof AppendDeadLettersRequest,
+      requestStream: false,
+      responseType: AppendDeadLettersResponse as typeof AppendDeadLettersResponse,
       responseStream: false,
       options: {},
     },
