@@ -1,5 +1,4 @@
-// The APIs of share groups (KIP-932). Brokers reject all of them, so a response declares only the fields that a
-// rejection contains.
+// The APIs of share groups (KIP-932).
 
 import { defineApi } from '../api.ts';
 import {
@@ -11,18 +10,23 @@ import {
   int32,
   int64,
   optionalStruct,
+  records,
   string,
+  struct,
   structs,
   uuid,
+  zeroUuid,
 } from '../schema.ts';
 import type { Versions } from '../versions.ts';
 import { noAuthorizedOperations } from './metadata.ts';
 
 const optional = { nullable: '0+', default: null } as const;
 const zero = int32({ default: 0 });
-const empty = structs({}, { default: [] });
+const none = { default: [] } as const;
+const unknown = int32({ default: -1 });
+const topicIdOrZero = uuid({ default: zeroUuid });
 const error = { errorCode: int16(), errorMessage: string(optional) };
-const rejection = { throttleTimeMs: zero, ...error };
+const outcome = { throttleTimeMs: zero, ...error };
 
 export const shareGroupHeartbeat = defineApi({
   key: 76,
@@ -37,13 +41,26 @@ export const shareGroupHeartbeat = defineApi({
     subscribedTopicNames: array(string(), optional),
   },
   response: {
-    ...rejection,
+    ...outcome,
     memberId: string(optional),
     memberEpoch: zero,
     heartbeatIntervalMs: zero,
-    assignment: optionalStruct({ topicPartitions: empty }, optional),
+    /** Null if the assignment is unchanged. */
+    assignment: optionalStruct({ topicPartitions: structs({ topicId: uuid(), partitions: array(int32()) }) }, optional),
   },
 });
+
+const member = {
+  memberId: string(),
+  rackId: string(optional),
+  memberEpoch: int32(),
+  clientId: string(),
+  clientHost: string(),
+  subscribedTopicNames: array(string()),
+  assignment: struct({
+    topicPartitions: structs({ topicId: uuid(), topicName: string(), partitions: array(int32()) }),
+  }),
+};
 
 export const shareGroupDescribe = defineApi({
   key: 77,
@@ -60,7 +77,7 @@ export const shareGroupDescribe = defineApi({
       groupEpoch: zero,
       assignmentEpoch: zero,
       assignorName: string({ default: '' }),
-      members: empty,
+      members: structs(member, none),
       authorizedOperations: int32({ default: noAuthorizedOperations }),
     }),
   },
@@ -72,8 +89,21 @@ const acknowledgements = structs({
   topicId: uuid(),
   partitions: structs({
     partitionIndex: int32(),
+    /** A batch has one type for all offsets or one for each: 0 gap, 1 accept, 2 release, 3 reject, 4 renew. */
     batches: structs({ firstOffset: int64(), lastOffset: int64(), acknowledgeTypes: array(int8()) }),
   }),
+});
+
+const partitionResult = { partitionIndex: int32(), ...error };
+const currentLeader = struct({ leaderId: unknown, leaderEpoch: unknown });
+const nodeEndpoints = structs({ nodeId: int32(), host: string(), port: int32(), rack: string(optional) }, none);
+const fetchedPartitions = structs({
+  ...partitionResult,
+  acknowledgeErrorCode: int16({ default: 0 }),
+  acknowledgeErrorMessage: string(optional),
+  currentLeader,
+  records: records(),
+  acquiredRecords: structs({ firstOffset: int64(), lastOffset: int64(), deliveryCount: int16() }, none),
 });
 
 export const shareFetch = defineApi({
@@ -85,15 +115,21 @@ export const shareFetch = defineApi({
     ...session,
     maxWaitMs: zero,
     minBytes: zero,
-    maxBytes: zero,
+    maxBytes: int32({ default: 0x7fffffff }),
     maxRecords: zero,
     batchSize: zero,
+    /** With 0, whole batches may exceed `maxRecords`. With 1, the limit is strict (KIP-1206). */
     shareAcquireMode: int8({ versions: '2+', default: 0 }),
     isRenewAck,
     topics: acknowledgements,
     forgottenTopics: structs({ topicId: uuid(), partitions: array(int32()) }, { default: [] }),
   },
-  response: { ...rejection, acquisitionLockTimeoutMs: zero, responses: empty, nodeEndpoints: empty },
+  response: {
+    ...outcome,
+    acquisitionLockTimeoutMs: zero,
+    responses: structs({ topicId: uuid(), partitions: fetchedPartitions }, none),
+    nodeEndpoints,
+  },
 });
 
 export const shareAcknowledge = defineApi({
@@ -103,11 +139,19 @@ export const shareAcknowledge = defineApi({
   flexible: '0+',
   request: { ...session, isRenewAck, topics: acknowledgements },
   response: {
-    ...rejection,
+    ...outcome,
     acquisitionLockTimeoutMs: int32({ versions: '2+', default: 0 }),
-    responses: empty,
-    nodeEndpoints: empty,
+    responses: structs({ topicId: uuid(), partitions: structs({ ...partitionResult, currentLeader }) }, none),
+    nodeEndpoints,
   },
+});
+
+const describedOffsets = structs({
+  partitionIndex: int32(),
+  startOffset: int64({ default: -1 }),
+  leaderEpoch: unknown,
+  lag: int64({ versions: '1+', default: -1 }),
+  ...error,
 });
 
 export const describeShareGroupOffsets = defineApi({
@@ -118,7 +162,14 @@ export const describeShareGroupOffsets = defineApi({
   request: {
     groups: structs({ groupId: string(), topics: structs({ name: string(), partitions: array(int32()) }, optional) }),
   },
-  response: { throttleTimeMs: zero, groups: structs({ groupId: string(), topics: empty, ...error }) },
+  response: {
+    throttleTimeMs: zero,
+    groups: structs({
+      groupId: string(),
+      topics: structs({ name: string(), topicId: topicIdOrZero, partitions: describedOffsets }, none),
+      ...error,
+    }),
+  },
 });
 
 export const alterShareGroupOffsets = defineApi({
@@ -130,7 +181,10 @@ export const alterShareGroupOffsets = defineApi({
     groupId: string(),
     topics: structs({ name: string(), partitions: structs({ partitionIndex: int32(), startOffset: int64() }) }),
   },
-  response: { ...rejection, responses: empty },
+  response: {
+    ...outcome,
+    responses: structs({ name: string(), topicId: topicIdOrZero, partitions: structs(partitionResult) }, none),
+  },
 });
 
 export const deleteShareGroupOffsets = defineApi({
@@ -139,7 +193,7 @@ export const deleteShareGroupOffsets = defineApi({
   versions: '0',
   flexible: '0+',
   request: { groupId: string(), topics: structs({ name: string() }) },
-  response: { ...rejection, responses: empty },
+  response: { ...outcome, responses: structs({ name: string(), topicId: topicIdOrZero, ...error }, none) },
 });
 
 /** The requests of Kafka's brokers to a share coordinator differ only in the fields of their partitions. */
