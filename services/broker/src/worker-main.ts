@@ -2,5 +2,6 @@
 import { serveTasks } from '@naru/runtime/serve-tasks';
 import { filterBatchesTask, mapKeysTask } from './log/compaction/cleaning-tasks.ts';
 import { checkBatchTask } from './requests/produce/record-check.ts';
+import { copyLettersTask } from './shares/dead-letters/letter-format.ts';
 
-serveTasks([mapKeysTask, filterBatchesTask, checkBatchTask]);
+serveTasks([mapKeysTask, filterBatchesTask, checkBatchTask, copyLettersTask]);
