@@ -10,11 +10,13 @@ import { LogAdmin } from './log-admin.ts';
 import { PermissionAdmin } from './permission-admin.ts';
 import { PlacementAdmin } from './placement-admin.ts';
 import { QuotaAdmin } from './quota-admin.ts';
+import { ShareOffsetAdmin } from './share-offset-admin.ts';
 import { TopicAdmin } from './topic-admin.ts';
 import { TransactionAdmin } from './transaction-admin.ts';
 import { UserAdmin } from './user-admin.ts';
 
 function createParts(admin: BasicCalls, cluster: Cluster) {
+  const groupAdmin = new GroupAdmin(cluster);
   return {
     cluster,
     calls: new CallRunner(cluster),
@@ -22,7 +24,8 @@ function createParts(admin: BasicCalls, cluster: Cluster) {
     clusterAdmin: new ClusterAdmin(cluster),
     featureAdmin: new FeatureAdmin(cluster),
     configAdmin: new ConfigAdmin(cluster),
-    groupAdmin: new GroupAdmin(cluster),
+    groupAdmin,
+    shareOffsetAdmin: new ShareOffsetAdmin(groupAdmin),
     placementAdmin: new PlacementAdmin(cluster),
     logAdmin: new LogAdmin(cluster),
     permissionAdmin: new PermissionAdmin(cluster),

@@ -5,6 +5,7 @@ import { GroupCalls } from './calls/group-calls.ts';
 import { KafkaJsCalls } from './calls/kafkajs-calls.ts';
 import { ReplicaCalls } from './calls/replica-calls.ts';
 import { SecurityCalls } from './calls/security-calls.ts';
+import { ShareGroupCalls } from './calls/share-group-calls.ts';
 import { TopicCalls } from './calls/topic-calls.ts';
 import { TransactionCalls } from './calls/transaction-calls.ts';
 import { Rebalancer } from './rebalance/rebalancer.ts';
@@ -21,7 +22,7 @@ export class Admin {
 
   // Users see one class, but its methods are written in one mixin for each subject.
   static {
-    const mixins = [TopicCalls, ClusterCalls, GroupCalls, ReplicaCalls, SecurityCalls, TransactionCalls, KafkaJsCalls];
+    const mixins = [TopicCalls, ClusterCalls, GroupCalls, ShareGroupCalls, ReplicaCalls, SecurityCalls, TransactionCalls, KafkaJsCalls];
     for (const { prototype } of mixins) {
       const { constructor: _, ...methods }: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(prototype);
       Object.defineProperties(Admin.prototype, methods);
@@ -57,6 +58,7 @@ export interface Admin
   extends TopicCalls,
     ClusterCalls,
     GroupCalls,
+    ShareGroupCalls,
     ReplicaCalls,
     SecurityCalls,
     TransactionCalls,

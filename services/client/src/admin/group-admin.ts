@@ -1,5 +1,5 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import { groupMethods, type groups, type UnaryMethod } from '@naru/rpc';
+import { groupMethods, type groups, shareMethods, type shares, type UnaryMethod } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -12,7 +12,7 @@ import type { AdminCallOptions } from './admin-options.ts';
 import { checkGroup, checkMembers, checkNames } from './admin-usage.ts';
 import type { TimeLimit } from './call-runner.ts';
 import { liveBrokerIds } from './cluster-admin.ts';
-import { describedByCoordinator, describedClassic } from './group-description.ts';
+import { describedByCoordinator, describedClassic, describedShareGroup } from './group-description.ts';
 import type {
   GroupDescription,
   GroupListing,
@@ -22,6 +22,7 @@ import type {
   GroupOutcome,
   MemberOutcome,
   MemberToRemove,
+  ShareGroupDescription,
   StreamsGroupDescription,
 } from './group-results.ts';
 import { retried } from './retried.ts';
@@ -100,9 +101,22 @@ export class GroupAdmin {
     }
     const unknown = dead.filter((groupId) => others.get(groupId)?.response.errorCode === errorCodes.GROUP_ID_NOT_FOUND);
     if (unknown.length > 0) {
-      for (const group of await this.#streamsGroupsAmong(unknown, deadlineMs)) described.set(group.groupId, group);
+      const found = await Promise.all([
+        this.#streamsGroupsAmong(unknown, deadlineMs),
+        existing(this.describeShares(unknown, limit)),
+      ]);
+      for (const group of found.flat()) described.set(group.groupId, group);
     }
     return groupIds.map((groupId) => described.get(groupId) as GroupDescription);
+  }
+
+  async describeShares(groupIds: readonly string[], limit: TimeLimit): Promise<ShareGroupDescription[]> {
+    checkNames("describeShareGroups(['mailers'])", groupIds);
+    const responses = await this.#atCoordinators(groupIds, shareMethods.shareGroupDescribe, limit.deadlineMs());
+    return groupIds.map((groupId) => {
+      const { response, place } = responses.get(groupId) as Placed<shares.DescribedShareGroup>;
+      return describedShareGroup(response, place);
+    });
   }
 
   async describeStreams(groupIds: readonly string[], limit: TimeLimit): Promise<StreamsGroupDescription[]> {
@@ -119,12 +133,7 @@ export class GroupAdmin {
   }
 
   async #streamsGroupsAmong(groupIds: readonly string[], deadlineMs: number): Promise<GroupDescription[]> {
-    const described = await this.#describeStreams(groupIds, deadlineMs).catch((error: unknown) => {
-      // Brokers of release 0.1.0 do not support streams groups.
-      if (error instanceof UnsupportedVersionError) return [];
-      throw error;
-    });
-    const found = described.filter(({ error }) => error === undefined);
+    const found = await existing(this.#describeStreams(groupIds, deadlineMs));
     if (found.length === 0) return [];
     const inputs = new Set(found.flatMap(({ subtopologies }) => subtopologies.flatMap(inputsOf)));
     const { topics } = await this.#cluster.metadata.fetchWithRetries(
@@ -153,7 +162,7 @@ export class GroupAdmin {
       allPartitions: partitions === undefined,
       requireStable: false,
     };
-    const { response } = await this.#atCoordinator(groupId, groupMethods.offsetFetch, request, deadlineMs, (r) => r);
+    const { response } = await this.atCoordinator(groupId, groupMethods.offsetFetch, request, deadlineMs, (r) => r);
     const error = toError(response);
     if (error !== undefined) throw error;
     return response.offsets.map(({ topic, partition, offset, leaderEpoch, metadata }) => {
@@ -170,7 +179,7 @@ export class GroupAdmin {
     checkPartitions("alterGroupOffsets('billing', offsets)", offsets, ', offset: 5n');
     const deadlineMs = limit.deadlineMs();
     const request = { groupId, ...nonMember, offsets: offsets.map(wireOffset) };
-    const { response } = await this.#atCoordinator(groupId, groupMethods.offsetCommit, request, deadlineMs, (r) => r);
+    const { response } = await this.atCoordinator(groupId, groupMethods.offsetCommit, request, deadlineMs, (r) => r);
     return response.offsets.map(({ topic, partition, errorCode }) => {
       return { topic, partition, error: toError({ errorCode, errorMessage: '' }, { topic, partition }) };
     });
@@ -185,7 +194,7 @@ export class GroupAdmin {
     checkPartitions("deleteGroupOffsets('billing', partitions)", partitions);
     const deadlineMs = limit.deadlineMs();
     const request = { groupId, partitions: partitions.map(({ topic, partition }) => ({ topic, partition })) };
-    const { response } = await this.#atCoordinator(groupId, groupMethods.offsetDelete, request, deadlineMs, (r) => r);
+    const { response } = await this.atCoordinator(groupId, groupMethods.offsetDelete, request, deadlineMs, (r) => r);
     const error = toError(response);
     if (error !== undefined) throw error;
     return response.partitions.map(({ topic, partition, errorCode }) => {
@@ -215,7 +224,7 @@ export class GroupAdmin {
       return { memberId, groupInstanceId, reason: 'removed by an administrator' };
     });
     const request = { groupId, members: leaving };
-    const { response } = await this.#atCoordinator(groupId, groupMethods.leaveGroup, request, deadlineMs, (r) => r);
+    const { response } = await this.atCoordinator(groupId, groupMethods.leaveGroup, request, deadlineMs, (r) => r);
     const error = toError(response);
     if (error !== undefined) throw error;
     return response.members.map(({ memberId, groupInstanceId, errorCode }) => {
@@ -228,7 +237,7 @@ export class GroupAdmin {
    * `outcomeOf` returns the top-level error of the response. The call is retried if this error indicates that the
    * coordinator has moved or is unavailable.
    */
-  #atCoordinator<Request, Response>(
+  atCoordinator<Request, Response>(
     groupId: string,
     method: UnaryMethod<Request, Response>,
     request: Request,
@@ -304,6 +313,16 @@ export class GroupAdmin {
   }
 }
 
+/** Returns the groups that were found. Brokers that do not support a type of group have no such groups. */
+async function existing<Group extends GroupOutcome>(described: Promise<Group[]>): Promise<Group[]> {
+  try {
+    return (await described).filter(({ error }) => error === undefined);
+  } catch (error) {
+    if (error instanceof UnsupportedVersionError) return [];
+    throw error;
+  }
+}
+
 function isElsewhere(code: number): boolean {
   return (
     code === errorCodes.NOT_COORDINATOR ||
@@ -312,7 +331,7 @@ function isElsewhere(code: number): boolean {
   );
 }
 
-function toError(
+export function toError(
   { errorCode, errorMessage }: ErrorFields,
   where: Partial<TopicPartition> = {},
 ): KafkaError | undefined {

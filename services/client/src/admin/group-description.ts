@@ -1,9 +1,9 @@
 // Converts the brokers' descriptions of groups to those of the admin API.
 import { consumerProtocolType, decodeAssignment, ProtocolError } from '@naru/kafka-protocol';
-import type { groups } from '@naru/rpc';
+import type { groups, shares } from '@naru/rpc';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
-import type { GroupDescription, GroupMemberDescription, GroupState } from './group-results.ts';
+import type { GroupDescription, GroupMemberDescription, GroupState, ShareGroupDescription } from './group-results.ts';
 
 type Place = GroupDescription['coordinator'];
 
@@ -42,6 +42,28 @@ export function describedByCoordinator(group: groups.DescribedConsumerGroup, coo
       assignment: flat(member.assignment),
       memberEpoch: member.memberEpoch,
       targetAssignment: flat(member.targetAssignment),
+      memberMetadata: none,
+      memberAssignment: none,
+    })),
+  };
+}
+
+export function describedShareGroup(group: shares.DescribedShareGroup, coordinator: Place): ShareGroupDescription {
+  return {
+    groupId: group.groupId,
+    error: group.errorCode === 0 ? undefined : errorFromCode(group.errorCode, group.errorMessage),
+    state: group.errorCode === 0 ? (group.state as GroupState) : 'Dead',
+    protocolType: 'share',
+    protocol: '',
+    generation: group.groupEpoch,
+    groupEpoch: group.groupEpoch,
+    targetAssignmentEpoch: group.groupEpoch,
+    coordinator,
+    members: group.members.map((member) => ({
+      ...member,
+      groupInstanceId: undefined,
+      rackId: member.rackId || undefined,
+      assignment: flat(member.assignment),
       memberMetadata: none,
       memberAssignment: none,
     })),

@@ -17,7 +17,10 @@ export interface GroupListing {
   /** "consumer" for consumer groups; empty for a group that has only committed offsets. */
   readonly protocolType: string;
   readonly state: GroupState;
-  /** "Classic", "Consumer" when the coordinator computes the assignment (KIP-848), or "Streams" (KIP-1071). */
+  /**
+   * "Classic", "Consumer" when the coordinator computes the assignment (KIP-848), "Streams" (KIP-1071) or "Share"
+   * (KIP-932). Over Kafka's protocol, the names are in lower case.
+   */
   readonly type: string;
 }
 
@@ -155,4 +158,47 @@ export interface StreamsGroupTasks {
 export interface StreamsGroupTask {
   readonly subtopologyId: string;
   readonly partition: number;
+}
+
+/** A share group (KIP-932). Several of its members may be assigned the same partition. */
+export interface ShareGroupDescription extends GroupDescription {
+  readonly members: readonly ShareMemberDescription[];
+}
+
+/** A member of a share group, such as a worker. */
+export interface ShareMemberDescription extends GroupMemberDescription {
+  readonly rackId: string | undefined;
+  readonly subscribedTopics: readonly string[];
+}
+
+/** The progress of a share group in one partition. The counts are numbers of offsets. */
+export interface ShareGroupOffset extends GroupOffsetOutcome {
+  /** The first unfinished offset; undefined if the group has not read the partition. */
+  readonly startOffset: bigint | undefined;
+  /** -1 when unknown. */
+  readonly leaderEpoch: number;
+  /** All records that are not finished; undefined if the partition's leader did not respond. */
+  readonly lag: bigint | undefined;
+  /** Undefined if the lag is unknown, and over Kafka's protocol. All counts except `dead` add up to the lag. */
+  readonly counts: ShareRecordCounts | undefined;
+}
+
+/** The records of a share group in one partition, by their state. */
+export interface ShareRecordCounts {
+  /** Ready for delivery. */
+  readonly waiting: number;
+  /** Held by a member. */
+  readonly locked: number;
+  /** Released, and not yet due for the next delivery. */
+  readonly delayed: number;
+  /** Rejected or exhausted, and not yet copied to the dead-letter topic. */
+  readonly awaitingDeadLetter: number;
+  /** Finished as rejected or exhausted since the group's offset was last set. */
+  readonly dead: number;
+}
+
+/** The result for one topic of a share group. `error` is undefined when the call succeeded. */
+export interface ShareTopicOutcome {
+  readonly topic: string;
+  readonly error: KafkaError | undefined;
 }

@@ -87,7 +87,7 @@ function subjectOf(outcome: object): string {
   if (entity !== undefined) return `the quotas of ${JSON.stringify(entity)}`;
   if (user !== undefined) return `the user ${user}`;
   const { name, groupId, resource, topic, partition, memberId, groupInstanceId } = rest;
-  if (topic !== undefined) return `${topic}-${partition}`;
+  if (topic !== undefined) return partition === undefined ? String(topic) : `${topic}-${partition}`;
   const { name: resourceName } = Object(resource) as { readonly name?: unknown };
   return String(name ?? groupId ?? resourceName ?? (groupInstanceId || memberId));
 }

@@ -1,0 +1,48 @@
+import type { TopicPartition } from '../../topic-partition.ts';
+import type { AdminCallOptions } from '../admin-options.ts';
+import { partsOf } from '../admin-parts.ts';
+import type { GroupOffsetOutcome, GroupOutcome, ShareGroupDescription, ShareGroupOffset, ShareTopicOutcome } from '../group-results.ts';
+import type { Outcomes } from '../outcomes.ts';
+
+/** The calls of `Admin` for share groups. `listGroups({ types: ['Share'] })` lists these groups. */
+export abstract class ShareGroupCalls {
+  /** Describes share groups in the order of the ids. An id that is not a share group has an `error`. */
+  describeShareGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<ShareGroupDescription> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.each('describeShareGroups', options, (limit) => groupAdmin.describeShares(groupIds, limit));
+  }
+
+  /** Returns a share group's progress in `partitions`, in that order, or else in all partitions that it has read. */
+  listShareGroupOffsets(
+    groupId: string,
+    options: AdminCallOptions & { readonly partitions?: readonly TopicPartition[] | undefined } = {},
+  ): Outcomes<ShareGroupOffset> {
+    const { calls, shareOffsetAdmin } = partsOf(this);
+    return calls.each('listShareGroupOffsets', options, (limit) => shareOffsetAdmin.list(groupId, options, limit));
+  }
+
+  /**
+   * Sets the start offsets of a share group without members, and creates the group if it does not exist. All records
+   * from these offsets onwards are delivered again, including those that were accepted.
+   */
+  alterShareGroupOffsets(
+    groupId: string,
+    offsets: readonly (TopicPartition & { readonly offset: bigint })[],
+    options: AdminCallOptions = {},
+  ): Outcomes<GroupOffsetOutcome> {
+    const { calls, shareOffsetAdmin } = partsOf(this);
+    return calls.change('alterShareGroupOffsets', options, (limit) => shareOffsetAdmin.alter(groupId, offsets, limit));
+  }
+
+  /** Deletes the progress in these topics of a share group without members. */
+  deleteShareGroupOffsets(groupId: string, topics: readonly string[], options: AdminCallOptions = {}): Outcomes<ShareTopicOutcome> {
+    const { calls, shareOffsetAdmin } = partsOf(this);
+    return calls.change('deleteShareGroupOffsets', options, (limit) => shareOffsetAdmin.delete(groupId, topics, limit));
+  }
+
+  /** An alias of `deleteGroups`, as in Java's Admin. */
+  deleteShareGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupOutcome> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.change('deleteShareGroups', options, (limit) => groupAdmin.delete(groupIds, limit));
+  }
+}
