@@ -157,6 +157,7 @@ export const layers: Readonly<Record<string, Layer>> = {
       'security',
       'config/data-directories.ts',
       'config/group-bounds.ts',
+      'config/settings/share-group-settings.ts',
       'config/settings/streams-group-settings.ts',
     ],
   },

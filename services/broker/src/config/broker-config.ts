@@ -27,6 +27,7 @@ import { httpSettings, loggingSettings } from './settings/monitoring-settings.ts
 import { quotaSettings } from './settings/quota-settings.ts';
 import { leadershipSettings, replicationSettings } from './settings/replication-settings.ts';
 import { requestLimitSettings, requestSettings } from './settings/request-settings.ts';
+import { shareGroupSettings } from './settings/share-group-settings.ts';
 import { compactionSettings, scrubSettings, storageSettings } from './settings/storage-settings.ts';
 import { streamsGroupSettings } from './settings/streams-group-settings.ts';
 import { topicDefaultSettings, topicDefaultsOf } from './settings/topic-defaults.ts';
@@ -59,6 +60,7 @@ export const brokerConfigDefinition = defineConfig({
   ...replicationSettings,
   ...groupSettings,
   ...streamsGroupSettings,
+  ...shareGroupSettings,
   ...offsetSettings,
   ...transactionSettings,
   ...requestSettings,
@@ -135,7 +137,9 @@ export function parseBrokerConfig(
   const { settings: general, ofListeners } = separateListenerTls(rest);
   const { settings, remarks, refused } = supportedSettings(general, ownKeys);
   const { values: parsed, problems: wrong, remarks: listRemarks } = brokerConfigDefinition.check(settings);
-  problems.add([...refused, ...wrong]);
+  // Release 0.3.0 started with any value of these settings.
+  const tolerated = wrong.filter(({ key }) => Object.hasOwn(shareGroupSettings, key));
+  problems.add([...refused, ...wrong.filter((problem) => !tolerated.includes(problem))]);
   const id = problems.concerns(['broker.id', 'node.id']) ? undefined : problems.attempt(() => brokerIdOf(parsed));
   for (const name of boundedGroupSettings) problems.attempt(() => checkGroupBounds(name, parsed));
   // If a listener setting is invalid, further errors about listeners would be misleading.
@@ -184,6 +188,7 @@ export function parseBrokerConfig(
       ...sasl.remarks,
       ...remarks,
       ...listRemarks,
+      ...tolerated.map(({ message }) => `${message}; the default is used`),
       ...listenerListRemarks(ofListeners),
       ...limitRemarks,
       ...clientAuthRemarks(parsed, ofListeners, listening?.bound ?? []),

@@ -54,6 +54,9 @@ const names = [
   'log.scrub.enable',
   'log.scrub.interval.ms',
   'log.scrub.io.max.bytes.per.second',
+  // These apply to the next dead letter.
+  'errors.deadletterqueue.topic.name.prefix',
+  'errors.deadletterqueue.auto.create.topics.enable',
   // These apply to new connections.
   'max.connections',
   'max.connection.creation.rate',

@@ -9,6 +9,14 @@ export const boundedGroupSettings = [
   'streams.num.standby.replicas',
 ] as const;
 
+export const boundedShareSettings = [
+  'share.session.timeout.ms',
+  'share.heartbeat.interval.ms',
+  'share.record.lock.duration.ms',
+  'share.delivery.count.limit',
+  'share.partition.max.record.locks',
+] as const;
+
 export type BrokerValues = Readonly<Record<string, unknown>>;
 
 interface Bounds {

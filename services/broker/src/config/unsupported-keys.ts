@@ -107,13 +107,11 @@ export const unsupportedKeys: readonly UnsupportedKeys[] = [
   {
     keys: 'share.* group.share.* errors.deadletterqueue.*',
     dynamic: {
-      'errors.deadletterqueue.auto.create.topics.enable': flag,
-      'errors.deadletterqueue.topic.name.prefix': text,
       'group.share.assignment.interval.ms': count,
       'group.share.assignor.offload.enable': flag,
       'share.coordinator.cached.buffer.max.bytes': bytes,
     },
-    reason: 'there are no share groups',
+    reason: 'share groups are always enabled, have one assignor and store their state in __consumer_offsets',
   },
   {
     keys: `
@@ -126,7 +124,7 @@ export const unsupportedKeys: readonly UnsupportedKeys[] = [
   },
   {
     keys: 'group.coordinator.new.enable group.coordinator.rebalance.protocols',
-    reason: 'classic, consumer and streams groups are always enabled; see also group.consumer.migration.policy',
+    reason: 'classic, consumer, share and streams groups are always enabled; see also group.consumer.migration.policy',
   },
   {
     keys: `

@@ -47,7 +47,7 @@ share.coordinator.state.topic.min.isr=1
     'without effect: socket.send.buffer.bytes, socket.receive.buffer.bytes (the operating system sizes socket buffers)',
     'without effect: process.roles (this process is a broker; coordinators are separate processes)',
     'without effect: controller.quorum.bootstrap.servers, controller.listener.names (there is no KRaft; coordinator.connect and session.timeout.ms are used instead)',
-    'without effect: share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr (there are no share groups)',
+    'without effect: share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr (share groups are always enabled, have one assignor and store their state in __consumer_offsets)',
   ]);
 });
 

@@ -132,6 +132,11 @@ const logSettings = {
     refuse: replicaListError,
     doc: "The replicas that are throttled to their broker's follower.replication.throttled.rate while they are not in the ISR, as a list of partition:broker. '*' means all replicas.",
   },
+  'errors.deadletterqueue.group.enable': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether brokers may write the dead letters of share groups to this topic.',
+  },
   'message.timestamp.difference.max.ms': {
     type: 'long',
     min: 0,

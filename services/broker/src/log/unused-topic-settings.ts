@@ -134,13 +134,6 @@ export const unusedTopicSettings = {
     withoutEffect: notTiered,
     doc: 'The retention size of the local part of a log. -2 means the value of retention.bytes.',
   },
-  'errors.deadletterqueue.group.enable': {
-    type: 'boolean',
-    default: false,
-    refuse: (wanted) => (wanted ? 'there are no share groups' : undefined),
-    withoutEffect: 'there are no share groups',
-    doc: 'Whether share groups may write rejected records to this topic.',
-  },
   'message.format.version': {
     type: 'string',
     isOutdated: true,

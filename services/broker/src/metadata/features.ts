@@ -31,6 +31,8 @@ export const supportedFeatures = {
   recorded_removals: 1,
   /** 1: relays calls between brokers, describes its cleanup, and serves ranges for repairs. */
   peer_assistance: 1,
+  /** 1: coordinates share groups and serves their fetches (KIP-932). */
+  share_groups: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;

@@ -5,7 +5,7 @@ import type { GroupCoordinatorSettings } from '../groups/coordinator/coordinator
 import { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import { offsetsTopic } from '../groups/coordinator/offsets-topic.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
-import { serverAssignedGroupTimes, streamsSettingsOf } from '../requests/admin/group-configs.ts';
+import { serverAssignedGroupTimes, shareSettingsReader, streamsSettingsOf } from '../requests/admin/group-configs.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
@@ -80,6 +80,7 @@ function coordinatorSettings(config: BrokerConfig, publisher: MetadataPublisher)
       timesOf: (groupId) => serverAssignedGroupTimes(publisher.image, groupId, config),
     },
     streams: (groupId) => streamsSettingsOf(publisher.image, groupId, config),
+    share: shareSettingsReader(publisher, config),
     offsetMetadataBytesMax: config['offset.metadata.max.bytes'],
     offsetsRetentionMs: config['offsets.retention.minutes'] * minuteMs,
     offsetsRetentionCheckIntervalMs: config['offsets.retention.check.interval.ms'],

@@ -1,5 +1,6 @@
 import type { GroupSettings } from '../classic/group-types.ts';
 import type { ServerAssignedGroupSettings } from '../server-assigned/group-types.ts';
+import type { ShareSettings } from '../share/share-settings.ts';
 import type { StreamsGroupSettings } from '../streams/group-types.ts';
 
 export interface GroupCoordinatorSettings extends GroupSettings {
@@ -7,6 +8,8 @@ export interface GroupCoordinatorSettings extends GroupSettings {
   readonly serverAssigned: ServerAssignedGroupSettings;
   /** The current settings of a streams group. */
   readonly streams: (groupId: string) => StreamsGroupSettings;
+  /** The current settings of a share group, which another broker may coordinate. */
+  readonly share: (groupId: string) => ShareSettings;
   /** `offset.metadata.max.bytes`. */
   readonly offsetMetadataBytesMax: number;
   /** `offsets.retention.minutes`, in milliseconds. */

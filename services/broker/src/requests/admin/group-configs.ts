@@ -1,12 +1,21 @@
 import { defineConfig, type Settings } from '@naru/config';
-import { type BrokerValues, boundedGroupSettings, boundsProblem, groupBounds } from '../../config/group-bounds.ts';
+import {
+  type BrokerValues,
+  boundedGroupSettings,
+  boundedShareSettings,
+  boundsProblem,
+  groupBounds,
+} from '../../config/group-bounds.ts';
+import { shareGroupSettings } from '../../config/settings/share-group-settings.ts';
 import { streamsGroupSettings } from '../../config/settings/streams-group-settings.ts';
+import { topicNameProblem } from '../../controller/core/topic-name.ts';
 import type { ServerAssignedGroupTimes } from '../../groups/server-assigned/group-types.ts';
+import { parseShareReset, type ShareSettings } from '../../groups/share/share-settings.ts';
 import type { StreamsGroupSettings } from '../../groups/streams/group-types.ts';
-import type { ConfigOverrides, MetadataImage } from '../../metadata/metadata-image.ts';
+import { type ConfigOverrides, type MetadataImage, noConfig } from '../../metadata/metadata-image.ts';
 
 const ownPace = 'the group coordinator chooses these times itself';
-const noShare = 'there are no share groups';
+const retryDelayMsMax = 12 * 60 * 60 * 1_000;
 const onlySticky = 'streams groups have one sticky assignor, which runs immediately and has no warm-up tasks or tags';
 
 /**
@@ -42,40 +51,44 @@ export const groupConfigDefinition = defineConfig({
   'errors.deadletterqueue.topic.name': {
     type: 'string',
     default: '',
-    withoutEffect: noShare,
-    doc: 'Topic for rejected records.',
+    refuse: deadLetterTopicError,
+    doc: 'Topic that receives a dead letter for each rejected or exhausted record of a share group.',
   },
   'errors.deadletterqueue.copy.record.enable': {
     type: 'boolean',
     default: false,
-    withoutEffect: noShare,
-    doc: 'Whether the records themselves are copied to it.',
+    doc: 'Whether a dead letter contains the key, value and headers of its record.',
   },
-  ...without('share.', noShare, {
-    'session.timeout.ms': {
-      type: 'int',
-      default: 45_000,
-      min: 1,
-      doc: 'Time without heartbeats after which a member is removed.',
-    },
-    'heartbeat.interval.ms': { type: 'int', default: 5_000, min: 1, doc: 'Time between heartbeats.' },
+  ...Object.fromEntries(boundedShareSettings.map((name) => [name, shareGroupSettings[`group.${name}`]])),
+  'share.auto.offset.reset': {
+    type: 'string',
+    default: 'latest',
+    refuse: (value) => (parseShareReset(value) ? undefined : 'it must be latest, earliest or by_duration:PnDTnHnMn.nS'),
+    doc: "The offset at which a share group starts in a topic. If it is not set, the SDK's workers start at the earliest offset over gRPC.",
+  },
+  'share.isolation.level': {
+    type: 'string',
+    default: 'read_uncommitted',
+    oneOf: ['read_committed', 'read_uncommitted'],
+    doc: 'Whether records of open and aborted transactions are delivered.',
+  },
+  'share.renew.acknowledge.enable': { type: 'boolean', default: true, doc: 'Whether locks can be renewed.' },
+  'share.retry.backoff.ms': {
+    type: 'int',
+    default: 0,
+    min: 0,
+    max: retryDelayMsMax,
+    doc: 'Delay before a released record is delivered again, in milliseconds. It doubles with each delivery.',
+  },
+  'share.retry.backoff.max.ms': {
+    type: 'int',
+    default: retryDelayMsMax,
+    min: 0,
+    max: retryDelayMsMax,
+    doc: 'Upper limit of the delay that follows from share.retry.backoff.ms.',
+  },
+  ...without('share.', ownPace, {
     'assignment.interval.ms': { type: 'int', default: 1_000, min: 0, doc: 'Minimum time between two assignments.' },
-    'record.lock.duration.ms': { type: 'int', default: 30_000, min: 1_000, doc: 'How long a record is locked.' },
-    'delivery.count.limit': { type: 'int', default: 5, min: 2, doc: 'Maximum number of deliveries of a record.' },
-    'partition.max.record.locks': { type: 'int', default: 2_000, min: 100, doc: 'Maximum number of locked records.' },
-    'auto.offset.reset': {
-      type: 'string',
-      default: 'latest',
-      refuse: shareResetError,
-      doc: 'The offset at which a new group starts.',
-    },
-    'isolation.level': {
-      type: 'string',
-      default: 'read_uncommitted',
-      oneOf: ['read_committed', 'read_uncommitted'],
-      doc: 'Whether records of open transactions are read.',
-    },
-    'renew.acknowledge.enable': { type: 'boolean', default: true, doc: 'Whether locks can be renewed.' },
     'assignor.offload.enable': {
       type: 'boolean',
       isOutdated: true,
@@ -122,10 +135,9 @@ function without(prefix: string, withoutEffect: string, settings: Settings): Set
   );
 }
 
-function shareResetError(value: string): string | undefined {
-  return /^(latest|earliest|by_duration:P.+)$/.test(value)
-    ? undefined
-    : 'it must be latest, earliest or by_duration:PnDTnHnMn.nS';
+function deadLetterTopicError(name: string): string | undefined {
+  if (name.startsWith('__')) return "names that start with '__' are reserved for internal topics";
+  return name === '' ? undefined : topicNameProblem(name);
 }
 
 /** Key of a group's settings in `MetadataImage.resourceConfigs`. */
@@ -162,9 +174,45 @@ export function streamsSettingsOf(image: MetadataImage, groupId: string, broker:
   };
 }
 
+/**
+ * Returns a function that gives the current settings of a share group. It returns the same object until they change.
+ */
+export function shareSettingsReader(
+  metadata: { readonly image: MetadataImage },
+  broker: BrokerValues,
+): (groupId: string) => ShareSettings {
+  const cache = new WeakMap<ConfigOverrides, ShareSettings>();
+  return (groupId) => {
+    const { image } = metadata;
+    const overrides = image.resourceConfigs.get(groupConfigKey(groupId)) ?? noConfig;
+    const cached = cache.get(overrides);
+    if (cached !== undefined) return cached;
+    // Another release may have stored a value that is invalid here. `check` replaces it with the default.
+    const { values } = groupConfigDefinition.check(Object.fromEntries(overrides));
+    const settings: ShareSettings = {
+      sessionTimeoutMs: numberOf(image, groupId, 'share.session.timeout.ms', broker),
+      heartbeatIntervalMs: numberOf(image, groupId, 'share.heartbeat.interval.ms', broker),
+      membersMax: Number(broker['group.share.max.size']),
+      lockDurationMs: numberOf(image, groupId, 'share.record.lock.duration.ms', broker),
+      deliveryCountLimit: numberOf(image, groupId, 'share.delivery.count.limit', broker),
+      locksMax: numberOf(image, groupId, 'share.partition.max.record.locks', broker),
+      reset: parseShareReset(overrides.get('share.auto.offset.reset')?.trim() ?? ''),
+      isReadCommitted: values['share.isolation.level'] === 'read_committed',
+      canRenew: values['share.renew.acknowledge.enable'],
+      retryBackoffMs: values['share.retry.backoff.ms'],
+      retryBackoffMaxMs: values['share.retry.backoff.max.ms'],
+      // An invalid name is kept, so that records wait for its correction and are not discarded.
+      deadLetterTopic: overrides.get('errors.deadletterqueue.topic.name')?.trim() || undefined,
+      copiesDeadRecords: values['errors.deadletterqueue.copy.record.enable'],
+    };
+    cache.set(overrides, settings);
+    return settings;
+  };
+}
+
 /** Checks the settings of a group against the broker's limits. Returns undefined when they are valid. */
 export function groupBoundsError(set: ConfigOverrides, broker: BrokerValues): string | undefined {
-  for (const name of boundedGroupSettings) {
+  for (const name of [...boundedGroupSettings, ...boundedShareSettings]) {
     const problem = set.has(name) ? boundsProblem(name, Number(set.get(name)), broker) : undefined;
     if (problem !== undefined) return `${name} ${problem}`;
   }

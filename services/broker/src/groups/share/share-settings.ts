@@ -1,0 +1,30 @@
+export type ShareReset =
+  | { readonly kind: 'earliest' | 'latest' }
+  | { readonly kind: 'by-duration'; readonly durationMs: number };
+
+/** The settings of a share group: its overrides within this broker's limits, or else the defaults. */
+export interface ShareSettings {
+  readonly sessionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  readonly membersMax: number;
+  readonly lockDurationMs: number;
+  readonly deliveryCountLimit: number;
+  readonly locksMax: number;
+  /** Undefined if the group does not set it. The default then depends on the protocol. */
+  readonly reset: ShareReset | undefined;
+  readonly isReadCommitted: boolean;
+  readonly canRenew: boolean;
+  readonly retryBackoffMs: number;
+  readonly retryBackoffMaxMs: number;
+  readonly deadLetterTopic: string | undefined;
+  readonly copiesDeadRecords: boolean;
+}
+
+/** Parses `share.auto.offset.reset`. Returns undefined for an invalid value. */
+export function parseShareReset(text: string): ShareReset | undefined {
+  if (text === 'earliest' || text === 'latest') return { kind: text };
+  const match = /^by_duration:P(?=.)(?:(\d+)D)?(?:T(?=.)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d*)?)S)?)?$/i.exec(text);
+  if (match === null) return undefined;
+  const totalMs = [86_400_000, 3_600_000, 60_000, 1_000].reduce((sum, ms, i) => sum + ms * Number(match[i + 1] ?? 0), 0);
+  return { kind: 'by-duration', durationMs: Math.min(Math.round(totalMs), Number.MAX_SAFE_INTEGER) };
+}
