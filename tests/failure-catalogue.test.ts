@@ -72,7 +72,7 @@ describe('docs/reference/failure-catalogue.md', () => {
       faults.some((fault) => fault === span || (span.endsWith('*') && fault.startsWith(span.slice(0, -1))));
     expect(spans(guard).filter((span) => !isFile(span) && !isKnown(span))).toEqual([]);
     const guardText = spans(guard).filter(isFile).map(textOf).join('\n');
-    const promises = [...guard.matchAll(/\b[LRCGZ]\d+\b/g)].map(([name]) => name);
+    const promises = [...guard.matchAll(/\b[LRCGZQ]\d+\b/g)].map(([name]) => name);
     expect(promises.filter((name) => invariants[name] === undefined && !guardText.includes(name))).toEqual([]);
   });
 

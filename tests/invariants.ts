@@ -83,6 +83,14 @@ export const invariants: Readonly<Record<string, string>> = {
   T19: 'the state of a transaction coordinator equals the result of replaying its log',
   T20: 'a transaction whose abort was acknowledged is not visible',
   T21: 'a read_committed consumer reads each committed record once, in log order',
+  // Share groups.
+  Q1: 'a share group finishes only offsets that were accepted, rejected or exhausted, or that hold no deliverable record',
+  Q2: 'after a confirmed acceptance, no leader of the same or a later epoch acquires the record again, unless the group is reset',
+  Q3: 'within a leader epoch, a record has at most one lock, and only its holder acknowledges the record',
+  Q4: 'a stored delivery count never decreases or exceeds the limit, and no record is acquired before it is due on the clock of the leader',
+  Q5: 'with a dead-letter topic, every rejected or exhausted record has a committed letter before it is finished',
+  Q6: 'no write of share state with an outdated epoch or sequence number is applied',
+  Q7: 'below the limits, a waiting member receives any available record, and the lag reaches zero after the faults have healed',
   // Streams applications.
   A1: 'with exactly_once_v2, the final tables equal the tables computed from the input',
   A2: 'with exactly_once_v2, no committed update is repeated, and only a cache can omit an update',
