@@ -7,6 +7,7 @@ import { groupAdminCalls } from './group-admin.ts';
 import { groupOffsetCalls } from './group-offsets.ts';
 import { lookupCalls } from './lookups.ts';
 import { replicaCalls } from './replicas.ts';
+import { shareGroupAdminCalls } from './share-group-admin.ts';
 import { streamsGroupCalls } from './streams-groups.ts';
 import { topicCalls } from './topics.ts';
 import { transactionCalls } from './transactions.ts';
@@ -22,6 +23,7 @@ const all = [
   streamsGroupCalls,
   groupOffsetCalls,
   groupAdminCalls,
+  shareGroupAdminCalls,
   transactionCalls,
   aclCalls,
   userCalls,
