@@ -69,7 +69,7 @@ export function missingPages({ files, pages, read }: Repository): string[] {
 }
 
 /** The letters of the invariants, and X, which is not defined anywhere. */
-const label = /(?<![\w./=+[])[LRCGZSTAX][1-9]\d?(?![\w/=+])/g;
+const label = /(?<![\w./=+[])[LRCGZSTAQX][1-9]\d?(?![\w/=+])/g;
 /** Product names that look like labels. */
 const otherNames = ['S3'];
 
