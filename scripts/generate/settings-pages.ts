@@ -2,6 +2,7 @@ import type { Setting, Settings } from '@naru/config';
 import { brokerConfigDefinition } from '../../services/broker/src/config/broker-config.ts';
 import { dynamicConfigDefinition } from '../../services/broker/src/config/dynamic-config.ts';
 import { logConfigDefinition } from '../../services/broker/src/log/log-config.ts';
+import { groupConfigDefinition } from '../../services/broker/src/requests/admin/group-configs.ts';
 import { clientSettings } from '../../services/client/src/config.ts';
 import { coordinatorConfigDefinition } from '../../services/coordinator/src/coordinator-config.ts';
 import { markdownTable } from './markdown-table.ts';
@@ -12,6 +13,7 @@ export function settingsPages(): ReadonlyMap<string, string> {
   return new Map([
     ['docs/reference/broker-settings.md', brokerSettings()],
     ['docs/reference/topic-settings.md', topicSettings()],
+    ['docs/reference/group-settings.md', groupSettings()],
     ['docs/reference/coordinator-settings.md', coordinatorSettings()],
     ['docs/reference/client-settings.md', clientSettingsPage()],
   ]);
@@ -90,6 +92,18 @@ back. A broker logs one warning for each of these settings that is set.`,
       ['setting', 'reason'],
       others.map(([name, { withoutEffect = '' }]) => [`\`${name}\``, withCode(withoutEffect)]),
     ),
+  );
+}
+
+function groupSettings(): string {
+  const all = Object.entries(groupConfigDefinition.settings as Settings);
+  return page(
+    'Group settings',
+    `\`kafka-configs.sh\` [changes the settings](../operations/configuration.md#settings-of-groups) of a group. Where a
+[broker setting](broker-settings.md#consumer-groups) has the same name after \`group.\`, it supplies the default, and its
+\`min\` and \`max\` variants limit the value. The retry delays exist only in Naru.`,
+    'services/broker/src/requests/admin/group-configs.ts',
+    table(Object.fromEntries(all.filter(([, { withoutEffect }]) => withoutEffect === undefined))),
   );
 }
 

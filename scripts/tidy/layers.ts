@@ -130,6 +130,10 @@ export const layers: Readonly<Record<string, Layer>> = {
     packages: ['kafka-protocol', 'runtime'],
     within: ['groups/records', 'groups/classic', 'groups/server-assigned'],
   },
+  'services/broker/src/groups/share': {
+    packages: ['kafka-protocol', 'rpc'],
+    within: ['groups/records', 'groups/server-assigned', 'groups/streams/content-hash.ts'],
+  },
   'services/broker/src/groups': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
     within: ['groups', 'state-topics', 'replication', 'metadata', 'log'],

@@ -40,6 +40,10 @@ function dataOfKey(record: GroupRecord): object {
       return { group: record.group, topic: record.topic, partition: record.partition };
     case 'group':
       return { group: record.group };
+    case 'share-head':
+      return { groupId: record.group, topicId: record.topicId, partition: record.partition };
+    case 'share-slot':
+      return { groupId: record.group, topicId: record.topicId, partition: record.partition, slot: record.slot };
     default:
       return 'member' in record ? { groupId: record.group, memberId: record.member } : { groupId: record.group };
   }
@@ -69,6 +73,8 @@ function dataOfValue(record: GroupRecord, decodeMembers: boolean): object | null
         partitionsPendingRevocation: pending.map(heldOf),
       };
     }
+    case 'share-member':
+      return { ...record.value, takesAllPartitions: record.value.takesAllPartitions || undefined };
     case 'streams-group':
       return { ...record.value, stoppedBy: record.value.stoppedBy || undefined };
     default:

@@ -4,6 +4,7 @@ import {
   encodeRecord,
   type GroupRecord,
 } from '../../../services/broker/src/groups/records/group-record.ts';
+import { shareRecords } from '../../../services/broker/src/groups/share/testing/sample-records.ts';
 import { assertSame } from '../assert-same.ts';
 import { decoded, type FuzzTarget } from '../target.ts';
 
@@ -18,6 +19,7 @@ const member = {
   assignment: Buffer.from('a'),
 };
 const records: readonly GroupRecord[] = [
+  ...shareRecords,
   {
     kind: 'offset',
     group: 'g',

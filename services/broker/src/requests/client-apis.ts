@@ -31,6 +31,13 @@ import { listGroupsApi } from './groups/list-groups.ts';
 import { offsetCommitApi } from './groups/offset-commit.ts';
 import { offsetDeleteApi } from './groups/offset-delete.ts';
 import { offsetFetchApi } from './groups/offset-fetch.ts';
+import { shareGroupDescribeApi } from './groups/share-group-describe.ts';
+import { shareGroupHeartbeatApi } from './groups/share-group-heartbeat.ts';
+import {
+  alterShareGroupOffsetsApi,
+  deleteShareGroupOffsetsApi,
+  describeShareGroupOffsetsApi,
+} from './groups/share-group-offsets.ts';
 import { streamsGroupDescribeApi } from './groups/streams-group-describe.ts';
 import { streamsGroupHeartbeatApi } from './groups/streams-group-heartbeat.ts';
 import { syncGroupApi } from './groups/sync-group.ts';
@@ -50,6 +57,7 @@ export const clientApis = [
   alterPartitionReassignmentsApi,
   alterRebalanceApi,
   alterReplicaLogDirsApi,
+  alterShareGroupOffsetsApi,
   alterUserScramCredentialsApi,
   authenticateApi,
   commitTransactionOffsetsApi,
@@ -61,6 +69,7 @@ export const clientApis = [
   deleteAclsApi,
   deleteGroupsApi,
   deleteRecordsApi,
+  deleteShareGroupOffsetsApi,
   deleteTopicsApi,
   describeAclsApi,
   describeClientQuotasApi,
@@ -71,6 +80,7 @@ export const clientApis = [
   describePermissionsApi,
   describeProducersApi,
   describeRebalanceApi,
+  describeShareGroupOffsetsApi,
   describeTransactionsApi,
   describeUserScramCredentialsApi,
   electLeadersApi,
@@ -89,6 +99,8 @@ export const clientApis = [
   offsetDeleteApi,
   offsetFetchApi,
   readReplicaApi,
+  shareGroupDescribeApi,
+  shareGroupHeartbeatApi,
   streamsGroupDescribeApi,
   streamsGroupHeartbeatApi,
   syncGroupApi,

@@ -55,7 +55,7 @@ async function findCoordinator(
 ): Promise<groups.FindCoordinatorResponse> {
   const find = async (key: string): Promise<groups.Coordinator> => {
     const isOfTransaction = keyType === transactionKeyType;
-    if (keyType === shareKeyType) return refused(key, 'UNSUPPORTED_VERSION', 'Share groups are not supported.');
+    if (keyType === shareKeyType) return refused(key, 'UNSUPPORTED_VERSION', 'There is no share coordinator.');
     if (keyType !== groupKeyType && !isOfTransaction) {
       return refused(key, 'INVALID_REQUEST', `${keyType} is not a coordinator type.`);
     }

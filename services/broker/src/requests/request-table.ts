@@ -1,6 +1,7 @@
 import { type broker, peerMethods } from '@naru/rpc';
 import type { Controller } from '../controller/controller.ts';
 import type { ControllerCall } from '../controller/forwarder.ts';
+import type { ShareProgress } from '../groups/coordinator/share-progress.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
 import { rangeBytesMax, serveRange } from '../replication/range-server.ts';
@@ -55,6 +56,14 @@ export function controllerTable(controller: Controller, authorizer: Authorizer):
   return [
     ...clientApis.flatMap(({ atController, cost }) => (atController ? [forwarded(atController, cost)] : [])),
     forwarded(controlledShutdownCall, smallCost),
+  ];
+}
+
+/** The requests of the leaders of share partitions to a group coordinator. */
+export function shareProgressTable(progress: ShareProgress, authorizer: Authorizer): readonly UnaryEntry[] {
+  return [
+    interBrokerEntry(authorizer, peerMethods.loadShareState, largeCost, (request) => progress.load(request)),
+    interBrokerEntry(authorizer, peerMethods.writeShareState, smallCost, (request) => progress.write(request)),
   ];
 }
 

@@ -1,4 +1,5 @@
 import type { Metrics } from '@naru/observability';
+import { peerMethods } from '@naru/rpc';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { isInternalTopic } from '../controller/core/topic-name.ts';
 import type { GroupCoordinatorSettings } from '../groups/coordinator/coordinator-settings.ts';
@@ -13,11 +14,13 @@ import type { Control } from './controller.ts';
 import { lookUpCoordinators } from './internal-topics.ts';
 import type { Replication } from './replication.ts';
 
+const describeTimeoutMs = 3_000;
+
 /** Creates the coordinator of the consumer groups whose partitions of `__consumer_offsets` this broker leads. */
 export function coordinateGroups(
   context: BrokerContext,
   cluster: Cluster,
-  { replicas, leaders, deadlines, turnEnd, witnesses }: Replication,
+  { replicas, leaders, peers, deadlines, turnEnd, witnesses }: Replication,
   control: Control,
 ): GroupDependencies {
   const { publisher } = cluster;
@@ -28,6 +31,11 @@ export function coordinateGroups(
     replicas,
     publisher,
     settings: coordinatorSettings(config, publisher),
+    leaders,
+    describeShares: async (brokerId, request) =>
+      brokerId === config['broker.id']
+        ? context.late.shares?.describe(request)
+        : peers.call(brokerId, peerMethods.describeSharePartitions, request, describeTimeoutMs),
     isInternalTopic,
     hasAcls: config.access !== undefined,
     clock: witnesses.clock,
@@ -51,7 +59,7 @@ export function coordinateGroups(
 }
 
 function registerGroupMetrics(metrics: Metrics, coordinator: GroupCoordinator): void {
-  const groups = () => coordinator.shards.flatMap((shard) => shard.groups);
+  const groups = () => coordinator.shards.flatMap((shard) => [...shard.groups, ...shard.shareGroups.values()]);
   metrics.gauge('naru_groups', 'Groups with members that this broker coordinates', () => {
     return groups().filter((group) => group.membersCount > 0).length;
   });

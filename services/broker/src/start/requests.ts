@@ -28,7 +28,7 @@ import { ResponseMemory } from '../requests/limits/response-memory.ts';
 import { ListOffsetsHandler } from '../requests/list-offsets.ts';
 import { ProduceHandler } from '../requests/produce/produce.ts';
 import type { RequestDependencies } from '../requests/request-dependencies.ts';
-import { controllerTable, peerTable, requestTable } from '../requests/request-table.ts';
+import { controllerTable, peerTable, requestTable, shareProgressTable } from '../requests/request-table.ts';
 import type { BrokerGate } from '../security/broker-gate.ts';
 import type { ClientSession } from '../security/caller.ts';
 import { ClientQuotas } from '../security/quotas/client-quotas.ts';
@@ -247,6 +247,7 @@ function grpcHosts(
   const table = { ...streams, unary: withDelegation(unary, gate, handlers) };
   const fromBrokers = onlyFromBrokers(
     [
+      ...shareProgressTable(handlers.groups.coordinator.shareProgress, authorizer),
       ...controllerTable(control.controller, authorizer),
       ...peerTable(cluster.publisher, transactions.peer, replication, authorizer),
       ...activityTable(activity, authorizer),

@@ -1,9 +1,11 @@
 import type { Marker, Origin } from '../../state-topics/transactional-writes.ts';
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
-import type { ConsumerGroupRecord, GroupRecord } from '../records/group-record.ts';
+import type { GroupRecord } from '../records/group-record.ts';
 import type { OffsetCommitValue } from '../records/offset-commit-value.ts';
-import { isOfStreamsGroup, type StreamsGroupRecord } from '../records/streams-group-records.ts';
+import { isOfShareGroup } from '../records/share-group-records.ts';
+import { isOfStreamsGroup } from '../records/streams-group-records.ts';
 import { ServerAssignedGroupState } from '../server-assigned/group-state.ts';
+import { ShareGroupState } from '../share/group-state.ts';
 import { StreamsGroupState } from '../streams/group-state.ts';
 import { PendingTransactionalOffsets } from './pending-transactional-offsets.ts';
 
@@ -27,6 +29,7 @@ export class CommittedState {
   readonly #classicGroups = new Map<string, GroupMetadataValue>();
   readonly #serverAssignedGroups = new Map<string, ServerAssignedGroupState>();
   readonly #streamsGroups = new Map<string, StreamsGroupState>();
+  readonly #shareGroups = new Map<string, ShareGroupState>();
   readonly #offsets = new Map<string, Map<string, Map<number, OffsetCommitValue>>>();
   /** Offsets of open transactions. */
   readonly undecided = new PendingTransactionalOffsets();
@@ -43,6 +46,11 @@ export class CommittedState {
 
   get streamsGroups(): ReadonlyMap<string, StreamsGroupState> {
     return this.#streamsGroups;
+  }
+
+  /** Share groups have no committed offsets, and the other queries of this class leave them out. */
+  get shareGroups(): ReadonlyMap<string, ShareGroupState> {
+    return this.#shareGroups;
   }
 
   get groupIds(): readonly string[] {
@@ -105,23 +113,10 @@ export class CommittedState {
         else this.#setOffset(record.group, record.topic, record.partition, record.value);
         return;
       default:
-        if (isOfStreamsGroup(record)) this.#applyToStreamsGroup(record);
-        else this.#applyToServerAssignedGroup(record);
+        if (isOfShareGroup(record)) applyToGroup(this.#shareGroups, ShareGroupState, record);
+        else if (isOfStreamsGroup(record)) applyToGroup(this.#streamsGroups, StreamsGroupState, record);
+        else applyToGroup(this.#serverAssignedGroups, ServerAssignedGroupState, record);
     }
-  }
-
-  #applyToServerAssignedGroup(record: ConsumerGroupRecord): void {
-    const state = this.#serverAssignedGroups.get(record.group) ?? new ServerAssignedGroupState();
-    state.apply(record);
-    if (state.isBlank) this.#serverAssignedGroups.delete(record.group);
-    else this.#serverAssignedGroups.set(record.group, state);
-  }
-
-  #applyToStreamsGroup(record: StreamsGroupRecord): void {
-    const state = this.#streamsGroups.get(record.group) ?? new StreamsGroupState();
-    state.apply(record);
-    if (state.isBlank) this.#streamsGroups.delete(record.group);
-    else this.#streamsGroups.set(record.group, state);
   }
 
   #setOffset(group: string, topic: string, partition: number, value: OffsetCommitValue): void {
@@ -137,4 +132,15 @@ export class CommittedState {
     if (partitions?.size === 0) topics?.delete(topic);
     if (topics?.size === 0) this.#offsets.delete(group);
   }
+}
+
+function applyToGroup<Own extends GroupRecord, State extends { readonly isBlank: boolean; apply(record: Own): void }>(
+  groups: Map<string, State>,
+  Blank: new () => State,
+  record: Own,
+): void {
+  const state = groups.get(record.group) ?? new Blank();
+  state.apply(record);
+  if (state.isBlank) groups.delete(record.group);
+  else groups.set(record.group, state);
 }

@@ -40,10 +40,12 @@ import { expired } from './offset-expiry.ts';
 import { offsetsTopic } from './offsets-topic.ts';
 import { ServerAssignedGroups } from './server-assigned-groups.ts';
 import type { CoordinatorError, Refused, ShardLookup } from './shard-lookup.ts';
+import { ShareGroups } from './share-groups.ts';
+import { type ShareLeaderAccess, ShareProgress } from './share-progress.ts';
 import { StreamsGroups } from './streams-groups.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
-export interface GroupCoordinatorOptions {
+export interface GroupCoordinatorOptions extends ShareLeaderAccess {
   readonly brokerId: number;
   readonly replicas: ReplicaManager;
   readonly publisher: MetadataPublisher;
@@ -85,6 +87,8 @@ export class GroupCoordinator {
   /** Server-assigned groups. The rest of this class handles classic groups, or groups of all types. */
   readonly serverAssignedGroups: ServerAssignedGroups;
   readonly streamsGroups: StreamsGroups;
+  readonly shareGroups: ShareGroups;
+  readonly shareProgress: ShareProgress;
   readonly #options: GroupCoordinatorOptions;
   readonly #context: GroupContext;
   readonly #shards: Shards<GroupShard>;
@@ -126,10 +130,15 @@ export class GroupCoordinator {
       onChanged: (groupId) => this.#waiting.changed(groupId),
       onDowngraded: (group) => this.#alarm.by(group.nextDeadlineMs),
     });
-    this.streamsGroups = new StreamsGroups({
+    const common = {
       ...options,
-      shardFor: (groupId) => this.shardForMembers(groupId),
+      shardFor: (groupId: string) => this.shardForMembers(groupId),
       activeShards: () => this.shards,
+    };
+    this.shareGroups = new ShareGroups(common);
+    this.shareProgress = new ShareProgress(common);
+    this.streamsGroups = new StreamsGroups({
+      ...common,
       olderBrokers: () => brokersWithout(publisher.image.brokers, 'streams_groups'),
     });
     this.#waiting = new WaitingHeartbeats(timers, turnEnd);
@@ -160,6 +169,7 @@ export class GroupCoordinator {
       turnEnd,
       context: this.#context,
       serverAssignedSettings: settings.serverAssigned,
+      shareSettings: settings.share,
       streamsSettings: settings.streams,
       catalog: this.catalog,
       commitTimeoutMs: settings.offsetsCommitTimeoutMs,
@@ -169,6 +179,8 @@ export class GroupCoordinator {
         for (const group of active.classicGroups.values()) this.#alarm.by(group.nextDeadlineMs);
         this.serverAssignedGroups.onActive(active);
         this.streamsGroups.onActive(active);
+        this.shareGroups.onActive(active);
+        this.shareProgress.onActive(active);
       },
       onClosed: (closed) => {
         this.serverAssignedGroups.onClosed(closed);
@@ -215,6 +227,7 @@ export class GroupCoordinator {
     const found = this.shardForMembers(groupId);
     if (!found.ok) return found;
     const { shard } = found;
+    if (shard.isShareGroup(groupId)) return { ok: false, error: 'INCONSISTENT_GROUP_PROTOCOL' };
     const serverAssigned = shard.serverAssignedGroups.get(groupId);
     if (serverAssigned !== undefined && !shard.removeIfEmpty(serverAssigned)) {
       return this.serverAssignedGroups.join(shard, serverAssigned, request);
@@ -374,6 +387,7 @@ export class GroupCoordinator {
       if (tombstones.some(({ kind }) => kind !== 'offset')) shard.endGroup(groupId);
     }
     this.#writeTombstones(shard, records, 'removed expired offsets');
+    this.shareGroups.expire(shard);
   }
 
   #topicsDeleted(topics: ReadonlySet<string>): void {
@@ -387,6 +401,7 @@ export class GroupCoordinator {
       for (const pending of shard.pendingOffsets())
         if (topics.has(pending.topic)) records.push({ ...pending, value: null });
       this.#writeTombstones(shard, records, 'removed offsets of deleted topics');
+      this.shareGroups.removeDeletedTopics(shard);
     }
   }
 
@@ -403,6 +418,8 @@ export class GroupCoordinator {
     this.#alarm.close();
     this.serverAssignedGroups.close();
     this.streamsGroups.close();
+    this.shareGroups.close();
+    this.shareProgress.close();
     this.catalog.close();
     this.#expiryTimer?.cancel();
     this.#shards.close();

@@ -12,7 +12,7 @@ export interface GroupListing {
   readonly protocolType: string;
   readonly state: GroupState | StreamsStateName;
   /** Kafka's names of the group types. */
-  readonly type: 'Classic' | 'Consumer' | 'Streams';
+  readonly type: 'Classic' | 'Consumer' | 'Share' | 'Streams';
 }
 
 export interface GroupDescription extends GroupListing {
@@ -37,7 +37,11 @@ export interface MemberDescription {
 export function listGroups(coordinator: GroupCoordinator): readonly GroupListing[] {
   return coordinator.shards.flatMap((shard) => {
     const ids = new Set([...shard.groups.map(({ id }) => id), ...shard.committed.groupsWithOffsets]);
-    return [...ids].map((groupId) => listing(shard, groupId));
+    const listed = [...ids].map((groupId) => listing(shard, groupId));
+    for (const [groupId, { name }] of shard.shareGroups) {
+      listed.push({ groupId, protocolType: 'share', state: name, type: 'Share' });
+    }
+    return listed;
   });
 }
 

@@ -6,6 +6,7 @@ import type { Claim } from '../classic/group-types.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 import type { OffsetCommitValue } from '../records/offset-commit-value.ts';
 import { encodeKey } from '../records/record-key.ts';
+import { isOfShareGroup } from '../records/share-group-records.ts';
 import type { GroupCoordinator } from './group-coordinator.ts';
 import type { GroupShard } from './group-shard.ts';
 import type { Refused } from './shard-lookup.ts';
@@ -84,6 +85,7 @@ function checkCommitInTransaction(
   offsets: readonly TopicPartition[],
 ): KafkaErrorName | undefined {
   if (!shard.isActive) return 'NOT_COORDINATOR';
+  if (shard.isShareGroup(groupId)) return 'GROUP_ID_NOT_FOUND';
   const isMember = claim.generation >= 0 || claim.memberId !== '' || claim.instanceId !== '';
   if (!isMember) return undefined;
   const group = shard.find(groupId);
@@ -115,6 +117,7 @@ function checkCommit(
   offsets: readonly TopicPartition[],
   nowMs: number,
 ): KafkaErrorName | undefined {
+  if (shard.isShareGroup(groupId)) return 'GROUP_ID_NOT_FOUND';
   const streams = shard.streamsGroups.get(groupId);
   if (streams !== undefined) return streams.checkCommit(claim, offsets);
   const serverAssigned = shard.serverAssignedGroups.get(groupId);
@@ -226,6 +229,7 @@ export async function deleteGroup(coordinator: GroupCoordinator, groupId: string
   const found = coordinator.shardFor(groupId);
   if (!found.ok) return found.error;
   const { shard } = found;
+  if (shard.isShareGroup(groupId)) return coordinator.shareGroups.delete(groupId);
   const group = shard.find(groupId);
   const isBusy = group instanceof ClassicGroup && group.state !== 'Empty';
   if (isBusy || (group?.membersCount ?? 0) > 0) return 'NON_EMPTY_GROUP';
@@ -245,6 +249,6 @@ function tombstonesOf(shard: GroupShard, groupId: string): readonly GroupRecord[
   }
   for (const record of shard.committed.tombstonesOf(groupId)) add(record);
   for (const record of shard.committed.undecided.of(groupId)) add(record);
-  for (const record of shard.pendingRecords()) if (record.group === groupId) add(record);
+  for (const record of shard.pendingRecords()) if (record.group === groupId && !isOfShareGroup(record)) add(record);
   return [...records.values()];
 }

@@ -9,14 +9,18 @@ import { ClassicGroup } from '../classic/classic-group.ts';
 import type { GroupContext, GroupEffect } from '../classic/group-types.ts';
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
 import { type ConsumerGroupRecord, decodeRecord, encodeRecord, type GroupRecord } from '../records/group-record.ts';
+import type { ShareGroupRecord } from '../records/share-group-records.ts';
 import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import type { ServerAssignedGroupSettings } from '../server-assigned/group-types.ts';
 import { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
 import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
+import { ShareGroup } from '../share/share-group.ts';
+import type { ShareSettings } from '../share/share-settings.ts';
 import type { StreamsGroupSettings } from '../streams/group-types.ts';
 import { StreamsGroup } from '../streams/streams-group.ts';
 import { CommittedState } from './committed-state.ts';
 import type { OffsetRecord } from './pending-transactional-offsets.ts';
+import { errorOf } from './shard-lookup.ts';
 
 export interface GroupShardOptions {
   readonly partition: Partition;
@@ -26,6 +30,7 @@ export interface GroupShardOptions {
   readonly context: GroupContext;
   readonly serverAssignedSettings: ServerAssignedGroupSettings;
   readonly streamsSettings: (groupId: string) => StreamsGroupSettings;
+  readonly shareSettings: (groupId: string) => ShareSettings;
   readonly catalog: TopicCatalog;
   readonly commitTimeoutMs: number;
   readonly logger: Logger;
@@ -49,6 +54,11 @@ export class GroupShard {
   /** Server-assigned groups. */
   readonly serverAssignedGroups = new Map<string, ServerAssignedGroup>();
   readonly streamsGroups = new Map<string, StreamsGroup>();
+  /**
+   * An earlier release skips the records of share groups, and may have created another group with the same id. Both
+   * groups then keep their state.
+   */
+  readonly shareGroups = new Map<string, ShareGroup>();
   readonly #options: GroupShardOptions;
   readonly #log: StateLog<GroupRecord>;
 
@@ -104,7 +114,8 @@ export class GroupShard {
       // precedence.
       if (this.find(id) === undefined) this.streamsGroups.set(id, this.newStreamsGroup(id, state.records(id)));
     }
-    const groups = this.classicGroups.size + this.serverAssignedGroups.size + this.streamsGroups.size;
+    for (const [id, state] of this.committed.shareGroups) this.#applyShare(this.newShareGroup(id), state.records(id));
+    const groups = this.groups.length + this.shareGroups.size;
     logger.info({ partition: this.partition.index, leaderEpoch: this.leaderEpoch, groups }, 'coordinating groups');
     onActive(this);
   }
@@ -117,7 +128,7 @@ export class GroupShard {
     return group;
   }
 
-  /** Finds a group of any kind. */
+  /** Finds a group of any kind that commits offsets. */
   find(id: string): ClassicGroup | ServerAssignedGroup | StreamsGroup | undefined {
     return this.classicGroups.get(id) ?? this.serverAssignedGroups.get(id) ?? this.streamsGroups.get(id);
   }
@@ -138,6 +149,37 @@ export class GroupShard {
     const group = new StreamsGroup(id, () => streamsSettings(id), catalog);
     group.apply(records, clock.monotonicMs());
     return group;
+  }
+
+  /** Like `newServerAssignedGroup`. */
+  newShareGroup(id: string): ShareGroup {
+    return new ShareGroup(id, () => this.#options.shareSettings(id), this.#options.catalog);
+  }
+
+  hasOtherThanShareGroup(id: string): boolean {
+    if (this.find(id) !== undefined || this.committed.has(id)) return true;
+    for (const { kind, group } of this.pendingRecords()) if (kind === 'offset' && group === id) return true;
+    return false;
+  }
+
+  /** Even an empty share group keeps its id from other kinds of groups, as in Kafka. */
+  isShareGroup(id: string): boolean {
+    return this.shareGroups.has(id) && !this.hasOtherThanShareGroup(id);
+  }
+
+  /** Applies the records to the group as they are appended, and resolves when all its records are replicated. */
+  writeShare(group: ShareGroup, records: readonly ShareGroupRecord[], isAtomic = true): Promise<KafkaErrorName> {
+    return new Promise((resolve) => {
+      const done = (outcome: WriteOutcome): void => resolve(outcome === 'committed' ? 'NONE' : errorOf[outcome]);
+      this.write(records, done, (appended) => this.#applyShare(group, appended as typeof records), isAtomic);
+    });
+  }
+
+  #applyShare(group: ShareGroup, records: readonly ShareGroupRecord[]): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const record of records) group.apply(record, nowMs);
+    if (group.state.isBlank) this.shareGroups.delete(group.id);
+    else this.shareGroups.set(group.id, group);
   }
 
   /**

@@ -16,6 +16,7 @@ import type {
 import { downgrade } from '../migration/downgrade.ts';
 import { upgrade } from '../migration/upgrade.ts';
 import type { ConsumerGroupRecord, GroupRecord } from '../records/group-record.ts';
+import { isOfShareGroup } from '../records/share-group-records.ts';
 import { isOfStreamsGroup } from '../records/streams-group-records.ts';
 import {
   type ClassicDecision,
@@ -33,7 +34,7 @@ import type {
 import type { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
 import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
 import type { GroupShard } from './group-shard.ts';
-import { type CoordinatorError, errorOf, type Refused, type ShardLookup } from './shard-lookup.ts';
+import { type CoordinatorError, errorOf, type Refused, type ShardLookup, usedByShareGroup } from './shard-lookup.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
 export interface ServerAssignedGroupsOptions {
@@ -179,6 +180,7 @@ export class ServerAssignedGroups {
     const { shard } = found;
     const group = shard.serverAssignedGroups.get(groupId);
     if (group !== undefined) return { ok: true, shard, group };
+    if (shard.isShareGroup(groupId)) return usedByShareGroup(groupId);
     const classic = shard.classicGroups.get(groupId);
     // The member was removed, and the group was downgraded to a classic one.
     if (!isJoin) return { ok: false, error: classic === undefined ? 'GROUP_ID_NOT_FOUND' : 'UNKNOWN_MEMBER_ID' };
@@ -225,7 +227,12 @@ export class ServerAssignedGroups {
           shard.serverAssignedGroups.set(group.id, group);
         }
         for (const record of appended) {
-          if (record.kind !== 'group' && record.kind !== 'offset' && !isOfStreamsGroup(record))
+          if (
+            record.kind !== 'group' &&
+            record.kind !== 'offset' &&
+            !isOfStreamsGroup(record) &&
+            !isOfShareGroup(record)
+          )
             group.apply([record], this.#options.clock.monotonicMs());
         }
         this.#changed(group);

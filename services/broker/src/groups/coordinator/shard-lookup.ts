@@ -24,3 +24,9 @@ export const errorOf = {
   'not-coordinator': 'NOT_COORDINATOR',
   'too-large': 'MESSAGE_TOO_LARGE',
 } as const satisfies Record<Exclude<WriteOutcome, 'committed'>, string>;
+
+/** The response to a member of another kind of group. */
+export function usedByShareGroup(groupId: string): Refused<'GROUP_ID_NOT_FOUND'> {
+  const message = `Group ${groupId} is a share group. Use another group id, or delete that group.`;
+  return { ok: false, error: 'GROUP_ID_NOT_FOUND', message };
+}

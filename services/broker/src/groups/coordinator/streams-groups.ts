@@ -8,7 +8,7 @@ import type { StreamsDecision, StreamsHeartbeat, StreamsRefusal, StreamsResponse
 import type { StreamsGroup } from '../streams/streams-group.ts';
 import type { InternalTopic } from '../streams/topology.ts';
 import type { GroupShard } from './group-shard.ts';
-import { errorOf, type ShardLookup } from './shard-lookup.ts';
+import { errorOf, type ShardLookup, usedByShareGroup } from './shard-lookup.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
 export interface StreamsGroupsOptions {
@@ -108,6 +108,7 @@ export class StreamsGroups {
     const { shard } = found;
     const group = shard.streamsGroups.get(groupId);
     if (group !== undefined) return { ok: true, shard, group };
+    if (shard.isShareGroup(groupId)) return usedByShareGroup(groupId);
     if (!isJoin) return { ok: false, error: 'UNKNOWN_MEMBER_ID' };
     if ((shard.find(groupId)?.membersCount ?? 0) > 0) {
       const message = `Group ${groupId} is not a streams group. It can become one when its members have left.`;

@@ -14,6 +14,7 @@ import {
 import { decodeGroupMetadata, encodeGroupMetadata, type GroupMetadataValue } from './group-metadata-value.ts';
 import { decodeOffsetCommit, encodeOffsetCommit, type OffsetCommitValue } from './offset-commit-value.ts';
 import { decodeKey, encodeKey } from './record-key.ts';
+import { decodeShareRecord, encodeShareValue, isOfShareGroup, type ShareGroupRecord } from './share-group-records.ts';
 import { decodeStreamsRecord, encodeStreamsValue, type StreamsGroupRecord } from './streams-group-records.ts';
 
 /** One record of `__consumer_offsets`. A null value is a tombstone. */
@@ -27,6 +28,7 @@ export type GroupRecord =
     }
   | { readonly kind: 'group'; readonly group: string; readonly value: GroupMetadataValue | null }
   | ConsumerGroupRecord
+  | ShareGroupRecord
   | StreamsGroupRecord;
 
 /** Records of a server-assigned group (KIP-848). */
@@ -69,7 +71,7 @@ function encodeValue(record: GroupRecord): Uint8Array | null {
     case 'current-assignment':
       return currentAssignmentValue.encode(record.value);
     default:
-      return encodeStreamsValue(record);
+      return isOfShareGroup(record) ? encodeShareValue(record) : encodeStreamsValue(record);
   }
 }
 
@@ -94,6 +96,6 @@ export function decodeRecord(key: Uint8Array, value: Uint8Array | null): GroupRe
     case 'unknown':
       return undefined;
     default:
-      return decodeStreamsRecord(decoded, value);
+      return isOfShareGroup(decoded) ? decodeShareRecord(decoded, value) : decodeStreamsRecord(decoded, value);
   }
 }

@@ -10,7 +10,21 @@ export type RecordKey =
   | { readonly kind: MemberKind; readonly group: string; readonly member: string }
   | { readonly kind: StreamsGroupKind; readonly group: string }
   | { readonly kind: StreamsMemberKind; readonly group: string; readonly member: string }
+  | ShareKey
   | { readonly kind: 'unknown'; readonly version: number };
+
+/** The records of a share group (KIP-932), of its members, and of its progress in one partition. */
+export type ShareKey =
+  | { readonly kind: 'share-group'; readonly group: string }
+  | { readonly kind: 'share-member'; readonly group: string; readonly member: string }
+  | ({ readonly kind: 'share-head' } & OfSharePartition)
+  | ({ readonly kind: 'share-slot'; readonly slot: number } & OfSharePartition);
+
+interface OfSharePartition {
+  readonly group: string;
+  readonly topicId: string;
+  readonly partition: number;
+}
 
 /** The records of a classic group, of a server-assigned group (KIP-848), and of the epoch of its target assignment. */
 export type GroupKind = 'group' | 'consumer-group' | 'target-epoch';
@@ -29,15 +43,21 @@ const versions = {
   'target-epoch': 6,
   'target-assignment': 7,
   'current-assignment': 8,
+  'share-member': 10,
+  'share-group': 11,
   'streams-group': 17,
   'streams-member': 19,
   'streams-target-epoch': 20,
   'streams-target': 21,
   'streams-current': 22,
   'streams-topology': 23,
+  // Kafka numbers its keys consecutively, and its tools skip the versions that they do not know.
+  'share-head': 20_000,
+  'share-slot': 20_001,
 } as const;
 
-const groupKinds = new Map<number, GroupKind | StreamsGroupKind>([
+const groupKinds = new Map<number, GroupKind | StreamsGroupKind | 'share-group'>([
+  [versions['share-group'], 'share-group'],
   [versions.group, 'group'],
   [versions['consumer-group'], 'consumer-group'],
   [versions['target-epoch'], 'target-epoch'],
@@ -45,7 +65,8 @@ const groupKinds = new Map<number, GroupKind | StreamsGroupKind>([
   [versions['streams-target-epoch'], 'streams-target-epoch'],
   [versions['streams-topology'], 'streams-topology'],
 ]);
-const memberKinds = new Map<number, MemberKind | StreamsMemberKind>([
+const memberKinds = new Map<number, MemberKind | StreamsMemberKind | 'share-member'>([
+  [versions['share-member'], 'share-member'],
   [versions['consumer-member'], 'consumer-member'],
   [versions['target-assignment'], 'target-assignment'],
   [versions['current-assignment'], 'current-assignment'],
@@ -61,6 +82,10 @@ export function encodeKey(key: Exclude<RecordKey, { kind: 'unknown' }>): Uint8Ar
     if (key.kind === 'offset') {
       writer.string(key.topic, false);
       writer.int32(key.partition);
+    } else if ('topicId' in key) {
+      writer.uuid(key.topicId);
+      writer.int32(key.partition);
+      if (key.kind === 'share-slot') writer.int8(key.slot);
     } else if ('member' in key) {
       writer.string(key.member, false);
     }
@@ -83,6 +108,12 @@ function decodeFields(version: number, reader: Reader): RecordKey {
     const key = { kind: 'offset', group, topic: required(reader, 'topic'), partition: reader.int32() } as const;
     if (key.partition < 0) throw new ProtocolError('malformed', `partition ${key.partition}`);
     return key;
+  }
+  if (version === versions['share-head'] || version === versions['share-slot']) {
+    const key = { group: required(reader, 'group'), topicId: reader.uuid(), partition: reader.int32() };
+    if (key.partition < 0) throw new ProtocolError('malformed', `partition ${key.partition}`);
+    if (version === versions['share-head']) return { kind: 'share-head', ...key };
+    return { kind: 'share-slot', ...key, slot: reader.int8() };
   }
   const groupKind = groupKinds.get(version);
   if (groupKind !== undefined) return { kind: groupKind, group: required(reader, 'group') };

@@ -8,7 +8,7 @@ import {
   Reader,
 } from '@naru/kafka-protocol';
 
-/** The values of server-assigned groups and streams groups have only this version, which is flexible. */
+/** The values of server-assigned, share and streams groups have only this version, which is flexible. */
 const version = 0;
 
 export interface ValueCodec<F extends Fields> {

@@ -25,6 +25,9 @@ export function parseShareReset(text: string): ShareReset | undefined {
   if (text === 'earliest' || text === 'latest') return { kind: text };
   const match = /^by_duration:P(?=.)(?:(\d+)D)?(?:T(?=.)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d*)?)S)?)?$/i.exec(text);
   if (match === null) return undefined;
-  const totalMs = [86_400_000, 3_600_000, 60_000, 1_000].reduce((sum, ms, i) => sum + ms * Number(match[i + 1] ?? 0), 0);
+  const totalMs = [86_400_000, 3_600_000, 60_000, 1_000].reduce(
+    (sum, ms, i) => sum + ms * Number(match[i + 1] ?? 0),
+    0,
+  );
   return { kind: 'by-duration', durationMs: Math.min(Math.round(totalMs), Number.MAX_SAFE_INTEGER) };
 }

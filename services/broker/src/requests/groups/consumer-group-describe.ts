@@ -1,5 +1,6 @@
 import { apis } from '@naru/kafka-protocol';
 import { groupMethods, type groups } from '@naru/rpc';
+import type { Refusal } from '../../controller/core/refusal.ts';
 import { describeServerAssignedGroup } from '../../groups/coordinator/group-descriptions.ts';
 import { Access } from '../authorization/access.ts';
 import { eachItem, errorFields, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
@@ -11,35 +12,41 @@ import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { memberPartitions } from './member-partitions.ts';
 
-const ofGroups: Rule<groups.ConsumerGroupDescribeRequest, groups.ConsumerGroupDescribeResponse> = eachItem(
-  [need('describe', 'group')],
-  {
+const ofTopics: Need = { ...need('describe', 'topic'), when: 'of its members' };
+
+/** A group whose members use topics that the client may not describe is denied as a whole, as in Kafka. */
+export function describeRule<Group extends { readonly groupId: string }>(
+  refused: (groupId: string, refusal: Refusal) => Group,
+  assignedIn: (group: Group) => readonly groups.MemberPartitions[],
+): Rule<{ groupIds: string[] }, { groups: Group[] }> {
+  const ofGroups: Rule<{ groupIds: string[] }, { groups: Group[] }> = eachItem([need('describe', 'group')], {
     of: ['groupIds', 'groups'],
     resources: (group) => ({ group }),
-    refused: (groupId, refusal) => ({ ...errorFields(refusal), ...nothingOf(groupId) }),
-  },
-);
-const ofTopics: Need = { ...need('describe', 'topic'), when: 'of its members' };
+    refused,
+  });
+  return {
+    needs: [...ofGroups.needs, ofTopics],
+    apply: (access, request, handle) =>
+      mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
+        groups: described.groups.map((group) => {
+          const names = new Set(assignedIn(group).flatMap(({ topic }) => topic || []));
+          const refusals = [...names].map((topic) => access.refusal([ofTopics], { topic }));
+          const refusal = refusals.find((one) => one !== undefined);
+          return refusal === undefined ? group : refused(group.groupId, refusal);
+        }),
+      })),
+  };
+}
 
 const memberTypes = { classic: 0, consumer: 1 };
 
 export const consumerGroupDescribeApi = defineApi(groupMethods.consumerGroupDescribe, {
   cost: largeCost,
   limitsRepeats: true,
-  // A group whose members use topics that the client may not describe is denied as a whole, as in Kafka.
-  rule: {
-    needs: [...ofGroups.needs, ofTopics],
-    apply: (access, request, handle) =>
-      mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
-        groups: described.groups.map((group) => {
-          const assigned = group.members.flatMap((member) => [...member.assignment, ...member.targetAssignment]);
-          const names = new Set(assigned.map(({ topic }) => topic).filter((topic) => topic !== ''));
-          const refusals = [...names].map((topic) => access.refusal([ofTopics], { topic }));
-          const refusal = refusals.find((one) => one !== undefined);
-          return refusal === undefined ? group : { ...errorFields(refusal), ...nothingOf(group.groupId) };
-        }),
-      })),
-  },
+  rule: describeRule<groups.DescribedConsumerGroup>(
+    (groupId, refusal) => ({ ...errorFields(refusal), ...nothingOf(groupId) }),
+    ({ members }) => members.flatMap((member) => [...member.assignment, ...member.targetAssignment]),
+  ),
   handle: ({ groups }, request) => consumerGroupDescribe(groups, request),
   audit: 'none',
 }).withKafka(
@@ -117,6 +124,6 @@ function nothingOf(groupId: string) {
   return { groupId, state: '', ...epochs, assignor: '', members: [], coordinatorId: -1 };
 }
 
-function named({ topicId, topic, partitions }: { topicId: string; topic: string; partitions: number[] }) {
+export function named({ topicId, topic, partitions }: { topicId: string; topic: string; partitions: number[] }) {
   return { topicId, topicName: topic, partitions };
 }

@@ -21,15 +21,19 @@ import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
 const joinEpoch = 0;
 const leaveEpoch = -1;
 const awayEpoch = -2;
-const topicsMax = 10_000;
+export const topicsMax = 10_000;
 
 const membership = need('read', 'group');
 const subscription: Need = { ...need('describe', 'topic'), when: 'of its subscription' };
 
-const heartbeatNeeds: Needs = [membership, subscription];
+export const heartbeatNeeds: Needs = [membership, subscription];
 
 /** Shared by both protocols. */
-function heartbeatRefusal(access: Access, group: string, topics: readonly string[] | undefined): Refusal | undefined {
+export function heartbeatRefusal(
+  access: Access,
+  group: string,
+  topics: readonly string[] | undefined,
+): Refusal | undefined {
   const refusal = access.refusal([membership], { group });
   if (refusal !== undefined || topics === undefined) return refusal;
   for (const topic of topics) {

@@ -10,7 +10,7 @@ function unsupported(errorMessage: string) {
 }
 
 const noTokens = { errorCode: errorCodes.DELEGATION_TOKEN_AUTH_DISABLED };
-const noShareGroups = unsupported('Share groups are not supported. Use a consumer group.');
+const noShareGroups = unsupported('There is no share coordinator. The group coordinator stores this state.');
 const noKraft = unsupported(
   "The quorum consists of coordinators. Change it with 'naru coordinator add|remove|replace'.",
 );
@@ -44,17 +44,8 @@ export function disabledFeatureApis(): readonly KafkaApi[] {
     rejected(apis.removeRaftVoter, () => noKraft),
     rejected(apis.unregisterController, () => noKraft),
     rejected(apis.streamsGroupTopologyDescriptionUpdate, () => noDescriptions),
-    rejected(apis.shareGroupHeartbeat, () => noShareGroups),
     rejected(apis.shareFetch, () => noShareGroups),
     rejected(apis.shareAcknowledge, () => noShareGroups),
-    rejected(apis.alterShareGroupOffsets, () => noShareGroups),
-    rejected(apis.deleteShareGroupOffsets, () => noShareGroups),
-    rejected(apis.shareGroupDescribe, ({ groupIds }) => ({
-      groups: groupIds.map((groupId) => ({ groupId, ...noShareGroups })),
-    })),
-    rejected(apis.describeShareGroupOffsets, ({ groups }) => ({
-      groups: groups.map(({ groupId }) => ({ groupId, ...noShareGroups })),
-    })),
     ...ofShareCoordinator.map((api) =>
       rejected(api, ({ topics }) => ({
         results: topics.map(({ topicId, partitions }) => ({

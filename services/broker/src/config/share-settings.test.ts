@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { parseShareReset } from '../groups/share/share-settings.ts';
+import { emptyImage } from '../metadata/metadata-image.ts';
+import { shareSettingsReader } from '../requests/admin/group-configs.ts';
+import { resourceConfigError } from '../requests/admin/resource-configs.ts';
+import { parseBrokerConfig } from './broker-config.ts';
+
+const broker = parseBrokerConfig({ 'broker.id': 1 });
+
+test.each(['many', '', '1', '99999999999'])(
+  'a broker still starts with the delivery limit %j, and says so',
+  (value) => {
+    const config = parseBrokerConfig({ 'broker.id': 1, 'group.share.delivery.count.limit': value });
+    expect(config['group.share.delivery.count.limit']).toBe(5);
+    expect(config.remarks).toEqual([expect.stringMatching(/group.share.delivery.count.limit.*the default is used$/)]);
+  },
+);
+
+test('values that release 0.3.0 stored are loaded within the limits, and cannot be set again', () => {
+  const stored = new Map([
+    ['share.record.lock.duration.ms', '1000'],
+    ['share.partition.max.record.locks', '50000'],
+    ['share.auto.offset.reset', 'by_duration:P1Y'],
+    ['errors.deadletterqueue.topic.name', '__consumer_offsets'],
+  ]);
+  const metadata = { image: { ...emptyImage, resourceConfigs: new Map([['group:g', stored]]) } };
+  const settingsOf = shareSettingsReader(metadata, broker);
+  expect(settingsOf('g')).toMatchObject({ lockDurationMs: 15_000, locksMax: 4_000, reset: undefined });
+  expect(settingsOf('g')).toBe(settingsOf('g'));
+  for (const entry of stored) {
+    expect(resourceConfigError({ type: 'group', name: 'g' }, new Map([entry]), broker)?.message).toContain(entry[0]);
+  }
+  metadata.image.resourceConfigs = new Map([['group:g', new Map([['share.renew.acknowledge.enable', 'FALSE']])]]);
+  expect(settingsOf('g')).toMatchObject({ lockDurationMs: 30_000, canRenew: false, deadLetterTopic: undefined });
+});
+
+test('by_duration takes days, hours, minutes and seconds', () => {
+  expect(parseShareReset('by_duration:P1DT2H3M4.5S')).toEqual({ kind: 'by-duration', durationMs: 93_784_500 });
+  for (const text of ['', 'P', 'PT', 'P1DT', 'P1M', '-PT1H'])
+    expect(parseShareReset(`by_duration:${text}`)).toBeUndefined();
+});

@@ -1,0 +1,119 @@
+import type { KafkaErrorName } from '@naru/kafka-protocol';
+import { Alarm, type Clock, type Timers } from '@naru/runtime';
+import { upgradeFor } from '../../metadata/features.ts';
+import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import { tombstone } from '../share/group-state.ts';
+import type { ShareAnswer, ShareGroup, ShareHeartbeat, ShareRefusal } from '../share/share-group.ts';
+import type { GroupShard } from './group-shard.ts';
+import type { ShardLookup } from './shard-lookup.ts';
+
+export interface ShareGroupsOptions {
+  readonly shardFor: (groupId: string) => ShardLookup;
+  readonly activeShards: () => readonly GroupShard[];
+  readonly publisher: MetadataPublisher;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+export interface FoundShareGroup {
+  readonly ok: true;
+  readonly shard: GroupShard;
+  readonly group: ShareGroup;
+}
+
+/** Progress never expires, because its loss would repeat or skip jobs. This limit bounds it instead. */
+const groupsPerShardMax = 10_000;
+
+/** Creates and removes the share groups of this broker and their members (KIP-932). */
+export class ShareGroups {
+  readonly #options: ShareGroupsOptions;
+  readonly #alarm: Alarm;
+
+  constructor(options: ShareGroupsOptions) {
+    this.#options = options;
+    this.#alarm = new Alarm(options.clock, options.timers, (nowMs) => this.#tick(nowMs));
+  }
+
+  /** With `creates`, a missing group is returned blank. It joins the shard with its first record. */
+  find(groupId: string, creates = false): FoundShareGroup | ShareRefusal {
+    const found = this.#options.shardFor(groupId);
+    if (!found.ok) return found;
+    const { shard } = found;
+    const group = shard.shareGroups.get(groupId);
+    if (group !== undefined) return { ok: true, shard, group };
+    if (shard.hasOtherThanShareGroup(groupId)) {
+      const message = `Group ${groupId} is not a share group. Use another group id, or delete that group.`;
+      return { ok: false, error: 'GROUP_ID_NOT_FOUND', message };
+    }
+    if (!creates) return { ok: false, error: 'GROUP_ID_NOT_FOUND', message: `Group ${groupId} not found.` };
+    const upgrade = upgradeFor(this.#options.publisher.image.brokers, 'share_groups');
+    if (upgrade) return { ok: false, error: 'UNSUPPORTED_VERSION', message: `Share groups need ${upgrade}.` };
+    if (shard.shareGroups.size >= groupsPerShardMax) {
+      const message = `A partition of __consumer_offsets holds at most ${groupsPerShardMax} share groups. Delete unused groups.`;
+      return { ok: false, error: 'GROUP_MAX_SIZE_REACHED', message };
+    }
+    return { ok: true, shard, group: shard.newShareGroup(groupId) };
+  }
+
+  /** Like `find`, for the changes that need a group without members. */
+  findEmpty(groupId: string, creates = false): FoundShareGroup | ShareRefusal {
+    const found = this.find(groupId, creates);
+    return found.ok && found.group.membersCount > 0 ? { ok: false, error: 'NON_EMPTY_GROUP' } : found;
+  }
+
+  /** A member of a group that has been removed receives UNKNOWN_MEMBER_ID, so that it joins again. */
+  async heartbeat(groupId: string, request: ShareHeartbeat): Promise<ShareAnswer | ShareRefusal> {
+    const found = this.find(groupId, true);
+    if (!found.ok) return found;
+    const { shard, group } = found;
+    const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
+    if (!decision.ok) return decision;
+    const written = shard.writeShare(group, decision.records);
+    // After the wait, the state could contain later records that are not replicated.
+    const answer = group.answer(request);
+    this.#alarm.by(group.nextDeadlineMs);
+    const error = await written;
+    return error === 'NONE' ? answer : { ok: false, error };
+  }
+
+  async delete(groupId: string): Promise<KafkaErrorName> {
+    const found = this.findEmpty(groupId);
+    if (!found.ok) return found.error;
+    return found.shard.writeShare(found.group, found.group.state.records(groupId).map(tombstone), false);
+  }
+
+  /** A topic that is merely missing from the metadata keeps its progress (row 58). */
+  removeDeletedTopics(shard: GroupShard): void {
+    const { deletedTopicIds } = this.#options.publisher.image;
+    for (const group of shard.shareGroups.values()) {
+      for (const id of group.state.topics.keys()) {
+        if (deletedTopicIds.has(id)) void shard.writeShare(group, group.state.topicTombstones(group.id, id), false);
+      }
+    }
+  }
+
+  /** Removes the groups that have neither members nor progress. */
+  expire(shard: GroupShard): void {
+    this.removeDeletedTopics(shard);
+    for (const { id, state } of shard.shareGroups.values()) if (state.topics.size === 0) void this.delete(id);
+  }
+
+  onActive(shard: GroupShard): void {
+    for (const group of shard.shareGroups.values()) this.#alarm.by(group.nextDeadlineMs);
+    this.removeDeletedTopics(shard);
+  }
+
+  close(): void {
+    this.#alarm.close();
+  }
+
+  #tick(nowMs: number): void {
+    for (const shard of this.#options.activeShards()) {
+      for (const group of shard.shareGroups.values()) {
+        const records = group.tick(nowMs);
+        if (records.length > 0) void shard.writeShare(group, records);
+        this.#alarm.by(group.nextDeadlineMs);
+      }
+    }
+  }
+}

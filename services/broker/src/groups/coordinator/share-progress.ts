@@ -1,0 +1,169 @@
+import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
+import type { Logger } from '@naru/observability';
+import type { shareState } from '@naru/rpc';
+import { Alarm, groupBy } from '@naru/runtime';
+import { type TopicImage, topicById } from '../../metadata/metadata-image.ts';
+import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
+import { awaitsDeadLetter } from '../records/share-group-records.ts';
+import { claimProgress, initialPartitionsOf, startProgress, storedOf, writeProgress } from '../share/progress.ts';
+import type { ShareDecision, ShareGroup } from '../share/share-group.ts';
+import type { GroupShard } from './group-shard.ts';
+import type { FoundShareGroup, ShareGroupsOptions } from './share-groups.ts';
+
+type Key = shareState.SharePartitionKey;
+
+export interface ShareLeaderAccess {
+  readonly leaders: LeaderConfirmation;
+  /** Calls DescribeSharePartitions on this broker or another one. */
+  readonly describeShares: (
+    brokerId: number,
+    request: shareState.DescribeSharePartitionsRequest,
+  ) => Promise<shareState.DescribeSharePartitionsResponse | undefined>;
+}
+
+type Options = ShareGroupsOptions & ShareLeaderAccess & { readonly logger: Logger };
+
+/** The interval at which leaders are reminded of records that await a dead letter. */
+const reminderMs = 10_000;
+
+/** Stores the progress of share partitions for their leaders. Each call responds when its records are replicated. */
+export class ShareProgress {
+  readonly #options: Options;
+  readonly #reminder: Alarm;
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.#reminder = new Alarm(options.clock, options.timers, () => this.#remindLeaders());
+  }
+
+  async load(request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse> {
+    const { key } = request;
+    if (key === undefined) return notLoaded('INVALID_REQUEST');
+    const found = this.#options.shardFor(key.groupId);
+    if (!found.ok) return notLoaded(found.error);
+    const { shard } = found;
+    const group = shard.shareGroups.get(key.groupId) ?? shard.newShareGroup(key.groupId);
+    const decision = this.#claim(shard, group, key, request);
+    if (!decision.ok) {
+      return notLoaded((await this.#options.leaders.confirm(shard.partition)) ? decision.error : 'NOT_COORDINATOR');
+    }
+    const written = shard.writeShare(group, decision.records);
+    // After the wait, the state could contain later records that are not replicated.
+    const stored = storedOf(group.state, key);
+    const head = stored?.head;
+    const slots = Array.from(stored?.slots ?? [], ([index, ranges]) => ({ index, ranges: [...ranges] }));
+    const error = await written;
+    if (error !== 'NONE' || !head) return notLoaded(error);
+    const { stateEpoch, sequence, nextOffset, lastBatchEpoch, dead } = head;
+    return { errorCode: errorCodes.NONE, stateEpoch, sequence, head: { nextOffset, lastBatchEpoch, dead }, slots };
+  }
+
+  async write({ writes }: shareState.WriteShareStateRequest): Promise<shareState.WriteShareStateResponse> {
+    const errors = await Promise.all(writes.map((write) => this.#write(write)));
+    return { errorCodes: errors.map((error) => errorCodes[error]) };
+  }
+
+  async reset(
+    found: FoundShareGroup,
+    topic: TopicImage,
+    partition: number,
+    nextOffset: number,
+  ): Promise<KafkaErrorName> {
+    const { shard, group } = found;
+    const key = { groupId: group.id, topicId: topic.id, partition };
+    const decision = startProgress(group.state, key, {
+      stateEpoch: newStateEpoch(shard),
+      leaderEpoch: storedOf(group.state, key)?.head?.leaderEpoch ?? 0,
+      initialPartitions: initialPartitionsOf(group.state, topic.id, topic.partitions.length),
+      nextOffset,
+    });
+    if (!decision.ok) return decision.error;
+    const creation = { kind: 'share-group', group: group.id, value: { epoch: 0, metadataHash: 0 } } as const;
+    return shard.writeShare(group, group.state.isBlank ? [creation, ...decision.records] : decision.records);
+  }
+
+  /** The result omits the partitions whose leaders did not respond. With `loads`, the leaders load the state. */
+  async askLeaders(keys: readonly Key[], loads = false): Promise<Map<Key, shareState.DescribedSharePartition>> {
+    const { publisher, describeShares, logger } = this.#options;
+    const described = new Map<Key, shareState.DescribedSharePartition>();
+    const leaderOf = ({ topicId, partition }: Key): number =>
+      topicById(publisher.image, topicId)?.partitions[partition]?.state?.leader ?? -1;
+    const calls = Array.from(groupBy(keys, leaderOf), async ([leaderId, own]) => {
+      try {
+        const response = leaderId < 0 ? undefined : await describeShares(leaderId, { keys: own, loads });
+        for (const [i, one] of response?.partitions.entries() ?? []) {
+          if (one.errorCode === errorCodes.NONE) described.set(own[i] as Key, one);
+        }
+      } catch (error) {
+        logger.debug({ err: error, leaderId }, 'a leader did not describe its share partitions');
+      }
+    });
+    await Promise.all(calls);
+    return described;
+  }
+
+  onActive(shard: GroupShard): void {
+    if (shard.shareGroups.size > 0) this.#remindLater();
+  }
+
+  close(): void {
+    this.#reminder.close();
+  }
+
+  #claim(shard: GroupShard, group: ShareGroup, key: Key, request: shareState.LoadShareStateRequest): ShareDecision {
+    const { leaderEpoch, resetOffset, logStartOffset } = request;
+    const topic = topicById(this.#options.publisher.image, key.topicId);
+    const partition = topic?.partitions[key.partition];
+    if (topic === undefined || partition === undefined) return { ok: false, error: 'UNKNOWN_TOPIC_ID' };
+    // Without a stored head, only the metadata can keep a replaced leader from choosing the start offset.
+    if (leaderEpoch < (partition.state?.leaderEpoch ?? 0)) return { ok: false, error: 'FENCED_LEADER_EPOCH' };
+    const head = storedOf(group.state, key)?.head;
+    if (head) return claimProgress(key, head, leaderEpoch);
+    // A share session can outlive its member, and must not bring back progress that was deleted.
+    if (resetOffset < 0 || !group.rotations.has(topic.name)) return { ok: false, error: 'GROUP_ID_NOT_FOUND' };
+    const initialPartitions = initialPartitionsOf(group.state, topic.id, topic.partitions.length);
+    const nextOffset = key.partition < initialPartitions ? resetOffset : logStartOffset;
+    const stateEpoch = newStateEpoch(shard);
+    return startProgress(group.state, key, { stateEpoch, leaderEpoch, initialPartitions, nextOffset });
+  }
+
+  #write(write: shareState.ShareStateWrite): KafkaErrorName | Promise<KafkaErrorName> {
+    const groupId = write.key?.groupId ?? '';
+    const found = this.#options.shardFor(groupId);
+    if (!found.ok) return found.error;
+    const group = found.shard.shareGroups.get(groupId);
+    if (group === undefined) return 'FENCED_STATE_EPOCH';
+    const decision = writeProgress(group.state, write);
+    if (!decision.ok) return decision.error;
+    if (write.slots.some(({ ranges }) => ranges.some(awaitsDeadLetter))) this.#remindLater();
+    return found.shard.writeShare(group, decision.records);
+  }
+
+  #remindLater(): void {
+    this.#reminder.by(this.#options.clock.monotonicMs() + reminderMs);
+  }
+
+  /** A new leader loads a share partition for its first member. Without members, it would not write the letters. */
+  #remindLeaders(): void {
+    const groups = this.#options.activeShards().flatMap((shard) => [...shard.shareGroups.values()]);
+    const keys = groups.flatMap(({ id: groupId, state }) =>
+      state.partitions
+        .filter(({ slots }) => [...slots.values()].some((ranges) => ranges.some(awaitsDeadLetter)))
+        .map(({ topicId, partition }) => ({ groupId, topicId, partition })),
+    );
+    if (keys.length > 0) this.#remindLater();
+    void this.askLeaders(keys, true);
+  }
+}
+
+/**
+ * The log end offset grows regardless of deletions and compaction. An unclean election can move it back, which the
+ * coordinator's leader epoch outweighs.
+ */
+function newStateEpoch({ leaderEpoch, partition }: GroupShard): number {
+  return (leaderEpoch + 1) * 2 ** 28 + partition.log.logEndOffset;
+}
+
+function notLoaded(error: KafkaErrorName): shareState.LoadShareStateResponse {
+  return { errorCode: errorCodes[error], stateEpoch: -1, sequence: -1, head: undefined, slots: [] };
+}

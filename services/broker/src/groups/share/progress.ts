@@ -1,0 +1,115 @@
+// The rules for the stored progress of share partitions (Q6). Each function returns records for a single batch.
+
+import { isDeepStrictEqual } from 'node:util';
+import type { shareState, shares } from '@naru/rpc';
+import {
+  awaitsDeadLetter,
+  encodeShareValue,
+  isWithinLimits,
+  type ShareGroupRecord,
+  type ShareValue,
+  type StoredRange,
+} from '../records/share-group-records.ts';
+import type { ShareGroupState, StoredPartition } from './group-state.ts';
+import type { ShareDecision } from './share-group.ts';
+
+type Key = shareState.SharePartitionKey;
+type Head = ShareValue<'share-head'>;
+
+export function storedOf(state: ShareGroupState | undefined, { topicId, partition }: Key): StoredPartition | undefined {
+  return state?.topics.get(topicId)?.get(partition);
+}
+
+/** The partition count of a topic when the group began to consume it, or `current` if it begins now. */
+export function initialPartitionsOf(state: ShareGroupState, topicId: string, current: number): number {
+  for (const { head } of state.topics.get(topicId)?.values() ?? []) if (head !== null) return head.initialPartitions;
+  return current;
+}
+
+/** Replaces any progress in a partition with a new state epoch. */
+export function startProgress(
+  state: ShareGroupState,
+  key: Key,
+  start: Pick<Head, 'stateEpoch' | 'leaderEpoch' | 'nextOffset' | 'initialPartitions'>,
+): ShareDecision {
+  const { stateEpoch, leaderEpoch, nextOffset, initialPartitions } = start;
+  const head = { stateEpoch, leaderEpoch, sequence: 0, initialPartitions, nextOffset, lastBatchEpoch: -1, dead: 0 };
+  const slots = [...(storedOf(state, key)?.slots.keys() ?? [])];
+  return checked([headRecord(key, head), ...slots.map((slot) => slotRecord(key, slot, []))]);
+}
+
+/** Fences earlier leaders. An unchanged head is also written, because a replaced coordinator cannot replicate it. */
+export function claimProgress(key: Key, head: Head, leaderEpoch: number): ShareDecision {
+  if (leaderEpoch < head.leaderEpoch) return { ok: false, error: 'FENCED_LEADER_EPOCH' };
+  return { ok: true, records: [headRecord(key, { ...head, leaderEpoch })] };
+}
+
+/** A repetition of the last write yields no records. A write never changes an epoch (KAFKA-19456). */
+export function writeProgress(state: ShareGroupState, write: shareState.ShareStateWrite): ShareDecision {
+  const { key, sequence } = write;
+  if (key === undefined || write.head === undefined) return { ok: false, error: 'INVALID_REQUEST' };
+  const stored = storedOf(state, key);
+  if (!stored?.head) return { ok: false, error: 'FENCED_STATE_EPOCH' };
+  const { head, slots } = stored;
+  if (write.stateEpoch !== head.stateEpoch) return { ok: false, error: 'FENCED_STATE_EPOCH' };
+  if (write.leaderEpoch !== head.leaderEpoch) return { ok: false, error: 'FENCED_LEADER_EPOCH' };
+  const { nextOffset, lastBatchEpoch, dead } = write.head;
+  const records = [headRecord(key, { ...head, sequence, nextOffset, lastBatchEpoch, dead })];
+  for (const { index, ranges } of write.slots) records.push(slotRecord(key, index, ranges));
+  if (sequence === head.sequence + 1) return checked(records);
+  // A leader that has loaded the state again can reuse the number of a delayed write, so the contents are compared.
+  const last = [
+    headRecord(key, head),
+    ...write.slots.map(({ index }) => slotRecord(key, index, slots.get(index) ?? [])),
+  ];
+  const isRepeated = isDeepStrictEqual(records.map(encodeShareValue), last.map(encodeShareValue));
+  return isRepeated ? { ok: true, records: [] } : { ok: false, error: 'FENCED_STATE_EPOCH' };
+}
+
+/** The leader's counts if it has loaded this state epoch, and otherwise the counts of the stored state. */
+export function describeProgress(
+  { head, slots }: StoredPartition,
+  ofLeader: shareState.DescribedSharePartition | undefined,
+  nowWallMs: number,
+): shares.ShareProgress | undefined {
+  if (head === null) return undefined;
+  if (ofLeader?.progress !== undefined && ofLeader.stateEpoch === head.stateEpoch) return ofLeader.progress;
+  const logStartOffset = ofLeader?.logStartOffset ?? 0;
+  const nextOffset = Math.max(head.nextOffset, logStartOffset);
+  const ranges = [...slots.values()].flat().filter(({ lastOffset }) => lastOffset >= logStartOffset);
+  const firstOf = ({ firstOffset }: StoredRange): number => Math.max(firstOffset, logStartOffset);
+  const count = (some: readonly StoredRange[]): number =>
+    some.reduce((sum, range) => sum + range.lastOffset - firstOf(range) + 1, 0);
+  return {
+    startOffset: ranges.reduce((offset, range) => Math.min(offset, firstOf(range)), nextOffset),
+    leaderEpoch: head.leaderEpoch,
+    lag: ofLeader === undefined ? -1 : count(ranges) + Math.max(0, ofLeader.endOffset - nextOffset),
+    locked: 0,
+    delayed: count(ranges.filter((range) => !awaitsDeadLetter(range) && range.dueMs > nowWallMs)),
+    awaitingDeadLetter: count(ranges.filter(awaitsDeadLetter)),
+    dead: head.dead,
+  };
+}
+
+function checked(records: readonly ShareGroupRecord[]): ShareDecision {
+  return records.every(isWithinLimits) ? { ok: true, records } : { ok: false, error: 'INVALID_REQUEST' };
+}
+
+function headRecord({ groupId: group, topicId, partition }: Key, value: Head): ShareGroupRecord {
+  return { kind: 'share-head', group, topicId, partition, value };
+}
+
+function slotRecord(
+  { groupId, topicId, partition }: Key,
+  slot: number,
+  ranges: readonly StoredRange[],
+): ShareGroupRecord {
+  return {
+    kind: 'share-slot',
+    group: groupId,
+    topicId,
+    partition,
+    slot,
+    value: ranges.length === 0 ? null : { ranges },
+  };
+}

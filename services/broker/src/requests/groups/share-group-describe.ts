@@ -1,0 +1,59 @@
+import { apis } from '@naru/kafka-protocol';
+import { shareMethods, type shares } from '@naru/rpc';
+import type { ShareRefusal } from '../../groups/share/share-group.ts';
+import { Access } from '../authorization/access.ts';
+import { defineApi } from '../define-api.ts';
+import { authorizedOperations } from '../kafka/authorized-operations.ts';
+import { orNull } from '../kafka/wire-values.ts';
+import { largeCost } from '../limits/request-costs.ts';
+import { describeRule, named } from './consumer-group-describe.ts';
+import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
+
+export const shareGroupDescribeApi = defineApi(shareMethods.shareGroupDescribe, {
+  cost: largeCost,
+  limitsRepeats: true,
+  rule: describeRule(refused, ({ members }) => members.flatMap(({ assignment }) => assignment)),
+  handle: ({ groups }, { groupIds }) => ({ groups: groupIds.map((groupId) => describe(groups, groupId)) }),
+  audit: 'none',
+}).withKafka(apis.shareGroupDescribe, [1, 1], async (request, { call, deps, caller }) => {
+  const described = await call({ groupIds: [...request.groupIds] });
+  const access = new Access(deps.authorizer, caller);
+  return {
+    groups: described.groups.map((group) => ({
+      ...group,
+      errorMessage: orNull(group.errorMessage),
+      groupState: group.state,
+      assignmentEpoch: group.groupEpoch,
+      assignorName: group.errorCode === 0 ? 'simple' : '',
+      members: group.members.map((member) => ({
+        ...member,
+        rackId: orNull(member.rackId),
+        subscribedTopicNames: member.subscribedTopics,
+        assignment: { topicPartitions: member.assignment.map(named) },
+      })),
+      ...(request.includeAuthorizedOperations && group.errorCode === 0
+        ? { authorizedOperations: authorizedOperations(access, 'group', group.groupId) }
+        : {}),
+    })),
+  };
+});
+
+function describe({ coordinator }: GroupDependencies, groupId: string): shares.DescribedShareGroup {
+  const found = coordinator.shareGroups.find(groupId);
+  if (!found.ok) return refused(groupId, found);
+  const { group } = found;
+  const members = Array.from(group.state.members, ([memberId, member]) => ({
+    memberId,
+    rackId: member.rackId ?? '',
+    memberEpoch: group.epochOf(memberId),
+    clientId: member.clientId,
+    clientHost: member.clientHost,
+    subscribedTopics: [...member.subscribedTopicNames],
+    assignment: group.assignmentOf(memberId),
+  }));
+  return { ...noError, groupId, state: group.name, groupEpoch: group.epoch, members };
+}
+
+function refused(groupId: string, { error, message }: ShareRefusal): shares.DescribedShareGroup {
+  return { ...wireError(error, message), groupId, state: '', groupEpoch: 0, members: [] };
+}
