@@ -7,6 +7,7 @@ import { Cluster } from './cluster/cluster.ts';
 import type { KnownProtocols } from './cluster/transport.ts';
 import {
   type CommonConfigInput,
+  type ConsumerConfig,
   type ConsumerConfigInput,
   hasBatchSize,
   type ProducerConfigInput,
@@ -14,10 +15,11 @@ import {
   parseCommonConfig,
   parseConsumerConfig,
   parseProducerConfig,
+  parseWorkerConfig,
 } from './config.ts';
 import { BatchFetcher } from './consumer/batch-fetcher.ts';
 import { Consumer } from './consumer/consumer.ts';
-import { deadLetterWriter } from './consumer/dead-letter.ts';
+import { deadLetterWriter, omittingOversized } from './consumer/dead-letter.ts';
 import {
   type DeserializationErrorHandler,
   type DeserializationPolicy,
@@ -25,7 +27,7 @@ import {
 } from './consumer/deserialization.ts';
 import type { GroupAssignor } from './consumer/groups/assignors/assignor.ts';
 import { CustomMember, type CustomMemberOptions } from './consumer/groups/group-member.ts';
-import type { DeadLetterWriter } from './consumer/record-runner.ts';
+import type { DeadLetterWriter, RecordHandler } from './consumer/record-runner.ts';
 import { ConfigError, IllegalStateError } from './errors.ts';
 import { type ClientLogger, loggerOf } from './logger.ts';
 import type { PartitionFunction } from './producer/partitioner.ts';
@@ -35,6 +37,8 @@ import type { AsyncDeserializer, Serde, Serializer } from './serialization/serde
 import { serdeNamed } from './serialization/serde-names.ts';
 import { SettingsReview } from './settings-review.ts';
 import { checkOptions, isObject, mustBe } from './usage.ts';
+import { Worker } from './worker/worker.ts';
+import { checkWorkerOptions, type WorkerOptions } from './worker/worker-options.ts';
 
 /** The logger of a `Client`, and the default settings of its producers, consumers and admins, with Kafka's names. */
 export interface ClientOptions extends ProducerConfigInput, ConsumerConfigInput {
@@ -90,6 +94,7 @@ export class Client {
   readonly #open = new Set<{ close(options?: CloseOptions): Promise<void> }>();
   /** Writes the records that consumers could not process; created when it is first needed. */
   #deadLetters: Producer | undefined;
+  #isClosing = false;
   #isClosed = false;
 
   constructor(options: ClientOptions) {
@@ -155,17 +160,37 @@ export class Client {
       deserializers.keepBytes();
       return deadLetterWriter(this.#deadLetters, topic, (record) => deserializers.bytesOf(record));
     };
-    const parts = {
-      key: having('deserialize', key) ?? serdeOf<K>('key.deserializer', config['key.deserializer']),
-      value: having('deserialize', value) ?? serdeOf<V>('value.deserializer', config['value.deserializer']),
-    };
-    const deserializers = new GuardedDeserializers(parts, onDeserializationError, {
-      logger: this.#logger,
-      clientId: config['client.id'],
-      groupId: config['group.id'],
-    });
+    const deserializers = this.#deserializers({ key, value }, config, onDeserializationError);
     const consumer = new Consumer<K, V>(cluster, config, { deserializers, assignors, deadLetterTo });
     return this.#opened(consumer, cluster);
+  }
+
+  /**
+   * Starts a worker, which calls the handler for its share of the topics' records. A handler that returns completes its
+   * job, and one that throws causes a retry. Throws `ConfigError`, or `IllegalStateError` after `close`.
+   */
+  worker<K = Buffer, V = Buffer>(options: WorkerOptions<K, V>, handler: RecordHandler<K, V>): Worker<K, V> {
+    const form =
+      "worker takes options and a handler: worker({ groupId: 'mail', topics: ['emails'] }, async (job) => { … })";
+    mustBe(isObject(options) && typeof handler === 'function', form);
+    if (this.#isClosing) throw new IllegalStateError('the client is closed');
+    checkWorkerOptions(options);
+    const { topics, concurrency, retry, deadLetter, jobTimeoutMs, key, value, onSettled, signal, ...given } = options;
+    const settings = this.#used('consumer', given);
+    const config = parseWorkerConfig(this.#settings, settings);
+    this.#review.log('consumer', settings, this.#settings);
+    const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
+    const deserializers = this.#deserializers({ key, value }, config, 'fail');
+    let producer: Producer | undefined;
+    const deadLetterTo = (topic: string): DeadLetterWriter<unknown, unknown> => {
+      // The worker may have its own brokers and credentials. It repeats failed writes, and reports their reason.
+      producer = this.producer({ ...settings, ...deadLetterSettings, maxBlockMs: 2_000 });
+      deserializers.keepBytes();
+      return omittingOversized(deadLetterWriter(producer, topic, (record) => deserializers.bytesOf(record)));
+    };
+    const write = typeof deadLetter === 'string' ? deadLetterTo(deadLetter) : deadLetter;
+    const parts = { cluster, config, options, handler, deserializers, deadLetter: write, producer };
+    return this.#opened(new Worker<K, V>(parts), cluster);
   }
 
   /** Creates an admin, which connects at its first call. Throws `ConfigError`, or `IllegalStateError` after `close`. */
@@ -192,11 +217,15 @@ export class Client {
   }
 
   /**
-   * Closes all producers, consumers and admins of this client. Producers first send their buffered records, which
-   * `timeoutMs` limits.
+   * Closes all workers of this client, and then its producers, consumers and admins. Workers first finish their jobs,
+   * and producers send their buffered records. `timeoutMs` limits each of the two steps.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
+    this.#isClosing = true;
+    // The remaining jobs may need the producers.
+    const workers = [...this.#open].filter((part) => part instanceof Worker);
+    if (workers.length > 0) await Promise.all(workers.map((worker) => worker.close(options)));
     this.#isClosed = true;
     await Promise.all([...this.#open].map((part) => part.close(options)));
     this.#open.clear();
@@ -205,6 +234,22 @@ export class Client {
   /** Same as `close()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #deserializers<K, V>(
+    { key, value }: Pick<ConsumerOptions<K, V>, 'key' | 'value'>,
+    config: ConsumerConfig,
+    onDeserializationError: DeserializationPolicy | DeserializationErrorHandler,
+  ): GuardedDeserializers<K, V> {
+    const parts = {
+      key: having('deserialize', key) ?? serdeOf<K>('key.deserializer', config['key.deserializer']),
+      value: having('deserialize', value) ?? serdeOf<V>('value.deserializer', config['value.deserializer']),
+    };
+    return new GuardedDeserializers(parts, onDeserializationError, {
+      logger: this.#logger,
+      clientId: config['client.id'],
+      groupId: config['group.id'],
+    });
   }
 
   #used<T extends object>(kind: ClientKind | undefined, settings: T): T {

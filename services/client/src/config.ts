@@ -334,6 +334,20 @@ export type ProducerConfigInput = InputOf<typeof producerSettings>;
 /** Settings of a consumer, in the form of `CommonConfigInput`. */
 export type ConsumerConfigInput = InputOf<typeof consumerSettings>;
 
+/** The settings of a consumer that also apply to a worker. */
+const workerKeys = [
+  'group.id',
+  'client.rack',
+  'check.crcs',
+  'max.partition.fetch.bytes',
+  'key.deserializer',
+  'value.deserializer',
+] as const;
+/** Settings of a worker, in the form of `CommonConfigInput`. */
+export type WorkerConfigInput = InputOf<
+  typeof commonSettings & Pick<typeof consumerSettings, (typeof workerKeys)[number]>
+>;
+
 const common = defineConfig(commonSettings);
 const producer = defineConfig(producerSettings);
 const consumer = defineConfig(consumerSettings);
@@ -443,6 +457,23 @@ export function parseConsumerConfig(client: CommonConfigInput, input: ConsumerCo
     config['group.instance.id'] !== '' && config['group.id'] === ''
       ? "'group.instance.id' needs a 'group.id'"
       : undefined,
+  ]);
+}
+
+/** In a share group, these are settings of the group, with the prefix `share.`. */
+const ofShareGroup = ['auto.offset.reset', 'isolation.level', 'session.timeout.ms', 'heartbeat.interval.ms'];
+
+/** Checks a worker's settings as `parseProducerConfig` does. The client's defaults for consumers are no error. */
+export function parseWorkerConfig(client: CommonConfigInput, input: WorkerConfigInput): ConsumerConfig {
+  const own: readonly string[] = [...Object.keys(commonSettings), ...workerKeys];
+  const keys = Object.keys(consumerSettings) as (keyof typeof consumerSettings)[];
+  const foreign = keys.filter((key) => !own.includes(key) && consumer.isGiven(key, input));
+  return parsed('consumer', consumer, merged(client, input), (config) => [
+    config['group.id'] === '' ? "a worker needs a 'groupId'" : undefined,
+    ...foreign.map((key) => {
+      const fix = ofShareGroup.includes(key) ? `set share.${key} for its group` : 'remove it';
+      return `'${key}' does not apply to a worker: ${fix}`;
+    }),
   ]);
 }
 

@@ -412,6 +412,19 @@ export class InvalidRegularExpressionError extends ApiError {
   static override readonly traits = traits('INVALID_REGULAR_EXPRESSION');
 }
 
+// ---- jobs
+
+/** A worker's handler throws this error to fail its job without further attempts. */
+export class UnrecoverableError extends KafkaError {}
+/** A job has lost its lock, so its result no longer counts and another worker may run it. */
+export class LockLostError extends KafkaError {
+  static override readonly traits = traits('INVALID_RECORD_STATE');
+}
+/** A handler has run for longer than `jobTimeoutMs`. The attempt has failed. */
+export class JobTimeoutError extends TimeoutError {}
+/** The error in the dead letter of a job whose last delivery ended with a crash or a lost lock. */
+export class DeliveryLimitError extends KafkaError {}
+
 // ---- data and administration
 
 /** The record is larger than `max.request.size`, `buffer.memory` or the topic's `max.message.bytes`. */

@@ -29,6 +29,7 @@ export {
   type ConsumerConfigInput,
   clientSettings,
   type ProducerConfigInput,
+  type WorkerConfigInput,
 } from './config.ts';
 export { Consumer } from './consumer/consumer.ts';
 export type {
@@ -79,6 +80,7 @@ export type {
   TransactionalHandler,
 } from './consumer/record-runner.ts';
 export type {
+  AcknowledgeMessage,
   AppendMessage,
   AssignmentMessage,
   BatchEndMessage,
@@ -87,6 +89,7 @@ export type {
   DiagnosticsChannels,
   ReceiveMessage,
   SendMessage,
+  StallMessage,
   UndecodableMessage,
 } from './diagnostics/channels.ts';
 export * from './errors.ts';
@@ -121,3 +124,5 @@ export * as serdes from './serialization/serdes.ts';
 export type { StandardSchema } from './serialization/standard-schema.ts';
 export type { SslFiles, SslOption } from './ssl-option.ts';
 export type { TopicPartition } from './topic-partition.ts';
+export { Worker, type WorkerHealth } from './worker/worker.ts';
+export type { JobOutcome, WorkerOptions } from './worker/worker-options.ts';

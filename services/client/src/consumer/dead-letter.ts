@@ -1,4 +1,4 @@
-import { SerializationError } from '../errors.ts';
+import { RecordBatchTooLargeError, RecordTooLargeError, SerializationError } from '../errors.ts';
 import type { Producer } from '../producer/producer.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { RecordBytes } from './deserialization.ts';
@@ -31,6 +31,21 @@ export function deadLetterWriter<K, V>(
     };
     await producer.send(letter, { signal });
   };
+}
+
+/** The length to which the error of a letter without content is cut. */
+const messageLengthMax = 500;
+
+/** Replaces a letter that is too large, and would be retried forever, by one with only the origin and the error. */
+export function omittingOversized<K, V>(write: DeadLetterWriter<K, V>): DeadLetterWriter<K, V> {
+  return (record, error, signal) =>
+    write(record, error, signal).catch((cause: unknown) => {
+      if (!(cause instanceof RecordTooLargeError || cause instanceof RecordBatchTooLargeError)) throw cause;
+      const { name, message } = describeError(error);
+      const headers = [['dead-letter.omitted', Buffer.from(cause.message)] as const];
+      const shortened = { name, message: message.slice(0, messageLengthMax) };
+      return write({ ...record, key: null, value: null, headers }, shortened, signal);
+    });
 }
 
 function writable(

@@ -164,7 +164,7 @@ export class FetchedData<K, V> {
 
   #recordAt(reader: RecordReader): ReturnType<Deserializers<K, V>['apply']> {
     const settled = this.#settled;
-    if (settled === undefined) return this.#deserializers.apply(new ReadRecord(this.#partition, reader));
+    if (settled === undefined) return this.#deserializers.apply(new ReadRecord(this.#partition, reader, reader.header));
     this.#settled = undefined;
     return settled();
   }

@@ -1,4 +1,4 @@
-import type { RecordReader } from '@naru/record';
+import type { BatchHeader, DecodedRecord } from '@naru/record';
 import { jsonOf } from '../json.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { ConsumedHeader, ConsumerRecord as Record } from './consumer-record.ts';
@@ -15,16 +15,20 @@ export class ConsumerRecord implements Record {
   readonly headers: readonly ConsumedHeader[];
   readonly leaderEpoch: number;
 
-  constructor({ topic, partition }: TopicPartition, reader: RecordReader) {
+  constructor(
+    { topic, partition }: TopicPartition,
+    content: DecodedRecord,
+    header: Pick<BatchHeader, 'timestampType' | 'partitionLeaderEpoch'>,
+  ) {
     this.topic = topic;
     this.partition = partition;
-    this.offset = BigInt(reader.offset);
-    this.timestamp = reader.timestampMs;
-    this.timestampType = reader.header.timestampType;
-    this.key = reader.key as Buffer | null;
-    this.value = reader.value as Buffer | null;
-    this.headers = reader.headers as readonly ConsumedHeader[];
-    this.leaderEpoch = reader.header.partitionLeaderEpoch;
+    this.offset = BigInt(content.offset);
+    this.timestamp = content.timestampMs;
+    this.timestampType = header.timestampType;
+    this.key = content.key as Buffer | null;
+    this.value = content.value as Buffer | null;
+    this.headers = content.headers as readonly ConsumedHeader[];
+    this.leaderEpoch = header.partitionLeaderEpoch;
   }
 
   /** For `JSON.stringify`, which supports neither `bigint` nor bytes. */

@@ -69,7 +69,10 @@ export interface ExactlyOnceOptions<PK, PV>
 export interface HandlerContext {
   /** Number of this attempt, starting with 1. */
   readonly attempt: number;
-  /** Aborts when the partition is revoked. From then on, another member may also process the record. */
+  /**
+   * Aborts when the partition is revoked, or when a worker's job loses its lock, times out or outlasts `close`. From
+   * then on, another member may also process the record.
+   */
   readonly signal: AbortSignal;
 }
 
@@ -108,7 +111,7 @@ const waitingPerHandler = 16;
  * How long `close` and `unsubscribe` wait for the handler that has called them. If that handler awaits the call, each
  * is waiting for the other.
  */
-const callingHandlerMs = 1_000;
+export const callingHandlerMs = 1_000;
 
 /** The record whose handler has made the current call. */
 const callingEntry = new AsyncLocalStorage<Entry<unknown, unknown>>();
@@ -410,12 +413,13 @@ function keyText(key: unknown): string {
   return typeof key === 'string' ? `k${key}` : `k${JSON.stringify(key)}`;
 }
 
-function placeOf({ topic, partition, offset }: { topic: string; partition: number; offset: bigint }): object {
+export function placeOf({ topic, partition, offset }: { topic: string; partition: number; offset: bigint }): object {
   return { topic, partition, offset: String(offset) };
 }
 
 /** Returns an error's name and message, for the headers of a dead letter. */
 export function describeError(error: unknown): { name: string; message: string } {
   const known = error as Partial<KafkaError> | undefined;
-  return { name: known?.name ?? 'Error', message: known?.message ?? String(error) };
+  const textOf = (value: unknown): string => (Object(value).toString === undefined ? '' : String(value));
+  return { name: textOf(known?.name ?? 'Error'), message: textOf(known?.message ?? error) };
 }

@@ -49,7 +49,7 @@ export interface BatchEndMessage {
   readonly error?: KafkaError;
 }
 
-/** `poll` or an iteration returned records of one partition. */
+/** `poll` or an iteration returned records of one partition, or a worker acquired them. */
 export interface ReceiveMessage extends TopicPartition {
   readonly clientId: string;
   /** Empty without a group. */
@@ -93,6 +93,19 @@ export interface UndecodableMessage {
   readonly policy: 'fail' | 'skip' | 'raw';
 }
 
+/** A worker's acknowledgements or renewals for one partition have succeeded or failed. */
+export interface AcknowledgeMessage extends TopicPartition, Omit<CommitMessage, 'offsets'> {
+  readonly recordsCount: number;
+}
+
+/** Jobs of a worker have lost their locks while the event loop was blocked. */
+export interface StallMessage {
+  readonly clientId: string;
+  readonly groupId: string;
+  readonly stalledMs: number;
+  readonly lostLocks: number;
+}
+
 /**
  * The channels of `node:diagnostics_channel` by name, with the type of their messages. Messages are created only when a
  * channel has subscribers.
@@ -105,6 +118,8 @@ export interface DiagnosticsChannels {
   'naru:consumer:commit': CommitMessage;
   'naru:consumer:assignment': AssignmentMessage;
   'naru:consumer:undecodable': UndecodableMessage;
+  'naru:worker:acknowledge': AcknowledgeMessage;
+  'naru:worker:stall': StallMessage;
 }
 
 /** A channel of Node.js, restricted to one type of message. */
@@ -126,4 +141,6 @@ export const channels = {
   commit: open('naru:consumer:commit'),
   assignment: open('naru:consumer:assignment'),
   undecodable: open('naru:consumer:undecodable'),
+  acknowledge: open('naru:worker:acknowledge'),
+  stall: open('naru:worker:stall'),
 };

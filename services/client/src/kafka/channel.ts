@@ -1,5 +1,12 @@
 import type { Api, Decoded, Encodable, Fields } from '@naru/kafka-protocol';
-import { brokerMethods, type RpcChannel, type RpcStream, type StreamMethod, type UnaryMethod } from '@naru/rpc';
+import {
+  brokerMethods,
+  type RpcChannel,
+  type RpcStream,
+  type StreamMethod,
+  shareMethods,
+  type UnaryMethod,
+} from '@naru/rpc';
 import type { Address, Timer } from '@naru/runtime';
 import { UnsupportedVersionError } from '../errors.ts';
 import { translationOf } from './calls/index.ts';
@@ -8,6 +15,7 @@ import type { WantedVersions } from './connection.ts';
 import type { CallLimits, ConnectionPool } from './connection-pool.ts';
 import { FetchStream } from './fetch-stream.ts';
 import { ProduceStream } from './produce-stream.ts';
+import { ShareStream } from './share-stream.ts';
 
 const abortGraceMs = 1_000;
 
@@ -54,6 +62,7 @@ export class KafkaChannel implements RpcChannel {
     let stream: RpcStream<unknown, unknown>;
     if (path === brokerMethods.produce.path) stream = new ProduceStream(this.#pool, this.#state);
     else if (path === brokerMethods.fetch.path) stream = new FetchStream(this.#pool);
+    else if (path === shareMethods.shareFetch.path) stream = new ShareStream(this.#pool);
     else throw notTranslated(path);
     return stream as RpcStream<Request, Response>;
   }

@@ -4,6 +4,7 @@ import type { Api } from '@naru/kafka-protocol';
 const features: readonly (readonly [apiNames: RegExp, feature: string])[] = [
   [/^ConsumerGroup/, "server-assigned groups (set 'group.protocol' to 'classic')"],
   [/^StreamsGroup/, "streams groups (set 'group.protocol' to 'classic')"],
+  [/Share/, 'share groups'],
   [/^InitProducerId$/, 'idempotent and transactional producers'],
   [/^WriteTxnMarkers$/, 'aborting a transaction in one partition'],
   [/Txn/, 'transactions'],

@@ -14,6 +14,7 @@ const requestQuota = 'request_percentage';
 const secondQuotas: Readonly<Record<string, string>> = {
   Produce: 'producer_byte_rate',
   Fetch: 'consumer_byte_rate',
+  ShareFetch: 'consumer_byte_rate',
   CreateTopics: 'controller_mutation_rate',
   DeleteTopics: 'controller_mutation_rate',
   CreatePartitions: 'controller_mutation_rate',

@@ -23,6 +23,7 @@ export const operations = {
   poll: { [names.operationName]: 'poll', [names.operationType]: 'receive' },
   process: { [names.operationName]: 'process', [names.operationType]: 'process' },
   commit: { [names.operationName]: 'commit', [names.operationType]: 'settle' },
+  ack: { [names.operationName]: 'ack', [names.operationType]: 'settle' },
 } as const;
 
 interface Place {

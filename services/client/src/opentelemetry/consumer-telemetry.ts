@@ -1,7 +1,7 @@
 import type { Clock } from '@naru/runtime';
 import { type Link, ROOT_CONTEXT, SpanKind, SpanStatusCode } from '@opentelemetry/api';
 import type { ConsumedHeader } from '../consumer/consumer-record.ts';
-import type { CommitMessage, ReceiveMessage } from '../diagnostics/channels.ts';
+import type { AcknowledgeMessage, CommitMessage, ReceiveMessage } from '../diagnostics/channels.ts';
 import { errorAttributes, names, operations, placeAttributes, readerAttributes } from './attributes.ts';
 import type { Instruments } from './instruments.ts';
 import { extractSpan } from './trace-headers.ts';
@@ -11,7 +11,7 @@ const linksMax = 128;
 
 /**
  * Creates one span for the records of one partition that a poll returned, linked to the spans that sent them, and one
- * for each commit.
+ * for each commit or acknowledgement.
  */
 export class ConsumerTelemetry {
   readonly #instruments: Instruments;
@@ -39,16 +39,18 @@ export class ConsumerTelemetry {
     operationSeconds.record(Math.max(0, this.#clock.wallMs() - sinceMs) / 1_000, dimensions);
   }
 
-  onCommit(message: CommitMessage): void {
+  onSettle(message: CommitMessage | AcknowledgeMessage): void {
     const { groupId, sinceMs, error } = message;
     const { system, tracer, operationSeconds } = this.#instruments;
-    const attributes = { ...system, ...operations.commit, [names.group]: groupId, ...errorAttributes(error) };
+    const isCommit = 'offsets' in message;
+    const operation = isCommit ? operations.commit : { ...operations.ack, ...placeAttributes(message) };
+    const attributes = { ...system, ...operation, [names.group]: groupId, ...errorAttributes(error) };
     const options = {
       kind: SpanKind.CLIENT,
       startTime: sinceMs,
       attributes: { ...attributes, ...readerAttributes(message) },
     };
-    const span = tracer.startSpan('commit', options, ROOT_CONTEXT);
+    const span = tracer.startSpan(isCommit ? 'commit' : `ack ${message.topic}`, options, ROOT_CONTEXT);
     if (error !== undefined) span.setStatus({ code: SpanStatusCode.ERROR, message: String((error as Error).message) });
     span.end();
     operationSeconds.record(Math.max(0, this.#clock.wallMs() - sinceMs) / 1_000, attributes);

@@ -29,7 +29,8 @@ export function instrument(options: TelemetryOptions = {}): () => void {
     listen('naru:producer:append', (message) => producers.onAppend(message)),
     listen('naru:producer:batch:end', (message) => producers.onBatchEnd(message)),
     listen('naru:consumer:receive', (message) => consumers.onReceive(message)),
-    listen('naru:consumer:commit', (message) => consumers.onCommit(message)),
+    listen('naru:consumer:commit', (message) => consumers.onSettle(message)),
+    listen('naru:worker:acknowledge', (message) => consumers.onSettle(message)),
   ];
   return () => {
     for (const end of endings) end();

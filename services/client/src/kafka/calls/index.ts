@@ -8,6 +8,7 @@ import { groupOffsetCalls } from './group-offsets.ts';
 import { lookupCalls } from './lookups.ts';
 import { replicaCalls } from './replicas.ts';
 import { shareGroupAdminCalls } from './share-group-admin.ts';
+import { shareHeartbeatCalls } from './share-heartbeat.ts';
 import { streamsGroupCalls } from './streams-groups.ts';
 import { topicCalls } from './topics.ts';
 import { transactionCalls } from './transactions.ts';
@@ -28,6 +29,7 @@ const all = [
   aclCalls,
   userCalls,
   replicaCalls,
+  shareHeartbeatCalls,
 ];
 const byPath = new Map(all.flat().map((translation) => [translation.path, translation]));
 

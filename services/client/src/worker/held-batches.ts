@@ -1,0 +1,128 @@
+import {
+  type BatchHeader,
+  batchHeaderBytes,
+  batchSizeAt,
+  computeBatchCrc,
+  type DecodedRecord,
+  decodeRecords,
+  readBatchHeader,
+} from '@naru/record';
+import type { shares } from '@naru/rpc';
+import { ConsumerRecord } from '../consumer/read-record.ts';
+import { CorruptRecordError } from '../errors.ts';
+import type { Job } from './job.ts';
+
+interface Batch extends shares.HeldBatch {
+  readonly header: Pick<BatchHeader, 'lastOffset' | 'crc' | 'timestampType' | 'partitionLeaderEpoch'>;
+  readonly records: Map<number, DecodedRecord>;
+  /** Why the remaining records cannot be decoded. */
+  failure?: Error;
+}
+
+/** One batch supplies new records, and another one retries. */
+const batchesPerPartition = 2;
+const batchesMax = 32;
+const noContent = { timestampMs: -1, key: null, value: null, headers: [] } as const;
+const noHeader = { lastOffset: -1, crc: -1, timestampType: 'CreateTime', partitionLeaderEpoch: -1 } as const;
+
+/** Decodes the deliveries of one session, and keeps the batches from which further records are likely to come. */
+export class HeldBatches {
+  readonly #checkCrcs: boolean;
+  #batches: Batch[] = [];
+
+  constructor(checkCrcs: boolean) {
+    this.#checkCrcs = checkCrcs;
+  }
+
+  /** A demand names these batches, so its response must be read with the same list. */
+  get list(): Batch[] {
+    return this.#batches;
+  }
+
+  forget(partition: Omit<shares.HeldBatch, 'baseOffset'>): void {
+    this.#batches = this.#batches.filter((batch) => !isOf(batch, partition));
+  }
+
+  /** Returns the acquired records, and the acquired offsets that have no record. */
+  read(topic: string, result: shares.SharePartitionResult, named: readonly Batch[]): Acquired {
+    const place = { topic, partition: result.partition };
+    const held = named.filter((batch) => isOf(batch, result));
+    const batches = [...result.records.flatMap((bytes) => this.#split(bytes, result, held)), ...held];
+    const used = new Set(held);
+    const acquired: Acquired = { records: [], gaps: [] };
+    const damaged = batches.filter(({ failure }) => failure !== undefined).sort((a, b) => a.baseOffset - b.baseOffset);
+    // The header of a damaged batch may be wrong, so the batch accounts for later offsets that no sound batch has.
+    const batchOf = (offset: number): Batch | undefined =>
+      batches.find((one) => covers(one, offset)) ?? damaged.findLast(({ baseOffset }) => baseOffset <= offset);
+    let batch: Batch | undefined;
+    for (const delivery of result.acquired) {
+      for (let offset = delivery.firstOffset; offset <= delivery.lastOffset; offset++) {
+        if (batch === undefined || !covers(batch, offset)) batch = batchOf(offset);
+        const content = batch?.records.get(offset);
+        if (batch === undefined || (content ?? batch.failure) === undefined) {
+          const last = acquired.gaps.at(-1);
+          if (last?.lastOffset === offset - 1) last.lastOffset = offset;
+          else acquired.gaps.push({ firstOffset: offset, lastOffset: offset, type: 0 });
+          continue;
+        }
+        const record = new ConsumerRecord(place, content ?? { ...noContent, offset }, batch.header);
+        acquired.records.push({ record, delivery, undecodable: content ? undefined : errorOf(record, batch) });
+        used.delete(batch);
+        if (offset === delivery.lastOffset && offset < batch.header.lastOffset) used.add(batch);
+      }
+    }
+    this.forget(result);
+    this.#batches = [...this.#batches, ...[...used].slice(-batchesPerPartition)].slice(-batchesMax);
+    return acquired;
+  }
+
+  #split(bytes: Uint8Array, { topicId, partition }: shares.SharePartitionResult, held: readonly Batch[]): Batch[] {
+    const batches: Batch[] = [];
+    try {
+      let rest = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+      for (let size = batchSizeAt(rest, 0); size !== undefined; size = batchSizeAt(rest, 0)) {
+        if (size > rest.length || size < batchHeaderBytes) throw new Error('its length is invalid');
+        const header = readBatchHeader(rest);
+        const { baseOffset, crc } = header;
+        const known = held.find((one) => one.baseOffset === baseOffset && one.header.crc === crc && !one.failure);
+        batches.push(known ?? { topicId, partition, baseOffset, header, ...this.#decode(rest, header) });
+        rest = rest.subarray(size);
+      }
+    } catch (error) {
+      // Apache Kafka may also cut off a last batch, from which nothing was acquired.
+      const baseOffset = (batches.at(-1)?.header.lastOffset ?? -1) + 1;
+      const failure = error as Error;
+      batches.push({ topicId, partition, baseOffset, header: noHeader, records: new Map(), failure });
+    }
+    return batches;
+  }
+
+  #decode(bytes: Buffer, { sizeBytes, crc, isControl }: BatchHeader): Pick<Batch, 'records' | 'failure'> {
+    const records = new Map<number, DecodedRecord>();
+    try {
+      if (this.#checkCrcs && computeBatchCrc(bytes, 0, sizeBytes) !== crc) throw new Error('it fails its checksum');
+      if (!isControl) for (const record of decodeRecords(bytes)) records.set(record.offset, record);
+      return { records };
+    } catch (error) {
+      return { records, failure: error as Error };
+    }
+  }
+}
+
+interface Acquired {
+  readonly records: Pick<Job, 'record' | 'delivery' | 'undecodable'>[];
+  readonly gaps: shares.ShareAcknowledgement[];
+}
+
+function isOf(batch: Batch, { topicId, partition }: Omit<shares.HeldBatch, 'baseOffset'>): boolean {
+  return batch.partition === partition && batch.topicId === topicId;
+}
+
+function covers({ baseOffset, header, failure }: Batch, offset: number): boolean {
+  return failure === undefined && baseOffset <= offset && offset <= header.lastOffset;
+}
+
+function errorOf({ topic, partition, offset }: ConsumerRecord, { failure }: Batch): CorruptRecordError {
+  const message = `the batch with offset ${offset} of ${topic}-${partition} cannot be decoded: ${failure?.message}`;
+  return new CorruptRecordError(message, { topic, partition, cause: failure });
+}

@@ -1,0 +1,260 @@
+import { Alarm, formatMs, randomUuid } from '@naru/runtime';
+import type { ConsumerConfig } from '../config.ts';
+import { closeTimeoutMs } from '../consumer/consumer-lifecycle.ts';
+import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { until } from '../consumer/groups/processed-commits.ts';
+import { callingHandlerMs } from '../consumer/record-runner.ts';
+import { channels } from '../diagnostics/channels.ts';
+import { AuthorizationError, ConfigError, IllegalStateError, type KafkaError } from '../errors.ts';
+import type { CloseOptions } from '../producer/producer-options.ts';
+import { checkOptions } from '../usage.ts';
+import type { Job } from './job.ts';
+import { JobQueue } from './job-queue.ts';
+import { JobRunner, type JobRunnerParts } from './job-runner.ts';
+import { Leaders } from './leaders.ts';
+import { ShareMembership } from './share-membership.ts';
+import type { JobOutcome } from './worker-options.ts';
+
+/** The state of a worker, for health checks. */
+export interface WorkerHealth {
+  readonly status: 'joining' | 'stable' | 'closing' | 'closed' | 'failed';
+  readonly memberId: string;
+  readonly assignedPartitions: number;
+  readonly runningJobs: number;
+  /** Describes a problem that the worker is retrying. */
+  readonly reason: string | undefined;
+  /** The error that has ended the worker. */
+  readonly error: KafkaError | undefined;
+}
+
+interface WorkerParts<K, V> extends JobRunnerParts<K, V> {
+  readonly config: ConsumerConfig;
+  /** The producer of dead letters. */
+  readonly producer: { close(options: CloseOptions): Promise<void> } | undefined;
+}
+
+/** The interval at which locks and open requests are checked. */
+const tickMs = 250;
+/** A check that is this late shows that the process was not running. */
+const stallMsMin = 1_000;
+/** After its time limit, `close` waits this long for the leaders, and as long for the coordinator. */
+const closeGraceMs = 1_000;
+/** Kafka's default, for brokers that do not reveal the group's limit. */
+const defaultDeliveryLimit = 5;
+
+/**
+ * Runs the records of topics as jobs, which it shares with the other members of a share group. Each job runs at least
+ * once, and jobs run in any order.
+ */
+export class Worker<K = Buffer, V = Buffer> {
+  /**
+   * Resolves when the worker has closed. Rejects with an error that has ended the worker, such as `AuthorizationError`
+   * or `UnsupportedVersionError`. The errors of jobs do not end the worker.
+   */
+  readonly done: Promise<void>;
+  readonly #parts: WorkerParts<K, V>;
+  readonly #name: { readonly clientId: string; readonly groupId: string; readonly memberId: string };
+  readonly #membership: ShareMembership;
+  readonly #runner: JobRunner<K, V>;
+  readonly #queue: JobQueue;
+  readonly #leaders: Leaders;
+  readonly #alarm: Alarm;
+  readonly #closed: Promise<void>;
+  readonly #counters = { accepted: 0, released: 0, rejected: 0, unconfirmed: 0 };
+  /** The reasons of the locks that were lost since the last check. */
+  readonly #losses: KafkaError[] = [];
+  #deliveryLimit = 0;
+  #tickedMs: number;
+  #isAwake = false;
+  #closeByMs: number | undefined;
+  #isAborted = false;
+  #error: KafkaError | undefined;
+  #onDrained: (() => void) | undefined;
+
+  /** @internal Created by `Client.worker`. */
+  constructor(parts: WorkerParts<K, V>) {
+    const { cluster, config, options } = parts;
+    const { topics, concurrency = 1, signal } = options;
+    const wake = (): void => this.#wake();
+    const deliveryLimit = (): number => this.#deliveryLimit;
+    const memberId = randomUuid(cluster.runtime.random);
+    this.#parts = parts;
+    this.#name = { clientId: config['client.id'], groupId: config['group.id'], memberId };
+    this.#tickedMs = cluster.nowMs();
+    this.#alarm = new Alarm(cluster.runtime.clock, cluster.runtime.timers, wake);
+    this.#runner = new JobRunner(parts, deliveryLimit);
+    this.#queue = new JobQueue({ cluster, concurrency, deliveryLimit, wake, run: (job) => this.#runner.run(job) });
+    this.#leaders = new Leaders({
+      cluster,
+      config,
+      wake,
+      start: { ...this.#name, writesDeadLetters: parts.deadLetter !== undefined },
+      onJobs: (jobs) => this.#queue.add(jobs),
+      onEnded: (job, outcome, error) => this.#onEnded(job, outcome, error),
+      onError: (error) => this.#onError(error),
+    });
+    const subscribedTopics = [...new Set(topics)];
+    this.#membership = new ShareMembership(cluster, { ...this.#name, rackId: config['client.rack'], subscribedTopics });
+    this.#membership
+      .run((response) => this.#onHeartbeat(response.deliveryCountLimit))
+      .catch((error) => this.#fail(error));
+    for (const topic of topics) cluster.metadata.track(topic);
+    cluster.metadata.onRefresh(() => this.#route());
+    cluster.metadata.requestRefresh();
+    this.#closed = this.#closeWhenDrained();
+    this.done = this.#closed.then(() => this.#error && Promise.reject(this.#error));
+    signal?.addEventListener('abort', () => this.#beginClose(), { signal: cluster.closing });
+    if (signal?.aborted) this.#beginClose();
+  }
+
+  /** The number of attempts with each outcome. */
+  get counters(): Readonly<Record<JobOutcome, number>> {
+    return this.#counters;
+  }
+
+  /** Returns the state of the worker, without a request. */
+  health(): WorkerHealth {
+    const { isClosed, problems } = this.#parts.cluster;
+    const { epoch, assignment } = this.#membership;
+    let status: WorkerHealth['status'] = epoch > 0 ? 'stable' : 'joining';
+    if (this.#closeByMs !== undefined) status = isClosed ? 'closed' : 'closing';
+    return {
+      status: this.#error === undefined ? status : 'failed',
+      memberId: this.#name.memberId,
+      assignedPartitions: isClosed ? 0 : assignment.reduce((sum, { partitions }) => sum + partitions.length, 0),
+      runningJobs: this.#queue.runningCount,
+      reason: problems.reason,
+      error: this.#error,
+    };
+  }
+
+  /**
+   * Acquires no further records, waits until the running jobs have finished and their acknowledgements are confirmed,
+   * and leaves the group. After `timeoutMs` (default: 30 s), the remaining jobs are aborted and returned to the group.
+   * A later call can shorten that time.
+   */
+  async close(options: CloseOptions = {}): Promise<void> {
+    checkOptions('close', options);
+    const { cluster } = this.#parts;
+    this.#beginClose(options.timeoutMs);
+    // A handler that awaits this call would wait for itself.
+    if (this.#runner.isInHandler) await until(cluster, this.#closed, cluster.nowMs() + callingHandlerMs);
+    if (!this.#runner.isInHandler) await this.#closed;
+  }
+
+  /** Same as `close()`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #onHeartbeat(limit: number): void {
+    const attempts = this.#parts.options.retry?.attempts;
+    if (this.#deliveryLimit === 0 && limit > 0 && (attempts ?? 0) > limit) {
+      const allowed = `group ${this.#name.groupId} allows ${limit} deliveries`;
+      throw new ConfigError(`'retry.attempts' is ${attempts}, but ${allowed}: raise its share.delivery.count.limit`);
+    }
+    this.#deliveryLimit = limit || this.#deliveryLimit || (attempts ?? defaultDeliveryLimit);
+    this.#route();
+  }
+
+  #route(): void {
+    if (this.#closeByMs === undefined) this.#leaders.route(this.#membership.assignment);
+  }
+
+  /** All jobs that end in one turn of the event loop share a request. */
+  #wake(): void {
+    if (this.#isAwake) return;
+    this.#isAwake = true;
+    this.#parts.cluster.runtime.timers.nextTurn(() => {
+      const nowMs = this.#parts.cluster.nowMs();
+      this.#isAwake = false;
+      if (nowMs >= this.#tickedMs + tickMs) this.#tick(nowMs);
+      if (this.#closeByMs !== undefined) this.#continueClose(nowMs, this.#closeByMs);
+      this.#leaders.send(this.#queue);
+      this.#alarm.by(this.#tickedMs + tickMs);
+    });
+  }
+
+  #tick(nowMs: number): void {
+    const stalledMs = nowMs - this.#tickedMs - tickMs;
+    this.#tickedMs = nowMs;
+    this.#queue.tick(nowMs);
+    for (const session of this.#leaders.sessions.values()) session.tick(tickMs);
+    const { 0: err, length: jobs } = this.#losses.splice(0);
+    if (jobs === 0) return;
+    let message = 'jobs have lost their locks and may run again';
+    if (stalledMs >= stallMsMin) {
+      message += `, because the event loop was blocked for ${formatMs(stalledMs)}: move long computations to a thread`;
+      channels.stall.publish({ ...this.#name, stalledMs, lostLocks: jobs });
+    }
+    this.#parts.cluster.logger.warn({ err, jobs }, message);
+  }
+
+  #onEnded(job: Job, outcome: JobOutcome, error: KafkaError | undefined): void {
+    if (!job.isStarted) return;
+    this.#counters[outcome]++;
+    if (error !== undefined) {
+      this.#losses.push(error);
+      this.#runner.onLockLost(job, error);
+    }
+    if (this.#parts.options.onSettled !== undefined) void this.#announce(job, outcome);
+  }
+
+  async #announce({ record }: Job, outcome: JobOutcome): Promise<void> {
+    try {
+      await this.#parts.options.onSettled?.(record as ConsumerRecord<K, V>, outcome);
+    } catch (error) {
+      this.#parts.cluster.logger.error({ err: error }, 'onSettled failed');
+    }
+  }
+
+  #onError(error: KafkaError): void {
+    const { metadata, problems, config } = this.#parts.cluster;
+    if (error.fatal || error instanceof AuthorizationError) this.#fail(error);
+    // An error that does not recur at the next retry expires before it is logged.
+    const expiryMs = 2 * config['retry.backoff.max.ms'];
+    problems.report('fetch', () => `cannot fetch jobs: ${error.message}`, { expiryMs, logAfterMs: 2 * expiryMs });
+    metadata.requestRefresh();
+  }
+
+  #fail(error: KafkaError): void {
+    this.#error ??= error;
+    this.#beginClose();
+  }
+
+  #beginClose(timeoutMs?: number): void {
+    // Without a time limit of its own, a later call keeps that of the first one.
+    if (timeoutMs === undefined && this.#closeByMs !== undefined) return;
+    const byMs = this.#parts.cluster.nowMs() + (timeoutMs ?? closeTimeoutMs);
+    this.#closeByMs = Math.min(this.#closeByMs ?? byMs, byMs);
+    this.#queue.close();
+    this.#runner.close();
+    this.#wake();
+  }
+
+  #continueClose(nowMs: number, byMs: number): void {
+    const sessions = [...this.#leaders.sessions.values()];
+    for (const session of sessions) session.assign([]);
+    if (nowMs >= byMs) {
+      const reason = new IllegalStateError('the worker is closed');
+      if (this.#isAborted) for (const session of sessions) session.close(reason);
+      else this.#runner.abort(reason);
+      this.#isAborted = true;
+      this.#closeByMs = nowMs + closeGraceMs;
+    } else this.#alarm.by(byMs);
+    if (this.#queue.runningCount === 0 && sessions.every((session) => session.isClosed)) this.#onDrained?.();
+  }
+
+  async #closeWhenDrained(): Promise<void> {
+    const { cluster, producer } = this.#parts;
+    await new Promise<void>((resolve) => {
+      this.#onDrained = resolve;
+    });
+    this.#alarm.close();
+    this.#tick(cluster.nowMs());
+    await this.#membership.leave(Math.min(this.#closeByMs ?? 0, cluster.nowMs() + 4 * closeGraceMs) + closeGraceMs);
+    // A letter that is still unsent belongs to a job that the group will deliver again.
+    await producer?.close({ timeoutMs: 0 }).catch(() => undefined);
+    await cluster.close();
+  }
+}
