@@ -1,4 +1,4 @@
-import { brokerMethods, groupMethods, rebalancerMethods, transactionMethods } from '@naru/rpc';
+import { brokerMethods, groupMethods, rebalancerMethods, shareMethods, transactionMethods } from '@naru/rpc';
 import { beforeAll, expect, test } from 'vitest';
 import { clientApis } from '../../../services/broker/src/requests/client-apis.ts';
 import { type ClientApi, defineApi } from '../../../services/broker/src/requests/define-api.ts';
@@ -10,7 +10,7 @@ import { AccessWorld } from './access-world.ts';
 import { everything } from './acls.ts';
 import { names } from './samples.ts';
 
-const methods = { ...brokerMethods, ...groupMethods, ...rebalancerMethods, ...transactionMethods };
+const methods = { ...brokerMethods, ...groupMethods, ...rebalancerMethods, ...shareMethods, ...transactionMethods };
 const timeoutMs = 10_000;
 const topic = 'audited';
 const acl = {
@@ -74,6 +74,12 @@ const changes: readonly (readonly [name: keyof typeof methods, request: object, 
     { groupId: names.offsets, partitions: [{ topic: names.topic, partition: 0 }] },
     { group: names.offsets, topic: names.topic, partition: 0 },
   ],
+  [
+    'alterShareGroupOffsets',
+    { groupId: names.queue, offsets: [{ topic, partition: 1, startOffset: 7 }] },
+    { group: names.queue, topic, partition: 1, startOffset: 7 },
+  ],
+  ['deleteShareGroupOffsets', { groupId: names.queue, topics: [topic] }, { group: names.queue, topic }],
   ['deleteGroups', { groupIds: [names.offsets] }, { group: names.offsets }],
   ['deleteTopics', { names: [topic], timeoutMs }, { topic }],
 ];

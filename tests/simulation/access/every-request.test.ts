@@ -5,6 +5,7 @@ import {
   permissionMethods,
   RpcError,
   rebalancerMethods,
+  shareMethods,
   transactionMethods,
 } from '@naru/rpc';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -19,7 +20,7 @@ import { kafkaSamples } from './kafka-samples.ts';
 import { names, type Sample } from './samples.ts';
 
 const methodOf = new Map(
-  [brokerMethods, groupMethods, permissionMethods, rebalancerMethods, transactionMethods]
+  [brokerMethods, groupMethods, permissionMethods, rebalancerMethods, shareMethods, transactionMethods]
     .flatMap((methods) => Object.values(methods))
     .map((one) => [one.path, one]),
 );
@@ -40,6 +41,9 @@ beforeAll(async () => {
   await untilDone(apis.offsetCommit, commit?.request);
   const member = { groupId: names.group, memberId: 'member', subscribedTopicNames: [names.topic], topicPartitions: [] };
   await untilDone(apis.consumerGroupHeartbeat, { ...member, memberEpoch: 0, rebalanceTimeoutMs: 1_000 });
+  const [reset] = kafkaSamples(world.topicId, batch).AlterShareGroupOffsets ?? [];
+  await untilDone(apis.alterShareGroupOffsets, reset?.request);
+  await untilDone(apis.shareGroupHeartbeat, { ...member, groupId: names.queue, memberEpoch: 0 });
   await askKafka(apis.findCoordinator, { keyType: 1, coordinatorKeys: [names.transaction] });
   await untilDone(apis.initProducerId, { transactionalId: names.transaction, transactionTimeoutMs: 1_000 });
 });

@@ -112,6 +112,20 @@ export const grpcSamples: Samples = {
   DescribeGroups: [{ request: { groupIds: [group] } }],
   DeleteGroups: [{ request: { groupIds: ['absent'] } }],
   OffsetDelete: [{ request: { groupId: offsets, partitions: [{ topic, partition: 1 }] } }],
+  ShareGroupHeartbeat: [
+    { request: { groupId: names.queue, memberId: 'unknown', memberEpoch: 5 } },
+    {
+      request: { groupId: names.queue, memberId: 'unknown', memberEpoch: 5, subscribedTopics: [topic] },
+      when: ['of its subscription'],
+    },
+  ],
+  ShareGroupDescribe: [{ request: { groupIds: [names.queue] }, when: ['of its members'] }],
+  DescribeShareGroupOffsets: [
+    { request: { groupId: names.queue, topics: [{ topic, topicId: '', partitions: [0] }] } },
+    { request: { groupId: names.queue }, shows: topic },
+  ],
+  AlterShareGroupOffsets: [{ request: { groupId: names.queue, offsets: [{ topic, partition: 0, startOffset: 0 }] } }],
+  DeleteShareGroupOffsets: [{ request: { groupId: names.queue, topics: [topic] } }],
   StreamsGroupHeartbeat: [
     { request: { groupId: group, memberId: 'unknown', memberEpoch: 5 } },
     {

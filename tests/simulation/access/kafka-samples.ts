@@ -54,6 +54,24 @@ const groupSamples: Samples = {
   ListGroups: [{ request: {}, shows: group }],
   DeleteGroups: [{ request: { groupsNames: ['absent'] } }],
   OffsetDelete: [{ request: { groupId: offsets, topics: [{ name: topic, partitions: [{ partitionIndex: 1 }] }] } }],
+  ShareGroupHeartbeat: [
+    { request: { groupId: names.queue, memberId: 'unknown', memberEpoch: 5 } },
+    {
+      request: { groupId: names.queue, memberId: 'unknown', memberEpoch: 5, subscribedTopicNames: [topic] },
+      when: ['of its subscription'],
+    },
+  ],
+  ShareGroupDescribe: [{ request: { groupIds: [names.queue] }, when: ['of its members'] }],
+  DescribeShareGroupOffsets: [
+    { request: { groups: [{ groupId: names.queue, topics: [{ name: topic, partitions: [0] }] }] } },
+    { request: { groups: [{ groupId: names.queue }] }, shows: topic },
+  ],
+  AlterShareGroupOffsets: [
+    {
+      request: { groupId: names.queue, topics: [{ name: topic, partitions: [{ partitionIndex: 0, startOffset: 0 }] }] },
+    },
+  ],
+  DeleteShareGroupOffsets: [{ request: { groupId: names.queue, topics: [{ name: topic }] } }],
   StreamsGroupHeartbeat: [
     { request: { groupId: group, memberId: 'unknown', memberEpoch: 5 } },
     {

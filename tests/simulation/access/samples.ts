@@ -1,7 +1,13 @@
 import type { ResourceType } from '../../../services/broker/src/security/authorizer.ts';
 
 /** The resource names that the samples use. */
-export const names = { topic: 'events', group: 'readers', offsets: 'manual', transaction: 'payments' } as const;
+export const names = {
+  topic: 'events',
+  group: 'readers',
+  offsets: 'manual',
+  queue: 'jobs',
+  transaction: 'payments',
+} as const;
 
 /**
  * A harmless request. With the permissions that its API requires, the response has no authorization error. Without
