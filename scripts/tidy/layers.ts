@@ -147,10 +147,24 @@ export const layers: Readonly<Record<string, Layer>> = {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
     within: ['transactions', 'state-topics', 'replication', 'metadata', 'log'],
   },
+  'services/broker/src/shares/core': { packages: ['runtime', 'rpc', 'kafka-protocol'] },
+  'services/broker/src/shares': {
+    packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
+    within: [
+      'shares',
+      'state-topics',
+      'replication',
+      'metadata',
+      'log',
+      'groups/coordinator/offsets-topic.ts',
+      'groups/share/share-settings.ts',
+    ],
+  },
   'services/broker/src/requests': {
     packages: ['runtime', 'rpc', 'record', 'config', 'observability', 'kafka-protocol', 'coordinator-client'],
     within: [
       'groups',
+      'shares',
       'transactions',
       'state-topics',
       'replication',
@@ -171,7 +185,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/broker/src/listeners': {
     packages: ['runtime', 'rpc', 'observability', 'kafka-protocol', 'config'],
-    within: ['requests', 'observability/traffic', 'security'],
+    within: ['requests', 'observability/traffic', 'security', 'shares/core'],
   },
   'services/broker/src': {
     packages: [

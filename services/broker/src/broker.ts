@@ -28,6 +28,7 @@ import type { MaintenanceMode } from './operations/maintenance.ts';
 import type { ReplicaManager } from './replication/replica-manager.ts';
 import { returnConsumers } from './replication/return-consumers.ts';
 import { leaveGracefully } from './requests/admin/controlled-shutdown.ts';
+import type { ShareLeader } from './shares/share-leader.ts';
 import { changePolicyOf, openAuditLog } from './start/audit.ts';
 import { type BrokerContext, Failure } from './start/broker-context.ts';
 import { type BrokerLinks, linkBrokers } from './start/broker-links.ts';
@@ -43,6 +44,7 @@ import { limitReplicaWait } from './start/replica-wait.ts';
 import { replicate } from './start/replication.ts';
 import { createHandlers, serve } from './start/requests.ts';
 import { RunningParts } from './start/running-parts.ts';
+import { leadShares } from './start/shares.ts';
 import { openStorage, watchDisks } from './start/storage.ts';
 import { openListenerTls } from './start/tls.ts';
 import { coordinateTransactions } from './start/transactions.ts';
@@ -69,6 +71,7 @@ export interface Broker {
   readonly controller: Controller;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
+  readonly shares: ShareLeader;
   readonly maintenance: MaintenanceMode;
   readonly consoleParts: ConsoleParts;
   /** Current problems of the broker, or of the cluster as the broker sees it. */
@@ -160,8 +163,9 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const producerIds = new ProducerIds(brokerId, () => cluster.membership.session, context.runtime.clock);
   const parts = { cluster, replication, control, rpc, producerIds, groups };
   const transactions = coordinateTransactions(context, parts);
+  const shares = leadShares(context, parts);
   const activity = prepareActivity(context, cluster, replication, groups.coordinator);
-  const serving = { ...parts, transactions, activity, logins, gate: links.gate, logThreshold };
+  const serving = { ...parts, transactions, shares, activity, logins, gate: links.gate, logThreshold };
   const handlers = createHandlers(context, serving);
 
   await joinCluster(context, cluster, control);
@@ -188,6 +192,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
     controller: control.controller,
     groups: groups.coordinator,
     transactions: transactions.coordinator,
+    shares,
     maintenance,
     consoleParts: { ...activity, logger, rpc, audit, authorizer: handlers.authorizer, tls, logins, cluster },
     get conditions() {

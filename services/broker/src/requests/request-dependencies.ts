@@ -16,6 +16,7 @@ import type { FetchHandler } from './fetch/fetch.ts';
 import type { GroupDependencies } from './groups/group-dependencies.ts';
 import type { RequestScheduler } from './limits/request-scheduler.ts';
 import type { ProduceHandler } from './produce/produce.ts';
+import type { ShareSessions } from './shares/share-sessions.ts';
 import type { TransactionDependencies } from './transactions/transaction-dependencies.ts';
 
 /** The dependencies of the handlers of client requests. */
@@ -28,6 +29,7 @@ export interface RequestDependencies {
   readonly scheduler: RequestScheduler;
   readonly produce: ProduceHandler;
   readonly fetch: FetchHandler;
+  readonly shares: ShareSessions;
   readonly listOffsets: { handle(request: broker.ListOffsetsRequest): Promise<broker.ListOffsetsResponse> };
   readonly producerIds: ProducerIds;
   readonly admin: AdminDependencies;

@@ -16,13 +16,15 @@ import type { FetchHandler } from './fetch/fetch.ts';
 import { largeCost, smallCost } from './limits/request-costs.ts';
 import type { ProduceHandler } from './produce/produce.ts';
 import type { RequestDependencies } from './request-dependencies.ts';
+import type { ShareSessions } from './shares/share-sessions.ts';
 import type { TransactionPeer } from './transactions/transaction-peer.ts';
 import { entry, type UnaryEntry } from './unary-entry.ts';
 
-/** The requests that this broker serves to clients over gRPC: produce and fetch by name, all others as a table. */
+/** The requests that this broker serves to clients over gRPC: the streams by name, all others as a table. */
 export interface RequestTable {
   readonly produce: ProduceHandler;
   readonly fetch: FetchHandler;
+  readonly shares: ShareSessions;
   /** Memory that a produce request needs until it is acknowledged. */
   readonly produceCost: (request: broker.ProduceRequest) => number;
   readonly unary: readonly UnaryEntry[];
@@ -35,6 +37,7 @@ export function requestTable(deps: RequestDependencies): RequestTable {
   return {
     produce: deps.produce,
     fetch: deps.fetch,
+    shares: deps.shares,
     produceCost: (request) => {
       let bytes = requestOverheadBytes;
       for (const { records } of request.partitions) bytes += records.length + partitionOverheadBytes;

@@ -10,6 +10,7 @@ import type { RequestMetrics } from '../observability/traffic/request-metrics.ts
 import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { AuditLog } from '../security/audit-log.ts';
+import type { ShareLeader } from '../shares/share-leader.ts';
 import type { CoordinatorAccess } from './coordinator-runtime.ts';
 import type { RunningParts } from './running-parts.ts';
 
@@ -33,6 +34,7 @@ export interface BrokerContext extends CoordinatorAccess {
     replicas?: ReplicaManager;
     membership?: ClusterMembership;
     publisher?: MetadataPublisher;
+    shares?: ShareLeader;
   };
 }
 

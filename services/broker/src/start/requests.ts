@@ -29,11 +29,13 @@ import { ListOffsetsHandler } from '../requests/list-offsets.ts';
 import { ProduceHandler } from '../requests/produce/produce.ts';
 import type { RequestDependencies } from '../requests/request-dependencies.ts';
 import { controllerTable, peerTable, requestTable, shareProgressTable } from '../requests/request-table.ts';
+import { ShareSessions } from '../requests/shares/share-sessions.ts';
 import type { BrokerGate } from '../security/broker-gate.ts';
 import type { ClientSession } from '../security/caller.ts';
 import { ClientQuotas } from '../security/quotas/client-quotas.ts';
 import { ConnectionRates } from '../security/quotas/connection-rates.ts';
 import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
+import type { ShareLeader } from '../shares/share-leader.ts';
 import { signInOf } from './authentication.ts';
 import { aclsOf, authorizerOf } from './authorizer.ts';
 import type { BrokerContext } from './broker-context.ts';
@@ -41,6 +43,7 @@ import type { Cluster } from './cluster.ts';
 import type { Control } from './controller.ts';
 import { type Activity, activityTable } from './history.ts';
 import type { Replication } from './replication.ts';
+import { shareLeaderTable } from './shares.ts';
 import type { Transactions } from './transactions.ts';
 
 /** The running parts that requests are served from. */
@@ -50,6 +53,7 @@ export interface ServingParts {
   readonly control: Control;
   readonly groups: GroupDependencies;
   readonly transactions: Transactions;
+  readonly shares: ShareLeader;
   readonly producerIds: ProducerIds;
   readonly rpc: Rpc;
   readonly gate: BrokerGate;
@@ -104,6 +108,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       transactions: serving.transactions.links,
     }),
     fetch: new FetchHandler({ authorizer, replicas, leaders, selector, deadlines, turnEnd, responseBytesMax }),
+    shares: new ShareSessions(serving.shares, authorizer),
     listOffsets: new ListOffsetsHandler(replicas, leaders, scheduler),
     logs: { replicas, deadlines, publisher, storage: replication.logs, volume: runtime.disk },
     health: serving.activity,
@@ -251,6 +256,7 @@ function grpcHosts(
       ...controllerTable(control.controller, authorizer),
       ...peerTable(cluster.publisher, transactions.peer, replication, authorizer),
       ...activityTable(activity, authorizer),
+      ...shareLeaderTable(handlers.shares.leader, authorizer),
     ],
     gate,
   );

@@ -22,6 +22,7 @@ const startOrder = [
   'controller',
   'groups',
   'transactions',
+  'share partitions',
   'leadership',
 ] as const;
 

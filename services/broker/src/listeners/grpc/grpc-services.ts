@@ -6,6 +6,7 @@ import {
   type RpcStream,
   type ServiceBinding,
   type StreamContext,
+  shareMethods,
   stream,
   unary,
 } from '@naru/rpc';
@@ -18,6 +19,7 @@ import type { SharedResources } from '../shared-resources.ts';
 import { FetchStream, type SendFetched } from './fetch-stream.ts';
 import { LimitedCall, shareOf } from './limited-calls.ts';
 import { RequestStream, type StreamService } from './request-stream.ts';
+import { ShareStream } from './share-stream.ts';
 
 /** The request table as gRPC services. */
 export function clientServices(table: RequestTable, shared: SharedResources): readonly ServiceBinding[] {
@@ -31,6 +33,10 @@ export function clientServices(table: RequestTable, shared: SharedResources): re
     stream(brokerMethods.fetch, (opened, context) => {
       const open = (send: SendFetched) => table.fetch.open(context.session as ClientSession, send, share(context));
       opened.handle(new FetchStream(opened, open, shared, grpcClient(context), share(context)));
+    }),
+    stream(shareMethods.shareFetch, (opened, context) => {
+      const member = { caller: context.session as ClientSession, client: grpcClient(context), share: share(context) };
+      opened.handle(new ShareStream(opened, { ...shared, ...member, sessions: table.shares }));
     }),
     ...unaryServices(table.unary, shared),
   ];

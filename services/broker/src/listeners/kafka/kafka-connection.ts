@@ -11,6 +11,7 @@ import {
   type Connection,
   type ConnectionHandler,
   joinBytes,
+  LazySet,
   releaseAll,
   releaseBytes,
   retainAll,
@@ -107,6 +108,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   readonly #frames: RequestFrames;
   readonly #share: ResponseShare | undefined;
   readonly #slots: Slot[] = [];
+  readonly #closeListeners = new LazySet<() => void>();
   readonly #holds = new Set<Hold>();
   /** Throttles the client when it has exceeded a quota. */
   readonly #quotaHold: Pausable = { pause: () => this.#hold('quota'), resume: () => this.#release('quota') };
@@ -221,6 +223,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
       budget.give(slot.costBytes);
     }
     this.#slots.length = 0;
+    for (const listener of this.#closeListeners) listener();
     budget.forget(this);
     memory.release(this);
     quotas?.throttles.forget(this.#quotaHold);
@@ -364,6 +367,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
       request: request as never,
       version: apiVersion,
       share: this.#share,
+      closeListeners: this.#closeListeners,
       caller,
       respond: (result: KafkaResult<never>) => {
         isCompleted = true;

@@ -10,7 +10,7 @@ function unsupported(errorMessage: string) {
 }
 
 const noTokens = { errorCode: errorCodes.DELEGATION_TOKEN_AUTH_DISABLED };
-const noShareGroups = unsupported('There is no share coordinator. The group coordinator stores this state.');
+const noShareCoordinator = unsupported('There is no share coordinator. The group coordinator stores this state.');
 const noKraft = unsupported(
   "The quorum consists of coordinators. Change it with 'naru coordinator add|remove|replace'.",
 );
@@ -44,13 +44,11 @@ export function disabledFeatureApis(): readonly KafkaApi[] {
     rejected(apis.removeRaftVoter, () => noKraft),
     rejected(apis.unregisterController, () => noKraft),
     rejected(apis.streamsGroupTopologyDescriptionUpdate, () => noDescriptions),
-    rejected(apis.shareFetch, () => noShareGroups),
-    rejected(apis.shareAcknowledge, () => noShareGroups),
     ...ofShareCoordinator.map((api) =>
       rejected(api, ({ topics }) => ({
         results: topics.map(({ topicId, partitions }) => ({
           topicId,
-          partitions: partitions.map(({ partition }) => ({ partition, ...noShareGroups })),
+          partitions: partitions.map(({ partition }) => ({ partition, ...noShareCoordinator })),
         })),
       })),
     ),

@@ -1,4 +1,5 @@
 import type { Api, Decoded, Encodable, Fields, VersionRange } from '@naru/kafka-protocol';
+import type { LazySet } from '@naru/runtime';
 import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { Needs } from '../authorization/required-acls.ts';
@@ -32,6 +33,8 @@ export interface KafkaCall<Request, Response> {
   readonly version: number;
   /** The broker's memory for responses, which limits the records of a fetch. */
   readonly share?: ResponseShare | undefined;
+  /** The functions that are called when the connection closes. */
+  readonly closeListeners?: LazySet<() => void> | undefined;
   /** Called once, possibly before `serve` returns. */
   readonly respond: (result: KafkaResult<Response>) => void;
 }

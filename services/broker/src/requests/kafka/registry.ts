@@ -1,4 +1,5 @@
 import { clientApis } from '../client-apis.ts';
+import { shareFetchApis } from '../shares/kafka-share-fetch.ts';
 import { addOffsetsApi, addPartitionsApi } from '../transactions/add-partitions.ts';
 import { listConfigResourcesApi } from './admin/config-resources.ts';
 import { updateFeaturesApi } from './admin/features.ts';
@@ -26,6 +27,7 @@ export function kafkaRegistry(deps: KafkaDependencies): KafkaRegistry {
     ...clientApis.flatMap(({ translations }) => translations.map((translation) => translation(deps))),
     produceApi(deps),
     fetchApi(deps),
+    ...shareFetchApis(deps),
     apiVersionsApi(deps, () => registry.values()),
     offsetForLeaderEpochApi(deps),
     describeClusterApi(deps),

@@ -24,7 +24,7 @@ export interface SharePartitionKey {
 }
 
 export interface ShareHead {
-  /** The first offset that has not been delivered. Earlier offsets are finished unless a range lists them. */
+  /** The offset from which a new leader delivers all records. Earlier offsets are finished unless a range lists them. */
   nextOffset: number;
   /** The leader epoch of the last delivered batch, or -1. It locates the divergence after an unclean election. */
   lastBatchEpoch: number;
@@ -55,7 +55,7 @@ export interface ShareRange {
 export interface LoadShareStateRequest {
   key: SharePartitionKey | undefined;
   leaderEpoch: number;
-  /** Where new state starts according to share.auto.offset.reset. */
+  /** Where new state starts according to share.auto.offset.reset. With -1, no state is created. */
   resetOffset: number;
   /** Where new state starts if the partition was added to a topic that the group already consumed. */
   logStartOffset: number;
@@ -99,6 +99,8 @@ export interface WriteShareStateResponse {
 
 export interface DescribeSharePartitionsRequest {
   keys: SharePartitionKey[];
+  /** The leader also loads the state, in order to write the dead letters that wait. */
+  loads: boolean;
 }
 
 export interface DescribeSharePartitionsResponse {
@@ -786,13 +788,16 @@ export const WriteShareStateResponse: MessageFns<WriteShareStateResponse> = {
 };
 
 function createBaseDescribeSharePartitionsRequest(): DescribeSharePartitionsRequest {
-  return { keys: [] };
+  return { keys: [], loads: false };
 }
 
 export const DescribeSharePartitionsRequest: MessageFns<DescribeSharePartitionsRequest> = {
   encode(message: DescribeSharePartitionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.keys) {
       SharePartitionKey.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.loads !== false) {
+      writer.uint32(16).bool(message.loads);
     }
     return writer;
   },
@@ -816,6 +821,14 @@ export const DescribeSharePartitionsRequest: MessageFns<DescribeSharePartitionsR
             }
 
             message.keys.push(SharePartitionKey.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.loads = reader.bool();
             continue;
           }
         }

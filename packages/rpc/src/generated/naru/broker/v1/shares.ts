@@ -177,7 +177,7 @@ export interface ShareAcknowledgement {
   lastOffset: number;
   /**
    * 0 is a gap, 1 accepts, 2 releases, 3 rejects and 4 renews, as in Kafka. 5 returns records that the member has not
-   * started to process, and does not count their delivery.
+   * started to process, and does not count their delivery. 6 rejects records whose dead letter the member has written.
    */
   type: number;
   /** Replaces the group's backoff for a release. At most 12 hours. */
@@ -2148,6 +2148,9 @@ export const SharesDefinition = {
     },
     /**
      * The share session of one member with one leader. When the stream ends, the member's locks are released.
+     * Unless the member has ended the stream itself, it is assumed to have crashed.
+     *
+     * A partition leaves the session when a delivery reports an error for it.
      *
      * Requests are applied in order. Their acknowledgements and their demand receive separate responses, so that records
      * do not wait for the replication of acknowledgements, and acknowledgements do not wait for records.

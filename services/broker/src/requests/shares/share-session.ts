@@ -1,0 +1,335 @@
+import { errorCodes } from '@naru/kafka-protocol';
+import type { shares } from '@naru/rpc';
+import { type Expiring, type LazySet, releaseAll } from '@naru/runtime';
+import { topicById } from '../../metadata/metadata-image.ts';
+import type { Authorizer } from '../../security/authorizer.ts';
+import type { Caller } from '../../security/caller.ts';
+import type { Room } from '../../shares/acquisition.ts';
+import type { Holder, Range } from '../../shares/core/ranges.ts';
+import { malformedAcknowledgement, notAcquired, type ShareError } from '../../shares/core/share-rules.ts';
+import type { PartitionId, ShareLeader } from '../../shares/share-leader.ts';
+import type { SharePartition, Subscriber } from '../../shares/share-partition.ts';
+import { Access } from '../authorization/access.ts';
+import { need } from '../authorization/required-acls.ts';
+import type { ResponseShare } from '../limits/response-memory.ts';
+
+export const groupNeeds = [need('read', 'group')];
+export const topicNeeds = [need('read', 'topic')];
+
+/** Bounds the memory of a session in addition to the size of the cluster. */
+const unknownPartitionsMax = 1_000;
+
+export interface Member {
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly isWorker: boolean;
+  readonly writesDeadLetters: boolean;
+}
+
+export interface Delivery {
+  /** The records are borrowed. */
+  readonly partitions: shares.SharePartitionResult[];
+  readonly sizeBytes: number;
+  readonly hasMore: boolean;
+}
+
+export interface Demand extends shares.ShareDemand {
+  readonly minBytes?: number;
+  readonly batchSize?: number | undefined;
+  readonly share: ResponseShare | undefined;
+  /** Withholds records while the member exceeds a quota. Its acknowledgements and renewals continue. */
+  readonly isThrottled?: () => boolean;
+  /** Called exactly once. */
+  readonly respond: (delivery: Delivery) => void;
+}
+
+interface Entry extends PartitionId, Subscriber {
+  readonly key: string;
+  shared: SharePartition | undefined;
+  /** The call to the coordinator after which the state is known not to predate a reset. */
+  checkCall: number;
+  hasAwaitedElection: boolean;
+}
+
+export const emptyDelivery: Delivery = { partitions: [], sizeBytes: 0, hasMore: false };
+
+export function keyOf({ topicId, partition }: PartitionId): string {
+  return `${topicId}/${partition}`;
+}
+
+/**
+ * The share session of one member with this broker, in either protocol. It owns the member's locks and has at most one
+ * waiting demand. A partition is either *ready* to be examined, or waits for its turn at its share partition, so the
+ * cost of a demand does not depend on the number of idle partitions.
+ */
+export class ShareSession implements Holder, Expiring {
+  readonly groupId: string;
+  readonly isWorker: boolean;
+  readonly writesDeadLetters: boolean;
+  suspect: Range | undefined;
+  /** The sender of the latest request, whose permissions apply. */
+  caller: Caller;
+  /** The epoch that the next request in Kafka's protocol must have. */
+  epoch = 0;
+  isClosed = false;
+  /** Called once, with an error if the broker has ended the session. */
+  readonly closeListeners = new Set<(error: ShareError | undefined) => void>();
+  readonly #leader: ShareLeader;
+  readonly #authorizer: Authorizer;
+  readonly #entries = new Map<string, Entry>();
+  readonly #unknown = new Set<Entry>();
+  readonly #ready = new Set<Entry>();
+  #demand: Demand | undefined;
+  #held = new Map<string, Set<number>>();
+  /** Undefined when the demand has expired. */
+  #slot: number | undefined;
+  #aclVersion: unknown;
+  #connection: LazySet<() => void> | undefined;
+  readonly #onDisconnect = (): void => this.close(true);
+
+  constructor(leader: ShareLeader, authorizer: Authorizer, member: Member, caller: Caller) {
+    this.#leader = leader;
+    this.#authorizer = authorizer;
+    this.groupId = member.groupId;
+    this.isWorker = member.isWorker;
+    this.writesDeadLetters = member.writesDeadLetters;
+    this.caller = caller;
+  }
+
+  get lockDurationMs(): number {
+    return this.#leader.options.settingsOf(this.groupId).lockDurationMs;
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
+  }
+
+  /** In Kafka's protocol, the session belongs to the connection of its latest request, and ends with it. */
+  moveTo(caller: Caller, closeListeners: LazySet<() => void> | undefined): void {
+    this.#respond(emptyDelivery);
+    this.caller = caller;
+    this.#connection?.delete(this.#onDisconnect);
+    this.#connection = closeListeners;
+    closeListeners?.add(this.#onDisconnect);
+  }
+
+  add({ topicId, partition }: PartitionId): void {
+    const key = keyOf({ topicId, partition });
+    if (this.#entries.has(key) || this.isClosed) return;
+    const takeTurn = (): boolean => {
+      if (this.#entries.get(key) === entry) this.#ready.add(entry);
+      const demand = this.#demand;
+      this.#serve();
+      return demand?.maxRecords === 0 && this.#demand !== demand;
+    };
+    const entry: Entry = {
+      key,
+      topicId,
+      partition,
+      holder: this,
+      takeTurn,
+      shared: undefined,
+      checkCall: 0,
+      hasAwaitedElection: false,
+    };
+    this.#entries.set(key, entry);
+    this.#ready.add(entry);
+    this.#serveSoon();
+    if (topicById(this.#leader.options.publisher.image, topicId)?.partitions[partition] !== undefined) return;
+    if (this.#unknown.add(entry).size <= unknownPartitionsMax) return;
+    const message = `The session has more than ${unknownPartitionsMax} unknown partitions. Refresh the metadata.`;
+    this.close(false, { error: 'SHARE_SESSION_NOT_FOUND', message });
+  }
+
+  /** The member keeps its locks in the partition. */
+  forget(id: PartitionId): void {
+    const entry = this.#entries.get(keyOf(id));
+    if (entry === undefined) return;
+    this.#detach(entry);
+    this.#entries.delete(entry.key);
+    this.#unknown.delete(entry);
+    this.#ready.delete(entry);
+  }
+
+  forgetAll(): void {
+    for (const entry of this.#entries.values()) this.forget(entry);
+  }
+
+  /** Calls `done` when every partition has replicated or rejected its acknowledgements. */
+  acknowledge(
+    partitions: readonly (shares.SharePartitionAcknowledgements & { readonly error?: ShareError | undefined })[],
+    done: (results: shares.SharePartitionResult[]) => void,
+  ): void {
+    const results: shares.SharePartitionResult[] = [];
+    let left = partitions.length;
+    if (left === 0) done(results);
+    for (const [i, acks] of partitions.entries()) {
+      const settle = (error?: ShareError): void => {
+        results[i] = this.resultOf(acks, error);
+        if (--left === 0) done(results);
+      };
+      const found =
+        acks.error ?? malformedAcknowledgement(acks.ranges) ?? this.#denial(acks) ?? this.#leader.find(acks);
+      const shared = 'error' in found ? found : (this.#leader.get(this.groupId, found) ?? notAcquired);
+      if ('error' in shared) settle(shared);
+      else shared.acknowledge(this, acks.ranges, settle);
+    }
+    this.#serveSoon();
+  }
+
+  /** Replaces the waiting demand. */
+  demand(demand: Demand): void {
+    this.#respond(emptyDelivery);
+    this.#demand = demand;
+    this.#held = new Map();
+    for (const batch of demand.held) {
+      const key = keyOf(batch);
+      if (this.#entries.has(key)) this.#held.set(key, (this.#held.get(key) ?? new Set<number>()).add(batch.baseOffset));
+    }
+    if (demand.maxWaitMs > 0 && !this.isClosed) this.#slot = this.#leader.options.deadlines.set(this, demand.maxWaitMs);
+    this.#serveSoon();
+  }
+
+  expired(): void {
+    this.#slot = undefined;
+    this.#serve();
+  }
+
+  /** Ends the session if the member has lost its permission on the group. */
+  checkGroup(): void {
+    const refusal = new Access(this.#authorizer, this.caller).refusal(groupNeeds, { group: this.groupId });
+    if (refusal !== undefined) this.close(false, refusal);
+  }
+
+  close(hasCrashed: boolean, error?: ShareError): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.forgetAll();
+    for (const shared of this.#leader.ofGroup(this.groupId)) {
+      shared.state?.release(this, hasCrashed);
+      if (shared.state?.hasChanges || shared.hasRecords) shared.wake();
+    }
+    for (const listener of this.closeListeners) listener(error);
+    this.moveTo(this.caller, undefined);
+  }
+
+  resultOf({ topicId, partition }: PartitionId, failure?: ShareError): shares.SharePartitionResult {
+    const { publisher, replicas } = this.#leader.options;
+    const moved = failure?.error === 'NOT_LEADER_OR_FOLLOWER' ? publisher.image.topicNames.get(topicId) : undefined;
+    const { leaderId = -1, leaderEpoch = -1 } = moved === undefined ? {} : replicas.leaderOf(moved, partition);
+    const errorCode = errorCodes[failure?.error ?? 'NONE'];
+    const errorMessage = failure?.message ?? '';
+    return { topicId, partition, errorCode, errorMessage, leaderId, leaderEpoch, records: [], acquired: [] };
+  }
+
+  #denial({ topicId }: PartitionId): ShareError | undefined {
+    const topic = this.#leader.options.publisher.image.topicNames.get(topicId);
+    if (topic === undefined || this.#authorizer.allows(this.caller, 'read', 'topic', topic)) return undefined;
+    const refusal = new Access(this.#authorizer, this.caller).refusal(topicNeeds, { topic });
+    // The client has named only the id, and may not be allowed to learn the name.
+    return (
+      refusal && { ...refusal, message: `${this.caller.principal} needs Read on the topic with the id ${topicId}.` }
+    );
+  }
+
+  /** Members that were already waiting take their turns first. */
+  #serveSoon(): void {
+    if (this.#demand !== undefined) this.#leader.options.turnEnd.schedule(this.#serve);
+  }
+
+  readonly #serve = (): void => {
+    if (this.#aclVersion !== this.#authorizer.version) {
+      this.#aclVersion = this.#authorizer.version;
+      this.checkGroup();
+      for (const entry of this.#entries.values()) this.#ready.add(entry);
+    }
+    const demand = this.#demand;
+    if (demand === undefined) return;
+    const { maxRecords, maxBytes, refusesSuspect, batchSize, share } = demand;
+    const roomBytes = demand.isThrottled?.() ? 0 : share?.memory.fetchBytesFor(share.reader);
+    if (roomBytes === 0) share?.memory.retry(this.#serve);
+    const bytes = Math.min(maxBytes, this.#leader.options.responseBytesMax, roomBytes ?? maxBytes);
+    const mayAcquire = roomBytes !== 0 && this.#hasBytes(Math.min(demand.minBytes ?? 0, bytes));
+    const delivery = this.#collect(
+      mayAcquire ? { records: maxRecords, bytes, isEmpty: true, refusesSuspect, batchSize } : undefined,
+    );
+    if (delivery.partitions.length > 0 || delivery.hasMore || this.#slot === undefined) this.#respond(delivery);
+    for (const { records } of delivery.partitions) releaseAll(records);
+  };
+
+  #hasBytes(minBytes: number): boolean {
+    if (minBytes <= 1 || this.#slot === undefined) return true;
+    let left = minBytes;
+    for (const { shared } of this.#ready) if (left > 0) left -= shared?.availableBytes(left) ?? 0;
+    return left <= 0;
+  }
+
+  /** An examined partition moves to the end of the ready ones, so that a backlog does not starve the others. */
+  #collect(room: Room | undefined): Delivery {
+    const delivery = { partitions: [] as shares.SharePartitionResult[], sizeBytes: 0, hasMore: false };
+    let left = this.#ready.size;
+    for (const entry of this.#ready) {
+      if (left-- === 0 || delivery.hasMore) break;
+      const error = this.#denial(entry) ?? this.#attach(entry);
+      const { shared } = entry;
+      const isChecked = error === undefined && shared !== undefined && shared.store.completedCalls >= entry.checkCall;
+      const [taken, hasMore = false] = isChecked && room ? shared.acquire(this, room, this.#held.get(entry.key)) : [];
+      delivery.hasMore = hasMore;
+      if (taken !== undefined && taken.acquired.length > 0) {
+        delivery.partitions.push({ ...this.resultOf(entry), records: taken.records, acquired: taken.acquired });
+        delivery.sizeBytes += taken.sizeBytes;
+        shared?.waiting.delete(entry);
+      } else if (hasMore) break;
+      this.#ready.delete(entry);
+      // Records that this demand cannot take may suit the next one.
+      if (error !== undefined || shared?.hasRecords) this.#ready.add(entry);
+      if (!hasMore) shared?.waiting.add(entry);
+      if (error === undefined) continue;
+      delivery.partitions.push(this.resultOf(entry, error));
+      // Kafka's clients expect a partition to remain in the session after an error.
+      if (this.isWorker) this.forget(entry);
+      else this.#detach(entry);
+    }
+    return delivery;
+  }
+
+  /** Connects the entry to its current share partition. It remains unconnected while this broker becomes the leader. */
+  #attach(entry: Entry): ShareError | undefined {
+    if (entry.shared !== undefined && entry.shared.closed === undefined) return undefined;
+    const { publisher, replicas, settingsOf } = this.#leader.options;
+    const error = entry.shared?.closed?.error;
+    const found = this.#leader.find(entry);
+    this.#detach(entry);
+    if ('error' in found) {
+      const topic = publisher.image.topicNames.get(entry.topicId);
+      if (error || entry.hasAwaitedElection || !topic || !replicas.leadership.isDue(topic, entry.partition))
+        return found;
+      if (found.error !== 'NOT_LEADER_OR_FOLLOWER') return found;
+      entry.hasAwaitedElection = true;
+      replicas.leadership.add(topic, entry.partition, entry.takeTurn);
+      return undefined;
+    }
+    if (error !== undefined) return error;
+    const reset = settingsOf(this.groupId).reset ?? { kind: this.isWorker ? 'earliest' : 'latest' };
+    entry.shared = this.#leader.open(this.groupId, found, reset);
+    entry.shared.subscribers.add(entry);
+    entry.checkCall = entry.shared.store.requireCall();
+    entry.shared.wake();
+    this.#unknown.delete(entry);
+    return undefined;
+  }
+
+  #detach(entry: Entry): void {
+    entry.shared?.subscribers.delete(entry);
+    entry.shared?.waiting.delete(entry);
+    entry.shared = undefined;
+  }
+
+  #respond(delivery: Delivery): void {
+    const demand = this.#demand;
+    if (this.#slot !== undefined) this.#leader.options.deadlines.clear(this, this.#slot);
+    this.#slot = undefined;
+    this.#demand = undefined;
+    demand?.respond(delivery);
+  }
+}

@@ -1,0 +1,171 @@
+import { batchesOf, CommittedBatches } from '@naru/record';
+import { releaseAll } from '@naru/runtime';
+import { StorageError } from '../log/log-errors.ts';
+import type { FetchedBatches } from '../log/log-types.ts';
+import type { Isolation, Partition } from '../replication/partition.ts';
+import type { Span } from './core/ranges.ts';
+
+const cachedBytesMax = 32 * 1_048_576;
+const batchOverheadBytes = 200;
+const readBytesMin = 65_536;
+const readBytesMax = 1_048_576;
+const readsPerPartitionMax = 16;
+const diskReadsMax = 8;
+
+export interface CachedBatch extends Span {
+  readonly bytes: Uint8Array;
+  readonly leaderEpoch: number;
+  /** False for control batches, empty batches and, with `read_committed`, aborted batches. */
+  readonly isDeliverable: boolean;
+}
+
+/** The result of one read. An offset in its span that is in none of its batches is not in the log. */
+interface CachedRead extends Span {
+  readonly batches: readonly CachedBatch[];
+  readonly records: readonly Uint8Array[];
+  readonly costBytes: number;
+  isUsed: boolean;
+}
+
+/** What the batch caches of a broker share. */
+export class CacheBudget {
+  bytes = 0;
+  diskReads = 0;
+  /** The caches that are not empty, starting with the one that was filled least recently. */
+  readonly caches = new Set<BatchCache>();
+  /** Called when a disk read has ended. */
+  readonly waiting = new Set<() => void>();
+}
+
+/** The recent reads of a share partition, so that members who take a few records each do not read a batch again. */
+export class BatchCache {
+  readonly isolation: Isolation;
+  readonly #partition: Partition;
+  readonly #budget: CacheBudget;
+  readonly #onRead: () => void;
+  /** The newest read is the first. */
+  #reads: CachedRead[] = [];
+  /** The end of the log when a read returned nothing. Such a read proves nothing, and is repeated later. */
+  #failedAtEnd = -1;
+  #isReading = false;
+  #isClosed = false;
+
+  constructor(partition: Partition, isolation: Isolation, budget: CacheBudget, onRead: () => void) {
+    this.#partition = partition;
+    this.isolation = isolation;
+    this.#budget = budget;
+    this.#onRead = onRead;
+  }
+
+  get endOffset(): number {
+    return this.#partition.endFor(this.isolation);
+  }
+
+  /**
+   * Returns the first batch that ends at or after `offset`. Its bytes are borrowed until the next call to any cache.
+   * Returns undefined if the batch is not in memory, and calls `onRead` when it is worth asking again.
+   */
+  batchAt(offset: number, isSequential: boolean): CachedBatch | undefined {
+    const read = this.#find(offset) ?? this.#read(offset, isSequential);
+    if (read === undefined) return undefined;
+    read.isUsed = true;
+    let low = 0;
+    let high = read.batches.length - 1;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((read.batches[middle] as CachedBatch).lastOffset < offset) low = middle + 1;
+      else high = middle;
+    }
+    return read.batches[low];
+  }
+
+  /** Drops what is finished, and reads ahead in a backlog while the members process their records. */
+  moveTo(startOffset: number, nextOffset: number): void {
+    this.#drop(({ lastOffset }) => lastOffset < startOffset);
+    const read = this.#find(nextOffset);
+    if (read === undefined || read.costBytes < readBytesMin || read.lastOffset + 1 >= this.endOffset) return;
+    if (this.#budget.bytes < cachedBytesMax / 2) this.batchAt(read.lastOffset + 1, true);
+  }
+
+  /** Drops the reads that were not used since the previous call. */
+  sweep(): void {
+    this.#failedAtEnd = -1;
+    this.#drop(({ isUsed }) => !isUsed);
+    for (const read of this.#reads) read.isUsed = false;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#drop(() => true);
+  }
+
+  #find(offset: number): CachedRead | undefined {
+    return this.#reads.find(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset);
+  }
+
+  #read(offset: number, isSequential: boolean): CachedRead | undefined {
+    const budget = this.#budget;
+    const fairBytes = isSequential ? Math.floor(cachedBytesMax / 4 / (budget.caches.size + 1)) : 0;
+    const maxBytes = Math.max(readBytesMin, Math.min(readBytesMax, fairBytes));
+    const inMemory = this.#partition.readNow(offset, maxBytes, this.isolation);
+    if (inMemory !== undefined) return this.#keep(offset, inMemory);
+    if (this.#failedAtEnd === this.endOffset) return undefined;
+    budget.waiting.add(this.#onRead);
+    if (!this.#isReading && budget.diskReads < diskReadsMax) void this.#readDisk(offset, maxBytes);
+    return undefined;
+  }
+
+  async #readDisk(offset: number, maxBytes: number): Promise<void> {
+    const { endOffset } = this;
+    this.#isReading = true;
+    this.#budget.diskReads++;
+    // The log reports errors and damage, after which another replica becomes the leader.
+    const result = await this.#partition.read(offset, maxBytes, this.isolation).catch((error: unknown) => {
+      if (!(error instanceof StorageError)) throw error;
+    });
+    this.#isReading = false;
+    this.#budget.diskReads--;
+    const read = result?.kind === 'batches' ? this.#keep(offset, result) : undefined;
+    if (read === undefined && offset >= this.#partition.logStartOffset) this.#failedAtEnd = endOffset;
+    if (this.#isClosed) this.close();
+    for (const onRead of this.#budget.waiting) onRead();
+    this.#budget.waiting.clear();
+  }
+
+  #keep(offset: number, { records, sizeBytes, nextOffset, aborted = [] }: FetchedBatches): CachedRead | undefined {
+    if (sizeBytes === 0) return undefined;
+    const committed = new CommittedBatches(aborted);
+    const batches: CachedBatch[] = [];
+    for (const chunk of records) {
+      for (const { header, bytes } of batchesOf(chunk)) {
+        const { baseOffset: firstOffset, lastOffset, partitionLeaderEpoch: leaderEpoch } = header;
+        const isDeliverable = !committed.isAborted(header, bytes) && !header.isControl && header.recordsCount > 0;
+        batches.push({ firstOffset, lastOffset, bytes, leaderEpoch, isDeliverable });
+      }
+    }
+    const budget = this.#budget;
+    for (const cache of budget.caches) {
+      if (budget.bytes <= cachedBytesMax) break;
+      cache.#drop(() => true);
+    }
+    const costBytes = sizeBytes + batches.length * batchOverheadBytes;
+    const firstOffset = Math.min(offset, (batches[0] as CachedBatch).firstOffset);
+    const read = { firstOffset, lastOffset: nextOffset - 1, batches, records, costBytes, isUsed: true };
+    this.#reads.unshift(read);
+    this.#drop((oldest) => oldest === this.#reads[readsPerPartitionMax]);
+    budget.bytes += costBytes;
+    budget.caches.delete(this);
+    budget.caches.add(this);
+    return read;
+  }
+
+  #drop(isDropped: (read: CachedRead) => boolean): void {
+    this.#reads = this.#reads.filter((read) => {
+      if (!isDropped(read)) return true;
+      releaseAll(read.records);
+      this.#budget.bytes -= read.costBytes;
+      return false;
+    });
+    if (this.#reads.length === 0) this.#budget.caches.delete(this);
+  }
+}

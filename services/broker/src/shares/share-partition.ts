@@ -1,0 +1,268 @@
+import type { Logger } from '@naru/observability';
+import type { shares } from '@naru/rpc';
+import { Alarm, backoffMs, type Clock, releaseAll, type Timers, type TurnEnd } from '@naru/runtime';
+import type { ShareSettings } from '../groups/share/share-settings.ts';
+import type { Partition } from '../replication/partition.ts';
+import type { Watcher } from '../replication/watchers.ts';
+import { Acquisition, type Room } from './acquisition.ts';
+import { BatchCache, type CacheBudget } from './batch-cache.ts';
+import type { CoordinatorLinks } from './coordinator-links.ts';
+import { type Holder, rangeStates, sizeOf } from './core/ranges.ts';
+import { ackTypes, notAcquired, type ShareCounters, type ShareError } from './core/share-rules.ts';
+import { type Now, ShareState } from './core/share-state.ts';
+import type { DeadLetterWriter, DeadRange } from './dead-letters/dead-letter-writer.ts';
+import { type OffsetReset, reconcileWithLog, resetOffsetOf } from './log-position.ts';
+import { notLeader, StateStore } from './state-store.ts';
+
+export interface SharePartitionOptions {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly turnEnd: TurnEnd;
+  readonly logger: Logger;
+  readonly links: CoordinatorLinks;
+  readonly letters: Pick<DeadLetterWriter, 'write'>;
+  readonly counters: ShareCounters;
+  readonly budget: CacheBudget;
+  readonly settingsOf: (groupId: string) => ShareSettings;
+  readonly onClosed: (closed: SharePartition) => void;
+}
+
+/** A partition in a share session. */
+export interface Subscriber {
+  readonly holder: Holder;
+  /** Lets the session acquire records. Returns true if it has only told its member that records are available. */
+  takeTurn(): boolean;
+}
+
+const sweepIntervalMs = 1_000;
+const idleMsMax = 30_000;
+/** How long a member that was told about a record can fetch it before the next member is told. */
+const turnMs = 20;
+/** How long exhausted records wait for a member that writes dead letters while only other members are present. */
+const handoverMsMax = 60_000;
+const lettersPerWriteMax = 100;
+
+/** Runs the state machine of one group in one partition, for one leader epoch and one state epoch. */
+export class SharePartition implements Watcher {
+  readonly groupId: string;
+  readonly partition: Partition;
+  readonly leaderEpoch: number;
+  readonly store: StateStore;
+  readonly subscribers = new Set<Subscriber>();
+  /** The subscribers that found no records, in the order of their turns. */
+  readonly waiting = new Set<Subscriber>();
+  /** Undefined until the state is loaded, and after it is discarded. */
+  state: ShareState | undefined;
+  /** Without an error, the sessions continue with a new share partition. */
+  closed: { readonly error: ShareError | undefined } | undefined;
+  deadLetterProblem: string | undefined;
+  readonly #options: SharePartitionOptions;
+  readonly #alarm: Alarm;
+  #settings: ShareSettings;
+  #cache: BatchCache;
+  #sweptMs: number;
+  #usedMs: number;
+  #writerExpectedMs: number;
+  #lettersDueMs = 0;
+  #letterFailures = 0;
+
+  /** Without `reset`, only existing state is loaded. */
+  constructor(options: SharePartitionOptions, groupId: string, partition: Partition, reset: OffsetReset | undefined) {
+    const { clock, timers, links, counters } = options;
+    this.#options = options;
+    this.groupId = groupId;
+    this.partition = partition;
+    this.leaderEpoch = partition.leaderEpoch;
+    this.#settings = options.settingsOf(groupId);
+    this.#cache = this.#newCache();
+    this.#alarm = new Alarm(clock, timers, this.wake);
+    this.#sweptMs = this.#usedMs = this.#writerExpectedMs = clock.monotonicMs();
+    this.store = new StateStore({
+      key: { groupId, topicId: partition.topicId, partition: partition.index },
+      leaderEpoch: this.leaderEpoch,
+      links,
+      clock,
+      startOffsets: async () => ({
+        resetOffset: reset === undefined ? -1 : await resetOffsetOf(partition, reset, clock.wallMs()),
+        logStartOffset: partition.logStartOffset,
+      }),
+      onLoaded: (stored) => {
+        this.state = new ShareState(stored, this.#settings, counters, this.#now());
+        reconcileWithLog(this.state, partition);
+      },
+      onSettled: this.wake,
+      onFenced: (error) => this.close(error),
+    });
+    partition.highWatermarkWatchers.add(this);
+    this.wake();
+  }
+
+  get isLed(): boolean {
+    return this.partition.isLeader && this.partition.leaderEpoch === this.leaderEpoch;
+  }
+
+  /** The limit for which new records are waiting. */
+  get limit(): ShareState['limit'] {
+    return this.state !== undefined && this.state.nextOffset < this.#cache.endOffset ? this.state.limit : undefined;
+  }
+
+  get hasRecords(): boolean {
+    return (this.state?.availableCount(this.#cache.endOffset) ?? 0) > 0;
+  }
+
+  /** Requires loaded state. */
+  progress(): shares.ShareProgress {
+    return { ...(this.state as ShareState).progress(this.partition.highWatermark), leaderEpoch: this.leaderEpoch };
+  }
+
+  readonly wake = (): void => this.#options.turnEnd.schedule(this.#step);
+
+  /** Counts up to `bytesMax`. Retries and records on disk have waited long enough, and count as that limit. */
+  availableBytes(bytesMax: number): number {
+    if (this.state === undefined || !this.hasRecords) return 0;
+    if (this.state.availableCount(0) > 0) return bytesMax;
+    const read = this.partition.readNow(this.state.nextOffset, bytesMax, this.#cache.isolation);
+    releaseAll(read?.records ?? []);
+    return read === undefined || read.nextOffset < this.#cache.endOffset ? bytesMax : read.sizeBytes;
+  }
+
+  /** Nothing is delivered while the state cannot be stored, because every job might have to be repeated. */
+  acquire(holder: Holder, room: Room, held: ReadonlySet<number> | undefined): [Acquisition, hasMore: boolean] | [] {
+    const now = this.#now();
+    const state = this.#advance(now);
+    if (state === undefined || this.store.isFailing) return [];
+    const acquisition = new Acquisition(state, this.#cache, holder, room);
+    const hasMore = acquisition.run(now, held);
+    if (state.hasChanges && !this.store.isBusy) this.wake();
+    if (acquisition.acquired.length === 0) return [acquisition, hasMore];
+    const { traffic } = this.partition;
+    traffic.fetchRequests.add();
+    traffic.bytesOut.add(acquisition.sizeBytes);
+    traffic.messagesOut.add(acquisition.acquired.reduce((sum, range) => sum + sizeOf(range), 0));
+    this.#cache.moveTo(state.startOffset, state.nextOffset);
+    this.#alarm.by(state.nextDeadlineMs(now));
+    return [acquisition, hasMore];
+  }
+
+  /** Calls `done` when the acknowledgements are replicated or have failed. */
+  acknowledge(holder: Holder, acks: readonly shares.ShareAcknowledgement[], done: (error?: ShareError) => void): void {
+    const now = this.#now();
+    const state = this.#advance(now);
+    const error = state === undefined ? notAcquired : state.acknowledge(holder, acks, now);
+    this.wake();
+    if (state === undefined || error !== undefined || acks.every(({ type }) => type === ackTypes.renew)) done(error);
+    else this.store.whenStored(state, done);
+  }
+
+  close(error: ShareError | undefined): void {
+    if (this.closed !== undefined) return;
+    this.closed = { error };
+    this.state?.close();
+    this.state = undefined;
+    this.#alarm.close();
+    this.#cache.close();
+    this.partition.highWatermarkWatchers.delete(this);
+    this.#options.onClosed(this);
+    this.store.close(error ?? { ...notAcquired, message: "The group's offsets have been reset or deleted." });
+    this.#options.turnEnd.schedule(this.#wakeSubscribers);
+  }
+
+  #now(): Now {
+    return { monotonicMs: this.#options.clock.monotonicMs(), wallMs: this.#options.clock.wallMs() };
+  }
+
+  #newCache(): BatchCache {
+    const isolation = this.#settings.isReadCommitted ? 'read_committed' : 'read_uncommitted';
+    return new BatchCache(this.partition, isolation, this.#options.budget, this.wake);
+  }
+
+  /** Applies what has changed outside the state machine. Returns the state if it can be used. */
+  #advance(now: Now): ShareState | undefined {
+    if (!this.isLed) this.close(notLeader);
+    const settings = this.#options.settingsOf(this.groupId);
+    if (this.state !== undefined && settings !== this.#settings) {
+      this.#settings = settings;
+      this.state.configure(settings);
+      this.#cache.close();
+      this.#cache = this.#newCache();
+    }
+    // The holder of an expired suspect can receive the records of its other partitions again.
+    if (this.state?.advance(now, this.partition.logStartOffset)) this.#options.turnEnd.schedule(this.#wakeSubscribers);
+    return this.state;
+  }
+
+  readonly #wakeSubscribers = (): void => {
+    for (const subscriber of [...this.subscribers]) subscriber.takeTurn();
+  };
+
+  readonly #step = (): void => {
+    const now = this.#now();
+    const nowMs = now.monotonicMs;
+    const state = this.#advance(now);
+    if (nowMs >= this.#sweptMs + sweepIntervalMs) this.#sweep(nowMs);
+    if (this.closed !== undefined) return;
+    if (state !== undefined) {
+      this.#giveTurns(state, nowMs);
+      if (this.#settings.deadLetterTopic === undefined || state.dead.length === 0) this.deadLetterProblem = undefined;
+      else if (nowMs >= this.#lettersDueMs) void this.#writeLetters(state);
+      this.#alarm.by(state.nextDeadlineMs(now));
+    }
+    this.store.run(state, nowMs);
+    this.#alarm.by(this.store.retryAtMs ?? this.#sweptMs + sweepIntervalMs);
+  };
+
+  /** One record does not wake all idle members. A member that receives records moves to the end of the line (Q7). */
+  #giveTurns(state: ShareState, nowMs: number): void {
+    let toldCount = 0;
+    let turns = this.waiting.size;
+    for (const subscriber of this.waiting) {
+      if (turns-- === 0 || state.availableCount(this.#cache.endOffset) <= toldCount) break;
+      this.waiting.delete(subscriber);
+      if (subscriber.takeTurn()) toldCount++;
+    }
+    if (toldCount > 0 && this.waiting.size > 0) this.#alarm.by(nowMs + turnMs);
+  }
+
+  #sweep(nowMs: number): void {
+    const { state, subscribers } = this;
+    this.#sweptMs = nowMs;
+    this.#cache.sweep();
+    const hasTopic = this.#settings.deadLetterTopic !== undefined;
+    const hasDead = state !== undefined && state.dead.length > 0;
+    if (!hasDead || hasTopic || subscribers.size === 0 || [...subscribers].some((s) => s.holder.writesDeadLetters)) {
+      this.#writerExpectedMs = nowMs;
+    } else if (nowMs - this.#writerExpectedMs >= handoverMsMax) {
+      for (const range of [...state.dead]) state.finishDead(range, 'discarded');
+    }
+    const hasWork = state !== undefined && (state.hasChanges || this.store.isBusy || this.progress().locked > 0);
+    if (subscribers.size > 0 || hasWork || (hasDead && hasTopic)) this.#usedMs = nowMs;
+    else if (nowMs - this.#usedMs >= idleMsMax) this.close(undefined);
+  }
+
+  /** The cause is stored first, so that a record with a letter is not delivered again. It is finished last (Q5). */
+  async #writeLetters(state: ShareState): Promise<void> {
+    const { letters, logger, clock } = this.#options;
+    this.#lettersDueMs = Number.POSITIVE_INFINITY;
+    const ranges: DeadRange[] = [];
+    let left = lettersPerWriteMax;
+    for (const range of state.dead) {
+      const cause = range.state === rangeStates.rejected ? 'rejected' : 'exhausted';
+      ranges.push({ ...range, lastOffset: Math.min(range.lastOffset, range.firstOffset + left - 1), cause });
+      left -= sizeOf(range);
+      if (left <= 0) break;
+    }
+    const error = await new Promise<ShareError | undefined>((resolve) => this.store.whenStored(state, resolve));
+    const problem = error
+      ? "the group's coordinator is not available"
+      : await letters.write(this.partition, this.groupId, ranges);
+    if (this.closed !== undefined) return;
+    if (problem === undefined) for (const range of ranges) state.finishDead(range, 'deadLetters');
+    else if (problem !== this.deadLetterProblem) {
+      logger.warn({ ...this.partition.replica.label, groupId: this.groupId, problem }, 'could not write dead letters');
+    }
+    this.deadLetterProblem = problem;
+    this.#letterFailures = problem === undefined ? 0 : this.#letterFailures + 1;
+    this.#lettersDueMs = problem === undefined ? 0 : clock.monotonicMs() + backoffMs(this.#letterFailures, 100, 5_000);
+    this.wake();
+  }
+}
