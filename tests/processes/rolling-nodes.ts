@@ -71,6 +71,12 @@ export class RollingNodes {
     this.#nodes.delete(`${kind}-${id}`);
   }
 
+  /** Like `kill`, with a clean shutdown. */
+  async stop(kind: NodeKind, id: number): Promise<void> {
+    await this.#nodes.get(`${kind}-${id}`)?.process.stop();
+    this.#nodes.delete(`${kind}-${id}`);
+  }
+
   async close(): Promise<void> {
     await Promise.all([...this.#nodes.values()].map(({ process }) => process.kill()));
     keepLogs(this.folder);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Release, releases } from '../compatibility/releases.ts';
+import { expectedQueue, resumeQueue, writeQueue } from '../compatibility/share-groups/stored-queue.ts';
 import type { Settings } from '../harness/node-process.ts';
 import { freePortOffset } from '../harness/ports.ts';
 import { RollingNodes } from './rolling-nodes.ts';
@@ -149,4 +150,48 @@ test.skipIf(!hasReleases)(
     expect((await producer.send({ topic: 't', value: 'd' })).offset).toBe(3n);
   },
   200_000,
+);
+
+test.skipIf(!hasReleases)(
+  'release 0.3.0 loads and compacts the records of a share group without losing its progress',
+  async () => {
+    const settings = {
+      ...broker(1),
+      'coordinator.connect': `localhost:${port(2181, 1)}`,
+      'min.insync.replicas': 1,
+      'offsets.topic.num.partitions': 1,
+    };
+    await nodes.restart('coordinator', 1, {
+      ...coordinator(1),
+      members: `1@localhost:${port(2888, 1)}:${port(2181, 1)}`,
+    });
+    await nodes.restart('broker', 1, settings);
+    const connect = (): Client => new Client({ bootstrapServers: `localhost:${port(9092, 1)}` });
+    {
+      await using client = connect();
+      await writeQueue(client);
+    }
+    await nodes.stop('broker', 1);
+    const cleaning = { 'log.roll.ms': 100, 'log.cleaner.backoff.ms': 100, 'log.cleaner.min.cleanable.ratio': 0 };
+    await nodes.restart('broker', 1, { ...settings, ...cleaning }, 'SIGTERM', checkOutRelease(releases['0.3.0']));
+    {
+      await using client = connect();
+      const admin = client.admin();
+      /** The commit rolls the segment. Compaction then removes the first record, which a later group epoch replaced. */
+      const firstOffset = async (): Promise<bigint | undefined> => {
+        await admin.alterGroupOffsets('other', [{ topic: 'jobs', partition: 0, offset: 1n }]).orThrow();
+        await using consumer = client.consumer({ autoOffsetReset: 'earliest' });
+        consumer.assign([{ topic: '__consumer_offsets', partition: 0 }]);
+        for await (const record of consumer) return record.offset;
+        return undefined;
+      };
+      await expect.poll(firstOffset, { timeout: 60_000, interval: 500 }).toBeGreaterThan(0n);
+      expect(await admin.listGroups()).toMatchObject([{ groupId: 'other' }]);
+    }
+    await nodes.stop('broker', 1);
+    await nodes.restart('broker', 1, settings);
+    await using client = connect();
+    expect(await resumeQueue(client)).toMatchObject(expectedQueue);
+  },
+  300_000,
 );

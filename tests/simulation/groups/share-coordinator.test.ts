@@ -52,9 +52,10 @@ async function consume(): Promise<number> {
   return stateEpoch;
 }
 
+const offsets = [{ name: topic, partitions: [{ partitionIndex: 0, committedOffset: 7, committedMetadata: '' }] }];
+
 async function commit(id: string): Promise<string> {
-  const topics = [{ name: topic, partitions: [{ partitionIndex: 0, committedOffset: 7, committedMetadata: '' }] }];
-  const response = await ask(apis.offsetCommit, 9, { groupId: id, memberId: '', generationId: -1, topics });
+  const response = await ask(apis.offsetCommit, 9, { groupId: id, memberId: '', generationId: -1, topics: offsets });
   return errorOf(response.topics[0]?.partitions[0]);
 }
 
@@ -138,7 +139,9 @@ test('only a valid reset creates a group', async () => {
   expect(errorOf((await reset(-5)).responses[0]?.partitions[0])).toBe('INVALID_REQUEST');
   expect(errorOf((await reset(0, 2)).responses[0]?.partitions[0])).toBe('UNKNOWN_TOPIC_OR_PARTITION');
   expect(errorOf(await deleteOffsets())).toBe('GROUP_ID_NOT_FOUND');
-  await reset(1);
+  const partitions = [1, 9].map((startOffset) => ({ partitionIndex: 0, startOffset }));
+  const { responses } = await ask(apis.alterShareGroupOffsets, 0, { groupId, topics: [{ name: topic, partitions }] });
+  expect(responses[0]?.partitions.map(errorOf)).toEqual(['NONE', 'INVALID_REQUEST']);
   expect((await load()).head?.nextOffset).toBe(1);
   await deleteOffsets();
   expect(errorOf(await load())).toBe('GROUP_ID_NOT_FOUND');
@@ -148,8 +151,26 @@ test('only a valid reset creates a group', async () => {
 test('a leader without the state contributes the end offset to a description', async () => {
   await produce(batch(10));
   await consume();
-  const counts = { waiting: 2n, delayed: 2n, dead: 1n };
+  const counts = { waiting: 2, delayed: 2, dead: 1 };
   expect(await done(admin.listShareGroupOffsets(groupId))).toMatchObject([{ startOffset: 3n, lag: 4n, counts }]);
+});
+
+test('a record that awaits its dead letter is finished although the group has no members', async () => {
+  await produce(batch(10));
+  await reset(0);
+  const { stateEpoch } = await load({ leaderEpoch: 0 });
+  const slots = [{ index: 0, ranges: [{ ...range, state: 2, dueMs: 0 }] }];
+  expect(await write(stateEpoch, { leaderEpoch: 0, slots })).toEqual(['NONE']);
+  await failOver();
+  await cluster.sim.runFor(12_000);
+  expect(shard().committed.shareGroups.get(groupId)?.partitions).toMatchObject([{ head: { dead: 3 } }]);
+});
+
+test('a full shard serves its groups and creates no more', async () => {
+  await reset(0);
+  const full = shard();
+  for (let i = 1; i < 10_000; i++) full.shareGroups.set(`g${i}`, full.newShareGroup(`g${i}`));
+  expect([await heartbeat(0, 'more'), await heartbeat(0)].map(errorOf)).toEqual(['GROUP_MAX_SIZE_REACHED', 'NONE']);
 });
 
 test('an added partition starts at its first offset, and progress lasts as long as its topic', async () => {
@@ -175,6 +196,7 @@ test('a group id belongs to one kind of group until the group is deleted', async
   const member = { groupId, memberId: 'c', memberEpoch: 1 };
   const protocols = [{ name: 'range', metadata: new Uint8Array() }];
   const classic = { groupId, memberId: '', sessionTimeoutMs: 10_000, protocolType: 'consumer', protocols };
+  const transaction = { transactionalId: 't', producerId: 1, producerEpoch: 0 };
   const joining = { memberEpoch: 0, rebalanceTimeoutMs: 1_000, subscribedTopicNames: [topic], topicPartitions: [] };
   expect(errorOf(await ask(apis.joinGroup, 3, { ...classic, rebalanceTimeoutMs: 1_000 }))).toBe(
     'INCONSISTENT_GROUP_PROTOCOL',
@@ -184,7 +206,10 @@ test('a group id belongs to one kind of group until the group is deleted', async
     errorOf(await ask(apis.streamsGroupHeartbeat, 0, member)),
     errorOf(await ask(apis.offsetDelete, 0, { groupId, topics: [] })),
     await commit(groupId),
-  ]).toEqual(Array(4).fill('GROUP_ID_NOT_FOUND'));
+    errorOf(
+      (await ask(apis.txnOffsetCommit, 3, { ...transaction, groupId, topics: offsets })).topics[0]?.partitions[0],
+    ),
+  ]).toEqual(Array(5).fill('GROUP_ID_NOT_FOUND'));
   expect(await commit('other')).toBe('NONE');
   expect((await ask(apis.listGroups, 5, { typesFilter: ['SHARE'] })).groups).toMatchObject([{ groupId }]);
   expect([await deleteGroup(), await commit(groupId)]).toEqual(['NONE', 'NONE']);

@@ -39,3 +39,8 @@ test('by_duration takes days, hours, minutes and seconds', () => {
   for (const text of ['', 'P', 'PT', 'P1DT', 'P1M', '-PT1H'])
     expect(parseShareReset(`by_duration:${text}`)).toBeUndefined();
 });
+
+test('members send heartbeats within a session timeout that is shorter than their interval', () => {
+  const config = parseBrokerConfig({ 'broker.id': 1, 'group.share.session.timeout.ms': 3_000 });
+  expect(shareSettingsReader({ image: emptyImage }, config)('g').heartbeatIntervalMs).toBe(1_500);
+});

@@ -26,7 +26,7 @@ export const shareGroupSettings = {
   }),
   ...limited('heartbeat.interval.ms', [5_000, 5_000, 15_000], {
     min: 1,
-    doc: 'Heartbeat interval for members of share groups, in milliseconds.',
+    doc: 'Heartbeat interval for members of share groups, in milliseconds. At most half of the session timeout is used.',
   }),
   ...limited('record.lock.duration.ms', [15_000, 30_000, 60_000], {
     min: 1,

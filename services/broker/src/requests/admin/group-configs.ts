@@ -189,9 +189,11 @@ export function shareSettingsReader(
     if (cached !== undefined) return cached;
     // Another release may have stored a value that is invalid here. `check` replaces it with the default.
     const { values } = groupConfigDefinition.check(Object.fromEntries(overrides));
+    const sessionTimeoutMs = numberOf(image, groupId, 'share.session.timeout.ms', broker);
+    const intervalMs = numberOf(image, groupId, 'share.heartbeat.interval.ms', broker);
     const settings: ShareSettings = {
-      sessionTimeoutMs: numberOf(image, groupId, 'share.session.timeout.ms', broker),
-      heartbeatIntervalMs: numberOf(image, groupId, 'share.heartbeat.interval.ms', broker),
+      sessionTimeoutMs,
+      heartbeatIntervalMs: Math.min(intervalMs, Math.ceil(sessionTimeoutMs / 2)),
       membersMax: Number(broker['group.share.max.size']),
       lockDurationMs: numberOf(image, groupId, 'share.record.lock.duration.ms', broker),
       deliveryCountLimit: numberOf(image, groupId, 'share.delivery.count.limit', broker),

@@ -27,6 +27,7 @@ export const shareGroupHeartbeatApi = defineApi(shareMethods.shareGroupHeartbeat
   handle: ({ groups }, request, caller, ofKafka?: OfKafka) => shareGroupHeartbeat(groups, request, caller, ofKafka),
   audit: 'none',
 }).withKafka(apis.shareGroupHeartbeat, [1, 1], async ({ subscribedTopicNames: topics, ...sent }, { call, caller }) => {
+  if (sent.rackId === '') return wireError('INVALID_REQUEST', 'The rack id must not be empty.');
   const request = { ...sent, rackId: sent.rackId ?? '', subscribedTopics: [...(topics ?? [])] };
   const response = await call({ ...request, clientId: caller.clientId }, { hasTopics: topics !== null });
   return {

@@ -123,10 +123,14 @@ async function alterOffsets(
 ): Promise<Response> {
   const found = coordinator.shareGroups.findEmpty(groupId, true);
   if (!found.ok) return refused(found);
+  const seen = new Set<string>();
   const results = offsets.map(async ({ topic: name, partition, startOffset }) => {
     const topic = coordinator.publisher.image.topics.get(name);
     if (topic?.partitions[partition] === undefined) return result(name, partition, 'UNKNOWN_TOPIC_OR_PARTITION');
     if (!isCount(startOffset)) return result(name, partition, 'INVALID_REQUEST', `${startOffset} is not an offset.`);
+    const key = `${name}/${partition}`;
+    if (seen.has(key)) return result(name, partition, 'INVALID_REQUEST', 'The request repeats this partition.');
+    seen.add(key);
     const error = await coordinator.shareProgress.reset(found, topic, partition, startOffset);
     return { ...result(name, partition, error), topicId: topic.id };
   });
