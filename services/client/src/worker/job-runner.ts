@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { backoffMs, formatMs, sleep } from '@naru/runtime';
+import { abortable } from '../abortable.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerRecord, Deserializers } from '../consumer/consumer-record.ts';
 import { type DeadLetterWriter, describeError, placeOf, type RecordHandler } from '../consumer/record-runner.ts';
@@ -142,10 +143,10 @@ export class JobRunner<K, V> {
 
   /** Retries while it holds the lock, because a release could exhaust the record. Returns the acknowledgement. */
   async #writeDeadLetter(job: Job, error: unknown, signal: AbortSignal): Promise<number> {
-    const { cluster, deadLetter } = this.#parts;
+    const { cluster } = this.#parts;
     for (let attempt = 1; !signal.aborted; attempt++) {
       try {
-        await deadLetter?.(job.record, error, signal);
+        await this.#writeOnce(job, error, signal);
         cluster.problems.clear('dead letter');
         return ackTypes.deadLettered;
       } catch (cause) {
@@ -157,6 +158,17 @@ export class JobRunner<K, V> {
     }
     cluster.logger.error(placeOf(job.record), 'a failed job is left to the group without its dead letter');
     return ackTypes.return;
+  }
+
+  /** A function that never settles would otherwise keep the job locked without any report. */
+  async #writeOnce({ record }: Job, error: unknown, signal: AbortSignal): Promise<void> {
+    const { cluster, options, deadLetter } = this.#parts;
+    const written = abortable(Promise.resolve(deadLetter?.(record, error, signal)), signal);
+    const limitMs = Math.max(options.jobTimeoutMs ?? defaultJobTimeoutMs, cluster.config['request.timeout.ms']);
+    await new Promise((resolve, reject) => {
+      const timer = cluster.runtime.timers.after(limitMs, () => reject(new Error(`it took ${formatMs(limitMs)}`)));
+      void written.then(resolve, reject).finally(() => timer.cancel());
+    });
   }
 
   #pause(delayMs: number, signal: AbortSignal): Promise<void> {

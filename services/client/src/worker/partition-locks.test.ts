@@ -37,3 +37,12 @@ test('a retry may arrive before the confirmation of its release', () => {
   release?.onResult(undefined, 0);
   expect([locks.isEmpty, ended]).toEqual([false, ['0 released']]);
 });
+
+test('a late acceptance ends the delivery that has followed the expiry of its lock', () => {
+  const { locks, add } = setUp();
+  add(0n).acknowledge(ackTypes.accept);
+  const acceptance = locks.take();
+  const later = add(0n);
+  acceptance?.onResult(undefined, 0);
+  expect(later.isEnded).toBe(true);
+});

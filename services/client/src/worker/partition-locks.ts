@@ -142,7 +142,10 @@ export class PartitionLocks {
   #end(lock: Lock, outcome: JobOutcome, error?: KafkaError): void {
     if (lock.job.isEnded) return;
     lock.job.isEnded = true;
-    if (this.#isCurrent(lock)) this.#byOffset.delete(lock.job.offset);
+    const current = this.#byOffset.get(lock.job.offset);
+    const isFinished = outcome === 'accepted' || outcome === 'rejected';
+    if (current === lock) this.#byOffset.delete(lock.job.offset);
+    else if (current !== undefined && isFinished) this.#lose(current, 'an earlier delivery has finished the record');
     this.#events.onEnded(lock.job, outcome, error);
   }
 }

@@ -10,7 +10,7 @@ import { errorFromCode, errorFromRpc } from '../errors-from-wire.ts';
 
 type Member = Omit<shares.ShareGroupHeartbeatRequest, 'memberEpoch'>;
 
-/** A member without partitions asks again after this time at first, because its topics may be about to appear. */
+/** A member that lacks a topic asks again after this time at first, because the topic may be about to appear. */
 const firstIntervalMs = 100;
 
 /** The heartbeats of a share group's member. Locks belong to sessions, so rejoining does not affect running jobs. */
@@ -43,7 +43,8 @@ export class ShareMembership {
       let pauseMs = response?.heartbeatIntervalMs ?? cluster.retryPauseMs(failures);
       if (response !== undefined) {
         if (response.hasAssignment) this.assignment = response.assignment;
-        if (this.assignment.length === 0) pauseMs = backoffMs(unassigned++, firstIntervalMs, pauseMs);
+        const isIncomplete = this.assignment.length < this.#member.subscribedTopics.length;
+        if (isIncomplete) pauseMs = backoffMs(unassigned++, firstIntervalMs, pauseMs);
         cluster.problems.clear('group');
         onResponse(response);
       }

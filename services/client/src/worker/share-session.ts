@@ -104,7 +104,7 @@ export class ShareSession {
     if (isUnused && this.#requestId === 0) this.close();
     if (!this.#stream.isOpen || this.isClosed || this.#ending !== undefined) return;
     // A demand that does not wait replaces the one that would delay the end of the session.
-    const isWithdrawn = isUnused && ([...this.#demands.values()].at(-1)?.maxWaitMs ?? 0) > 0;
+    const isWithdrawn = isUnused && this.hasDemand && this.#added.size > 0;
     let isSent = this.#sendOne(isWithdrawn ? { maxRecords: 0, maxWaitMs: 0, refusesSuspect: true } : demand);
     while (isSent) isSent = this.#sendOne(undefined);
     if (!isUnused || this.hasDemand || this.#acks.size > 0) return;
