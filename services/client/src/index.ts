@@ -95,7 +95,7 @@ export type {
 export * from './errors.ts';
 export { errorFromCode } from './errors-from-wire.ts';
 export { readClientProperties } from './files/client-properties.ts';
-export { type ClientLogger, silentLogger } from './logger.ts';
+export { type ClientLogger, silentLogger, standardErrorLogger } from './logger.ts';
 export type { OauthBearerProvider } from './oauth-option.ts';
 export { murmur2, partitionForKey } from './producer/murmur2.ts';
 export { type PartitionFunction, type PartitionRequest, roundRobin } from './producer/partitioner.ts';

@@ -22,7 +22,16 @@ export class Admin {
 
   // Users see one class, but its methods are written in one mixin for each subject.
   static {
-    const mixins = [TopicCalls, ClusterCalls, GroupCalls, ShareGroupCalls, ReplicaCalls, SecurityCalls, TransactionCalls, KafkaJsCalls];
+    const mixins = [
+      TopicCalls,
+      ClusterCalls,
+      GroupCalls,
+      ShareGroupCalls,
+      ReplicaCalls,
+      SecurityCalls,
+      TransactionCalls,
+      KafkaJsCalls,
+    ];
     for (const { prototype } of mixins) {
       const { constructor: _, ...methods }: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(prototype);
       Object.defineProperties(Admin.prototype, methods);

@@ -4,7 +4,7 @@ import { groupBy } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { wireOffset } from '../consumer/groups/offset-commits.ts';
-import { type KafkaError, UnsupportedVersionError } from '../errors.ts';
+import { type KafkaError, TopicAuthorizationError, UnsupportedVersionError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions, isListOf, isText, mustBe } from '../usage.ts';
@@ -101,11 +101,13 @@ export class GroupAdmin {
     }
     const unknown = dead.filter((groupId) => others.get(groupId)?.response.errorCode === errorCodes.GROUP_ID_NOT_FOUND);
     if (unknown.length > 0) {
-      const found = await Promise.all([
+      const [streams, share] = await Promise.all([
         this.#streamsGroupsAmong(unknown, deadlineMs),
-        existing(this.describeShares(unknown, limit)),
+        unlessUnsupported(this.describeShares(unknown, limit)),
       ]);
-      for (const group of found.flat()) described.set(group.groupId, group);
+      // Only a group that exists has topics for which a permission can be missing.
+      const existing = share.filter(({ error }) => error === undefined || error instanceof TopicAuthorizationError);
+      for (const group of [...streams, ...existing]) described.set(group.groupId, group);
     }
     return groupIds.map((groupId) => described.get(groupId) as GroupDescription);
   }
@@ -133,7 +135,8 @@ export class GroupAdmin {
   }
 
   async #streamsGroupsAmong(groupIds: readonly string[], deadlineMs: number): Promise<GroupDescription[]> {
-    const found = await existing(this.#describeStreams(groupIds, deadlineMs));
+    const described = await unlessUnsupported(this.#describeStreams(groupIds, deadlineMs));
+    const found = described.filter(({ error }) => error === undefined);
     if (found.length === 0) return [];
     const inputs = new Set(found.flatMap(({ subtopologies }) => subtopologies.flatMap(inputsOf)));
     const { topics } = await this.#cluster.metadata.fetchWithRetries(
@@ -313,10 +316,10 @@ export class GroupAdmin {
   }
 }
 
-/** Returns the groups that were found. Brokers that do not support a type of group have no such groups. */
-async function existing<Group extends GroupOutcome>(described: Promise<Group[]>): Promise<Group[]> {
+/** Brokers that do not support a type of group have no such groups. */
+async function unlessUnsupported<Group>(described: Promise<Group[]>): Promise<Group[]> {
   try {
-    return (await described).filter(({ error }) => error === undefined);
+    return await described;
   } catch (error) {
     if (error instanceof UnsupportedVersionError) return [];
     throw error;

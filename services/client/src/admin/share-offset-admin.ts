@@ -16,7 +16,11 @@ export class ShareOffsetAdmin {
     this.#groups = groups;
   }
 
-  async list(groupId: string, { partitions }: { readonly partitions?: readonly TopicPartition[] | undefined }, limit: TimeLimit): Promise<ShareGroupOffset[]> {
+  async list(
+    groupId: string,
+    { partitions }: { readonly partitions?: readonly TopicPartition[] | undefined },
+    limit: TimeLimit,
+  ): Promise<ShareGroupOffset[]> {
     checkGroup("listShareGroupOffsets('mailers')", groupId);
     if (partitions !== undefined) checkPartitions("listShareGroupOffsets's option 'partitions'", partitions);
     const topics = [...groupBy(partitions ?? [], ({ topic }) => topic)].map(([topic, own]) => {
@@ -42,8 +46,18 @@ export class ShareOffsetAdmin {
     return inOrderOf(asked, results).map((one) => ({ topic: one.topic, error: toError(one, { topic: one.topic }) }));
   }
 
-  async #call<Request extends { readonly groupId: string }>(method: UnaryMethod<Request, shares.ShareGroupOffsetsResponse>, request: Request, limit: TimeLimit): Promise<shares.ShareOffsetResult[]> {
-    const { response } = await this.#groups.atCoordinator(request.groupId, method, request, limit.deadlineMs(), (r) => r);
+  async #call<Request extends { readonly groupId: string }>(
+    method: UnaryMethod<Request, shares.ShareGroupOffsetsResponse>,
+    request: Request,
+    limit: TimeLimit,
+  ): Promise<shares.ShareOffsetResult[]> {
+    const { response } = await this.#groups.atCoordinator(
+      request.groupId,
+      method,
+      request,
+      limit.deadlineMs(),
+      (r) => r,
+    );
     const error = toError(response);
     if (error !== undefined) throw error;
     return response.results;

@@ -1,7 +1,13 @@
 import type { TopicPartition } from '../../topic-partition.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
-import type { GroupOffsetOutcome, GroupOutcome, ShareGroupDescription, ShareGroupOffset, ShareTopicOutcome } from '../group-results.ts';
+import type {
+  GroupOffsetOutcome,
+  GroupOutcome,
+  ShareGroupDescription,
+  ShareGroupOffset,
+  ShareTopicOutcome,
+} from '../group-results.ts';
 import type { Outcomes } from '../outcomes.ts';
 
 /** The calls of `Admin` for share groups. `listGroups({ types: ['Share'] })` lists these groups. */
@@ -35,7 +41,11 @@ export abstract class ShareGroupCalls {
   }
 
   /** Deletes the progress in these topics of a share group without members. */
-  deleteShareGroupOffsets(groupId: string, topics: readonly string[], options: AdminCallOptions = {}): Outcomes<ShareTopicOutcome> {
+  deleteShareGroupOffsets(
+    groupId: string,
+    topics: readonly string[],
+    options: AdminCallOptions = {},
+  ): Outcomes<ShareTopicOutcome> {
     const { calls, shareOffsetAdmin } = partsOf(this);
     return calls.change('deleteShareGroupOffsets', options, (limit) => shareOffsetAdmin.delete(groupId, topics, limit));
   }
