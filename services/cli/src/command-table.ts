@@ -39,6 +39,14 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     summary: 'List, describe and delete consumer groups, reset their offsets',
     load: () => import('./commands/consumer-groups.ts'),
   },
+  'console-share-consumer': {
+    summary: 'Print and acknowledge the records of a queue',
+    load: () => import('./commands/console-share-consumer.ts'),
+  },
+  'share-groups': {
+    summary: 'List, describe and delete share groups, reset their offsets',
+    load: () => import('./commands/share-groups.ts'),
+  },
   'streams-groups': { summary: 'List and describe streams groups', load: () => import('./commands/streams-groups.ts') },
   'streams-application-reset': {
     summary: 'Reset a Streams application, so that it processes its input again',
@@ -154,6 +162,7 @@ export const tools: Readonly<Record<string, string>> = {
   'kafka-configs': 'configs',
   'kafka-console-consumer': 'console-consumer',
   'kafka-console-producer': 'console-producer',
+  'kafka-console-share-consumer': 'console-share-consumer',
   'kafka-consumer-groups': 'consumer-groups',
   'kafka-consumer-perf-test': 'consumer-perf-test',
   'kafka-delete-records': 'delete-records',
@@ -170,6 +179,7 @@ export const tools: Readonly<Record<string, string>> = {
   'kafka-run-class': 'run-class',
   'kafka-server-start': 'broker start',
   'kafka-server-stop': 'broker stop',
+  'kafka-share-groups': 'share-groups',
   'kafka-storage': 'storage',
   'kafka-streams-application-reset': 'streams-application-reset',
   'kafka-streams-groups': 'streams-groups',

@@ -1,24 +1,17 @@
 import type { Client, Consumer, ConsumerRecord } from '@naru/client';
 import { withoutServers } from '../bootstrap.ts';
 import { type Command, CommandError } from '../command.ts';
-import {
-  bootstrapFlags,
-  connectionSettings,
-  readClientSettings,
-  readPropertiesFile,
-  withClient,
-} from '../connection.ts';
-import { formatPropertyNames, formatterNames } from '../console/record-format.ts';
-import { type AsyncRecordFormat, loadFormat } from '../console/registry-format.ts';
+import { connectionSettings, withClient } from '../connection.ts';
+import { consumerFlags, formatOf, givenSettings, limitOf, printFailure } from '../console/consumer-flags.ts';
+import type { AsyncRecordFormat } from '../console/registry-format.ts';
 import { ConsumedOffsets } from '../consumed-offsets.ts';
-import { type FlagValues, keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { type FlagValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { createIfAllowed, topicsToRead } from '../missing-topic.ts';
 import { Output } from '../output.ts';
 import { topicPattern } from '../topic-pattern.ts';
 
 const flags = {
-  ...bootstrapFlags,
-  topic: { kind: 'value', value: 'name', doc: 'Topic to read' },
+  ...consumerFlags,
   include: { kind: 'value', value: 'regex', doc: 'Read every topic whose whole name matches, instead of --topic' },
   whitelist: { kind: 'value', value: 'regex', doc: 'Former name of --include' },
   partition: { kind: 'value', value: 'number', doc: 'Read only this partition (default: all)' },
@@ -27,35 +20,12 @@ const flags = {
     kind: 'switch',
     doc: 'Start from the earliest record; a group starts from its committed offsets, if any (default: latest)',
   },
-  'max-messages': { kind: 'value', value: 'count', doc: 'Exit after this number of records (default: no limit)' },
-  'timeout-ms': { kind: 'value', value: 'ms', doc: 'Exit if no record arrives for this time (default: no limit)' },
   'isolation-level': {
     kind: 'value',
     value: 'level',
     doc: 'read_uncommitted or read_committed (default: read_uncommitted)',
   },
   'skip-message-on-error': { kind: 'switch', doc: 'Skip records that cannot be printed instead of exiting' },
-  property: {
-    kind: 'list',
-    value: 'key=value',
-    doc: `A property of the formatter: ${formatPropertyNames}`,
-  },
-  formatter: {
-    kind: 'value',
-    value: 'class',
-    doc: `Class that formats the records, in any package: ${formatterNames} (default: DefaultMessageFormatter)`,
-  },
-  'formatter-config': { kind: 'value', value: 'file', doc: 'Properties file for the formatter' },
-  'key-deserializer': {
-    kind: 'value',
-    value: 'class',
-    doc: 'Deserializer of keys: string, integer, long, … or the Java class (default: the bytes unchanged)',
-  },
-  'value-deserializer': { kind: 'value', value: 'class', doc: 'Deserializer of values, as --key-deserializer' },
-  'enable-systest-events': { kind: 'switch', doc: 'Print shutdown_complete on exit' },
-  'formatter-property': { kind: 'list', value: 'key=value', doc: 'Same as --property' },
-  'consumer-property': { kind: 'list', value: 'key=value', doc: 'A setting of the consumer' },
-  'command-property': { kind: 'list', value: 'key=value', doc: 'Same as --consumer-property' },
   'consumer.config': { kind: 'value', value: 'file', doc: 'Properties file with settings of the consumer' },
   group: {
     kind: 'value',
@@ -87,15 +57,8 @@ export const command: Command<typeof flags> = {
   run: async (argv) => {
     const { whitelist, ...given } = parseFlags(flags, argv).values;
     const values: Values = { ...given, include: given.include ?? whitelist };
-    const format = await loadFormat(formatProperties(values), values.formatter);
-    const max =
-      values['max-messages'] === undefined
-        ? Number.POSITIVE_INFINITY
-        : wholeNumber('max-messages', values['max-messages'], -1);
-    const timeoutMs =
-      values['timeout-ms'] === undefined
-        ? Number.POSITIVE_INFINITY
-        : wholeNumber('timeout-ms', values['timeout-ms'], -1);
+    const format = await formatOf(values);
+    const limits = { max: limitOf(values, 'max-messages'), timeoutMs: limitOf(values, 'timeout-ms') };
     checkStart(values);
     const settings = consumerSettings(values);
     const group = settings['group.id'];
@@ -105,8 +68,7 @@ export const command: Command<typeof flags> = {
         if (group !== undefined) await subscribe(client, consumer, values, settings);
         else await assign(client, consumer, values, settings);
         const printed = new ConsumedOffsets();
-        const limit = max < 0 ? Number.POSITIVE_INFINITY : max;
-        const options = { max: limit, timeoutMs: timeoutMs < 0 ? Number.POSITIVE_INFINITY : timeoutMs, printed };
+        const options = { ...limits, printed };
         const count = await print(consumer, withErrors(format, values['skip-message-on-error']), options);
         if (group !== undefined && settings['enable.auto.commit'] !== 'false') await printed.commit(consumer);
         process.stderr.write(`Processed a total of ${count} messages\n`);
@@ -119,25 +81,11 @@ export const command: Command<typeof flags> = {
   },
 };
 
-function formatProperties(values: Values): Record<string, string> {
-  const { 'key-deserializer': key, 'value-deserializer': value } = values;
-  return {
-    ...readPropertiesFile(values['formatter-config']),
-    ...(key === undefined ? {} : { 'key.deserializer': key }),
-    ...(value === undefined ? {} : { 'value.deserializer': value }),
-    ...keyValues('property', values.property),
-    ...keyValues('formatter-property', values['formatter-property']),
-  };
-}
-
 /** A format that reports a record that cannot be printed: as an error or, if lenient, as a line on standard error. */
 function withErrors(format: AsyncRecordFormat, isLenient: boolean): AsyncRecordFormat {
   const report = (record: ConsumerRecord, error: unknown): [] => {
-    if (error instanceof CommandError) throw error;
-    const where = `${record.topic}-${record.partition} at offset ${record.offset}`;
-    const message = `Error processing message of ${where}: ${(error as Error).message}`;
-    if (!isLenient) throw new CommandError(message, { cause: error });
-    process.stderr.write(`${message}; skipped\n`);
+    const failure = printFailure(record, error, isLenient && 'skipped');
+    if (failure !== undefined) throw failure;
     return [];
   };
   return (record) => {
@@ -168,16 +116,8 @@ async function subscribe(client: Client, consumer: Consumer, values: Values, set
 }
 
 function consumerSettings(values: Values): Record<string, string> {
-  const given: Record<string, string> = {
-    ...readClientSettings(values['consumer.config']),
-    ...readClientSettings(values['command-config']),
-    ...keyValues('consumer-property', values['consumer-property']),
-    ...keyValues('command-property', values['command-property']),
-  };
-  const { 'group.id': groupId = values.group, 'auto.offset.reset': reset } = given;
-  if (values.group !== undefined && groupId !== values.group) {
-    throw new UsageError(`--group is '${values.group}', but the properties of the consumer set group.id=${groupId}`);
-  }
+  const given = givenSettings(values, values['consumer.config']);
+  const { 'group.id': groupId, 'auto.offset.reset': reset } = given;
   if (groupId !== undefined && values.partition !== undefined) {
     throw new UsageError('specify --group or --partition, not both: a group assigns all partitions to its members');
   }
@@ -190,7 +130,6 @@ function consumerSettings(values: Values): Record<string, string> {
     'auto.offset.reset': values['from-beginning'] ? 'earliest' : 'latest',
     ...given,
     ...(values['isolation-level'] === undefined ? {} : { 'isolation.level': values['isolation-level'] }),
-    ...(groupId === undefined ? {} : { 'group.id': groupId }),
   };
 }
 

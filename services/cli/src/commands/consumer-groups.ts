@@ -1,10 +1,11 @@
-import type { Admin, GroupOutcome } from '@naru/client';
+import type { Admin, GroupListing } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
+import { printDeletions } from '../consumer-groups/deletions.ts';
 import { describeAll } from '../consumer-groups/describe.ts';
-import { flags, statesOf, timeoutOf, typesOf, type Values } from '../consumer-groups/flags.ts';
+import { checkGroupFlags, flags, statesOf, timeoutOf, typesOf, type Values } from '../consumer-groups/flags.ts';
 import { namedPartitions, resetOffsets } from '../consumer-groups/reset.ts';
-import { parseFlags, UsageError } from '../flags.ts';
+import { parseFlags, remark, UsageError } from '../flags.ts';
 import { printTable } from '../table.ts';
 
 const actions = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets', 'validate-regex'] as const;
@@ -22,22 +23,11 @@ export const command: Command<typeof flags> = {
     if (chosen.length !== 1) throw new UsageError(`specify exactly one of --${actions.join(', --')}`);
     const [action] = chosen as [Action];
     if (action === 'validate-regex') return validateRegex(values['validate-regex'] as string);
-    checkFlags(action, values);
+    checkGroupFlags(action, values);
+    if (action !== 'list' && values.type !== undefined) throw new UsageError('--type needs --list');
     return withClient(values, {}, (client) => perform(client.admin(), action, values));
   },
 };
-
-function checkFlags(action: Action, values: Values): void {
-  if (values['all-groups'] && values.group.length > 0)
-    throw new UsageError('specify --group or --all-groups, not both');
-  if (action !== 'list' && values.group.length === 0 && !values['all-groups']) {
-    throw new UsageError(`--${action} needs --group or --all-groups`);
-  }
-  const views = [values.members, values.offsets, values.state !== undefined].filter(Boolean);
-  if (views.length > 1) throw new UsageError('specify one of --members, --offsets, --state');
-  if (action !== 'list' && values.type !== undefined) throw new UsageError('--type needs --list');
-  if (action === 'describe' && values.state) throw new UsageError('--state takes no value with --describe');
-}
 
 function validateRegex(pattern: string): number {
   try {
@@ -59,7 +49,7 @@ async function perform(admin: Admin, action: Exclude<Action, 'validate-regex'>, 
       case 'describe':
         return await describeAll(admin, groupIds.toSorted(), values);
       case 'delete':
-        return await remove(admin, groupIds, values);
+        return printDeletions('consumer', await admin.deleteGroups(groupIds, { timeoutMs: timeoutOf(values) }));
       case 'reset-offsets':
         return await resetOffsets(admin, groupIds, values);
       case 'delete-offsets':
@@ -75,12 +65,18 @@ async function perform(admin: Admin, action: Exclude<Action, 'validate-regex'>, 
 
 async function chosenGroups(admin: Admin, values: Values): Promise<readonly string[]> {
   if (!values['all-groups']) return values.group;
-  return (await admin.listGroups({ timeoutMs: timeoutOf(values) })).map(({ groupId }) => groupId);
+  return withoutShares(await admin.listGroups({ timeoutMs: timeoutOf(values) })).map(({ groupId }) => groupId);
+}
+
+function withoutShares(listed: readonly GroupListing[]): GroupListing[] {
+  const groups = listed.filter(({ type }) => type.toLowerCase() !== 'share');
+  if (groups.length < listed.length) remark('share groups are left out; use kafka-share-groups.sh for them');
+  return groups;
 }
 
 async function list(admin: Admin, values: Values): Promise<number> {
   const options = { timeoutMs: timeoutOf(values), states: statesOf(values), types: typesOf(values) };
-  const groups = await admin.listGroups(options);
+  const groups = withoutShares(await admin.listGroups(options));
   if (values.state === undefined && values.type === undefined) {
     for (const { groupId } of groups) process.stdout.write(`${groupId}\n`);
     return 0;
@@ -93,23 +89,6 @@ async function list(admin: Admin, values: Values): Promise<number> {
   process.stdout.write(line('GROUP', 'TYPE', 'STATE'));
   for (const { groupId, type, state } of groups) process.stdout.write(line(groupId, type, state));
   return 0;
-}
-
-async function remove(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {
-  const outcomes = await admin.deleteGroups(groupIds, { timeoutMs: timeoutOf(values) });
-  const quoted = (some: readonly GroupOutcome[]): string => some.map(({ groupId }) => `'${groupId}'`).join(', ');
-  const failed = outcomes.filter(({ error }) => error !== undefined);
-  if (failed.length === 0) {
-    process.stdout.write(`Deletion of requested consumer groups (${quoted(outcomes)}) was successful.\n`);
-    return 0;
-  }
-  process.stdout.write('\nError: Deletion of some consumer groups failed:\n');
-  for (const { groupId, error } of failed) {
-    process.stdout.write(`* Group '${groupId}' could not be deleted due to: ${error?.message}\n`);
-  }
-  const done = outcomes.filter(({ error }) => error === undefined);
-  if (done.length > 0) process.stdout.write(`\nThese consumer groups were deleted successfully: ${quoted(done)}\n`);
-  return 1;
 }
 
 async function deleteOffsets(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {

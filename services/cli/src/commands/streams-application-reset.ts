@@ -147,6 +147,7 @@ async function internalTopics(
 async function ensureStopped(admin: Admin, id: string, values: Values): Promise<boolean> {
   const [group] = await admin.describeGroups([id], { timeoutMs });
   if (group?.error !== undefined && group.state !== 'Dead') throw group.error;
+  if (group?.protocolType === 'share') throw new CommandError(`'${id}' is a share group. Use kafka-share-groups.sh.`);
   const members = group?.members.map(({ memberId }) => memberId).join(', ') ?? '';
   if (members === '') return true;
   if (!values.force)

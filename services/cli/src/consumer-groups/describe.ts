@@ -16,13 +16,20 @@ export async function describeAll(admin: Admin, groupIds: readonly string[], val
   let status = 0;
   for (const group of await admin.describeGroups(groupIds, { timeoutMs })) {
     if (group.error !== undefined && group.state !== 'Dead') throw group.error;
-    const exists = printStateNotice(group);
+    const exists = !refusesShare(group) && printStateNotice(group);
     if (!exists) status = 1;
     else if (values.members) printMembers(group, values.verbose);
     else if (values.state !== undefined) printState(group, values.verbose);
     else await printOffsets(admin, group, values);
   }
   return status;
+}
+
+/** Prints an error and returns true for a share group, which has no committed offsets. */
+export function refusesShare({ groupId, protocolType }: GroupDescription): boolean {
+  if (protocolType !== 'share') return false;
+  process.stdout.write(`\nError: Group '${groupId}' is a share group. Use kafka-share-groups.sh.\n`);
+  return true;
 }
 
 /** Prints a notice about a group that is missing, empty or rebalancing. Returns whether the group exists. */
@@ -159,7 +166,7 @@ function orMissing(epoch: number | undefined): string {
 }
 
 /** Formats an assignment as `t:0,1;u:2`. */
-function assignmentText(assignment: readonly TopicPartition[]): string {
+export function assignmentText(assignment: readonly TopicPartition[]): string {
   if (assignment.length === 0) return missing;
   const byTopic = groupBy(sortedPartitions(assignment), ({ topic }) => topic);
   return [...byTopic].map(([topic, list]) => `${topic}:${list.map(({ partition }) => partition).join(',')}`).join(';');

@@ -1,7 +1,8 @@
 import { bootstrapFlags } from '../connection.ts';
 import { type FlagValues, UsageError, wholeNumber } from '../flags.ts';
 
-export const flags = {
+/** The flags that kafka-share-groups.sh also has. */
+export const groupFlags = {
   ...bootstrapFlags,
   group: { kind: 'list', value: 'id', doc: 'Id of the group; may be repeated' },
   'all-groups': { kind: 'switch', doc: 'All groups, instead of --group' },
@@ -26,6 +27,25 @@ export const flags = {
     value: 'state,…',
     doc: 'With --describe: show the state; with --list: show states, or only groups in these states (Stable,Empty)',
   },
+  verbose: { kind: 'switch', doc: 'With --describe: also show leader epochs, assignments or group epochs' },
+  timeout: { kind: 'value', value: 'ms', default: '5000', doc: 'Timeout for the responses of the brokers' },
+  'dry-run': { kind: 'switch', doc: 'With --reset-offsets: show the new offsets without setting them (the default)' },
+  execute: { kind: 'switch', doc: 'With --reset-offsets: set the new offsets' },
+  export: { kind: 'switch', doc: 'With --reset-offsets: print the new offsets as CSV' },
+  'to-earliest': { kind: 'switch', doc: 'Reset to the earliest offset' },
+  'to-latest': { kind: 'switch', doc: 'Reset to the latest offset' },
+  'to-current': { kind: 'switch', doc: 'Reset to the committed offset, or to the latest if there is none' },
+  'to-offset': { kind: 'value', value: 'offset', doc: 'Reset to this offset, or to the nearest in the log' },
+  'to-datetime': {
+    kind: 'value',
+    value: 'YYYY-MM-DDTHH:mm:SS.sss',
+    doc: 'Reset to the first record since this time (UTC)',
+  },
+  'from-file': { kind: 'value', value: 'file', doc: 'Reset to the offsets in a CSV file of --export' },
+} as const;
+
+export const flags = {
+  ...groupFlags,
   type: {
     kind: 'optional',
     value: 'type,…',
@@ -36,31 +56,28 @@ export const flags = {
     value: 'regex',
     doc: 'Check whether a regular expression is valid for a subscription',
   },
-  verbose: { kind: 'switch', doc: 'With --describe: also show leader epochs, assignments or group epochs' },
-  timeout: { kind: 'value', value: 'ms', default: '5000', doc: 'Timeout for the responses of the brokers' },
-  'dry-run': { kind: 'switch', doc: 'With --reset-offsets: show the new offsets without setting them (the default)' },
-  execute: { kind: 'switch', doc: 'With --reset-offsets: set the new offsets' },
-  export: { kind: 'switch', doc: 'With --reset-offsets: print the new offsets as CSV' },
-  'to-earliest': { kind: 'switch', doc: 'Reset to the earliest offset' },
-  'to-latest': { kind: 'switch', doc: 'Reset to the latest offset' },
-  'to-current': { kind: 'switch', doc: 'Reset to the committed offset, or to the latest if there is none' },
-  'to-offset': { kind: 'value', value: 'offset', doc: 'Reset to this offset, or to the nearest in the log' },
   'shift-by': { kind: 'value', value: 'n', doc: 'Shift the committed offsets by this number, which may be negative' },
-  'to-datetime': {
-    kind: 'value',
-    value: 'YYYY-MM-DDTHH:mm:SS.sss',
-    doc: 'Reset to the first record since this time (UTC)',
-  },
   'by-duration': {
     kind: 'value',
     value: 'PnDTnHnMnS',
     doc: 'Reset to the first record that is at most this old, for example PT1H30M',
   },
-  'from-file': { kind: 'value', value: 'file', doc: 'Reset to the offsets in a CSV file of --export' },
   'new-consumer': { kind: 'switch', doc: 'There is only one kind of consumer', compatibility: 'ignored' },
 } as const;
 
 export type Values = FlagValues<typeof flags>;
+export type GroupValues = FlagValues<typeof groupFlags> & Partial<Values>;
+
+export function checkGroupFlags(action: string, values: GroupValues): void {
+  if (values['all-groups'] && values.group.length > 0)
+    throw new UsageError('specify --group or --all-groups, not both');
+  if (action !== 'list' && values.group.length === 0 && !values['all-groups']) {
+    throw new UsageError(`--${action} needs --group or --all-groups`);
+  }
+  const views = [values.members, values.offsets, values.state !== undefined].filter(Boolean);
+  if (views.length > 1) throw new UsageError('specify one of --members, --offsets, --state');
+  if (action === 'describe' && values.state) throw new UsageError('--state takes no value with --describe');
+}
 
 const states = [
   'Empty',
@@ -76,8 +93,8 @@ const states = [
 const types = ['Classic', 'Consumer', 'Streams'];
 
 /** The states that `--state` filters by; none if it has no value. */
-export function statesOf(values: Pick<Values, 'state'>): readonly string[] {
-  return named('state', values.state, states);
+export function statesOf(values: Pick<Values, 'state'>, known = states): readonly string[] {
+  return named('state', values.state, known);
 }
 
 export function typesOf(values: Values): readonly string[] {

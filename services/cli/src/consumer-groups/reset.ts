@@ -11,7 +11,8 @@ import { describeTopics } from '../connection.ts';
 import { UsageError, wholeNumber } from '../flags.ts';
 import { partitionName, sortedPartitions } from '../partitions.ts';
 import { printTable } from '../table.ts';
-import { parseTopic, timeoutOf, type Values } from './flags.ts';
+import { refusesShare } from './describe.ts';
+import { flags, type GroupValues, parseTopic, timeoutOf, type Values } from './flags.ts';
 import { exportOffsets, type NewOffset, readOffsets } from './offset-plan.ts';
 
 const scenarios = [
@@ -25,6 +26,7 @@ const scenarios = [
   'from-file',
 ] as const;
 type Scenario = (typeof scenarios)[number];
+type CurrentOffset = Pick<GroupOffset, 'topic' | 'partition' | 'offset'>;
 
 const dryRunNotice =
   'WARN: No action will be performed as the --execute option is missing. Add --dry-run to keep this behaviour.\n';
@@ -34,23 +36,27 @@ const dryRunNotice =
  * the members would continue from their current positions and commit those positions.
  */
 export async function resetOffsets(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {
-  const chosen = scenarios.filter((name) => values[name] !== undefined && values[name] !== false);
-  if (chosen.length !== 1) throw new UsageError(`--reset-offsets needs exactly one of --${scenarios.join(', --')}`);
+  const scenario = scenarioOf(flags, values);
   if (values.execute && values['dry-run']) throw new UsageError('specify --dry-run or --execute, not both');
   if (!values.execute && !values['dry-run']) process.stderr.write(dryRunNotice);
-  const scenario = chosen[0] as Scenario;
   const timeoutMs = timeoutOf(values);
   const table: [group: string, offset: NewOffset][] = [];
   let status = 0;
   for (const group of await admin.describeGroups(groupIds, { timeoutMs })) {
     if (group.error !== undefined && group.state !== 'Dead') throw group.error;
+    if (refusesShare(group)) {
+      status = 1;
+      continue;
+    }
     if (group.state !== 'Empty' && group.state !== 'Dead') {
       const text = `Assignments can only be reset if the group '${group.groupId}' is inactive, but the current state is ${group.state}.`;
       process.stdout.write(`\nError: ${text}\n`);
       status = 1;
       continue;
     }
-    const offsets = await newOffsets(admin, group.groupId, scenario, values);
+    const offsets = await newOffsets(admin, group.groupId, scenario, values, () =>
+      admin.listGroupOffsets(group.groupId, { timeoutMs }),
+    );
     if (values.execute) orThrow(await admin.alterGroupOffsets(group.groupId, offsets, { timeoutMs }));
     table.push(...offsets.map((offset): [string, NewOffset] => [group.groupId, offset]));
   }
@@ -64,14 +70,27 @@ function printOffsets(table: readonly [group: string, offset: NewOffset][]): voi
   printTable([['GROUP', 'TOPIC', 'PARTITION', 'NEW-OFFSET'], ...rows], [-30, -30, -10, -15]);
 }
 
-async function newOffsets(admin: Admin, groupId: string, scenario: Scenario, values: Values): Promise<NewOffset[]> {
+export function scenarioOf(available: object, values: GroupValues): Scenario {
+  const known = scenarios.filter((name) => name in available);
+  const chosen = known.filter((name) => values[name] !== undefined && values[name] !== false);
+  if (chosen.length !== 1) throw new UsageError(`--reset-offsets needs exactly one of --${known.join(', --')}`);
+  return chosen[0] as Scenario;
+}
+
+export async function newOffsets(
+  admin: Admin,
+  groupId: string,
+  scenario: Scenario,
+  values: GroupValues,
+  readCurrent: () => Promise<readonly CurrentOffset[]>,
+): Promise<NewOffset[]> {
   const timeoutMs = timeoutOf(values);
   if (scenario === 'from-file') {
     const planned = readOffsets(values['from-file'] as string, groupId);
     if (planned.length === 0) process.stdout.write(`\nError: No reset plan for group ${groupId} found.\n`);
     return clamped(admin, planned, timeoutMs);
   }
-  const committed = await admin.listGroupOffsets(groupId, { timeoutMs });
+  const committed = await readCurrent();
   const partitions = await partitionsToReset(admin, committed, values);
   const atSpec = (spec: OffsetSpec): Promise<ListedOffset[]> =>
     admin.listOffsets(
@@ -128,8 +147,8 @@ async function newOffsets(admin: Admin, groupId: string, scenario: Scenario, val
 
 async function partitionsToReset(
   admin: Admin,
-  committed: readonly GroupOffset[],
-  values: Values,
+  committed: readonly CurrentOffset[],
+  values: GroupValues,
 ): Promise<TopicPartition[]> {
   if (values['all-topics'] === values.topic.length > 0)
     throw new UsageError('--reset-offsets needs --topic or --all-topics');
@@ -178,7 +197,7 @@ async function clamped(admin: Admin, wanted: readonly NewOffset[], timeoutMs: nu
 }
 
 /** Parses `--to-datetime`, which is in UTC unless it has a time zone, as in Kafka's tool. */
-function datetimeOf(values: Values): number {
+function datetimeOf(values: GroupValues): number {
   const text = values['to-datetime'] as string;
   const hasZone = /(?:Z|[+-]\d{2}:?\d{2})$/.test(text);
   const time = /^\d{4}-\d{2}-\d{2}T/.test(text) ? Date.parse(hasZone ? text : `${text}Z`) : Number.NaN;
@@ -191,7 +210,7 @@ const secondMs = 1_000;
 const unitsMs = [86_400 * secondMs, 3_600 * secondMs, 60 * secondMs, secondMs];
 
 /** The timestamp that is `--by-duration` ago: an ISO 8601 duration from days to seconds, `P7D` or `PT1H30M`. */
-function durationAgo(values: Values): number {
+function durationAgo(values: GroupValues): number {
   const text = values['by-duration'] as string;
   const match = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/.exec(text);
   const numbers = match?.slice(1).map((digits) => (digits === undefined ? 0 : Number(digits)));

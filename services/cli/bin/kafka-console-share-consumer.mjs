@@ -1,0 +1,4 @@
+#!/usr/bin/env node
+':' //; exec node "$0" "$@"
+import { launch } from '../launcher/launch.mjs';
+await launch('console-share-consumer');
