@@ -222,6 +222,19 @@ describe('MirrorCheckpoint', { timeout: 180_000 }, () => {
     expect(await copied('orders')).toEqual([...'abcde']);
   });
 
+  it('warns once about a share group, and continues with the other groups', async () => {
+    await create('jobs', 'ab');
+    await using _member = origin.worker({ groupId: 'queue', topics: ['absent'] }, () => {});
+    await soon(() => source.describeGroups(['queue'])).toMatchObject([{ protocolType: 'share' }]);
+    await start('Checkpoint', 'jobs');
+    await start('Source', 'jobs');
+    for (const offset of [1n, 2n]) {
+      await commit(source, 'reader', 'jobs', offset);
+      await soon(() => offsetOf('reader')).toBe(offset);
+    }
+    expect(worker.logs().match(/share group is not copied/g)).toHaveLength(1);
+  });
+
   it("writes checkpoints that Java's RemoteClusterUtils reads", { timeout: installTimeoutMs }, async ({ skip }) => {
     const library = 'org.apache.kafka:connect-mirror-client:4.3.0';
     const jars = await ifAvailable(() => mavenClassPath('mirror-client', [library]));

@@ -198,3 +198,13 @@ it('does not declare a move complete while a transaction hides records', async (
   expect(await compare('open')).toEqual([]);
   expect(await compare('open', { isMoved: true })).toEqual([expect.stringContaining('an open transaction')]);
 });
+
+it('notes that it cannot compare a share group', async () => {
+  await create('jobs', 'a', 'a');
+  await admin()
+    .alterShareGroupOffsets('workers', [{ topic: 'jobs', partition: 0, offset: 0n }])
+    .orThrow();
+  const { findings, differences, remarks } = observed();
+  await compare('jobs', { findings });
+  expect([differences, remarks]).toEqual([[], [expect.stringContaining('workers is a share group')]]);
+});

@@ -27,7 +27,11 @@ export class GroupComparison {
   /** Reads the offsets in these topics, and returns the number of groups that have any. */
   async read(topics: ReadonlySet<string>): Promise<number> {
     for (const { groupId, type } of await this.#source.listGroups()) {
-      if (type.toLowerCase() === 'share' || !this.#options.isGroup(groupId)) continue;
+      if (!this.#options.isGroup(groupId)) continue;
+      if (type.toLowerCase() === 'share') {
+        this.#options.findings.remark(`group ${groupId} is a share group, whose progress is not copied or compared`);
+        continue;
+      }
       const copiedOf = await committed(this.#target, groupId, this.#options.prefix);
       const marks = (await this.#source.listGroupOffsets(groupId)).flatMap(({ topic, partition, offset }) =>
         offset !== undefined && topics.has(topic)

@@ -55,6 +55,7 @@ class CheckpointTask {
   readonly #topic: string;
   /** The source offsets that this task has yielded, by group and partition. */
   readonly #yielded = new Map<string, Map<string, SourceFields>>();
+  #shareGroups = new Set<string>();
 
   constructor(flow: Flow, context: Context) {
     const { 'source.cluster.alias': alias, 'replication.policy.separator': separator } = context.config;
@@ -77,8 +78,7 @@ class CheckpointTask {
         continue;
       }
       await this.#syncs.load();
-      const listed = (await origin.listGroups()).filter(({ type }) => type.toLowerCase() !== 'share');
-      const groups = new Set(listed.map(({ groupId }) => groupId).filter(isSelected));
+      const groups = await this.#consumerGroups(isSelected);
       for (const group of this.#yielded.keys()) if (!groups.has(group)) this.#yielded.delete(group);
       for (const group of groups) {
         const checkpoints = await this.#translate(group, await origin.listGroupOffsets(group), pairs);
@@ -87,6 +87,18 @@ class CheckpointTask {
       }
       requestCommit();
     }
+  }
+
+  /** Warns once about each selected share group, whose progress is not a single offset that could be translated. */
+  async #consumerGroups(isSelected: (group: string) => boolean): Promise<Set<string>> {
+    const [groups, shares] = [new Set<string>(), new Set<string>()];
+    for (const { groupId, type } of await this.#flow.source.listGroups()) {
+      if (isSelected(groupId)) (type.toLowerCase() === 'share' ? shares : groups).add(groupId);
+    }
+    const warning = 'the progress of a share group is not copied: set its offsets with kafka-share-groups.sh';
+    for (const group of shares) if (!this.#shareGroups.has(group)) this.#context.log.warn({ group }, warning);
+    this.#shareGroups = shares;
+    return groups;
   }
 
   async #translate(group: string, offsets: GroupOffset[], pairs: Map<string, TopicPair>): Promise<Checkpoint[]> {
