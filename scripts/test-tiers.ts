@@ -53,6 +53,8 @@ const slow = [
   'tests/processes/faulty-host.test.ts',
   'tests/processes/group-tools.test.ts',
   'tests/processes/resource-limits.test.ts',
+  'tests/processes/share-tools.test.ts',
+  'tests/console/share-groups.test.ts',
   'tests/processes/tls-between-nodes.test.ts',
   'tests/processes/waiting.test.ts',
 ];

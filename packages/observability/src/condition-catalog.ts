@@ -310,8 +310,21 @@ const catalog = {
     severity: 'warning',
     why: 'Consumers process records more slowly than they arrive, or not at all.',
     remedy:
-      'Find the group with `kafka-consumer-groups.sh --describe --all-groups`. Repair or add consumers, or delete an unused group.',
+      'Find the group with `kafka-consumer-groups.sh --describe --all-groups`, or with `kafka-share-groups.sh`. Repair or add consumers, or delete an unused group.',
     alerts: ['NaruConsumersLag', 'NaruConsumersStuck'],
+  },
+  'share-limit-reached': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'For 30 seconds, new records have waited because a share partition has too many locked or unfinished records.',
+    remedy: 'Find the group in the console. Repair its failing jobs, or raise its `share.partition.max.record.locks`.',
+  },
+  'dead-letters-blocked': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'no dead letter of a share group is blocked',
+    why: 'The dead letters of a share group cannot be written. Its failed records stay unfinished until retention deletes them.',
+    remedy: 'Correct the reported cause, such as a missing dead-letter topic. The broker then writes the letters.',
   },
   'certificate-expiring': {
     of: ['broker', 'coordinator'],

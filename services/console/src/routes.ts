@@ -66,7 +66,7 @@ export function apiRoutes(broker: BrokerView, clients: ClientPool): ApiRoute[] {
     }),
     get('groups', 'per-item', groupPage),
     // The group id is a query parameter, because it can be any string, including `..`, which a path cannot contain.
-    get('group', describeGroup, ({ view, access, query }) => groupDetail(view, access.admin, query.needed('id'))),
+    get('group', describeGroup, groupDetail),
     get('group/history', describeGroup, groupHistory),
     get('transactions', 'per-item', transactionPage),
     get('transactions/hanging', describeCluster, (request) => hanging.list(request)),

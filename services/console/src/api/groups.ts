@@ -32,6 +32,11 @@ export interface GroupDetail {
   readonly trend?: LagTrend | undefined;
   readonly members: readonly GroupMember[];
   readonly offsets: readonly GroupPosition[];
+  /** Set for a share group. */
+  readonly share?: {
+    /** Null if the group's settings name none, and absent if the user may not know. */
+    readonly deadLetterTopic?: { readonly name: string; readonly exists: boolean } | null;
+  };
 }
 
 export interface GroupMember {
@@ -45,10 +50,22 @@ export interface GroupMember {
 export interface GroupPosition {
   readonly topic: string;
   readonly partition: number;
-  /** Null if no offset is committed. */
+  /** Null if no offset is committed. For a share group, this is the start offset. */
   readonly committed: number | null;
   readonly endOffset: number | null;
   readonly lag: number | null;
-  /** The member that reads the partition. */
+  /** The member that reads the partition. Always null in a share group. */
   readonly memberId: string | null;
+  /** Set for a share group if the lag is known. */
+  readonly counts?: QueueCounts;
+}
+
+export interface QueueCounts {
+  readonly waiting: number;
+  readonly running: number;
+  readonly delayed: number;
+  /** Rejected or exhausted since the last reset. */
+  readonly dead: number;
+  /** The dead records whose letters have not been written yet. They are part of the lag. */
+  readonly awaitingDeadLetter: number;
 }

@@ -2,6 +2,7 @@ import type { GroupDescription, StreamsGroupDescription, StreamsGroupTask } from
 import { HttpError } from '@naru/http';
 import type { StreamsApplication, StreamsTask } from '../api/applications.ts';
 import type { ApiRequest } from '../api-route.ts';
+import { isShare, offsetsOf } from '../cluster/group-offsets.ts';
 import { assignedTasks, parseReport, type ReportedTask, type ThreadReport } from './thread-report.ts';
 
 /** A group that the user may describe. */
@@ -31,10 +32,11 @@ export async function describeApplication(request: ApiRequest): Promise<StreamsA
 export async function describeReaders(request: ApiRequest, onlyId?: string): Promise<Reader[]> {
   const { access, user, view } = request;
   const listed = await access.admin.listGroups();
-  const owners = ownersOfInternalTopics(view.cluster.topics.keys(), new Set(listed.map(({ groupId }) => groupId)));
+  const consumerIds = listed.filter((group) => !isShare(group)).map(({ groupId }) => groupId);
+  const owners = ownersOfInternalTopics(view.cluster.topics.keys(), new Set(consumerIds));
   const wanted = listed
     .filter(({ groupId }) => groupId === (onlyId ?? groupId) && user.may('describe', 'group', groupId))
-    .filter(({ protocolType }) => ['', 'consumer', 'streams'].includes(protocolType));
+    .filter(({ protocolType }) => ['', 'consumer', 'streams', 'share'].includes(protocolType));
   const streamsIds = wanted.filter(({ type }) => type === 'Streams').map(({ groupId }) => groupId);
   const [groups, streamsGroups] = await Promise.all([
     wanted.length === 0 ? [] : access.admin.describeGroups(wanted.map(({ groupId }) => groupId)),
@@ -55,12 +57,9 @@ export async function describeReaders(request: ApiRequest, onlyId?: string): Pro
 }
 
 /** The topics of a group's assignment, or of its offsets while it has no assignment. */
-export async function topicsReadBy(
-  { access, view }: ApiRequest,
-  { groupId, members }: GroupDescription,
-): Promise<string[]> {
-  const assigned = members.flatMap(({ assignment }) => assignment);
-  const read = assigned.length > 0 ? assigned : await access.admin.listGroupOffsets(groupId);
+export async function topicsReadBy({ access, view }: ApiRequest, group: GroupDescription): Promise<string[]> {
+  const assigned = group.members.flatMap(({ assignment }) => assignment);
+  const read = assigned.length > 0 ? assigned : await offsetsOf(access.admin, group);
   return [...new Set(read.map(({ topic }) => topic))].filter((topic) => view.cluster.topics.has(topic));
 }
 

@@ -1,6 +1,7 @@
-import type { GroupOffset } from '@naru/client';
+import type { GroupDescription } from '@naru/client';
 import { HttpError } from '@naru/http';
 import type { ApiRequest } from '../api-route.ts';
+import { isShare, offsetsOf, type StoredOffset } from '../cluster/group-offsets.ts';
 import { counted, type Planner } from './plan.ts';
 import { resolvePositions } from './positions.ts';
 import { topicIn } from './topic-changes.ts';
@@ -9,7 +10,7 @@ export const resetOffsets: Planner = async (input, request) => {
   const group = input.only('group', 'topic', 'partition', 'to').text('group');
   request.user.require('read', 'group', group);
   const image = topicIn(input, 'read', request);
-  const { offsets } = await stoppedGroup(group, request);
+  const { offsets, isQueue } = await stoppedGroup(group, request);
   const before = new Map(
     offsets.filter(({ topic }) => topic === image.name).map((one) => [one.partition, Number(one.offset)]),
   );
@@ -28,13 +29,14 @@ export const resetOffsets: Planner = async (input, request) => {
     warnings: [
       ...(distance(1) > 0 ? [`The group will skip ${counted(distance(1), 'record')}.`] : []),
       ...(distance(-1) > 0 ? [`The group will read ${counted(distance(-1), 'record')} again.`] : []),
+      ...(isQueue ? ['All records from the new offsets onwards will be delivered, including finished ones.'] : []),
     ],
     confirmation: group,
     note: { text: `reset the offsets of ${group} in ${image.name}`, topic: image.name, group },
     basis: [image.id, positions.map(({ partition }) => before.get(partition))],
     apply: async (admin) => {
       const targets = positions.map(({ topic, partition, offset }) => ({ topic, partition, offset: BigInt(offset) }));
-      await admin.alterGroupOffsets(group, targets).orThrow();
+      await admin[isQueue ? 'alterShareGroupOffsets' : 'alterGroupOffsets'](group, targets).orThrow();
       return `The offsets of ${group} were reset.`;
     },
   };
@@ -43,14 +45,18 @@ export const resetOffsets: Planner = async (input, request) => {
 export const deleteGroup: Planner = async (input, request) => {
   const group = input.only('group').text('group');
   request.user.require('delete', 'group', group);
-  const { exists, offsets } = await stoppedGroup(group, request);
+  const { exists, offsets, isQueue } = await stoppedGroup(group, request);
   if (!exists) throw new HttpError(404, `there is no group ${group}`);
   const rows = offsets.map(({ topic, partition, offset }) => [topic, partition, Number(offset)]);
   return {
     summary: `Delete the group ${group} with all its offsets.`,
     columns: ['Topic', 'Partition', 'Offset'],
     rows: rows.length === 0 ? [['none', '', '']] : rows,
-    warnings: ['Consumers that use this group id again will start at the position of their auto.offset.reset.'],
+    warnings: [
+      isQueue
+        ? 'The group will forget which records are finished. New members will start at the position of share.auto.offset.reset.'
+        : 'Consumers that use this group id again will start at the position of their auto.offset.reset.',
+    ],
     confirmation: group,
     apply: async (admin) => {
       await admin.deleteGroups([group]).orThrow();
@@ -59,11 +65,18 @@ export const deleteGroup: Planner = async (input, request) => {
   };
 };
 
-async function stoppedGroup(id: string, { access }: ApiRequest): Promise<{ exists: boolean; offsets: GroupOffset[] }> {
-  const [[group], all] = await Promise.all([access.admin.describeGroups([id]), access.admin.listGroupOffsets(id)]);
-  const members = group?.members.length ?? 0;
+async function stoppedGroup(
+  id: string,
+  { access }: ApiRequest,
+): Promise<{ exists: boolean; isQueue: boolean; offsets: StoredOffset[] }> {
+  const [group] = (await access.admin.describeGroups([id])) as [GroupDescription];
+  // The members of a share group are hidden from a user who may not describe all of their topics.
+  if (group.error !== undefined && isShare(group)) throw group.error;
+  const all = await offsetsOf(access.admin, group);
+  const members = group.members.length;
   if (members > 0)
     throw new HttpError(409, `the group ${id} has ${counted(members, 'member')}: stop its consumers first`);
   const offsets = all.filter(({ offset }) => offset !== undefined);
-  return { exists: offsets.length > 0 || (group?.error === undefined && group?.state !== 'Dead'), offsets };
+  const exists = offsets.length > 0 || (group.error === undefined && group.state !== 'Dead');
+  return { exists, isQueue: isShare(group), offsets };
 }

@@ -3,13 +3,14 @@ import {
   AuthorizationError,
   type GroupDescription,
   type GroupListing,
-  type GroupOffset,
+  type ShareGroupOffset,
   type TopicPartition,
 } from '@naru/client';
 import { HttpError } from '@naru/http';
 import type { ApiRequest } from '../api-route.ts';
 import type { GroupDetail, GroupHistory, GroupPage, GroupPosition, GroupSummary } from '../api-types.ts';
 import type { BrokerView } from '../broker-view.ts';
+import { isShare, offsetsOf, type StoredOffset } from './group-offsets.ts';
 import { lagHistory, seriesOf, trendOf } from './history.ts';
 import { topicNamed } from './topics.ts';
 
@@ -56,17 +57,17 @@ async function listGroups({ user, access }: ApiRequest): Promise<GroupListing[]>
 }
 
 interface DescribedGroup extends GroupListing, Pick<GroupDescription, 'members'> {
-  readonly offsets: readonly GroupOffset[];
+  readonly offsets: readonly StoredOffset[];
 }
 
-type Reader = Pick<DescribedGroup, 'members' | 'offsets'>;
+type Reader = Pick<DescribedGroup, 'groupId' | 'protocolType' | 'members' | 'offsets'>;
 
 async function describe({ access: { admin } }: ApiRequest, listed: readonly GroupListing[]): Promise<DescribedGroup[]> {
   if (listed.length === 0) return [];
   const ids = listed.map(({ groupId }) => groupId);
   const [described, committed] = await Promise.all([
     admin.describeGroups(ids),
-    Promise.all(ids.map((id) => admin.listGroupOffsets(id))),
+    Promise.all(listed.map((group) => offsetsOf(admin, group))),
   ]);
   return listed.map((group, i) => ({ ...group, members: described[i]?.members ?? [], offsets: committed[i] ?? [] }));
 }
@@ -100,17 +101,22 @@ function totalOf(
 /** The broker returns only the offsets of topics that the user may describe, so the lag covers only those. */
 export async function groupHistory({ view: { history }, access, query }: ApiRequest): Promise<GroupHistory> {
   const id = query.needed('id');
-  const offsets = await access.admin.listGroupOffsets(id);
+  const [group] = await access.admin.describeGroups([id]);
+  const offsets = await offsetsOf(access.admin, group as GroupDescription);
   return { timesMs: history.timesMs, series: { lag: seriesOf(lagHistory(history, id, offsets)) } };
 }
 
-export async function groupDetail(view: BrokerView, admin: Admin, id: string): Promise<GroupDetail> {
-  const [[group], committed] = await Promise.all([admin.describeGroups([id]), admin.listGroupOffsets(id)]);
+export async function groupDetail(request: ApiRequest): Promise<GroupDetail> {
+  const { view, access, query } = request;
+  const { admin } = access;
+  const id = query.needed('id');
+  const [group] = await admin.describeGroups([id]);
   if (group?.error instanceof AuthorizationError) throw group.error;
+  const committed = await offsetsOf(admin, group as GroupDescription);
   if (group === undefined || group.error !== undefined || (group.state === 'Dead' && committed.length === 0)) {
     throw new HttpError(404, `there is no group ${id}${group?.error === undefined ? '' : `: ${group.error.message}`}`);
   }
-  const reader = { members: group.members, offsets: committed };
+  const reader = { ...group, offsets: committed };
   const offsets = positionsOf(view, reader, await endsOf(view, admin, [reader]));
   return {
     id,
@@ -126,29 +132,46 @@ export async function groupDetail(view: BrokerView, admin: Admin, id: string): P
       partitions: member.assignment.length,
     })),
     offsets,
+    ...(isShare(group) && { share: await shareDetail(request, id) }),
   };
+}
+
+async function shareDetail({ user, view, access }: ApiRequest, id: string): Promise<NonNullable<GroupDetail['share']>> {
+  if (!user.may('describe-configs', 'group', id)) return {};
+  const [settings] = await access.admin.describeConfigs([{ type: 'group', name: id }]).orThrow();
+  const name = settings?.entries.find((entry) => entry.name === 'errors.deadletterqueue.topic.name')?.value;
+  if (!name) return { deadLetterTopic: null };
+  return user.may('describe', 'topic', name)
+    ? { deadLetterTopic: { name, exists: view.cluster.topics.has(name) } }
+    : {};
 }
 
 /** Returns the positions of all partitions that are assigned or have a committed offset. */
 function positionsOf(view: BrokerView, group: Reader, ends: ReadonlyMap<string, number>): GroupPosition[] {
-  const committed = group.offsets;
   const owners = new Map<string, string>();
   for (const { memberId, assignment } of group.members) for (const tp of assignment) owners.set(keyOf(tp), memberId);
-  const known = new Set(committed.map(keyOf));
-  const unread = group.members
-    .flatMap(({ assignment }) => assignment)
-    .filter((tp) => view.cluster.topics.has(tp.topic) && !known.has(keyOf(tp)));
-  const all = [...committed, ...unread.map((tp) => ({ ...tp, offset: undefined }))];
-  return all
+  const all = new Map(group.offsets.map((offset) => [keyOf(offset), offset]));
+  for (const tp of group.members.flatMap(({ assignment }) => assignment)) {
+    if (view.cluster.topics.has(tp.topic) && !all.has(keyOf(tp))) all.set(keyOf(tp), { ...tp, offset: undefined });
+  }
+  return [...all.values()]
     .map((position) => ({
       topic: position.topic,
       partition: position.partition,
       committed: position.offset === undefined ? null : Number(position.offset),
       endOffset: ends.get(keyOf(position)) ?? null,
       lag: lagOf(position, ends),
-      memberId: owners.get(keyOf(position)) ?? null,
+      memberId: isShare(group) ? null : (owners.get(keyOf(position)) ?? null),
+      ...(position.share && queueOf(position.share)),
     }))
     .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+}
+
+/** Records after the start offset may be finished, so only the leader knows the lag. */
+function queueOf({ lag, counts }: ShareGroupOffset): Pick<GroupPosition, 'lag' | 'counts'> {
+  if (counts === undefined) return { lag: null };
+  const { locked: running, dead, ...rest } = counts;
+  return { lag: Number(lag), counts: { ...rest, running, dead: dead + rest.awaitingDeadLetter } };
 }
 
 function keyOf({ topic, partition }: TopicPartition): string {

@@ -41,6 +41,8 @@ interface Derived extends Problem {
 
 const pages: Readonly<Record<string, string>> = {
   'consumers-lagging': 'groups',
+  'share-limit-reached': 'groups',
+  'dead-letters-blocked': 'groups',
   'transactions-hanging': 'transactions',
   'racks-not-spread': 'rebalance',
   'reassignment-blocked': 'rebalance',

@@ -1,5 +1,7 @@
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { ClusterHistory } from '../history/cluster-history.ts';
+import { sharePositions } from '../share-positions.ts';
 import { shown } from './condition-text.ts';
 
 /** The samples of two, four and ten minutes at the default interval of the history. */
@@ -8,9 +10,13 @@ const windows = { steady: 12, uneven: 24, stuck: 60 };
 const largeLag = 1_000;
 
 /** Names only topics, because the permission to see a condition does not depend on groups. */
-export function laggingGroups({ shards }: GroupCoordinator, history: ClusterHistory): string | undefined {
+export function laggingGroups(
+  coordinator: GroupCoordinator,
+  history: ClusterHistory,
+  image: MetadataImage,
+): string | undefined {
   const topics = new Set<string>();
-  for (const { committed, classicGroups, serverAssignedGroups, streamsGroups } of shards) {
+  for (const { committed, classicGroups, serverAssignedGroups, streamsGroups } of coordinator.shards) {
     for (const group of committed.groupsWithOffsets) {
       const hasMembers = [classicGroups, serverAssignedGroups, streamsGroups].some(
         (kind) => kind.get(group)?.membersCount,
@@ -25,7 +31,14 @@ export function laggingGroups({ shards }: GroupCoordinator, history: ClusterHist
       }
     }
   }
-  return topics.size === 0 ? undefined : `a consumer group does not keep up with ${shown([...topics])}`;
+  const queues = new Set<string>();
+  for (const { group, topic, partitions } of sharePositions(coordinator, image)) {
+    // Long jobs and delayed retries keep a small lag for hours, so only a large and rising lag counts.
+    const consumption = { hasMembers: false, partitions: partitions.length, isWritten: () => true };
+    if (fallsBehind(history.lagOf(group, topic), consumption)) queues.add(topic);
+  }
+  const lagging = Object.entries({ consumer: topics, share: queues }).filter(([, { size }]) => size > 0);
+  return lagging.map(([kind, of]) => `a ${kind} group does not keep up with ${shown([...of])}`).join('; ') || undefined;
 }
 
 interface Consumption {

@@ -7,6 +7,7 @@ import { lastOf } from './condition-text.ts';
 import { type Copy, CopyTrends } from './copy-trends.ts';
 import { laggingGroups } from './group-lag.ts';
 import { blockedMoves, crowdedRacks, offlineBrokers, underReplicated } from './placement.ts';
+import { inspectShares } from './share-conditions.ts';
 
 /** The thresholds of the alerts NaruDiskFillsUp and NaruBrokerBusy. */
 const freeShareMin = 0.15;
@@ -28,7 +29,9 @@ export function inspectBroker(context: BrokerContext, parts: MeasuredParts & { r
     conditions.inspect(name, { trouble: () => control.controller.term && cached(cluster.publisher.image) });
   }
   conditions.inspect('coordinator-silent', activity.coordinators);
-  conditions.inspect('consumers-lagging', { trouble: () => laggingGroups(groups.coordinator, activity.history) });
+  conditions.inspect('consumers-lagging', {
+    trouble: () => laggingGroups(groups.coordinator, activity.history, cluster.publisher.image),
+  });
   conditions.inspect('disk-slow', slowSyncs(disk.syncMs, context.runtime.clock));
   conditions.inspect('disk-filling', {
     trouble: () => {
@@ -43,6 +46,7 @@ export function inspectBroker(context: BrokerContext, parts: MeasuredParts & { r
   });
   inspectMetrics(context, parts);
   inspectCopies(context, parts);
+  inspectShares(context, parts.shares);
 }
 
 function inspectMetrics(

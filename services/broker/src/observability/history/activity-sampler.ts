@@ -3,6 +3,7 @@ import type { Clock } from '@naru/runtime';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import { sharePositions } from '../share-positions.ts';
 import type { RequestMetrics } from '../traffic/request-metrics.ts';
 import type { TopicTraffic } from '../traffic/topic-traffic.ts';
 
@@ -86,7 +87,8 @@ export class ActivitySampler {
   }
 
   #committed(): activity.TopicPositions[] {
-    return this.#sources.groups.shards.flatMap(({ committed }) =>
+    const { groups, publisher } = this.#sources;
+    const ofConsumers = groups.shards.flatMap(({ committed }) =>
       [...committed.groupsWithOffsets].flatMap((group) =>
         Array.from(committed.offsetsOf(group), ([topic, values]) => {
           const offsets = Array.from(values.values(), ({ offset }) => offset);
@@ -94,5 +96,6 @@ export class ActivitySampler {
         }),
       ),
     );
+    return [...ofConsumers, ...sharePositions(groups, publisher.image)];
   }
 }

@@ -1,5 +1,7 @@
 import type { Metrics } from '@naru/observability';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
+import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import { sharePositions } from '../share-positions.ts';
 import type { EndOffsets } from './end-offsets.ts';
 import { partitionSeriesMax } from './partition-metrics.ts';
 
@@ -10,19 +12,26 @@ interface CommittedPartition {
   readonly group: string;
   readonly topic: string;
   readonly partition: number;
-  readonly offset: number;
+  /** Undefined for a share group, which commits no offset. */
+  readonly offset: number | undefined;
   /** Undefined when the end of the partition is unknown. */
   readonly lag: number | undefined;
 }
 
 /** Positions and lag of the groups that this broker coordinates, under the names of kafka_exporter. */
-export function registerGroupMetrics(metrics: Metrics, coordinator: GroupCoordinator, ends: EndOffsets): void {
-  metrics.beforeScrape(() => ends.ask(committed(coordinator, ends)));
+export function registerGroupMetrics(
+  metrics: Metrics,
+  coordinator: GroupCoordinator,
+  ends: EndOffsets,
+  publisher: MetadataPublisher,
+): void {
+  const rows = (): Iterable<CommittedPartition> => committed(coordinator, ends, publisher);
+  metrics.beforeScrape(() => ends.ask(rows()));
   const offset = 'The offset that a group has committed';
-  const lag = 'Records that a group has not committed yet';
+  const lag = 'Records that a group has not committed or finished yet';
   metrics.table({
     labelNames: ['consumergroup', 'topic', 'partition'],
-    rows: () => committed(coordinator, ends),
+    rows,
     labelsOf: ({ group, topic, partition }) => [group, topic, String(partition)],
     rowsMax: partitionSeriesMax,
     columns: [
@@ -32,7 +41,7 @@ export function registerGroupMetrics(metrics: Metrics, coordinator: GroupCoordin
   });
   metrics.table({
     labelNames: ['consumergroup', 'topic'],
-    rows: () => sumsOf(committed(coordinator, ends)),
+    rows: () => sumsOf(rows()),
     labelsOf: ({ group, topic }) => [group, topic],
     rowsMax: groupSeriesMax,
     columns: [
@@ -67,15 +76,26 @@ export function registerGroupMetrics(metrics: Metrics, coordinator: GroupCoordin
   });
 }
 
-function* committed({ shards }: GroupCoordinator, ends: EndOffsets): Generator<CommittedPartition> {
-  for (const { committed: state } of shards) {
+function* committed(
+  coordinator: GroupCoordinator,
+  ends: EndOffsets,
+  { image }: MetadataPublisher,
+): Generator<CommittedPartition> {
+  const lagOf = (topic: string, partition: number, offset: number): number | undefined => {
+    const end = ends.of(topic, partition);
+    // A follower's high watermark can be lower than the offset that the consumer has read from the leader.
+    return end === undefined ? undefined : Math.max(0, end - offset);
+  };
+  for (const { committed: state } of coordinator.shards) {
     for (const group of state.groupsWithOffsets) {
       for (const { topic, partition, value } of state.allOffsetsOf(group)) {
-        const end = ends.of(topic, partition);
-        // A follower's high watermark can be lower than the offset that the consumer has read from the leader.
-        const lag = end === undefined ? undefined : Math.max(0, end - value.offset);
-        yield { group, topic, partition, offset: value.offset, lag };
+        yield { group, topic, partition, offset: value.offset, lag: lagOf(topic, partition, value.offset) };
       }
+    }
+  }
+  for (const { group, topic, partitions, offsets } of sharePositions(coordinator, image)) {
+    for (const [i, partition] of partitions.entries()) {
+      yield { group, topic, partition, offset: undefined, lag: lagOf(topic, partition, offsets[i] as number) };
     }
   }
 }
@@ -86,7 +106,7 @@ function* sumsOf(partitions: Iterable<CommittedPartition>): Generator<Omit<Commi
   for (const { group, topic, offset, lag } of partitions) {
     if (sum?.group === group && sum.topic === topic) {
       const lags = lag === undefined ? sum.lag : lag + (sum.lag ?? 0);
-      sum = { group, topic, offset: sum.offset + offset, lag: lags };
+      sum = { group, topic, offset: offset === undefined ? sum.offset : offset + (sum.offset ?? 0), lag: lags };
     } else {
       if (sum !== undefined) yield sum;
       sum = { group, topic, offset, lag };
@@ -102,5 +122,7 @@ function* membersOf({
     for (const groups of [shard.classicGroups, shard.serverAssignedGroups, shard.streamsGroups]) {
       for (const [group, { membersCount }] of groups) yield { group, membersCount };
     }
+    for (const [group, { membersCount }] of shard.shareGroups)
+      if (shard.isShareGroup(group)) yield { group, membersCount };
   }
 }

@@ -5,6 +5,7 @@ import type { ListenerSet } from '../../listeners/listener-set.ts';
 import type { DataDisks } from '../../log/directories/data-disks.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { GroupDependencies } from '../../requests/groups/group-dependencies.ts';
+import type { ShareLeader } from '../../shares/share-leader.ts';
 import type { BrokerContext } from '../../start/broker-context.ts';
 import type { Cluster } from '../../start/cluster.ts';
 import type { Control } from '../../start/controller.ts';
@@ -26,6 +27,7 @@ import { registerGroupMetrics } from './group-metrics.ts';
 import { registerPartitionMetrics } from './partition-metrics.ts';
 import { registerQuotaMetrics } from './quota-metrics.ts';
 import { registerRequestMetrics } from './request-metrics.ts';
+import { registerShareMetrics } from './share-metrics.ts';
 import { registerTopicMetrics } from './topic-metrics.ts';
 import { registerTransactionMetrics } from './transaction-metrics.ts';
 
@@ -36,6 +38,7 @@ export interface MeasuredParts {
   readonly control: Control;
   readonly groups: GroupDependencies;
   readonly transactions: Transactions;
+  readonly shares: ShareLeader;
   readonly rpc: Rpc;
   readonly logs: LogManager;
   readonly disk: DataDisks;
@@ -82,7 +85,8 @@ export function registerMetrics(context: BrokerContext, parts: MeasuredParts): v
   registerClusterMetrics(metrics, publisher, isController);
   const interBrokerListener = config.listening.interBroker;
   const ends = new EndOffsets({ replicas, publisher, rpc: parts.rpc, interBrokerListener, logger });
-  registerGroupMetrics(metrics, parts.groups.coordinator, ends);
+  registerGroupMetrics(metrics, parts.groups.coordinator, ends, publisher);
+  registerShareMetrics(metrics, parts.shares);
 }
 
 /** Network and handlers share one event loop, so they are idle at the same time. */

@@ -21,6 +21,7 @@ import {
 import { useApi, useMay } from '../use-api.ts';
 import { Change } from './change.tsx';
 import { PositionFields, positionIn } from './position.tsx';
+import { QueuePartitions, QueueSummary } from './share-group.tsx';
 
 export function Group({ id }: { readonly id: string }): VNode {
   const group = useApi<GroupDetail>('group', { id });
@@ -44,20 +45,27 @@ export function Group({ id }: { readonly id: string }): VNode {
     <Page
       title={id}
       parent={['Groups', '/console/groups']}
-      status={group.data && <GroupState state={group.data.state} />}
+      status={
+        group.data && (
+          <>
+            {group.data.share && <Badge>Share</Badge>} <GroupState state={group.data.state} />
+          </>
+        )
+      }
       actions={actions}
     >
       <Loaded from={group}>
         {(data) => (
           <>
+            {data.share && <QueueSummary {...data} />}
             <Summary {...data} />
             <Loaded from={history}>
               {({ timesMs, series }) => (
                 <Chart title="Lag" timesMs={timesMs} lines={{ Records: series.lag }} format={compactText} />
               )}
             </Loaded>
-            <Card title="Offsets">
-              <Offsets {...data} />
+            <Card title={data.share ? 'Partitions' : 'Offsets'}>
+              {data.share ? <QueuePartitions {...data} /> : <Offsets {...data} />}
             </Card>
             <Card title="Members">
               <Table

@@ -45,7 +45,7 @@ const columns: readonly Column<GroupSummary>[] = [
     sort: ({ id }) => id,
     cell: ({ id, type }) => (
       <>
-        <GroupLink id={id} /> {/streams|connect/i.test(type) && <Badge>{type}</Badge>}
+        <GroupLink id={id} /> {/streams|connect|share/i.test(type) && <Badge>{type}</Badge>}
       </>
     ),
   },
@@ -54,7 +54,7 @@ const columns: readonly Column<GroupSummary>[] = [
   {
     title: 'Lag',
     isNumber: true,
-    hint: 'Records after the committed offsets',
+    hint: 'Records that the group has not finished',
     sort: ({ lag }) => lag ?? -1,
     cell: ({ lag }) => numberText(lag),
   },

@@ -1,0 +1,38 @@
+import type { Metrics } from '@naru/observability';
+import type { ShareLeader } from '../../shares/share-leader.ts';
+import { partitionSeriesMax } from './partition-metrics.ts';
+
+const ackTypes = { Accept: 'accepted', Release: 'released', Reject: 'rejected', Renew: 'renewed' } as const;
+const totals = [
+  ['acquired_records', 'acquired', 'Deliveries of records to members of share groups'],
+  ['expired_locks', 'expired', 'Records whose lock expired before they were acknowledged'],
+  ['dead_letters', 'deadLetters', 'Records that were finished after their dead letter was written'],
+  ['discarded_records', 'discarded', 'Rejected or exhausted records that were finished without a dead letter'],
+  ['lost_records', 'lostToRetention', 'Records that were deleted from the log before a share group had finished them'],
+] as const;
+const states = [
+  ['locked_records', 'locked', 'Records that members of a share group hold'],
+  ['delayed_records', 'delayed', 'Records that wait for the time of their next delivery'],
+  ['pending_dead_letters', 'awaitingDeadLetter', 'Records whose dead letter has not been written yet'],
+] as const;
+
+/** The metrics of the share partitions that this broker leads. The coordinator reports their lag. */
+export function registerShareMetrics(metrics: Metrics, shares: ShareLeader): void {
+  const sessions = 'kafka.server:type=ShareSessionCache,name=ShareSessionsCount';
+  metrics.gauge(sessions, 'Open share sessions', () => shares.sessionsCount);
+  for (const [name, counter, help] of totals)
+    metrics.total(`naru_share_${name}_total`, help, () => shares.counters[counter]);
+  for (const [ackType, counter] of Object.entries(ackTypes)) {
+    const name = 'kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec';
+    metrics.total(name, 'Records that share groups have acknowledged', () => shares.counters[counter], { ackType });
+  }
+  metrics.table({
+    labelNames: ['consumergroup', 'topic', 'partition'],
+    rows: () => shares.partitions.map((one) => ({ ...one.progress(), group: one.groupId, partition: one.partition })),
+    labelsOf: ({ group, partition }) => [group, partition.topic, String(partition.index)],
+    rowsMax: partitionSeriesMax,
+    columns: states.map(([name, state, help]) => {
+      return { name: `naru_share_${name}`, kind: 'gauge', help, read: (row) => row[state] };
+    }),
+  });
+}

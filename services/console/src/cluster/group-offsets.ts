@@ -1,0 +1,20 @@
+import type { Admin, GroupListing, ShareGroupOffset, TopicPartition } from '@naru/client';
+
+/** A committed offset, or the start offset of a share group. */
+export interface StoredOffset extends TopicPartition {
+  readonly offset: bigint | undefined;
+  readonly share?: ShareGroupOffset;
+}
+
+type Group = Pick<GroupListing, 'groupId' | 'protocolType'>;
+
+export function isShare({ protocolType }: Group): boolean {
+  return protocolType === 'share';
+}
+
+/** Returns the offsets of a group of any type, in the topics that the user may describe. */
+export async function offsetsOf(admin: Admin, group: Group): Promise<StoredOffset[]> {
+  if (!isShare(group)) return admin.listGroupOffsets(group.groupId);
+  const found = await admin.listShareGroupOffsets(group.groupId);
+  return found.map((share) => ({ topic: share.topic, partition: share.partition, offset: share.startOffset, share }));
+}

@@ -1,0 +1,68 @@
+import type { VNode } from 'preact';
+import type { GroupDetail, GroupPosition, QueueCounts } from '../../api-types.ts';
+import { numberText, plural } from '../format.ts';
+import { Badge, Name, numberColumn, Stat, Stats, Table, TopicLink } from '../ui/index.ts';
+
+export function QueueSummary({ offsets, share }: GroupDetail): VNode {
+  const known = offsets.flatMap(({ counts }) => counts ?? []);
+  const total = (state: keyof QueueCounts): number | null =>
+    known.length === 0 ? null : known.reduce((sum, counts) => sum + counts[state], 0);
+  const unwritten = total('awaitingDeadLetter') ?? 0;
+  const letters = (
+    <>
+      {share && <DeadLetterTopic {...share} />}{' '}
+      {unwritten > 0 && <Badge tone="warning">{plural(unwritten, 'letter')} not written yet</Badge>}
+    </>
+  );
+  return (
+    <Stats>
+      <Stat label="Waiting" note="ready for a member">
+        {numberText(total('waiting'))}
+      </Stat>
+      <Stat label="Running" note="locked by a member">
+        {numberText(total('running'))}
+      </Stat>
+      <Stat label="Delayed" note="until the next attempt">
+        {numberText(total('delayed'))}
+      </Stat>
+      <Stat label="Dead" note={letters}>
+        {numberText(total('dead'))}
+      </Stat>
+    </Stats>
+  );
+}
+
+function DeadLetterTopic({ deadLetterTopic: topic }: NonNullable<GroupDetail['share']>): VNode {
+  if (!topic)
+    return <span>{topic === null ? 'the brokers write no dead letters' : 'rejected or out of attempts'}</span>;
+  if (topic.exists)
+    return (
+      <span>
+        letters in <TopicLink name={topic.name} />
+      </span>
+    );
+  return (
+    <span>
+      <Name value={topic.name} /> does not exist
+    </span>
+  );
+}
+
+export function QueuePartitions({ offsets }: GroupDetail): VNode {
+  return (
+    <Table<GroupPosition>
+      label="Partitions"
+      rows={offsets}
+      empty="The group has not read any partition."
+      columns={[
+        { title: 'Topic', sort: ({ topic }) => topic, cell: ({ topic }) => <TopicLink name={topic} /> },
+        numberColumn('Partition', ({ partition }) => partition),
+        { ...numberColumn('Start', ({ committed }) => committed), hint: 'The first offset that is not finished' },
+        numberColumn('Waiting', ({ counts }) => counts?.waiting),
+        numberColumn('Running', ({ counts }) => counts?.running),
+        numberColumn('Delayed', ({ counts }) => counts?.delayed),
+        numberColumn('Dead', ({ counts }) => counts?.dead),
+      ]}
+    />
+  );
+}
