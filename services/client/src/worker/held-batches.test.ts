@@ -33,5 +33,7 @@ test.each([
   const damaged = batchOf(1, 'bc');
   damaged.writeUInt8(damaged.readUInt8(position) ^ 1, position);
   const records = [Buffer.concat([batchOf(0, 'a'), damaged]), batchOf(3, 'd')];
-  expect(read(new HeldBatches(true), records, 0, 3)).toBe('a,!1,!2,d');
+  const held = new HeldBatches(true);
+  expect([read(held, records, 1, 1), held.list]).toEqual(['!1', []]);
+  expect(read(held, records, 0, 3)).toBe('a,!1,!2,d');
 });

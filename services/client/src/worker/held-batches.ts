@@ -68,7 +68,7 @@ export class HeldBatches {
         const record = new ConsumerRecord(place, content ?? { ...noContent, offset }, batch.header);
         acquired.records.push({ record, delivery, undecodable: content ? undefined : errorOf(record, batch) });
         used.delete(batch);
-        if (offset === delivery.lastOffset && offset < batch.header.lastOffset) used.add(batch);
+        if (offset === delivery.lastOffset && covers(batch, offset + 1)) used.add(batch);
       }
     }
     this.forget(result);
@@ -84,7 +84,7 @@ export class HeldBatches {
         if (size > rest.length || size < batchHeaderBytes) throw new Error('its length is invalid');
         const header = readBatchHeader(rest);
         const { baseOffset, crc } = header;
-        const known = held.find((one) => one.baseOffset === baseOffset && one.header.crc === crc && !one.failure);
+        const known = held.find((one) => one.baseOffset === baseOffset && one.header.crc === crc);
         batches.push(known ?? { topicId, partition, baseOffset, header, ...this.#decode(rest, header) });
         rest = rest.subarray(size);
       }

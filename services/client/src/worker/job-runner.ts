@@ -98,7 +98,8 @@ export class JobRunner<K, V> {
   async #attempt(job: Job): Promise<Failure | undefined> {
     const { record, delivery, undecodable } = job;
     const attempt = delivery.deliveryCount;
-    if (undecodable !== undefined) return { error: undecodable, isFinal: true };
+    // The batch may have been damaged in transit, and another worker may have its codec.
+    if (undecodable !== undefined) return { error: undecodable, isFinal: delivery.isExhausted };
     if (delivery.isExhausted) {
       // The record remains bytes, because its deserializer may be what has crashed the workers.
       const message = `${job} has used its ${attempt} deliveries; its last worker has crashed or lost the lock`;
