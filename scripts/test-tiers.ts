@@ -32,6 +32,7 @@ const slow = [
   'tests/console/nginx.test.ts',
   'tests/console/page-changes.test.ts',
   'tests/console/two-teams.test.ts',
+  'tests/manual/queues.test.ts',
   'tests/package/package.test.ts',
   'tests/package/release.test.ts',
   'tests/processes/tutorials/tutorials.test.ts',

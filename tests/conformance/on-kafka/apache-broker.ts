@@ -1,6 +1,7 @@
 import { CertificateAuthority } from '@naru/runtime/certificates';
 import { ApacheKafka } from '../../harness/apache-kafka.ts';
 import { mavenClassPath } from '../../harness/installed.ts';
+import { lockMs } from './worker.ts';
 
 export const user = { username: 'alice', password: 'secret-of-the-test' };
 /** The broker requires reauthentication after this time. */
@@ -36,6 +37,13 @@ group.consumer.min.heartbeat.interval.ms=500
 group.consumer.heartbeat.interval.ms=500
 group.streams.min.heartbeat.interval.ms=500
 group.streams.heartbeat.interval.ms=500
+group.share.min.heartbeat.interval.ms=500
+group.share.heartbeat.interval.ms=500
+group.share.min.record.lock.duration.ms=${lockMs}
+group.share.record.lock.duration.ms=${lockMs}
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+share.coordinator.state.topic.num.partitions=1
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 allow.everyone.if.no.acl.found=true
 quota.window.num=3

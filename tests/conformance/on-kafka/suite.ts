@@ -8,6 +8,7 @@ import { securityScenarios } from './security.ts';
 import { lostStreamsAssignment } from './streams-heartbeat.ts';
 import { throttlingScenarios } from './throttling.ts';
 import { wordCount } from './word-count.ts';
+import { withoutShareGroups, workerScenarios } from './worker.ts';
 
 /** Tests the SDK and Streams against a release of Apache Kafka. Both must detect the type of broker automatically. */
 export function sdkOnKafka(version: string, only = /./): OwnSuite {
@@ -21,6 +22,7 @@ export function sdkOnKafka(version: string, only = /./): OwnSuite {
         "the broker's newest protocol of transactions": usesTransactionVersion(isRecent ? 2 : 1),
         ...(isRecent && scenariosSinceKafka4),
         ...(isRecent && { 'a lost assignment of a streams group': lostStreamsAssignment(broker.bootstrapServers) }),
+        ...(isRecent ? workerScenarios : { 'a worker fails without share groups': withoutShareGroups }),
         ...administrationScenarios,
         ...throttlingScenarios,
         ...securityScenarios(broker),
