@@ -1,3 +1,4 @@
+export * from './ack-types.ts';
 export { stream, unary } from './binding.ts';
 export { codecOf, type GeneratedMessage } from './codec/codec.ts';
 export { encodeInSteps } from './codec/stepwise.ts';

@@ -38,12 +38,13 @@ export class Acquisition {
     const room = this.#room;
     for (let offer = this.#nextOffer(); offer !== undefined; offer = this.#nextOffer()) {
       const isAscending = offer.firstOffset > (this.acquired.at(-1)?.lastOffset ?? -1);
-      if (room.records <= 0 || !isAscending || (offer.kind === 'suspect' && !room.isEmpty)) return true;
+      const isAlone = offer.kind === 'suspect' || offer.kind === 'last-retry';
+      if (room.records <= 0 || !isAscending || (isAlone && !room.isEmpty)) return true;
       const lastOffset = this.#include(offer, held);
       if (lastOffset < offer.firstOffset) return true;
       const acquired = this.#state.acquire(this.#holder, { ...offer, lastOffset }, now);
       this.acquired.push(acquired);
-      room.records = acquired.isSuspect ? 0 : room.records - sizeOf(acquired);
+      room.records = isAlone ? 0 : room.records - sizeOf(acquired);
     }
     return false;
   }

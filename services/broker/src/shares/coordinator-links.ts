@@ -42,7 +42,7 @@ export class CoordinatorLinks {
     );
   }
 
-  /** Resolves with the error code. The writes that start together share one call for each partition of the coordinator. */
+  /** Resolves with the error code. Simultaneous writes to one partition of the coordinator share a call. */
   write(write: shareState.ShareStateWrite): Promise<number> {
     return new Promise((resolve) => {
       if (this.#pending.push({ shard: this.#shardOf(write.key), write, resolve }) > 1) return;

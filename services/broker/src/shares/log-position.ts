@@ -27,5 +27,5 @@ export function reconcileWithLog(state: ShareState, partition: Partition): void 
   const { nextOffset, lastBatchEpoch } = state;
   const endOffset = lastBatchEpoch < 0 ? nextOffset : (partition.replica.logView.endOf(lastBatchEpoch)?.endOffset ?? 0);
   const epoch = endOffset > partition.log.logEndOffset ? -1 : partition.log.leaderEpochs.epochOf(endOffset - 1);
-  if (endOffset < nextOffset || (lastBatchEpoch < 0 && epoch >= 0)) state.truncate(endOffset, epoch);
+  if (endOffset < nextOffset || (lastBatchEpoch < 0 && epoch >= 0)) state.rewind(endOffset, epoch);
 }

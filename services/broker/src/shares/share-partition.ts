@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import type { shares } from '@naru/rpc';
+import { ackTypes, type shares } from '@naru/rpc';
 import { Alarm, backoffMs, type Clock, releaseAll, type Timers, type TurnEnd } from '@naru/runtime';
 import type { ShareSettings } from '../groups/share/share-settings.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -8,7 +8,7 @@ import { Acquisition, type Room } from './acquisition.ts';
 import { BatchCache, type CacheBudget } from './batch-cache.ts';
 import type { CoordinatorLinks } from './coordinator-links.ts';
 import { type Holder, rangeStates, sizeOf } from './core/ranges.ts';
-import { ackTypes, notAcquired, type ShareCounters, type ShareError } from './core/share-rules.ts';
+import { notAcquired, type ShareCounters, type ShareError } from './core/share-rules.ts';
 import { type Now, ShareState } from './core/share-state.ts';
 import type { DeadLetterWriter, DeadRange } from './dead-letters/dead-letter-writer.ts';
 import { type OffsetReset, reconcileWithLog, resetOffsetOf } from './log-position.ts';
@@ -38,8 +38,6 @@ const sweepIntervalMs = 1_000;
 const idleMsMax = 30_000;
 /** How long a member that was told about a record can fetch it before the next member is told. */
 const turnMs = 20;
-/** How long exhausted records wait for a member that writes dead letters while only other members are present. */
-const handoverMsMax = 60_000;
 const lettersPerWriteMax = 100;
 
 /** Runs the state machine of one group in one partition, for one leader epoch and one state epoch. */
@@ -55,20 +53,19 @@ export class SharePartition implements Watcher {
   state: ShareState | undefined;
   /** Without an error, the sessions continue with a new share partition. */
   closed: { readonly error: ShareError | undefined } | undefined;
-  deadLetterProblem: string | undefined;
   readonly #options: SharePartitionOptions;
   readonly #alarm: Alarm;
   #settings: ShareSettings;
   #cache: BatchCache;
   #sweptMs: number;
   #usedMs: number;
-  #writerExpectedMs: number;
+  #letterProblem: string | undefined;
   #lettersDueMs = 0;
   #letterFailures = 0;
 
   /** Without `reset`, only existing state is loaded. */
   constructor(options: SharePartitionOptions, groupId: string, partition: Partition, reset: OffsetReset | undefined) {
-    const { clock, timers, links, counters } = options;
+    const { clock, timers, logger, links, counters } = options;
     this.#options = options;
     this.groupId = groupId;
     this.partition = partition;
@@ -76,11 +73,12 @@ export class SharePartition implements Watcher {
     this.#settings = options.settingsOf(groupId);
     this.#cache = this.#newCache();
     this.#alarm = new Alarm(clock, timers, this.wake);
-    this.#sweptMs = this.#usedMs = this.#writerExpectedMs = clock.monotonicMs();
+    this.#sweptMs = this.#usedMs = clock.monotonicMs();
     this.store = new StateStore({
       key: { groupId, topicId: partition.topicId, partition: partition.index },
       leaderEpoch: this.leaderEpoch,
       links,
+      logger,
       clock,
       startOffsets: async () => ({
         resetOffset: reset === undefined ? -1 : await resetOffsetOf(partition, reset, clock.wallMs()),
@@ -104,6 +102,12 @@ export class SharePartition implements Watcher {
   /** The limit for which new records are waiting. */
   get limit(): ShareState['limit'] {
     return this.state !== undefined && this.state.nextOffset < this.#cache.endOffset ? this.state.limit : undefined;
+  }
+
+  get deadLetterProblem(): string | undefined {
+    if (this.#settings.deadLetterTopic !== undefined || !this.state?.dead.length) return this.#letterProblem;
+    if ([...this.subscribers].some(({ holder }) => holder.writesDeadLetters)) return undefined;
+    return "no member writes them; start a worker with deadLetter, or set the group's errors.deadletterqueue.topic.name";
   }
 
   get hasRecords(): boolean {
@@ -203,7 +207,7 @@ export class SharePartition implements Watcher {
     if (this.closed !== undefined) return;
     if (state !== undefined) {
       this.#giveTurns(state, nowMs);
-      if (this.#settings.deadLetterTopic === undefined || state.dead.length === 0) this.deadLetterProblem = undefined;
+      if (this.#settings.deadLetterTopic === undefined || state.dead.length === 0) this.#letterProblem = undefined;
       else if (nowMs >= this.#lettersDueMs) void this.#writeLetters(state);
       this.#alarm.by(state.nextDeadlineMs(now));
     }
@@ -227,15 +231,8 @@ export class SharePartition implements Watcher {
     const { state, subscribers } = this;
     this.#sweptMs = nowMs;
     this.#cache.sweep();
-    const hasTopic = this.#settings.deadLetterTopic !== undefined;
-    const hasDead = state !== undefined && state.dead.length > 0;
-    if (!hasDead || hasTopic || subscribers.size === 0 || [...subscribers].some((s) => s.holder.writesDeadLetters)) {
-      this.#writerExpectedMs = nowMs;
-    } else if (nowMs - this.#writerExpectedMs >= handoverMsMax) {
-      for (const range of [...state.dead]) state.finishDead(range, 'discarded');
-    }
     const hasWork = state !== undefined && (state.hasChanges || this.store.isBusy || this.progress().locked > 0);
-    if (subscribers.size > 0 || hasWork || (hasDead && hasTopic)) this.#usedMs = nowMs;
+    if (subscribers.size > 0 || hasWork || state?.dead.length) this.#usedMs = nowMs;
     else if (nowMs - this.#usedMs >= idleMsMax) this.close(undefined);
   }
 
@@ -257,10 +254,10 @@ export class SharePartition implements Watcher {
       : await letters.write(this.partition, this.groupId, ranges);
     if (this.closed !== undefined) return;
     if (problem === undefined) for (const range of ranges) state.finishDead(range, 'deadLetters');
-    else if (problem !== this.deadLetterProblem) {
+    else if (problem !== this.#letterProblem) {
       logger.warn({ ...this.partition.replica.label, groupId: this.groupId, problem }, 'could not write dead letters');
     }
-    this.deadLetterProblem = problem;
+    this.#letterProblem = problem;
     this.#letterFailures = problem === undefined ? 0 : this.#letterFailures + 1;
     this.#lettersDueMs = problem === undefined ? 0 : clock.monotonicMs() + backoffMs(this.#letterFailures, 100, 5_000);
     this.wake();

@@ -1,4 +1,5 @@
 import { errorCodes, kafkaError } from '@naru/kafka-protocol';
+import type { Logger } from '@naru/observability';
 import type { shareState } from '@naru/rpc';
 import { backoffMs, type Clock } from '@naru/runtime';
 import type { CoordinatorLinks } from './coordinator-links.ts';
@@ -10,6 +11,7 @@ export interface StateStoreOptions {
   readonly leaderEpoch: number;
   readonly links: CoordinatorLinks;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly startOffsets: () => Promise<{ readonly resetOffset: number; readonly logStartOffset: number }>;
   readonly onLoaded: (stored: StoredState) => void;
   /** A call has ended, so `run` may have work. */
@@ -27,6 +29,8 @@ interface Waiter {
 /** Shorter than the request timeout of clients, which would close their connections and lose their other locks. */
 const waitMsMax = 15_000;
 const checkIntervalMs = 60_000;
+/** A coordinator that is moving causes fewer failures. */
+const quietFailuresMax = 10;
 const createsNothing = { resetOffset: -1, logStartOffset: -1 };
 
 export const notLeader: ShareError = {
@@ -44,6 +48,8 @@ export class StateStore {
   completedCalls = 0;
   /** The time of the next attempt after a failure. */
   retryAtMs: number | undefined;
+  /** The name of the error with which the calls keep failing. */
+  problem: string | undefined;
   readonly #options: StateStoreOptions;
   readonly #waiters: Waiter[] = [];
   #sequence = 0;
@@ -126,13 +132,15 @@ export class StateStore {
 
   #settled(errorCode: number): void {
     if (this.#isClosed) return;
-    const { clock, key, onSettled, onFenced } = this.#options;
+    const { clock, logger, key, onSettled, onFenced } = this.#options;
     this.#isInFlight = false;
     onSettled();
-    switch (kafkaError(errorCode).name) {
+    const { name } = kafkaError(errorCode);
+    switch (name) {
       case 'NONE':
         this.#call = undefined;
         this.#failures = 0;
+        this.problem = undefined;
         this.#checkedMs = clock.monotonicMs();
         this.completedCalls++;
         while (this.#waiters[0]?.call === this.completedCalls) this.#waiters.shift()?.done();
@@ -149,6 +157,8 @@ export class StateStore {
       }
       default:
         this.retryAtMs = clock.monotonicMs() + backoffMs(this.#failures++, 20, 500);
+        if (this.#failures >= quietFailuresMax) this.problem = name;
+        if (this.#failures === quietFailuresMax) logger.warn({ ...key, error: name }, 'could not store share state');
     }
   }
 }

@@ -1,6 +1,6 @@
 import type { apis, RequestOf } from '@naru/kafka-protocol';
-import type { shares } from '@naru/rpc';
-import { ackTypes, invalidRequest, type ShareError } from '../../shares/core/share-rules.ts';
+import { ackTypes, type shares } from '@naru/rpc';
+import { invalidRequest, type ShareError } from '../../shares/core/share-rules.ts';
 import { keyOf } from './share-session.ts';
 
 type Request = RequestOf<typeof apis.shareAcknowledge>;

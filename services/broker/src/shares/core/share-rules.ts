@@ -1,12 +1,9 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
-import type { shares } from '@naru/rpc';
+import { ackTypes, type shares } from '@naru/rpc';
 
 /** New records are not acquired while a share partition has this many unfinished offsets. */
 export const unfinishedMax = 10_000;
 export const delayMsMax = 12 * 3_600_000;
-
-/** The values of `ShareAcknowledgement.type` in `shares.proto`. */
-export const ackTypes = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4, return: 5, deadLettered: 6 } as const;
 
 /** The settings of a group that the leaders of its partitions apply. */
 export interface ShareRules {

@@ -1,9 +1,8 @@
-import type { shareState, shares } from '@naru/rpc';
+import { ackTypes, type shareState, type shares } from '@naru/rpc';
 import { backoffMs } from '@naru/runtime';
 import { ChangedSlots } from './changed-slots.ts';
 import { type Holder, type Lock, type Range, RangeList, rangeStates, type Span, sizeOf } from './ranges.ts';
 import {
-  ackTypes,
   delayMsMax,
   invalidRequest,
   notAcquired,
@@ -27,7 +26,8 @@ export interface StoredState {
 
 /** Offsets of which a member can acquire any prefix. */
 export interface Offer extends Span {
-  readonly kind: 'new' | 'retry' | 'suspect' | 'exhausted';
+  /** A suspect and a last retry are alone in their response. */
+  readonly kind: 'new' | 'retry' | 'last-retry' | 'suspect' | 'exhausted';
 }
 
 /** Returns the next state of a range, or undefined to finish it. */
@@ -142,10 +142,12 @@ export class ShareState {
     const dead = holder.writesDeadLetters && deadLetterTopic === undefined ? this.#dead.first : undefined;
     const suspect = takesSuspect && holder.suspect === undefined ? this.#suspects.first : undefined;
     const retry = this.#retries.first;
+    // Applications with Kafka's client often release a whole poll because of one record.
+    const isLast = !holder.isWorker && retry !== undefined && retry.deliveryCount + 1 >= deliveryCountLimit;
     return (
       (dead && offerOf('exhausted', dead.firstOffset, sizeOf(dead))) ??
       (suspect && offerOf('suspect', suspect.firstOffset, 1)) ??
-      (retry && offerOf('retry', retry.firstOffset, sizeOf(retry))) ??
+      (retry && offerOf(isLast ? 'last-retry' : 'retry', retry.firstOffset, isLast ? 1 : sizeOf(retry))) ??
       (this.limit ? undefined : offerOf('new', this.#nextOffset, unfinishedMax - this.#all.offsetsCount))
     );
   }
@@ -190,7 +192,7 @@ export class ShareState {
   }
 
   /** Forgets the offsets from `endOffset` on, which now belong to other records. */
-  truncate(endOffset: number, lastBatchEpoch: number): void {
+  rewind(endOffset: number, lastBatchEpoch: number): void {
     const lost = { firstOffset: endOffset, lastOffset: this.#nextOffset };
     this.#change(lost, () => undefined);
     this.#changed.add(lost);
@@ -208,7 +210,8 @@ export class ShareState {
       if (!holder.isWorker && ack.lastOffset >= this.#nextOffset && this.ranges.length > 0) {
         return invalidRequest(`Offset ${ack.lastOffset} has not been delivered.`);
       }
-      let offset = ack.firstOffset;
+      // Kafka ignores offsets before the start, whereas a worker must learn that its job was not the one that counted.
+      let offset = holder.isWorker ? ack.firstOffset : Math.max(ack.firstOffset, this.startOffset);
       for (const range of this.#all.overlapping(ack)) {
         if (range.lock?.holder !== holder || range.firstOffset > offset) return notAcquired;
         offset = range.lastOffset + 1;
