@@ -106,7 +106,8 @@ function serveFetch(
       const response = { ...fetchResponseOf(deps, session, [...listed, ...partitions], acknowledged), throttleTimeMs };
       respond({ kind: 'response', response, borrowed: partitions.flatMap(({ records }) => records) });
     };
-    if (isClosing || throttleTimeMs > 0 || request.maxRecords <= 0 || session.isEmpty) return send(emptyDelivery);
+    const wantsNothing = request.maxRecords <= 0 || request.maxBytes <= 0 || session.isEmpty;
+    if (isClosing || throttleTimeMs > 0 || wantsNothing) return send(emptyDelivery);
     const { maxRecords, minBytes, batchSize, shareAcquireMode } = request;
     session.demand({
       maxRecords,

@@ -24,7 +24,7 @@ test("bad acknowledgements, epochs and sessions receive Kafka's codes and change
   const state = leader().partitions[0]?.state;
   const before = [...(state?.ranges ?? [])];
   const malformed: Ack[] = [
-    [1, 3, accept],
+    [0, 3, accept],
     [0, 0, accept],
     [4, 3, accept],
     [2, 3],
@@ -37,6 +37,7 @@ test("bad acknowledgements, epochs and sessions receive Kafka's codes and change
   for (const ack of malformed) expect(await a.acknowledge([[0, 1, accept], ack]), `${ack}`).toBe('INVALID_REQUEST');
   expect(await a.acknowledge([[0, 5, accept]])).toBe('INVALID_RECORD_STATE');
   expect(await a.take(1, {}, [0, 1, accept], [7, 7, release])).toBe('INVALID_RECORD_STATE');
+  expect(await a.take(1, {}, [0, 2, accept], [2, 3, accept])).toBe('INVALID_RECORD_STATE');
   for (const shareSessionEpoch of [a.epoch - 1, a.epoch + 1, 0, -2]) {
     expect(await a.acknowledge([[0, 4, accept]], { shareSessionEpoch })).toBe('INVALID_SHARE_SESSION_EPOCH');
   }
@@ -75,6 +76,7 @@ test('limits of a fetch, renewal, expiry, and the ends of a session', async () =
   for (let i = 0; i < 6; i++) await produce(batch(4));
   const [a, b] = [await KafkaMember.connect('a'), await KafkaMember.connect('b')];
   expect(await a.take(10, { shareAcquireMode: 0, batchSize: 5 })).toBe('0-7 8-11');
+  expect(await a.take(100, { maxBytes: 0 })).toBe('');
   expect(await a.take(100, { maxBytes: 1 }, [1, 11, accept])).toBe('12-15');
   const sinceMs = cluster.sim.nowMs;
   expect(await a.take(100, { minBytes: 5_000, maxWaitMs: 2_000 }, [13, 15, accept])).toBe('16-23');

@@ -1,5 +1,5 @@
 import type { shareState } from '@naru/rpc';
-import type { Range, Span } from './ranges.ts';
+import type { Range, RangeList, Span } from './ranges.ts';
 
 const blockOffsets = 256;
 const slotsCount = 64;
@@ -11,47 +11,62 @@ export class ChangedSlots {
    * member that accepts its records in order therefore changes no slot.
    */
   nextOffset: number;
+  isEmpty = true;
   readonly #changed = new Set<number>();
-  readonly #stored: Set<number>;
+  #storedNextOffset: number;
 
-  constructor(nextOffset: number, slots: readonly shareState.ShareSlot[]) {
+  constructor(nextOffset: number) {
     this.nextOffset = nextOffset;
-    this.#stored = new Set(slots.map(({ index }) => index));
-  }
-
-  get isEmpty(): boolean {
-    return this.#changed.size === 0;
+    this.#storedNextOffset = nextOffset;
   }
 
   add({ firstOffset, lastOffset }: Span): void {
-    const first = blockOf(Math.min(firstOffset, this.nextOffset));
-    const count = Math.min(blockOf(lastOffset) - first + 1, slotsCount);
-    for (let i = 0; i < count; i++) this.#changed.add((first + i) % slotsCount);
+    this.isEmpty = false;
+    this.#mark(firstOffset, Math.min(lastOffset + 1, this.#storedNextOffset));
     this.nextOffset = Math.max(this.nextOffset, lastOffset + 1);
   }
 
-  /** Returns the changed slots, and treats them as stored from now on. `ranges` are in the order of their offsets. */
-  take(ranges: readonly Range[]): shareState.ShareSlot[] {
+  rewind(nextOffset: number): void {
+    this.isEmpty = false;
+    this.nextOffset = this.#storedNextOffset = nextOffset;
+  }
+
+  #mark(offset: number, end: number): void {
+    const count = offset < end ? Math.min(blockOf(end - 1) - blockOf(offset) + 1, slotsCount) : 0;
+    for (let i = 0; i < count; i++) this.#changed.add(slotOf(offset + i * blockOffsets));
+  }
+
+  /** Returns the changed slots, and treats them as stored from now on. */
+  take(all: RangeList): shareState.ShareSlot[] {
+    for (const range of all.overlapping({ firstOffset: this.#storedNextOffset, lastOffset: this.nextOffset })) {
+      this.#mark(Math.max(range.firstOffset, this.#storedNextOffset), Math.min(range.lastOffset + 1, this.nextOffset));
+    }
+    this.#storedNextOffset = this.nextOffset;
+    this.isEmpty = true;
+    if (this.#changed.size === 0) return [];
     const slots = [...this.#changed].map((index): shareState.ShareSlot => ({ index, ranges: [] }));
     const byIndex = new Array<shareState.ShareRange[] | undefined>(slotsCount);
     for (const slot of slots) byIndex[slot.index] = slot.ranges;
-    for (const range of ranges) {
+    for (const range of all.items) {
       const end = Math.min(range.lastOffset + 1, this.nextOffset);
       for (let offset = range.firstOffset; offset < end; ) {
         const next = Math.min(end, (blockOf(offset) + 1) * blockOffsets);
-        const stored = byIndex[blockOf(offset) % slotsCount];
+        const stored = byIndex[slotOf(offset)];
         if (stored !== undefined) append(stored, range, offset, next - 1);
         offset = next;
       }
     }
     this.#changed.clear();
-    for (const slot of slots) if (slot.ranges.length > 0) this.#stored.add(slot.index);
-    return slots.filter((slot) => slot.ranges.length > 0 || this.#stored.delete(slot.index));
+    return slots;
   }
 }
 
 function blockOf(offset: number): number {
   return Math.floor(offset / blockOffsets);
+}
+
+function slotOf(offset: number): number {
+  return blockOf(offset) & (slotsCount - 1);
 }
 
 function append(stored: shareState.ShareRange[], range: Range, firstOffset: number, lastOffset: number): void {

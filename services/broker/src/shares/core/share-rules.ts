@@ -48,6 +48,8 @@ export const notAcquired: ShareError = {
 export function malformedAcknowledgement(acks: readonly shares.ShareAcknowledgement[]): ShareError | undefined {
   let previous = -1;
   for (const { firstOffset, lastOffset, type, delayMs = 0 } of acks) {
+    // Kafka treats one shared offset as a second acknowledgement of that record.
+    if (firstOffset === previous && previous >= 0) return notAcquired;
     if (firstOffset <= previous || lastOffset < firstOffset) {
       return invalidRequest('The acknowledged offsets must ascend from 0, and must not overlap.');
     }

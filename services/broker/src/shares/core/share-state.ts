@@ -58,7 +58,7 @@ export class ShareState {
     this.#deadCount = head.dead;
     this.#rules = rules;
     this.#counters = counters;
-    this.#changed = new ChangedSlots(head.nextOffset, slots);
+    this.#changed = new ChangedSlots(head.nextOffset);
     for (const { firstOffset, lastOffset, deliveryCount, state, dueMs: storedMs } of slots.flatMap((s) => s.ranges)) {
       // A previous leader whose clock was far ahead must not hide a record for longer than any delay.
       const dueMs = Math.min(storedMs, Math.ceil(now.wallMs) + delayMsMax);
@@ -100,7 +100,7 @@ export class ShareState {
 
   takeChanges(): StoredState {
     const head = { nextOffset: this.#changed.nextOffset, lastBatchEpoch: this.lastBatchEpoch, dead: this.#deadCount };
-    return { head, slots: this.#changed.take(this.ranges) };
+    return { head, slots: this.#changed.take(this.#all) };
   }
 
   progress(endOffset: number): Omit<shares.ShareProgress, 'leaderEpoch'> {
@@ -191,12 +191,10 @@ export class ShareState {
     return count + sizeOf(undelivered);
   }
 
-  /** Forgets the offsets from `endOffset` on, which now belong to other records. */
+  /** Called after loading. Forgets the offsets from `endOffset` on, which now belong to other records. */
   rewind(endOffset: number, lastBatchEpoch: number): void {
-    const lost = { firstOffset: endOffset, lastOffset: this.#nextOffset };
-    this.#change(lost, () => undefined);
-    this.#changed.add(lost);
-    this.#changed.nextOffset = endOffset;
+    this.#change({ firstOffset: endOffset, lastOffset: this.#nextOffset }, () => undefined);
+    this.#changed.rewind(endOffset);
     this.#nextOffset = endOffset;
     this.lastBatchEpoch = lastBatchEpoch;
   }
