@@ -197,6 +197,7 @@ test('a group id belongs to one kind of group until the group is deleted', async
   const protocols = [{ name: 'range', metadata: new Uint8Array() }];
   const classic = { groupId, memberId: '', sessionTimeoutMs: 10_000, protocolType: 'consumer', protocols };
   const transaction = { transactionalId: 't', producerId: 1, producerEpoch: 0 };
+  const topics = offsets.map((one) => ({ ...one, topicId: idOf(topic) }));
   const joining = { memberEpoch: 0, rebalanceTimeoutMs: 1_000, subscribedTopicNames: [topic], topicPartitions: [] };
   expect(errorOf(await ask(apis.joinGroup, 3, { ...classic, rebalanceTimeoutMs: 1_000 }))).toBe(
     'INCONSISTENT_GROUP_PROTOCOL',
@@ -206,9 +207,7 @@ test('a group id belongs to one kind of group until the group is deleted', async
     errorOf(await ask(apis.streamsGroupHeartbeat, 0, member)),
     errorOf(await ask(apis.offsetDelete, 0, { groupId, topics: [] })),
     await commit(groupId),
-    errorOf(
-      (await ask(apis.txnOffsetCommit, 3, { ...transaction, groupId, topics: offsets })).topics[0]?.partitions[0],
-    ),
+    errorOf((await ask(apis.txnOffsetCommit, 6, { ...transaction, groupId, topics })).topics[0]?.partitions[0]),
   ]).toEqual(Array(5).fill('GROUP_ID_NOT_FOUND'));
   expect(await commit('other')).toBe('NONE');
   expect((await ask(apis.listGroups, 5, { typesFilter: ['SHARE'] })).groups).toMatchObject([{ groupId }]);

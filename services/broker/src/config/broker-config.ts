@@ -1,4 +1,5 @@
 import {
+  type CheckedConfig,
   type ConfigInput,
   type ConfigValues,
   defineConfig,
@@ -123,6 +124,17 @@ interface NodeFacts {
   readonly hasNoPeers?: boolean;
 }
 
+/** An invalid setting of share groups is only a remark, because release 0.3.0 started with any value. */
+function checkSettings(settings: ConfigInput): CheckedConfig<typeof brokerConfigDefinition.settings> {
+  const { values, problems, remarks } = brokerConfigDefinition.check(settings);
+  const tolerated = problems.filter(({ key }) => Object.hasOwn(shareGroupSettings, key));
+  return {
+    values,
+    problems: problems.filter((problem) => !tolerated.includes(problem)),
+    remarks: [...remarks, ...tolerated.map(({ message }) => `${message}; the default is used`)],
+  };
+}
+
 /** `jaas` is the file that `KAFKA_OPTS` names. Throws one `ConfigError` that names all problems. */
 export function parseBrokerConfig(
   input: ConfigInput,
@@ -136,10 +148,8 @@ export function parseBrokerConfig(
   const { rest, ofListeners: ownSasl } = separateListenerSasl(ofAll);
   const { settings: general, ofListeners } = separateListenerTls(rest);
   const { settings, remarks, refused } = supportedSettings(general, ownKeys);
-  const { values: parsed, problems: wrong, remarks: listRemarks } = brokerConfigDefinition.check(settings);
-  // Release 0.3.0 started with any value of these settings.
-  const tolerated = wrong.filter(({ key }) => Object.hasOwn(shareGroupSettings, key));
-  problems.add([...refused, ...wrong.filter((problem) => !tolerated.includes(problem))]);
+  const { values: parsed, problems: wrong, remarks: listRemarks } = checkSettings(settings);
+  problems.add([...refused, ...wrong]);
   const id = problems.concerns(['broker.id', 'node.id']) ? undefined : problems.attempt(() => brokerIdOf(parsed));
   for (const name of boundedGroupSettings) problems.attempt(() => checkGroupBounds(name, parsed));
   // If a listener setting is invalid, further errors about listeners would be misleading.
@@ -188,7 +198,6 @@ export function parseBrokerConfig(
       ...sasl.remarks,
       ...remarks,
       ...listRemarks,
-      ...tolerated.map(({ message }) => `${message}; the default is used`),
       ...listenerListRemarks(ofListeners),
       ...limitRemarks,
       ...clientAuthRemarks(parsed, ofListeners, listening?.bound ?? []),

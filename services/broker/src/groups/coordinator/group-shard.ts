@@ -20,7 +20,13 @@ import type { StreamsGroupSettings } from '../streams/group-types.ts';
 import { StreamsGroup } from '../streams/streams-group.ts';
 import { CommittedState } from './committed-state.ts';
 import type { OffsetRecord } from './pending-transactional-offsets.ts';
-import { errorOf } from './shard-lookup.ts';
+
+/** The error that a member receives if its records were not replicated. */
+export const errorOf = {
+  'not-available': 'COORDINATOR_NOT_AVAILABLE',
+  'not-coordinator': 'NOT_COORDINATOR',
+  'too-large': 'MESSAGE_TOO_LARGE',
+} as const satisfies Record<Exclude<WriteOutcome, 'committed'>, string>;
 
 export interface GroupShardOptions {
   readonly partition: Partition;

@@ -33,8 +33,8 @@ import type {
 } from '../server-assigned/group-types.ts';
 import type { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
 import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
-import type { GroupShard } from './group-shard.ts';
-import { type CoordinatorError, errorOf, type Refused, type ShardLookup, usedByShareGroup } from './shard-lookup.ts';
+import { errorOf, type GroupShard } from './group-shard.ts';
+import { type CoordinatorError, type Refused, type ShardLookup, usedByShareGroup } from './shard-lookup.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
 export interface ServerAssignedGroupsOptions {

@@ -1,4 +1,3 @@
-import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { GroupShard } from './group-shard.ts';
 
 /** Errors that concern the coordinator, not the group. */
@@ -17,13 +16,6 @@ export interface Refused<Code> {
 
 /** The result of looking for the shard of a group. */
 export type ShardLookup = { readonly ok: true; readonly shard: GroupShard } | Refused<CoordinatorError>;
-
-/** The error that a member receives if its records were not replicated. */
-export const errorOf = {
-  'not-available': 'COORDINATOR_NOT_AVAILABLE',
-  'not-coordinator': 'NOT_COORDINATOR',
-  'too-large': 'MESSAGE_TOO_LARGE',
-} as const satisfies Record<Exclude<WriteOutcome, 'committed'>, string>;
 
 /** The response to a member of another kind of group. */
 export function usedByShareGroup(groupId: string): Refused<'GROUP_ID_NOT_FOUND'> {

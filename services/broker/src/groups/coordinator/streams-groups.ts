@@ -7,8 +7,8 @@ import { tombstonesFor } from '../streams/group-state.ts';
 import type { StreamsDecision, StreamsHeartbeat, StreamsRefusal, StreamsResponse } from '../streams/group-types.ts';
 import type { StreamsGroup } from '../streams/streams-group.ts';
 import type { InternalTopic } from '../streams/topology.ts';
-import type { GroupShard } from './group-shard.ts';
-import { errorOf, type ShardLookup, usedByShareGroup } from './shard-lookup.ts';
+import { errorOf, type GroupShard } from './group-shard.ts';
+import { type ShardLookup, usedByShareGroup } from './shard-lookup.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
 export interface StreamsGroupsOptions {
