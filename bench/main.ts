@@ -36,6 +36,7 @@ import { benchScaling } from './workloads/scaling.ts';
 import { benchScrub } from './workloads/scrub.ts';
 import { benchMemory, benchSdk } from './workloads/sdk.ts';
 import { benchServer } from './workloads/server.ts';
+import { benchShareConsumers } from './workloads/share-consumers.ts';
 import { benchStart } from './workloads/start.ts';
 import { benchStreams } from './workloads/streams.ts';
 import { benchThroughput } from './workloads/throughput.ts';
@@ -44,6 +45,7 @@ import { benchCommitRate, benchTransactions } from './workloads/transactions.ts'
 import { benchTransactionsBesideKafka } from './workloads/transactions-beside-kafka.ts';
 import { benchVerify } from './workloads/verify.ts';
 import { benchWorkerThreads } from './workloads/worker-threads.ts';
+import { benchBacklogMemory, benchBesideBullMq, benchWorkers } from './workloads/workers.ts';
 
 const { values, tokens } = parseArgs({
   tokens: true,
@@ -114,6 +116,10 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'commit-rate': benchCommitRate,
   transactions: benchTransactions,
   'transactions-beside-kafka': benchTransactionsBesideKafka,
+  'share-consumers': () => benchShareConsumers(loadOptions),
+  bullmq: () => benchBesideBullMq(loadOptions),
+  workers: () => benchWorkers(loadOptions),
+  'backlog-memory': () => benchBacklogMemory(loadOptions),
   streams: () => benchStreams(),
   connect: () => benchConnect(scale),
   capture: () => benchCapture(scale),

@@ -33,8 +33,20 @@ export function deviceWritesOf(directory: string): number {
   }
 }
 
+/** The resident memory varies by this factor with the moments of garbage collection. */
+export const memoryTolerance = 1.1;
+
 export function residentMebibytesOf(pid: number): number {
   return Number(/^VmRSS:\s+(\d+) kB/m.exec(read(pid, 'status'))?.[1]) / 1_024;
+}
+
+export function peakMebibytesOf(pid: number): number {
+  return Number(/^VmHWM:\s+(\d+) kB/m.exec(read(pid, 'status'))?.[1]) / 1_024;
+}
+
+/** Counts files and connections. */
+export function bytesReadBy(pid: number): number {
+  return Number(/^rchar: (\d+)/m.exec(read(pid, 'io'))?.[1]);
 }
 
 /** Counts files and connections. */

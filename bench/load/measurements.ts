@@ -78,6 +78,14 @@ export async function observe(
   };
 }
 
+/**
+ * A warm-up ends when two rounds in a row have not lowered the CPU time per record by 5 %, and the compilers of the
+ * JVMs use less than 10 % of it.
+ */
+export function hasSettled(costs: readonly number[], compilers: number): boolean {
+  return compilers < 10 && Math.min(...costs.slice(-2)) > 0.95 * Math.min(...costs.slice(0, -2));
+}
+
 export type Loads = Readonly<Record<Workload['client'], Load | undefined>>;
 
 /** Runs workloads on one cluster, which has one topic at a time. */
@@ -96,10 +104,7 @@ export class Driver implements AsyncDisposable {
     this.#client = new Client({ ...system.clientSettings, logger: false });
   }
 
-  /**
-   * Repeats a round of small, medium and large requests until two rounds in a row have not lowered the CPU time per
-   * record by 5 %, and the compilers of all JVMs are almost idle. Returns false if the time ran out before that.
-   */
+  /** Repeats a round of small, medium and large requests. Returns false if the time ran out before it had settled. */
   async warmUp(clients: readonly Workload['client'][], secondsMax: number): Promise<boolean> {
     const round = ['single-24', 'paced-24', 'full-24'].flatMap((name) =>
       clients.map((client): Workload => ({ ...workloadOf(name), client, seconds: 4 / clients.length })),
@@ -115,7 +120,7 @@ export class Driver implements AsyncDisposable {
       }
       costs.push(cost);
       console.error(`  warm-up: ${cost.toFixed(0)} µs per record, JVM compilers ${compilers.toFixed(0)} %`);
-      if (compilers < 10 && Math.min(...costs.slice(-2)) > 0.95 * Math.min(...costs.slice(0, -2))) return true;
+      if (hasSettled(costs, compilers)) return true;
     }
     return false;
   }

@@ -11,10 +11,7 @@ import { launcher } from '../../tests/harness/processes.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
 import { naruWorker, startStandalone } from '../connect-workers.ts';
 import { atMost, type Figure } from '../report.ts';
-import { residentMebibytesOf } from '../usage.ts';
-
-/** The resident memory varies by this factor with the moments of garbage collection. */
-const memoryTolerance = 1.1;
+import { memoryTolerance, residentMebibytesOf } from '../usage.ts';
 
 /** A new worker takes the snapshot of a table of two integers with Avro, and another one that of ten times the rows. */
 export async function benchCaptureMemory(scale: number): Promise<Figure[]> {

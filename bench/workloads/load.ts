@@ -28,6 +28,7 @@ export const comparisons = {
   floor: on('naru,floor', 'sdk-single-3,sdk-batched-3'),
   checkpoint: on('naru', 'checkpoint-100'),
   crash: on('naru', 'crash-1000'),
+  'without-queues': on('naru', 'full-24'),
 } satisfies Record<string, Table>;
 
 const headlines: Readonly<Record<string, readonly Metric[]>> = {
@@ -37,7 +38,7 @@ const headlines: Readonly<Record<string, readonly Metric[]>> = {
   'full-1000': ['rate'],
 };
 
-const kafkaSettings: Settings = {
+export const kafkaSettings: Settings = {
   'log.initial.task.delay.ms': '100',
   // The default buffers hold only one or two packets of the loopback interface, and dropped packets stall replication.
   'socket.send.buffer.bytes': '-1',
