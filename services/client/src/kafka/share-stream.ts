@@ -1,8 +1,7 @@
 import { apis, type Decoded } from '@naru/kafka-protocol';
-import type { groups, RpcError, shares } from '@naru/rpc';
+import { ackTypes, type groups, type RpcError, type shares } from '@naru/rpc';
 import type { Timer } from '@naru/runtime';
 import { partitionKey } from '../topic-partition.ts';
-import { ackTypes } from '../worker/job.ts';
 import { nested } from './by-topic.ts';
 import { withMessage } from './calls/translation.ts';
 import type { KafkaConnection } from './connection.ts';

@@ -7,7 +7,7 @@ import {
   decodeRecords,
   readBatchHeader,
 } from '@naru/record';
-import type { shares } from '@naru/rpc';
+import { ackTypes, type shares } from '@naru/rpc';
 import { ConsumerRecord } from '../consumer/read-record.ts';
 import { CorruptRecordError } from '../errors.ts';
 import type { Job } from './job.ts';
@@ -62,7 +62,7 @@ export class HeldBatches {
         if (batch === undefined || (content ?? batch.failure) === undefined) {
           const last = acquired.gaps.at(-1);
           if (last?.lastOffset === offset - 1) last.lastOffset = offset;
-          else acquired.gaps.push({ firstOffset: offset, lastOffset: offset, type: 0 });
+          else acquired.gaps.push({ firstOffset: offset, lastOffset: offset, type: ackTypes.gap });
           continue;
         }
         const record = new ConsumerRecord(place, content ?? { ...noContent, offset }, batch.header);

@@ -1,5 +1,6 @@
+import { ackTypes } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
-import { ackTypes, type Job } from './job.ts';
+import type { Job } from './job.ts';
 
 /** Records are acquired ahead only if they are expected to start within this time. */
 const soonMs = 100;

@@ -1,11 +1,12 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { ackTypes } from '@naru/rpc';
 import { backoffMs, formatMs, sleep } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerRecord, Deserializers } from '../consumer/consumer-record.ts';
 import { type DeadLetterWriter, describeError, placeOf, type RecordHandler } from '../consumer/record-runner.ts';
 import { DeliveryLimitError, JobTimeoutError, type KafkaError, UnrecoverableError } from '../errors.ts';
-import { ackTypes, type Job } from './job.ts';
+import { type Job, JobContext } from './job.ts';
 import type { WorkerOptions } from './worker-options.ts';
 
 export interface JobRunnerParts<K, V> {
@@ -115,12 +116,7 @@ export class JobRunner<K, V> {
       return { error, isFinal: applied === undefined };
     }
     if (job.isEnded || !this.#running.has(job)) return { error: job.controller.signal.reason };
-    await callingJob.run(job, this.#parts.handler, record as ConsumerRecord<K, V>, {
-      attempt,
-      get signal(): AbortSignal {
-        return job.controller.signal;
-      },
-    });
+    await callingJob.run(job, this.#parts.handler, record as ConsumerRecord<K, V>, new JobContext(job));
     return undefined;
   }
 

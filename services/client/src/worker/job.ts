@@ -1,9 +1,7 @@
 import type { shares } from '@naru/rpc';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { HandlerContext } from '../consumer/record-runner.ts';
 import type { KafkaError } from '../errors.ts';
-
-/** The types of `ShareAcknowledgement`. Kafka's protocol lacks the last two. */
-export const ackTypes = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4, return: 5, deadLettered: 6 } as const;
 
 /** One delivery of a record, from its acquisition until its acknowledgement is confirmed or its lock is lost. */
 export class Job {
@@ -35,5 +33,24 @@ export class Job {
 
   toString(): string {
     return `the job at offset ${this.offset} of ${this.record.topic}-${this.record.partition}`;
+  }
+}
+
+/** `signal` is an own property, so that copies have it. All contexts share one getter, which is faster. */
+export class JobContext implements HandlerContext {
+  static readonly #signal = {
+    enumerable: true,
+    get(this: JobContext): AbortSignal {
+      return this.#job.controller.signal;
+    },
+  };
+  readonly attempt: number;
+  declare readonly signal: AbortSignal;
+  readonly #job: Job;
+
+  constructor(job: Job) {
+    this.attempt = job.delivery.deliveryCount;
+    this.#job = job;
+    Object.defineProperty(this, 'signal', JobContext.#signal);
   }
 }

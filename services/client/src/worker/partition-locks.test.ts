@@ -1,7 +1,8 @@
 import { errorCodes } from '@naru/kafka-protocol';
+import { ackTypes } from '@naru/rpc';
 import { expect, test } from 'vitest';
 import { errorFromCode } from '../errors-from-wire.ts';
-import { ackTypes, type Job } from './job.ts';
+import type { Job } from './job.ts';
 import { PartitionLocks } from './partition-locks.ts';
 
 const notHeld = errorFromCode(errorCodes.INVALID_RECORD_STATE, '');

@@ -1,7 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import type { shares } from '@naru/rpc';
+import { ackTypes, type shares } from '@naru/rpc';
 import { type KafkaError, LockLostError } from '../errors.ts';
-import { ackTypes, Job } from './job.ts';
+import { Job } from './job.ts';
 import type { JobOutcome } from './worker-options.ts';
 
 interface Lock {
