@@ -7,7 +7,7 @@ const root = join(import.meta.dirname, '..');
 
 /** Folders of the checkers, by the names that docs/reference/invariants.md gives them. */
 const checkers: Readonly<Record<string, readonly string[]>> = {
-  simulation: ['tests/simulation/checkers', 'tests/simulation/swarm'],
+  simulation: ['tests/simulation/checkers', 'tests/simulation/swarm', 'tests/simulation/queues'],
   chaos: ['tests/chaos/checker', 'tests/chaos/run'],
   raft: ['packages/raft/testing'],
 };

@@ -13,6 +13,7 @@ import type { Needs, Permission } from '../../../services/broker/src/requests/au
 import { clientApis } from '../../../services/broker/src/requests/client-apis.ts';
 import { fetchNeeds } from '../../../services/broker/src/requests/fetch/fetch-stream-session.ts';
 import { produceNeeds } from '../../../services/broker/src/requests/produce/produce-authorization.ts';
+import { groupNeeds, topicNeeds } from '../../../services/broker/src/requests/shares/share-session.ts';
 import { AccessWorld, batchOf, registry } from './access-world.ts';
 import { everything, everythingBut, type Rule } from './acls.ts';
 import { grpcSamples } from './grpc-samples.ts';
@@ -119,7 +120,11 @@ describe("Kafka's protocol", () => {
     const samples = kafkaSamples(world.topicId, batch)[name];
     expect(samples, `add a request for ${name} to kafka-samples.ts`).toBeDefined();
     for (const sample of samples ?? []) {
-      expect(await mistakes(needs, sample, () => askKafka(api, sample.request, sample.version))).toEqual([]);
+      const ask = async (): Promise<unknown> => {
+        if (sample.opener !== undefined) await askKafka(sample.opener.api, sample.opener.request);
+        return askKafka(api, sample.request, sample.version);
+      };
+      expect(await mistakes(needs, sample, ask)).toEqual([]);
     }
   });
 });
@@ -142,6 +147,24 @@ describe('our own protocol', () => {
     const request = { correlationId: 1, acks: 1, timeoutMs: 1_000, transactionalId, partitions: [records] };
     const ask = () => world.askStream(brokerMethods.produce, request);
     expect(await mistakes(produceNeeds, { request, when }, ask)).toEqual([]);
+  });
+
+  test.each(['a demand', 'an acknowledgement'])('ShareFetch with %s', async (content) => {
+    const { topicId } = world;
+    const isDemand = content === 'a demand';
+    const limits = { maxRecords: 1, maxBytes: 1_000, maxWaitMs: 0, held: [], refusesSuspect: false };
+    const request = {
+      start: { groupId: names.queue, memberId: 'worker', clientId: '', writesDeadLetters: false },
+      requestId: 1,
+      added: isDemand ? [{ topic: '', topicId, partitions: [0] }] : [],
+      forgotten: [],
+      acknowledgements: isDemand
+        ? []
+        : [{ topicId, partition: 0, ranges: [{ firstOffset: 0, lastOffset: 0, type: 1 }] }],
+      demand: isDemand ? limits : undefined,
+    };
+    const ask = () => world.askStream(shareMethods.shareFetch, request);
+    expect(await mistakes([...groupNeeds, ...topicNeeds], { request }, ask)).toEqual([]);
   });
 
   test('Fetch', async () => {

@@ -1,3 +1,4 @@
+import { apis } from '@naru/kafka-protocol';
 import { topologyOf } from '../../../services/broker/src/groups/streams/testing/topologies.ts';
 import { rejectedRequests } from '../kafka-wire/rejected-requests.ts';
 import { names, type Sample, type Samples } from './samples.ts';
@@ -164,6 +165,7 @@ export function kafkaSamples(topicId: string, records: Uint8Array): Samples {
     ...groupSamples,
     ...topicSamples,
     ...clusterSamples,
+    ...shareSessionSamples(topicId),
     Produce: [
       { request: produce },
       { request: { ...produce, transactionalId: transaction }, when: ['with a transactional id'] },
@@ -188,4 +190,14 @@ export function kafkaSamples(topicId: string, records: Uint8Array): Samples {
       { request: { groups: [{ groupId: offsets, topics: null }] }, shows: topicId },
     ],
   };
+}
+
+function shareSessionSamples(topicId: string): Samples {
+  const requestOf = (shareSessionEpoch: number, batches: object[]): object => {
+    const topics = [{ topicId, partitions: [{ partitionIndex: partition, batches }] }];
+    return { groupId: names.queue, memberId: 'member', shareSessionEpoch, topics };
+  };
+  const opener = { api: apis.shareFetch, request: { ...requestOf(0, []), maxRecords: 1 } };
+  const acknowledgement = { opener, request: requestOf(1, [{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [1] }]) };
+  return { ShareFetch: [{ request: opener.request }, acknowledgement], ShareAcknowledge: [acknowledgement] };
 }

@@ -19,6 +19,8 @@ export interface Sample {
   readonly version?: number;
   /** The `when` values of the API's conditional requirements that apply to this request. */
   readonly when?: readonly string[];
+  /** A request that is sent first, with the same permissions, to open a session. */
+  readonly opener?: { readonly api: unknown; readonly request: object };
   readonly shows?: string;
   /** The broker closes the connection after the response. */
   readonly isClosing?: true;

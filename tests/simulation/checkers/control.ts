@@ -22,6 +22,7 @@ export interface CommittedState {
 
 interface TopicSeen {
   readonly zxid: number;
+  readonly name: string;
   readonly topicId: string;
   readonly partitions: Record<string, number[]>;
   readonly moving: ReadonlySet<string>;
@@ -94,6 +95,15 @@ export class Control {
     return this.#topics.get(topic)?.topicId;
   }
 
+  topicNameOf(topicId: string): string {
+    return this.#topicsById.get(topicId)?.name ?? topicId;
+  }
+
+  /** The other methods also describe topics that have been deleted. */
+  isLive(topic: string): boolean {
+    return this.#tree?.znodes.has(`/brokers/topics/${topic}`) ?? false;
+  }
+
   isRegistered(brokerId: number): boolean {
     return this.#tree?.znodes.has(`/brokers/ids/${brokerId}`) ?? false;
   }
@@ -124,7 +134,7 @@ export class Control {
     if (this.#topics.get(topic)?.zxid === mzxid) return;
     const fields = JSON.parse(Buffer.from(data).toString());
     const moving = new Set([...Object.keys(fields.adding_replicas), ...Object.keys(fields.removing_replicas)]);
-    const seen = { zxid: mzxid, partitions: fields.partitions, topicId: fields.topic_id, moving };
+    const seen = { zxid: mzxid, name: topic, partitions: fields.partitions, topicId: fields.topic_id, moving };
     this.#topics.set(topic, seen);
     this.#topicsById.set(seen.topicId, seen);
   }

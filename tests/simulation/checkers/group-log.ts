@@ -2,6 +2,7 @@ import { decodeAssignment } from '@naru/kafka-protocol';
 import { decodeRecords } from '@naru/record';
 import type { GroupMetadataValue } from '../../../services/broker/src/groups/records/group-metadata-value.ts';
 import { decodeRecord, type GroupRecord } from '../../../services/broker/src/groups/records/group-record.ts';
+import { isOfShareGroup } from '../../../services/broker/src/groups/records/share-group-records.ts';
 import { isOfStreamsGroup } from '../../../services/broker/src/groups/records/streams-group-records.ts';
 import { require } from '../swarm/violation.ts';
 import type { World } from '../swarm/world.ts';
@@ -125,7 +126,7 @@ export class GroupLogChecker {
     }
     if (isUpgrade) known.serverAssigned = new ServerAssigned(group);
     for (const record of records) {
-      if (isOfStreamsGroup(record)) continue;
+      if (isOfStreamsGroup(record) || isOfShareGroup(record)) continue;
       if (record.kind === 'offset') this.#committed(group, known, record);
       else if (record.kind !== 'group') known.serverAssigned?.apply(record);
       else if (record.value !== null) this.#changed(group, known, record.value);

@@ -62,7 +62,7 @@ function apply({ header, bytes }: BatchView, state: CommittedState): void {
 }
 
 function asText(state: CommittedState): string {
-  const ids = [...new Set([...state.groupIds, ...state.groupsWithOffsets])].sort();
+  const ids = [...new Set([...state.groupIds, ...state.groupsWithOffsets, ...state.shareGroups.keys()])].sort();
   const bytesAsHex = (_: string, value: unknown): unknown =>
     value instanceof Uint8Array ? Buffer.from(value).toString('hex') : value;
   return JSON.stringify(
@@ -71,7 +71,7 @@ function asText(state: CommittedState): string {
         a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
       );
       // After compaction the members are in another order.
-      const consumer = (state.serverAssignedGroups.get(id) ?? state.streamsGroups.get(id))
+      const consumer = (state.serverAssignedGroups.get(id) ?? state.streamsGroups.get(id) ?? state.shareGroups.get(id))
         ?.records(id)
         .map((record) => JSON.stringify(record, bytesAsHex));
       return { id, metadata: state.classicGroups.get(id), consumer: consumer?.sort(), offsets };

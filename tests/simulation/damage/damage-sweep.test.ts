@@ -16,6 +16,7 @@ const sample: readonly (readonly [Case['role'], Case['outage'], Case['order'], C
   ['broker', 'lagging', 'last', 'deleted', '/data'],
   ['broker', 'alone', 'first', 'deleted', '*.firstabort,*.txnindex'],
   ['broker', 'alone', 'last', 'oldest', '/data/table-0'],
+  ['broker', 'working', 'first', 'older', '/data/__consumer_offsets-0'],
   ['coordinator', 'lagging', 'first', 'deleted', '/coordinator'],
   ['coordinator', 'lagging', 'first', 'older', '/coordinator'],
   ['coordinator', 'alone', 'first', 'flipped-middle', '/coordinator/raft/state'],

@@ -21,6 +21,9 @@ export interface PartitionLedger extends PartitionName {
   lastBatch: { readonly sequence: number; readonly records: readonly Omit<Written, 'offset'>[] } | undefined;
 }
 
+/** The last confirmed outcome of each job of a share group. */
+export type QueueLedger = Map<string, { readonly outcome: string; readonly attempt: number }>;
+
 /** Everything that the cluster has acknowledged. It is plain data, so that each case can continue with a copy. */
 export interface Ledger {
   readonly partitions: PartitionLedger[];
@@ -28,6 +31,7 @@ export interface Ledger {
   /** The committed offset of each group. */
   readonly groupOffsets: Map<string, number>;
   producerId: number;
+  queue?: QueueLedger;
 }
 
 /** The value of all records in transactions that are aborted, either immediately or after the outage. */

@@ -1,6 +1,6 @@
 import type { Admin } from '@naru/client';
 import { addCoordinator, QuorumClient, restoreCoordinator } from '@naru/coordinator';
-import type { brokerMethods, groupMethods, rebalancerMethods, transactionMethods } from '@naru/rpc';
+import type { brokerMethods, groupMethods, rebalancerMethods, shareMethods, transactionMethods } from '@naru/rpc';
 import { initProducer, lead, moveReplica, transactionalProducer } from './history.ts';
 import type { Ledger } from './ledger.ts';
 import { hosts, ids, type Machines, type SavedDisks } from './machines.ts';
@@ -15,7 +15,11 @@ interface Stage {
 }
 
 type Operation = (stage: Stage) => Promise<unknown>;
-type Api = keyof (typeof brokerMethods & typeof groupMethods & typeof transactionMethods & typeof rebalancerMethods);
+type Api = keyof (typeof brokerMethods &
+  typeof groupMethods &
+  typeof transactionMethods &
+  typeof rebalancerMethods &
+  typeof shareMethods);
 type Reading =
   | `${'list' | 'describe' | 'read' | 'find'}${string}`
   | `${string}${'Describe' | 'Fetch'}`
@@ -58,6 +62,8 @@ const apiOperations: Record<Exclude<Api, Reading | GroupMembership>, Operation |
   deleteGroups: ({ admin, ledger, run }) =>
     run(admin.deleteGroups(['gone']).orThrow()).then(() => ledger.groupOffsets.delete('gone')),
   offsetDelete: 'deleteGroups',
+  alterShareGroupOffsets: 'offsetCommit',
+  deleteShareGroupOffsets: 'deleteGroups',
   deleteRecords: async ({ writes }) => {
     for (const topic of ['reused', 'events']) await writes.deleteRecords(topic, 3);
   },

@@ -15,6 +15,7 @@ import { type Backups, changedPaths, type DamageKind, damaged, targetsOn } from 
 import { electPreferred, leadQuorum, victimId, writeLastChanges, writePast } from './history.ts';
 import type { Ledger } from './ledger.ts';
 import { brokerHosts, coordinatorHosts, hosts, Machines, type SavedDisks } from './machines.ts';
+import { createQueue, workAndCrash } from './queue.ts';
 import { playRollback, prepareRollbacks, type Rollbacks } from './rollback.ts';
 import { checkNothingIsGone, verify } from './verify.ts';
 import { Writes } from './writes.ts';
@@ -197,15 +198,22 @@ async function runIntoOutage(machines: Machines, past: Past, situation: Situatio
   machines.start(hosts);
   await electPreferred(machines);
   if (role === 'coordinator') await leadQuorum(machines);
-  if (outage === 'lagging' || outage === 'powerless') {
+  let older = past.saved;
+  if (outage === 'working') {
+    ledger.queue = await createQueue(machines);
+    await workAndCrash(machines, ledger.queue, 'naru');
+    older = machines.save();
+  }
+  if (outage === 'lagging' || outage === 'powerless' || outage === 'working') {
     machines.kill([hostOf(situation, 3)]);
     if (role === 'broker') await machines.until('broker 3 has left the ISR', () => machines.areInSync([1, 2]));
   }
   await writeLastChanges(machines, ledger);
+  if (ledger.queue !== undefined) await workAndCrash(machines, ledger.queue, 'kafka');
   if (outage === 'stopped') await machines.stopAll();
   else machines.kill(outage === 'alone' ? [victim] : hosts);
   if (outage === 'powerless') for (const host of hosts) machines.node(host).losePower({ unsynced: 'lost' });
-  const backups = { older: past.saved.disks.get(victim) as DiskImage, oldest: past.oldest.get(victim) as DiskImage };
+  const backups = { older: older.disks.get(victim) as DiskImage, oldest: past.oldest.get(victim) as DiskImage };
   return { saved: machines.save(), ledger, backups };
 }
 

@@ -6,6 +6,7 @@ import { type Case, dataDirectories } from './cases.ts';
 import { lead, leadQuorum, transactionalProducer, victimId } from './history.ts';
 import { checkRecords, type Ledger, type Written } from './ledger.ts';
 import { ids, type Machines, type PartitionName } from './machines.ts';
+import { checkQueue } from './queue.ts';
 import { consumed, Writes } from './writes.ts';
 
 /** A broker detects some damage only when it reads. It then resigns as leader and is elected again. */
@@ -27,6 +28,7 @@ export async function verify(machines: Machines, ledger: Ledger, role: Case['rol
     await lead(machines, ledByOthers, victimId);
   }
   await checkWrites(machines, ledger);
+  await checkQueue(machines, ledger);
   for (const id of role === 'host' ? [2, 3] : []) {
     await checkReads(machines, ledger);
     await lead(machines, machines.partitions, id);

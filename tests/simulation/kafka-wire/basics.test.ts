@@ -59,6 +59,8 @@ describe('ApiVersions', () => {
       ConsumerGroupDescribe: { groupIds: ['g'], includeAuthorizedOperations: false },
       ShareGroupHeartbeat: { groupId: 'g', memberId: 'm', memberEpoch: 0 },
       ShareGroupDescribe: { groupIds: ['g'] },
+      ShareFetch: { topics: [] },
+      ShareAcknowledge: { topics: [] },
       DescribeShareGroupOffsets: { groups: [{ groupId: 'g' }] },
       AlterShareGroupOffsets: { groupId: 'g', topics: [] },
       DeleteShareGroupOffsets: { groupId: 'g', topics: [] },

@@ -16,8 +16,6 @@ export const rejectedRequests: Readonly<Record<string, object>> = {
   RemoveRaftVoter: voter,
   UnregisterController: { controllerId: 4 },
   StreamsGroupTopologyDescriptionUpdate: { groupId, memberId: 'm', topologyEpoch: 0, topologyDescription },
-  ShareFetch: { topics: [] },
-  ShareAcknowledge: { topics: [] },
   InitializeShareGroupState: state,
   ReadShareGroupState: state,
   WriteShareGroupState: state,

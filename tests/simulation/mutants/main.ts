@@ -7,8 +7,10 @@ import {
   parseOptions,
   positiveNumber,
   runCommand,
+  UsageError,
   wholeNumber,
 } from '../../harness/command-line.ts';
+import { queueSeedsBase } from '../queues/parameters.ts';
 import { drawParameters } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import { playInWorkers } from '../sweep/workers.ts';
@@ -17,11 +19,12 @@ import type { Mutant } from './mutant.ts';
 import { mutantNamed, mutants } from './mutants.ts';
 import { withWrongLine } from './wrong-line.ts';
 
-const usage = `npm run sim:mutants -- [--only NAME,NAME] [--seeds 1000] [--from 1] [--fresh] [--workers 2] [--minutes 60] [--list]
+const usage = `npm run sim:mutants -- [--only NAME,NAME] [--guard TEXT] [--seeds 1000] [--from 1] [--fresh] [--workers 2] [--minutes 60] [--list]
 Finds a seed that fails with each mutant, a wrong rule in the production code. It tries the known seed first, then seeds
 with the mutant's weather and protocol, then the others. The mutants take turns of a few seeds. A mutant that names a
 test file must make that file fail instead.
    --only NAME,NAME   only these mutants
+   --guard TEXT       only the mutants whose guard contains this text, such as Q for share groups
    --seeds 1000       number of seeds to try for each mutant
    --from 1           first seed
    --fresh            ignore the known seeds, to see how many seeds it takes
@@ -55,7 +58,8 @@ function* seedsFor(
   { known, weather, protocol, needsAccess, needsTransactions }: Mutant,
   options: Options,
 ): Generator<number, undefined> {
-  const { from, seeds } = options;
+  const { seeds } = options;
+  const from = options.from + ((known?.seed ?? 0) > queueSeedsBase ? queueSeedsBase : 0);
   const isFresh = options.isFresh || known === undefined;
   if (!isFresh) yield known.seed;
   const all = Array.from({ length: seeds }, (_, index) => from + index);
@@ -190,6 +194,7 @@ function list(): void {
 await runCommand(async () => {
   const values = parseOptions(process.argv.slice(2), {
     only: { type: 'string' },
+    guard: { type: 'string', default: '' },
     seeds: { type: 'string', default: '1000' },
     from: { type: 'string', default: '1' },
     fresh: { type: 'boolean', default: false },
@@ -212,7 +217,8 @@ await runCommand(async () => {
   for (const mutant of mutants) {
     withWrongLine(mutant, readFileSync(new URL(`../../../${mutant.file}`, import.meta.url), 'utf8'));
   }
-  const wanted = options.only ?? mutants;
+  const wanted = (options.only ?? mutants).filter(({ guard }) => guard.includes(values.guard));
+  if (wanted.length === 0) throw new UsageError(`no guard contains '${values.guard}'; --list prints the guards`);
   const signal = interruption();
   const foundCount = await huntAll(wanted, options, signal);
   const seconds = (performance.now() / 1_000).toFixed(0);

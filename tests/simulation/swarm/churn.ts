@@ -122,7 +122,7 @@ export class Churn implements AdminFaults {
       producer.send({ topic: churnTopic, partition: 0, value }, (error) => {
         if (error === null && generation === this.#generation) this.#living.push(value);
       });
-      await sleep(this.#world.node('admin').runtime.timers, 50);
+      await sleep(this.#world.node('admin').runtime.timers, this.#world.parameters.queue ? 200 : 50);
     }
     await producer.close({ timeoutMs: 0 });
   }

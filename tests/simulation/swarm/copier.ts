@@ -119,7 +119,7 @@ export class Copier {
     if (this.#random.chance(0.3)) steps.reverse();
     for (const step of steps) {
       await step();
-      await this.#pause(this.#random.chance(0.1) ? 300 : 10);
+      await this.#pause(this.#random.chance(0.1) ? 300 : (this.#context.parameters.pauseMs ?? 10));
     }
     const isCommit = this.#random.chance(0.8);
     // Without a separate epoch for each transaction, a retried request could end the next transaction (row 44).

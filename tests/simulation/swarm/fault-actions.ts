@@ -14,7 +14,7 @@ import {
   running,
   type Scene,
 } from './scene.ts';
-import type { AmbushKind, FaultKind, OperationKind } from './schedule.ts';
+import type { AmbushKind, FaultKind, OperationKind, QueueKind } from './schedule.ts';
 import { damageSmallFile } from './small-files.ts';
 import { coordinatorPort, idOf, type World } from './world.ts';
 
@@ -135,7 +135,7 @@ const calls: readonly (DiskCall | undefined)[] = [
   'batch',
 ];
 
-export const actions: Readonly<Record<Exclude<FaultKind, AmbushKind | OperationKind>, Action>> = {
+export const actions: Readonly<Record<Exclude<FaultKind, AmbushKind | OperationKind | QueueKind>, Action>> = {
   clog: (scene) => {
     const [a, b] = twoHosts(scene);
     scene.world.sim.network.clog(a, b, scene.durationMs, { oneWay: scene.random.chance(0.5) });
@@ -404,7 +404,7 @@ export const actions: Readonly<Record<Exclude<FaultKind, AmbushKind | OperationK
     return true;
   },
   'crash-group-coordinator': (scene) => {
-    const host = scene.group?.coordinatorHost();
+    const host = (scene.group ?? scene.queue)?.coordinatorHost();
     return host !== undefined && down(scene, running(scene.world, [host]), death(scene));
   },
   'recreate-topic': ({ admin }) => {

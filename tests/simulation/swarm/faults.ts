@@ -1,3 +1,5 @@
+import { queueFaults } from '../queues/faults.ts';
+import type { Queue } from '../queues/queue.ts';
 import { ambushes } from './ambushes.ts';
 import { actions } from './fault-actions.ts';
 import { FaultAtlas } from './fault-atlas.ts';
@@ -15,7 +17,7 @@ import type { World } from './world.ts';
 /** The interval between the disk copies from which older files are restored. */
 const backupMs = 3_000;
 
-const allActions = { ...actions, ...ambushes, ...operations };
+const allActions = { ...actions, ...ambushes, ...operations, ...queueFaults };
 
 /** Injects the faults of a schedule. */
 export class FaultScript {
@@ -23,6 +25,7 @@ export class FaultScript {
   readonly #runLog: RunLog;
   readonly #admin: AdminFaults;
   readonly #group: GroupMembers | undefined;
+  readonly #queue: Queue | undefined;
   readonly #placement: Placement;
   readonly resizing: Resizing;
   readonly members: QuorumMembers;
@@ -40,6 +43,7 @@ export class FaultScript {
       readonly placement: Placement;
       readonly resizing: Resizing;
       readonly group: GroupMembers | undefined;
+      readonly queue: Queue | undefined;
     },
   ) {
     this.#world = world;
@@ -48,6 +52,7 @@ export class FaultScript {
     this.#placement = actors.placement;
     this.resizing = actors.resizing;
     this.#group = actors.group;
+    this.#queue = actors.queue;
     this.members = new QuorumMembers(world);
     this.atlas = new FaultAtlas(pick(world.brokerIds, world.sim.random.fork('atlas')));
   }
@@ -109,6 +114,7 @@ export class FaultScript {
       placement: this.#placement,
       resizing: this.resizing,
       group: this.#group,
+      queue: this.#queue,
       members: this.members,
       after: (ms, end) =>
         sim.at(ms, () => {

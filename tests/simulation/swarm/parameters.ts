@@ -1,5 +1,14 @@
 import { type Delay, SeededRandom } from '@naru/runtime/simulated';
-import { ambushWeathers, drawSchedule, type Fault, type LastingKind, lastingKinds, type Weather } from './schedule.ts';
+import { drawQueue, type QueueParameters, queueSeedsBase, queueSettings } from '../queues/parameters.ts';
+import {
+  ambushWeathers,
+  drawQueueFaults,
+  drawSchedule,
+  type Fault,
+  type LastingKind,
+  lastingKinds,
+  type Weather,
+} from './schedule.ts';
 
 export interface TopicParameters {
   readonly name: string;
@@ -43,6 +52,8 @@ export interface TransactionParameters {
   readonly partitions: number;
   /** The producers' `transaction.timeout.ms`. */
   readonly timeoutMs: number;
+  /** The usual longest pause between two steps of a producer. The default is 10. */
+  readonly pauseMs?: number;
 }
 
 type ClientSettings = Readonly<Record<string, string | number>>;
@@ -83,6 +94,7 @@ export interface Parameters {
   /** A file descriptor budget so small that brokers close and reopen their files continuously. */
   readonly descriptorsMax: number | undefined;
   readonly transactions: TransactionParameters | undefined;
+  readonly queue?: QueueParameters;
   readonly brokerSettings: Readonly<Record<string, string | number | boolean>>;
   readonly coordinatorSettings: Readonly<Record<string, string | number | boolean>>;
   readonly networkDelay: Delay;
@@ -103,8 +115,38 @@ export interface Parameters {
  */
 export type RunsWithTransactions = 'all' | 'some';
 
-/** The order and number of the draws must not change, because the random sequence of a seed determines its run. */
 export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'): Parameters {
+  return seed > queueSeedsBase ? withQueue(drawCluster(seed, 'some')) : drawCluster(seed, runs);
+}
+
+/** Adds a share group. The run is half as long and its other workloads are light, so that it costs less. */
+function withQueue(cluster: Parameters): Parameters {
+  const random = new SeededRandom(`queue ${cluster.seed}`);
+  const queue = drawQueue(random);
+  const faultsMs = cluster.faultsMs >> 1;
+  const kept = cluster.faults.filter(({ atMs }) => atMs < faultsMs).map((fault, id) => ({ ...fault, id }));
+  const transactions = drawTransactions(random);
+  const oneCopier = { ...transactions, protocols: transactions.protocols.slice(0, 1), partitions: 2, pauseMs: 150 };
+  return {
+    ...cluster,
+    queue,
+    coordinators: 3,
+    producers: cluster.producers
+      .slice(0, 1)
+      .map((each) => ({ ...each, meanIntervalMs: 40, burst: between(5, 20, random), recordBytesMax: 20 })),
+    consumers: 0,
+    group: undefined,
+    hasAccess: false,
+    transactions: random.chance(0.4) ? oneCopier : undefined,
+    brokerSettings: { ...cluster.brokerSettings, ...transactionSettings(random), ...queueSettings(queue) },
+    faultsMs,
+    faults: [...kept, ...drawQueueFaults(random, kept.length, faultsMs)].sort((a, b) => a.atMs - b.atMs),
+    lastingFault: undefined,
+  };
+}
+
+/** The order and number of the draws must not change, because the random sequence of a seed determines its run. */
+function drawCluster(seed: number, runs: RunsWithTransactions): Parameters {
   const random = new SeededRandom(`parameters ${seed}`);
   const brokers = random.chance(0.6) ? 3 : between(4, 6, random);
   const coordinators = random.chance(0.75) ? 3 : 5;

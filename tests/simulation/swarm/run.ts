@@ -11,9 +11,12 @@ import { checkIndexes, type Stamps } from '../checkers/log-index.ts';
 import { MembershipChecker } from '../checkers/membership.ts';
 import { ReplicaChecker } from '../checkers/replica.ts';
 import { compareReplicas } from '../checkers/replicas-equal.ts';
+import type { ShareCounts } from '../checkers/shares.ts';
 import { TransactionLogChecker } from '../checkers/transaction-log.ts';
 import { TransactionalRecords } from '../checkers/transactional-records.ts';
 import { type Replica, Truth } from '../checkers/truth.ts';
+import { lettersTopic } from '../queues/parameters.ts';
+import { Queue } from '../queues/queue.ts';
 import { AccessRace } from './access-race.ts';
 import { Churn } from './churn.ts';
 import { Copiers } from './copiers.ts';
@@ -65,6 +68,8 @@ export interface RunReport {
   readonly denied: number;
   /** Committed transactions. */
   readonly transactions: number;
+  /** Only in a run with a share group. */
+  readonly queue?: ShareCounts;
   readonly faults: Readonly<Record<string, number>>;
   /** Virtual milliseconds from the end of the faults until every ISR is complete. */
   readonly recoveredMs: number;
@@ -131,6 +136,7 @@ class Run {
   readonly #groupLog: GroupLogChecker;
   readonly #group: GroupMembers | undefined;
   readonly #copiers: Copiers | undefined;
+  readonly #queue: Queue | undefined;
   readonly #staleReader: StaleReader;
   readonly #script: FaultScript;
   /** Coordinators that stay down until the end. */
@@ -162,7 +168,8 @@ class Run {
     const operator = this.#workload.client('admin');
     this.#placement = new Placement(this.world, operator);
     const resizing = new Resizing(this.world, operator, runLog);
-    const actors = { admin: this.#churn, placement: this.#placement, resizing, group: this.#group };
+    this.#queue = parameters.queue && new Queue(this.world, this.#truth, runLog, operator, parameters.queue);
+    const actors = { admin: this.#churn, placement: this.#placement, resizing, group: this.#group, queue: this.#queue };
     this.#script = new FaultScript(this.world, runLog, actors);
     this.#replicas = new ReplicaChecker(this.world, this.#truth, this.#script.atlas);
     this.world.observe({
@@ -196,10 +203,11 @@ class Run {
     this.world.startAll();
     await sim.runUntil(() => this.world.brokers.size === brokers);
     await sim.complete(this.#workload.createTopics());
+    if (this.#queue !== undefined) await sim.complete(this.#queue.start());
     this.#workload.start();
     this.#group?.start();
     if (this.#parameters.hasTable) this.#table.start();
-    this.#registers.start();
+    if (this.#queue === undefined) this.#registers.start();
     this.#staleReader.start();
     this.#access?.start();
     this.#copiers?.start();
@@ -209,6 +217,7 @@ class Run {
     this.#script.schedule(faults);
     await sim.runFor(faultsMs);
     await this.#recover();
+    await this.#queue?.drain();
     await this.#readEverything();
     this.#isOver = true;
     await this.#compare();
@@ -320,12 +329,11 @@ class Run {
     return true;
   }
 
-  /** The partitions of the workload, the copiers, the groups, the compacted topic and the ACL-protected topic. */
+  /** The partitions of the workload, the copiers, the groups, the dead letters, the table and the ACL-protected topic. */
   *#partitions(): Iterable<{ readonly topic: string; readonly partition: number }> {
     yield* this.#workload.partitions;
     if (this.world.control.stateOf(copiesTopic, 0) !== undefined) yield* this.#copiers?.partitions ?? [];
-    if (this.world.control.stateOf(guardedTopic, 0) !== undefined) yield { topic: guardedTopic, partition: 0 };
-    for (const topic of compactedTopics) {
+    for (const topic of [guardedTopic, lettersTopic, ...compactedTopics]) {
       for (let partition = 0; this.world.control.stateOf(topic, partition) !== undefined; partition++) {
         yield { topic, partition };
       }
@@ -427,6 +435,7 @@ class Run {
     } else {
       this.#failIfAnyFailed();
     }
+    this.#queue?.checker.afterEvent();
   }
 
   /** Throws the first error of a background loop. */
@@ -444,6 +453,7 @@ class Run {
       this.#registers,
       this.#staleReader,
       this.#copiers,
+      this.#queue,
     ]) {
       if (part?.failure !== undefined) throw part.failure;
     }
@@ -522,6 +532,7 @@ class Run {
       registers: this.#registers.answered,
       denied: this.#access?.denied ?? 0,
       transactions: this.#copiers?.counts.commits ?? 0,
+      ...(this.#queue && { queue: this.#queue.checker.counts }),
       faults: Object.fromEntries(this.#script.counts),
       recoveredMs: this.#recoveredMs,
     };

@@ -1,4 +1,5 @@
 import type { SeededRandom } from '@naru/runtime/simulated';
+import type { Queue } from '../queues/queue.ts';
 import type { FaultAtlas } from './fault-atlas.ts';
 import type { GroupMembers } from './group-members.ts';
 import { pick } from './parameters.ts';
@@ -19,6 +20,8 @@ export interface Scene {
   readonly resizing: Resizing;
   /** Undefined in a run without a group. */
   readonly group: GroupMembers | undefined;
+  /** Undefined in a run without a share group. */
+  readonly queue: Queue | undefined;
   readonly members: QuorumMembers;
   /** Ends the fault after `ms`, unless all faults have been healed before. */
   after(ms: number, end: () => void): void;

@@ -79,6 +79,17 @@ export const operationKinds = [
 ] as const;
 export type OperationKind = (typeof operationKinds)[number];
 
+/** Faults of a share group (`queues/faults.ts`). */
+export const queueKinds = [
+  'crash-worker',
+  'pause-worker',
+  'close-worker',
+  'delay-acknowledgements',
+  'interrupt-share-write',
+  'reset-queue',
+] as const;
+export type QueueKind = (typeof queueKinds)[number];
+
 /** In some runs, one of these faults is injected alone after the recovery and never ends (`lasting-fault.ts`). */
 export const lastingKinds = ['lasting-cut-of-leader', 'lasting-cut-of-quorum-leader', 'lasting-full-disk'] as const;
 export type LastingKind = (typeof lastingKinds)[number];
@@ -100,6 +111,7 @@ export type FaultKind =
   | (typeof latestKinds)[number]
   | (typeof fileKinds)[number]
   | OperationKind
+  | QueueKind
   | AmbushKind;
 
 export interface Fault {
@@ -233,6 +245,19 @@ function drawOperations(random: SeededRandom, firstId: number, limits: Limits): 
     atMs: random.nextInt(Math.floor(0.7 * limits.durationMs)),
     durationMs: 200 + random.nextInt(Math.floor(0.25 * limits.durationMs)),
   }));
+}
+
+/** A run with a share group has its own faults, and more of those that move or replace its state. */
+export function drawQueueFaults(random: SeededRandom, firstId: number, durationMs: number): readonly Fault[] {
+  const moves = ['move-partition', 'elect-preferred', 'crash-group-coordinator', 'recreate-topic'] as const;
+  return ([...queueKinds, ...moves, 'add-partition', 'move-partition', 'interrupt-share-write'] as const)
+    .filter(() => random.chance(0.6))
+    .map((kind, index) => ({
+      id: firstId + index,
+      kind,
+      atMs: random.nextInt(durationMs),
+      durationMs: 1 + random.nextInt(1_500),
+    }));
 }
 
 interface Addition {

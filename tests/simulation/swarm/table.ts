@@ -76,7 +76,9 @@ export class Table {
     for (let number = 0; this.#isRunning; number++) {
       const value = random.nextFloat() < 0.15 ? null : `${number}`;
       producer.send({ topic, key: `k${number % keysCount}`, value }, () => {});
-      await sleep(timers, 15 + 30 * random.nextFloat());
+      // A share group receives batches of several records, in which compaction leaves gaps.
+      if (this.#world.parameters.queue === undefined) await sleep(timers, 15 + 30 * random.nextFloat());
+      else if (number % 7 === 0) await sleep(timers, 600 * random.nextFloat());
     }
     await producer.close({ timeoutMs: 0 });
   }

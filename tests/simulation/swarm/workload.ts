@@ -92,7 +92,7 @@ export class Workload {
     for (const [index, producer] of parameters.producers.entries())
       this.#background(this.#produce(index + 1, producer));
     for (let id = 1; id <= parameters.consumers; id++) this.#background(this.#consume(`k${id}`));
-    this.#background(this.#watchEnds());
+    if (parameters.queue === undefined) this.#background(this.#watchEnds());
   }
 
   /** Stops new sends; those in flight continue. */

@@ -1,6 +1,6 @@
 import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
 import { type Coordinator, type CoordinatorConfig, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
-import { withDescriptorBudget } from '@naru/runtime';
+import { type Runtime, withDescriptorBudget } from '@naru/runtime';
 import { createSimulation, type Delay, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
 import { Control } from '../checkers/control.ts';
 import { copiesTopic } from '../checkers/copies.ts';
@@ -54,6 +54,10 @@ export class World {
   readonly memberHosts: readonly string[];
   /** Two machines for each transactional producer. They are also in `clientHosts`. */
   readonly copierHosts: readonly string[];
+  /** Machines of the share group's workers. They are also in `clientHosts`. */
+  readonly workerHosts: readonly string[];
+  /** Wraps the runtime of each broker that starts. */
+  observeWire = (_brokerId: number, runtime: Runtime): Runtime => runtime;
   readonly crashPoints: CrashPoints;
   /** The committed metadata, regardless of what any broker knows. */
   readonly control = new Control();
@@ -88,6 +92,7 @@ export class World {
     this.brokerIds = idsTo(parameters.brokers);
     this.memberHosts = idsTo(parameters.group?.styles.length ?? 0).map((id) => `g${id}`);
     this.copierHosts = idsTo(2 * (parameters.transactions?.protocols.length ?? 0)).map((id) => `t${id}`);
+    this.workerHosts = idsTo(parameters.queue?.workers.length ?? 0).map((id) => `w${id}`);
     this.clientHosts = [
       ...idsTo(parameters.producers.length).map((id) => `p${id}`),
       ...idsTo(parameters.consumers).map((id) => `k${id}`),
@@ -96,6 +101,7 @@ export class World {
       ...(parameters.hasAccess ? ['writer'] : []),
       ...this.copierHosts,
       ...(parameters.transactions === undefined ? [] : ['reader']),
+      ...this.workerHosts,
     ];
     for (const host of [...this.serverHosts, ...this.clientHosts]) this.#nodes.set(host, this.sim.addNode(host));
     const drift = this.sim.random.fork('wall drift');
@@ -260,7 +266,7 @@ export class World {
     const guarded = this.crashPoints.guard(host, this.node(host).runtime);
     const { descriptorsMax } = this.parameters;
     const disk = descriptorsMax === undefined ? guarded.disk : withDescriptorBudget(guarded, descriptorsMax).disk;
-    const runtime = { ...guarded, disk };
+    const runtime = this.observeWire(id, { ...guarded, disk });
     const broker = await createBroker(runtime, config, { logger: this.#runLog.loggerOf(host) });
     if (!isCurrent()) return undefined;
     this.#brokers.set(id, broker);

@@ -6,6 +6,7 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
    --seeds 1000       number of seeds; default 100, unlimited with --minutes
    --from 1|code      first seed, default 1; code: derived from the code without its comments, so that each change of
                       the code plays other seeds, and a failure can be repeated
+                      Seeds above 2000000000 have a share group. A sweep of lower seeds adds one of them for every eight
    --minutes 10       start no new seed after this time
    --workers 2        number of processes, default 2
    --transactions all|some

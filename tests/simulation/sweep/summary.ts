@@ -1,3 +1,4 @@
+import { shareCounts } from '../checkers/shares.ts';
 import type { RunReport } from '../swarm/run.ts';
 import {
   addedKinds,
@@ -8,6 +9,7 @@ import {
   lateKinds,
   latestKinds,
   operationKinds,
+  queueKinds,
 } from '../swarm/schedule.ts';
 
 /** A run with less than this proves nothing. */
@@ -33,6 +35,7 @@ const mustHappenToo = ['epochs', 'protocolChanges', 'denied', 'transactions'] as
 const allAmbushesMin = 300;
 
 export function isVacuous(report: RunReport): boolean {
+  if (report.queue !== undefined) return report.queue.accepted < least.acked || faultsOf(report) < least.faults / 2;
   return report.acked < least.acked || report.elections < least.elections || faultsOf(report) < least.faults;
 }
 
@@ -61,19 +64,37 @@ export class Summary {
     if (vacuous.length > tolerated) {
       return `${vacuous.length} of ${this.seeds} runs proved nothing: ${vacuous.map(({ seed }) => seed).join(' ')}`;
     }
-    if (this.seeds < sweepMin) return undefined;
+    return this.#missingInQueues() ?? this.#missingInOthers();
+  }
+
+  get #queueSeeds(): number {
+    return this.#reports.filter(({ queue }) => queue !== undefined).length;
+  }
+
+  #missingInQueues(): string | undefined {
+    if (this.#queueSeeds < sweepMin) return undefined;
+    const missing = [
+      ...shareCounts.filter((name) => name !== 'bystanders' && this.#sum(({ queue }) => queue?.[name] ?? 0) === 0),
+      ...queueKinds.filter((kind) => !this.#faultCounts().has(kind)),
+    ];
+    return missing.length === 0 ? undefined : `missing in ${this.#queueSeeds} runs with a share group: ${missing}`;
+  }
+
+  #missingInOthers(): string | undefined {
+    const seeds = this.seeds - this.#queueSeeds;
+    if (seeds < sweepMin) return undefined;
     for (const what of [...mustHappen, 'registers'] as const) {
       if (this.#sum((report) => report[what]) === 0) return `no ${what} in ${this.seeds} runs`;
     }
-    for (const what of this.seeds < allFaultsMin ? [] : mustHappenToo) {
+    for (const what of seeds < allFaultsMin ? [] : mustHappenToo) {
       if (this.#sum((report) => report[what]) === 0) return `no ${what} in ${this.seeds} runs`;
     }
     const struck = this.#faultCounts();
     const due = [
-      ...(this.seeds < allFaultsMin
+      ...(seeds < allFaultsMin
         ? []
         : [...faultKinds, ...addedKinds, ...lateKinds, ...latestKinds, ...fileKinds, ...lastingKinds]),
-      ...(this.seeds < allAmbushesMin ? [] : [...ambushKinds, ...operationKinds]),
+      ...(seeds < allAmbushesMin ? [] : [...ambushKinds, ...operationKinds]),
     ];
     const missing = due.filter((kind) => !struck.has(kind));
     if (missing.length === 0) return undefined;
@@ -93,6 +114,7 @@ export class Summary {
       `elections       ${this.#sum((r) => r.elections)} of partitions, ${this.#sum((r) => r.coordinatorTerms)} terms of coordinators`,
       `ISR changes     ${this.#sum((r) => r.isrChanges)}, truncations ${this.#sum((r) => r.truncations)}`,
       `groups          ${this.#sum((r) => r.generations)} generations, ${this.#sum((r) => r.epochs)} epochs of server-assigned groups, ${this.#sum((r) => r.protocolChanges)} protocol changes, ${this.#sum((r) => r.commits)} offsets committed; ${this.#sum((r) => r.cleaned)} records removed by compaction`,
+      `share groups    ${this.#queueSeeds} seeds: ${shareCounts.map((name) => `${this.#sum((r) => r.queue?.[name] ?? 0)} ${name}`).join(', ')}`,
       `full ISR after  median ${this.#median((r) => r.recoveredMs)} ms, at most ${Math.max(...this.#reports.map((r) => Math.round(r.recoveredMs)))} ms after the end of the faults`,
       `faults          median ${this.#median(faultsOf)} a seed: ${byCount.join(', ')}`,
     ];

@@ -1,4 +1,5 @@
 import { type TestResult, writeReport } from '../../harness/report.ts';
+import { queueSeedsBase } from '../queues/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import type { Sweep } from './arguments.ts';
 import { seedOfCode } from './code-seed.ts';
@@ -17,14 +18,14 @@ export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolea
   const startedMs = performance.now();
   const elapsedMs = (): number => performance.now() - startedMs;
   const first = from === 'code' ? await seedOfCode() : from;
-  let seed = first;
-  console.log(`seeds from ${seed}, transactions in ${transactions} runs`);
+  const waiting = seedsOfSweep(first, seeds);
+  console.log(`seeds from ${first}, transactions in ${transactions} runs`);
   let printedMs = 0;
   await playInWorkers({
     workers,
     transactions,
     signal,
-    nextSeed: () => (seed < first + seeds && elapsedMs() < limitMs ? seed++ : undefined),
+    nextSeed: () => (elapsedMs() < limitMs ? waiting.next().value : undefined),
     onReport: (report) => {
       summary.add(report);
       if (report.violation !== undefined) printFailure(report, options);
@@ -36,13 +37,21 @@ export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolea
     },
   });
   if (signal.aborted) console.log(`interrupted: ${summary.seeds} seeds were completed`);
-  else if (summary.seeds < seeds && seeds < Number.POSITIVE_INFINITY) {
+  else if (!waiting.next().done && seeds < Number.POSITIVE_INFINITY) {
     console.log(`out of time after ${limitMs / 60_000} minutes: ${summary.seeds} of ${seeds} seeds`);
   }
   for (const line of summary.lines(elapsedMs())) console.log(line);
   if (summary.vacuity !== undefined) console.log(`VACUOUS ${summary.vacuity}`);
   writeCounts(summary);
   return summary.failures.length === 0 && summary.vacuity === undefined;
+}
+
+/** A seed with a share group follows every eighth seed. These are consecutive too, so that all weathers occur. */
+function* seedsOfSweep(first: number, count: number): Generator<number, undefined> {
+  for (let played = 1; played <= count; played++) {
+    yield first + played - 1;
+    if (first <= queueSeedsBase && played % 8 === 0) yield queueSeedsBase + Math.floor((first + played) / 8);
+  }
 }
 
 function printFailure({ seed, violation }: RunReport, { transactions }: Sweep): void {

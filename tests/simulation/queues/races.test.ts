@@ -1,0 +1,126 @@
+// Orders of events that the random runs with a share group rarely produce.
+import { Client } from '@naru/client';
+import { expect, test } from 'vitest';
+import { leaderId, startGroup, streamMember } from '../../../services/broker/src/shares/testing/share-world.ts';
+import { batch, cluster, idOf, produce, topic } from '../kafka-wire/wire-world.ts';
+import { ackTypes } from './share-wire.ts';
+
+const { accept, release, unstarted } = ackTypes;
+const offsets = '__consumer_offsets';
+const settings = { 'session.timeout.ms': 2_000, 'min.insync.replicas': 1, 'log.cleaner.backoff.ms': 200 };
+
+function adminAt(id: number): ReturnType<Client['admin']> {
+  return new Client({ bootstrapServers: `b${id}:9092`, runtime: cluster.client.runtime, logger: false }).admin();
+}
+
+/** The first of `replicas` becomes the leader. */
+async function move(name: string, replicas: [number, ...number[]]): Promise<void> {
+  const { sim } = cluster;
+  const admin = adminAt(replicas[0]);
+  await sim.complete(admin.alterPartitionReassignments([{ topic: name, partition: 0, replicas }]).orThrow());
+  await sim.runUntil(() => `${cluster.isrOf(name, 0).toSorted()}` === `${replicas.toSorted()}`);
+  await sim.runFor(100);
+  await sim.complete(admin.electLeaders('preferred', [{ topic: name, partition: 0 }]));
+  await sim.runUntil(() => cluster.leaderOf(name, 0) === replicas[0]);
+  await sim.runFor(100);
+}
+
+/** Broker 1 leads ten records, broker 2 is its successor, and broker 3 coordinates the group. */
+async function startApart(): Promise<void> {
+  await startGroup(settings, 3);
+  await produce(batch(10));
+  await move(topic, [1, 2]);
+  await move(offsets, [3, 2]);
+}
+
+test('Q7: every event that makes a record available wakes a waiting member', async () => {
+  await startGroup({ 'group.share.record.lock.duration.ms': 2_300, 'group.share.partition.max.record.locks': 1 });
+  const [a, b] = [await streamMember('a'), await streamMember('b')];
+  const receives = async (member: typeof a, expected: string, event: () => unknown, afterMs = 0): Promise<void> => {
+    member.demand(1, { maxWaitMs: 20_000 });
+    await cluster.sim.runFor(100);
+    const dueMs = cluster.sim.nowMs + afterMs;
+    await event();
+    expect(await member.nextText()).toBe(expected);
+    expect(Math.abs(cluster.sim.nowMs - dueMs), expected).toBeLessThan(30);
+  };
+  await receives(a, '0', () => produce(batch(2)));
+  await receives(b, '0', () => a.acknowledge(0, 0, unstarted));
+  await receives(a, '1', () => b.acknowledge(0, 0, accept));
+  await receives(b, '1#2', () => a.acknowledge(1, 1, release, 250), 250);
+  await receives(a, '1#3', () => {}, 2_200);
+  await receives(b, '1#4', () =>
+    a.send({ start: { groupId: '', memberId: '', clientId: '', writesDeadLetters: false } }),
+  );
+});
+
+test('rows 83, 87, 92: a new leader delivers exactly the unfinished records, also when blocks share a slot', async () => {
+  await startGroup(settings, 3);
+  const old = await streamMember('a');
+  const held = Array.from({ length: 45 }, (_, index) => 400 * index);
+  for (const offset of held) {
+    await produce(batch(400));
+    await old.take(400);
+    expect(await old.acknowledge(offset + 1, offset + 399, accept)).toBe('NONE');
+  }
+  await move(topic, [(leaderId() % 3) + 1]);
+  const next = await streamMember('a');
+  expect(await next.take(1)).toBe('0');
+  expect(await next.acknowledge(800, 800, accept)).toBe('INVALID_RECORD_STATE');
+  const delivered = ['0'];
+  for (let more = await next.take(100); more !== ''; more = await next.take(100)) delivered.push(more);
+  expect(delivered.join(' ')).toBe(held.join(' '));
+});
+
+test('rows 85, 86, Q6: a replaced leader confirms nothing once its successor has loaded the state', async () => {
+  await startApart();
+  const old = await streamMember('a');
+  expect(await old.take(10)).toBe('0-9');
+  cluster.sim.network.cut('b1', 'c1');
+  cluster.sim.network.cut('b1', 'b3');
+  old.send({
+    acknowledgements: [
+      { topicId: idOf(topic), partition: 0, ranges: [{ firstOffset: 0, lastOffset: 4, type: accept }] },
+    ],
+  });
+  await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) === 2);
+  const next = await streamMember('b');
+  expect(await next.take(10)).toBe('0-9');
+  cluster.sim.network.heal('b1', 'b3');
+  await cluster.sim.runFor(1_000);
+  expect(await old.nextText()).toBe('NOT_LEADER_OR_FOLLOWER');
+  expect(await next.acknowledge(0, 9, accept)).toBe('NONE');
+});
+
+test('Q3: a write whose response was lost with its coordinator is repeated, and the other locks remain', async () => {
+  await startApart();
+  const member = await streamMember('a');
+  await member.take(10);
+  cluster.sim.network.cut('b3', 'b1', { oneWay: true });
+  cluster.sim.at(100, () => cluster.crashBroker(3));
+  expect(await member.acknowledge(3, 4, accept)).toBe('NONE');
+  expect(await (await streamMember('b')).take(10)).toBe('');
+  expect(await member.acknowledge(0, 2, accept)).toBe('NONE');
+});
+
+test('Q2: a slot does not return with a replica that missed its tombstone', async () => {
+  await startApart();
+  const set = { 'segment.ms': '200', 'delete.retention.ms': '200', 'min.cleanable.dirty.ratio': '0' };
+  await cluster.sim.complete(
+    adminAt(1)
+      .incrementalAlterConfigs([{ resource: { type: 'topic', name: offsets }, set }])
+      .orThrow(),
+  );
+  const member = await streamMember('a');
+  await member.take(10);
+  await member.acknowledge(1, 1, accept);
+  cluster.crashBroker(2);
+  for (const offset of [0, 2, 3, 4, 5, 6, 7, 8]) {
+    expect(await member.acknowledge(offset, offset, accept)).toBe('NONE');
+    await cluster.sim.runFor(600);
+  }
+  await cluster.restartBroker(2);
+  await move(offsets, [2, 3]);
+  await move(topic, [2, 1]);
+  expect(await (await streamMember('b')).take(10)).toBe('9');
+});

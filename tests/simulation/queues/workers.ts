@@ -1,0 +1,105 @@
+import { Client, type ConsumerRecord, UnrecoverableError, type Worker } from '@naru/client';
+import { sleep } from '@naru/runtime';
+import { SeededRandom, type SimulatedNode } from '@naru/runtime/simulated';
+import type { ShareChecker } from '../checkers/shares.ts';
+import type { RunLog } from '../swarm/run-log.ts';
+import type { World } from '../swarm/world.ts';
+import { lettersTopic, type QueueParameters, queueGroup } from './parameters.ts';
+
+export interface WorkerContext {
+  readonly world: World;
+  readonly runLog: RunLog;
+  readonly checker: ShareChecker;
+  readonly parameters: QueueParameters;
+  readonly topics: readonly string[];
+  fail(error: unknown): void;
+}
+
+/** The fraction of the jobs of each kind. A `slow` job outlasts its lock, and a `stalling` job freezes its process. */
+const jobShares = { flaky: 0.08, failing: 0.015, invalid: 0.03, slow: 0.01, hanging: 0.002, stalling: 0.003 } as const;
+type JobKind = keyof typeof jobShares | 'poison' | 'plain';
+
+/** A machine that runs the SDK's worker. */
+export class QueueWorker {
+  readonly node: SimulatedNode;
+  readonly #context: WorkerContext;
+  readonly #own: QueueParameters['workers'][number];
+  #worker: Worker | undefined;
+  /** The supervisor does not start the process before this time. */
+  #downUntilMs = 0;
+
+  constructor(context: WorkerContext, index: number) {
+    this.#context = context;
+    this.#own = context.parameters.workers[index] as QueueParameters['workers'][number];
+    this.node = context.world.node(context.world.workerHosts[index] as string);
+    this.node.crash();
+  }
+
+  supervise(): void {
+    const { world, parameters, topics, runLog, checker, fail } = this.#context;
+    if (this.node.alive || world.sim.nowMs < this.#downUntilMs) return;
+    const { protocol, concurrency } = this.#own;
+    const runtime = this.node.restart();
+    const logger = runLog.loggerOf(this.node.name);
+    this.#worker = new Client({ bootstrapServers: world.bootstrapServers, protocol, runtime, logger }).worker(
+      {
+        groupId: queueGroup,
+        topics,
+        concurrency,
+        retry: { backoffMs: parameters.backoffMs },
+        jobTimeoutMs: 2 * parameters.lockMs,
+        'request.timeout.ms': 3_000,
+        ...(parameters.workerWritesLetters && { deadLetter: lettersTopic }),
+        onSettled: (record, outcome) => checker.settled(this.node.name, record, outcome),
+      },
+      (record, { attempt }) => this.#run(record, attempt),
+    );
+    this.#worker.done.then(() => this.node.runtime === runtime && this.node.crash(), fail);
+  }
+
+  crash(downMs: number): void {
+    this.#downUntilMs = this.#context.world.sim.nowMs + downMs;
+    this.node.crash();
+  }
+
+  close(timeoutMs: number): void {
+    this.node.runtime.timers.nextTurn(() => this.#worker?.close({ timeoutMs }).catch(this.#context.fail));
+  }
+
+  pause(durationMs: number): void {
+    const { node } = this;
+    const { lives } = node;
+    node.pause();
+    this.#context.world.sim.at(durationMs, () => node.lives === lives && node.resume());
+  }
+
+  describe(): string {
+    return `${this.node.name} ${this.#own.protocol} ${this.node.alive ? JSON.stringify(this.#worker?.health()) : 'is down'}`;
+  }
+
+  async #run(record: ConsumerRecord, attempt: number): Promise<void> {
+    const { checker, parameters, runLog } = this.#context;
+    const { name, runtime } = this.node;
+    const kind = this.#kindOf(record);
+    checker.started(record, kind === 'plain');
+    if (kind !== 'plain') runLog.write(name, `${record.topic}-${record.partition}@${record.offset} is ${kind}`);
+    await sleep(runtime.timers, kind === 'slow' ? 1.3 * parameters.lockMs : 15 * runtime.random.nextInt(2));
+    if (kind === 'poison') this.crash(0);
+    if (kind === 'poison' || (kind === 'hanging' && attempt === 1)) await new Promise(() => {});
+    if (kind === 'stalling' && attempt === 1 && parameters.hasStalls) this.pause(1.2 * parameters.lockMs);
+    if (kind === 'invalid') throw new UnrecoverableError('the job is invalid');
+    if (kind === 'failing' || (kind === 'flaky' && attempt === 1)) throw new Error('the job failed');
+    checker.completed(name, record);
+  }
+
+  /** The kind depends only on the record's position, so it is the same in every delivery. */
+  #kindOf({ topic, partition, offset }: ConsumerRecord): JobKind {
+    const { world, parameters } = this.#context;
+    let left = new SeededRandom(`${world.parameters.seed} ${topic} ${partition} ${offset}`).nextFloat();
+    for (const [kind, share] of Object.entries({ ...jobShares, poison: parameters.poisonShare })) {
+      left -= share;
+      if (left < 0) return kind as JobKind;
+    }
+    return 'plain';
+  }
+}
