@@ -126,6 +126,25 @@ test('while the state cannot be stored, nothing is confirmed or delivered, and t
   expect(await (await streamMember('a')).take(2)).toBe('1');
 });
 
+test("a worker's acknowledgements share their writes, and a Kafka client's do not wait for them", async () => {
+  await startGroup();
+  await produce(batch(120));
+  const [worker, a] = [await streamMember('w'), await KafkaMember.connect('a')];
+  expect([await worker.take(100), await a.take(20)]).toEqual(['0-99', '100-119']);
+  const { shareProgress } = cluster.broker(1).groups;
+  const write = vi.spyOn(shareProgress, 'write').mockResolvedValue({ errorCodes: [0] });
+  for (let offset = 0; offset < 100; offset++) {
+    const ranges = [{ firstOffset: offset, lastOffset: offset, type: accept }];
+    worker.send({ acknowledgements: [{ topicId: idOf(topic), partition: 0, ranges }] });
+    await cluster.sim.runFor(1);
+  }
+  await cluster.sim.runUntil(() => worker.responses.length === 100, 50);
+  expect(write.mock.calls.length).toBeLessThanOrEqual(12);
+  const sinceMs = cluster.sim.nowMs;
+  for (let offset = 100; offset < 120; offset++) await a.acknowledge([[offset, offset, accept]]);
+  expect(cluster.sim.nowMs - sinceMs).toBeLessThan(150);
+});
+
 test('dead letters wait for their topic, and a new leader writes them without any member', async () => {
   await startGroup();
   await configure({ 'errors.deadletterqueue.topic.name': 'dlq.jobs' });

@@ -153,6 +153,8 @@ export class SharePartition implements Watcher {
     const now = this.#now();
     const state = this.#advance(now);
     const error = state === undefined ? notAcquired : state.acknowledge(holder, acks, now);
+    // Unlike a worker, a Kafka client receives no further records before the confirmation.
+    if (!holder.isWorker && state?.hasChanges) this.store.requireCall();
     this.wake();
     if (state === undefined || error !== undefined || acks.every(({ type }) => type === ackTypes.renew)) done(error);
     else this.store.whenStored(state, done);
@@ -212,7 +214,7 @@ export class SharePartition implements Watcher {
       this.#alarm.by(state.nextDeadlineMs(now));
     }
     this.store.run(state, nowMs);
-    this.#alarm.by(this.store.retryAtMs ?? this.#sweptMs + sweepIntervalMs);
+    this.#alarm.by(this.store.dueMs ?? this.#sweptMs + sweepIntervalMs);
   };
 
   /** One record does not wake all idle members. A member that receives records moves to the end of the line (Q7). */

@@ -28,6 +28,8 @@ interface Waiter {
 
 /** Shorter than the request timeout of clients, which would close their connections and lose their other locks. */
 const waitMsMax = 15_000;
+/** A replicated write costs much more than an acknowledgement, so writes that block nobody keep this distance. */
+const writeIntervalMs = 10;
 const checkIntervalMs = 60_000;
 /** A coordinator that is moving causes fewer failures. */
 const quietFailuresMax = 10;
@@ -46,8 +48,8 @@ export class StateStore {
   stateEpoch = -1;
   /** The number of calls that have succeeded. The first one loads the state. */
   completedCalls = 0;
-  /** The time of the next attempt after a failure. */
-  retryAtMs: number | undefined;
+  /** The time at which a postponed write or attempt starts. */
+  dueMs: number | undefined;
   /** The name of the error with which the calls keep failing. */
   problem: string | undefined;
   readonly #options: StateStoreOptions;
@@ -57,6 +59,7 @@ export class StateStore {
   #call: (() => Promise<number>) | undefined;
   #failures = 0;
   #checkedMs = 0;
+  #writtenMs = Number.NEGATIVE_INFINITY;
   #isInFlight = false;
   #isClosed = false;
 
@@ -72,7 +75,7 @@ export class StateStore {
     return this.#failures > 0;
   }
 
-  /** Requests a call that starts after this moment, and returns its number. */
+  /** Requests a call that starts as soon as possible after this moment, and returns its number. */
   requireCall(): number {
     this.#requiredCalls = this.completedCalls + (this.isBusy ? 2 : 1);
     return this.#requiredCalls;
@@ -80,7 +83,7 @@ export class StateStore {
 
   /** Calls `done` when all changes of the state so far are replicated. After an error, they may still take effect. */
   whenStored(state: ShareState, done: Waiter['done']): void {
-    const call = state.hasChanges ? this.requireCall() : this.completedCalls + (this.isBusy ? 1 : 0);
+    const call = this.completedCalls + (this.isBusy ? 1 : 0) + (state.hasChanges ? 1 : 0);
     if (call === this.completedCalls) done();
     else this.#waiters.push({ call, sinceMs: this.#options.clock.monotonicMs(), done });
   }
@@ -91,11 +94,13 @@ export class StateStore {
       const message = "The group's coordinator has not stored the acknowledgement. The records may be delivered again.";
       this.#waiters.shift()?.done({ error: 'COORDINATOR_NOT_AVAILABLE', message });
     }
-    if (this.#isInFlight || nowMs < (this.retryAtMs ?? nowMs)) return;
+    const mayWait = state?.hasChanges && this.completedCalls >= this.#requiredCalls;
+    if (!this.isBusy) this.dueMs = mayWait ? this.#writtenMs + writeIntervalMs : undefined;
+    if (this.#isInFlight || nowMs < (this.dueMs ?? nowMs)) return;
     this.#call ??= this.#nextCall(state, nowMs);
     if (this.#call === undefined) return;
     this.#isInFlight = true;
-    this.retryAtMs = undefined;
+    this.dueMs = undefined;
     void this.#call().then((errorCode) => this.#settled(errorCode));
   }
 
@@ -107,6 +112,7 @@ export class StateStore {
   #nextCall(state: ShareState | undefined, nowMs: number): (() => Promise<number>) | undefined {
     const { key, leaderEpoch, links, startOffsets, onLoaded } = this.#options;
     if (state?.hasChanges) {
+      this.#writtenMs = nowMs;
       const write = {
         key,
         leaderEpoch,
@@ -156,7 +162,7 @@ export class StateStore {
         break;
       }
       default:
-        this.retryAtMs = clock.monotonicMs() + backoffMs(this.#failures++, 20, 500);
+        this.dueMs = clock.monotonicMs() + backoffMs(this.#failures++, 20, 500);
         if (this.#failures >= quietFailuresMax) this.problem = name;
         if (this.#failures === quietFailuresMax) logger.warn({ ...key, error: name }, 'could not store share state');
     }
