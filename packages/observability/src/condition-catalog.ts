@@ -319,6 +319,12 @@ const catalog = {
     why: 'For 30 seconds, new records have waited because a share partition has too many locked or unfinished records.',
     remedy: 'Find the group in the console. Repair its failing jobs, or raise its `share.partition.max.record.locks`.',
   },
+  'share-progress-blocked': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'A leader cannot store the progress of a share group, so it delivers no records to that group.',
+    remedy: 'Check that the partitions of `__consumer_offsets` have leaders and enough in-sync replicas.',
+  },
   'dead-letters-blocked': {
     of: ['broker'],
     severity: 'warning',

@@ -34,3 +34,25 @@ test('a share group is reported while it is at its limit of locks, and while its
   await addJobs(1);
   expect(reported()).toEqual([]);
 });
+
+test('a share group is reported while its coordinator cannot store its progress', async () => {
+  const brokerConfig = { 'offsets.topic.num.partitions': 1, 'min.insync.replicas': 2 };
+  const cluster = await SimulatedCluster.start({ seed: 2, coordinators: 1, brokerConfig });
+  const { sim } = cluster;
+  await cluster.createTopic('jobs', 1, 1);
+  const client = new Client({ bootstrapServers: 'b1:9092', runtime: cluster.client.runtime });
+  await sim.complete(client.producer().send({ topic: 'jobs', value: 'x' }));
+  const hanging = Promise.withResolvers<void>();
+  const worker = client.worker({ groupId: 'g', topics: ['jobs'] }, () => hanging.promise);
+  await sim.runUntil(() => worker.health().runningJobs === 1);
+  const leader = cluster.broker(cluster.leaderOf('jobs', 0) as number);
+  const reported = () => leader.consoleParts.conditions.report((name) => name === 'share-progress-blocked');
+  const others = cluster.brokerIds.filter((id) => id !== leader.id);
+  for (const id of others) cluster.crashBroker(id);
+  hanging.resolve();
+  await sim.runFor(60_000);
+  // The last broker becomes the coordinator, but cannot load the group without a second replica.
+  expect(reported()).toMatchObject([{ text: expect.stringContaining('jobs-0 (COORDINATOR_LOAD_IN_PROGRESS)') }]);
+  for (const id of others) await cluster.restartBroker(id);
+  await sim.runUntil(() => reported().length === 0, 60_000);
+});

@@ -31,6 +31,9 @@ export function inspectShares(
     ...limited,
     trouble: () => limited.trouble() && explain('must wait for new records', ({ limit }) => limit && limits[limit]),
   });
+  conditions.inspect('share-progress-blocked', {
+    trouble: () => explain('cannot store its acknowledgements', ({ store }) => store.problem),
+  });
   conditions.watch('dead-letters-blocked', {
     trouble: () => explain('cannot finish failed records', ({ deadLetterProblem }) => deadLetterProblem),
   });

@@ -1,4 +1,6 @@
 import type { Metrics } from '@naru/observability';
+import type { shares as messages } from '@naru/rpc';
+import type { Partition } from '../../replication/partition.ts';
 import type { ShareLeader } from '../../shares/share-leader.ts';
 import { partitionSeriesMax } from './partition-metrics.ts';
 
@@ -26,7 +28,7 @@ export function registerShareMetrics(metrics: Metrics, shares: ShareLeader): voi
     const name = 'kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec';
     metrics.total(name, 'Records that share groups have acknowledged', () => shares.counters[counter], { ackType });
   }
-  metrics.table({
+  metrics.table<messages.ShareProgress & { readonly group: string; readonly partition: Partition }>({
     labelNames: ['consumergroup', 'topic', 'partition'],
     rows: () => shares.partitions.map((one) => ({ ...one.progress(), group: one.groupId, partition: one.partition })),
     labelsOf: ({ group, partition }) => [group, partition.topic, String(partition.index)],
