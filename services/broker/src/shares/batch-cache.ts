@@ -27,7 +27,7 @@ interface CachedRead extends Span {
   isUsed: boolean;
 }
 
-/** What the batch caches of a broker share. */
+/** Bounds the memory and the disk reads of all batch caches of a broker (row 89). */
 export class CacheBudget {
   bytes = 0;
   diskReads = 0;

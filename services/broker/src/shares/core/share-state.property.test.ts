@@ -223,7 +223,7 @@ test('Q1, Q3, Q4: the ranges and their stored form agree with a model that has o
   fc.assert(property, { numRuns: 150 });
 });
 
-test('10,000 unfinished records stop new deliveries, but not retries or storage', () => {
+test('row 94: 10,000 unfinished records stop new deliveries, but not retries or storage', () => {
   const world = new World({ ...timing, locksMax: 2_000, deliveryCountLimit: 5, deadLetterTopic: undefined });
   const { state, now } = world;
   const holder = world.holders[0] as Holder;

@@ -57,7 +57,7 @@ test('a record that is too large or absent has a letter with the reason, and its
   ]);
 });
 
-test('a compressed record is copied, unless it exceeds the limit for decoding', () => {
+test('row 91: a compressed record is copied, unless it exceeds the limit for decoding', () => {
   expect(copy(batchOf(['x'.repeat(50_000)], 'gzip'), 10)[0]?.value).toHaveLength(50_000);
   expect(copy(batchOf(['x'.repeat(500_000)], 'gzip'), 10)[0]?.[omitted]).toContain('cannot be decoded');
 });
