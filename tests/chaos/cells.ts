@@ -86,6 +86,17 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'kill-all-brokers',
     'cut-acks-to-clients',
   ],
+  queue: [
+    'kill-leader',
+    'kill-group-coordinator',
+    'pause-leader',
+    'cut-leader',
+    'cut-acks-to-clients',
+    'rolling-restart',
+    'power-loss-total',
+    'reassign',
+  ],
+  'queue-backlog': ['kill-leader'],
   kafkajs: ['none', 'kill-leader', 'kill-everything', 'cut-leader', 'pause-leader', 'rolling-restart', 'kill-any'],
   java: ['none', 'kill-leader', 'kill-everything', 'cut-leader', 'pause-leader', 'rolling-restart', 'kill-any'],
 };
@@ -118,6 +129,7 @@ export const shortCells: readonly string[] = [
 export const smokeCells: readonly string[] = [
   'transactions/kill-leader',
   'streams/kill-leader',
+  'queue/kill-leader',
   'steady/power-loss-everything',
   'groups/group-storm',
   'steady/outage-kill-older',

@@ -50,6 +50,7 @@ const result: CellResult = {
   group: undefined,
   transactions: undefined,
   streams: undefined,
+  queue: undefined,
   violations: [],
   faultFromMs: 10_000,
   faultToMs: 16_000,

@@ -8,6 +8,7 @@ import type { Cell } from '../cells.ts';
 import { checkGroups, checkNoRebalance, groupFiguresOf } from '../checker/check-groups.ts';
 import { checkHistory, judgeFinalRead } from '../checker/check-history.ts';
 import { checkAckedOnDisks, checkLogs, type ReplicaLog } from '../checker/check-logs.ts';
+import { checkQueue, type QueueFigures, queueFiguresOf } from '../checker/check-queue.ts';
 import { checkStreams, streamsFiguresOf } from '../checker/check-streams.ts';
 import {
   abortedByErrors,
@@ -27,6 +28,8 @@ import type { FaultContext, Targets } from '../faults/fault.ts';
 import { type ChaosNetwork, client, type Endpoint } from '../network/network.ts';
 import { GroupMembers } from '../workload/groups/members.ts';
 import { type History, parseHistory } from '../workload/history.ts';
+import { jobTopics } from '../workload/queue/jobs.ts';
+import { QueueWorkers, queueBrokerSettings } from '../workload/queue/queue-workers.ts';
 import { type StreamsOverrides, streamsBrokerSettings, variantOf } from '../workload/streams/settings.ts';
 import { StreamsApplication } from '../workload/streams/streams-application.ts';
 import { streamsTopics } from '../workload/streams/streams-history.ts';
@@ -94,6 +97,7 @@ export class CellRun {
   #members: GroupMembers | undefined;
   #transactions: TransactionalClients | undefined;
   #streams: StreamsApplication | undefined;
+  #queue: QueueWorkers | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(options: CellRunOptions) {
@@ -112,6 +116,7 @@ export class CellRun {
       await this.#startMembers(cluster);
       await this.#startTransactions(cluster);
       await this.#startStreams(cluster);
+      await this.#startQueue(cluster);
       await delay(warmUpMs);
       window.fromMs = monotonicMs();
       const stalls = new StallMeter();
@@ -124,7 +129,7 @@ export class CellRun {
       await this.#finishTransactions(window.toMs);
       await traffic.request({ command: 'stop-producers' });
       window.fullIsrMs = await full;
-      await this.#streams?.finish();
+      await Promise.all([this.#streams?.finish(), this.#queue?.finish()]);
       await this.#finalRead(traffic);
       // A complete ISR may still shrink. While all links stall, no write is possible and no ISR shrinks. After the
       // links recover, TCP may take seconds to retransmit on some of them, and a leader then finds that those followers
@@ -153,6 +158,7 @@ export class CellRun {
       group: this.#members && groupFiguresOf(this.#members.histories),
       transactions: this.#transactions && transactionFiguresOf(this.#transactions.history),
       streams: this.#streams && streamsFiguresOf(this.#streams.history, this.#streams.settings),
+      queue: this.#queue && this.#judgeQueue(this.#queue, window),
       violations: this.#violations,
       faultFromMs: since(window.fromMs),
       faultToMs: since(window.toMs),
@@ -177,6 +183,7 @@ export class CellRun {
       await this.#members?.close();
       await this.#transactions?.close();
       await this.#streams?.close();
+      await this.#queue?.close();
       await this.#traffic?.close();
       await this.#cluster?.close();
       this.#options.network.heal();
@@ -194,14 +201,15 @@ export class CellRun {
         this.#shims.set(name, new ShimControl(shim, join(directory, name), cell.fault.losesPageCache));
       }
     }
-    const { members, hasTransactions, hasStreams } = cell.workload;
+    const { members, hasTransactions, hasStreams, queue } = cell.workload;
     const cluster = new ChaosCluster({
       directory,
       network,
       brokerSettings: {
-        ...(members > 0 || hasTransactions || hasStreams ? groupBrokerSettings : {}),
-        ...(hasTransactions || hasStreams ? transactionalBrokerSettings : {}),
+        ...(members > 0 || hasTransactions || hasStreams || queue ? groupBrokerSettings : {}),
+        ...(hasTransactions || hasStreams || queue ? transactionalBrokerSettings : {}),
         ...(hasStreams ? streamsBrokerSettings(variantOf(seed, streams)) : {}),
+        ...(queue && queueBrokerSettings(queue)),
         ...cell.fault.brokerSettings,
       },
       dataDirectories: cell.fault.dataDirectories,
@@ -226,10 +234,15 @@ export class CellRun {
     const transactional = hasTransactions ? [transactionalTopics.source, transactionalTopics.copies] : [];
     const output = hasStreams ? [streamsTopics.counts, streamsTopics.sums] : [];
     return [
-      [topic, partitions],
+      ...[...new Set([topic, this.#faultTopic])].map((name) => [name, partitions] as const),
       ...transactional.map((name) => [name, transactionalTopics.partitions] as const),
       ...output.map((name) => [name, streamsTopics.partitions] as const),
     ];
+  }
+
+  /** The topic whose leaders and replicas the fault aims at. */
+  get #faultTopic(): string {
+    return this.#options.cell.workload.queue ? jobTopics.plain : topic;
   }
 
   async #startTraffic(cluster: ChaosCluster): Promise<Agent> {
@@ -292,6 +305,15 @@ export class CellRun {
     await this.#streams.start();
   }
 
+  async #startQueue(cluster: ChaosCluster): Promise<void> {
+    const { queue: shape, partitions } = this.#options.cell.workload;
+    if (shape === undefined) return;
+    const note = (text: string) => this.#note(text);
+    const brokersWriteDeadLetters = this.#options.seed % 2 === 1;
+    this.#queue = new QueueWorkers({ cluster, shape, partitions, brokersWriteDeadLetters, dice: this.#dice, note });
+    await this.#queue.start();
+  }
+
   async #finishTransactions(healedMs: number): Promise<void> {
     const failure = (step: Promise<void> | undefined) =>
       step?.then(
@@ -311,7 +333,7 @@ export class CellRun {
     const context: FaultContext = {
       ...(await this.#targets(cluster)),
       cluster,
-      topic,
+      topic: this.#faultTopic,
       partitions: cell.workload.partitions,
       faultMs,
       dice: this.#dice,
@@ -350,6 +372,7 @@ export class CellRun {
 
   async #targets(cluster: ChaosCluster): Promise<Targets> {
     const { view } = cluster;
+    const topic = this.#faultTopic;
     const known = () => (view.partition(topic, 0)?.leader ?? -1) > 0 && view.controller > 0;
     if (!(await waitUntil(known, 20_000))) throw new Error(`no leader or controller: ${view.describe(topic)}`);
     const leader = `broker-${view.partition(topic, 0)?.leader}`;
@@ -504,6 +527,12 @@ export class CellRun {
     if (this.#streams === undefined) return;
     for (const failure of this.#streams.failures) this.#violate('liveness', failure);
     this.#violations.push(...checkStreams(this.#streams.history));
+  }
+
+  #judgeQueue(queue: QueueWorkers, window: { readonly fromMs: number; readonly toMs: number }): QueueFigures {
+    const history = queue.historyOf(window.toMs);
+    this.#violations.push(...queue.violations, ...checkQueue(history, window.fromMs));
+    return queueFiguresOf(history);
   }
 
   get #historyFile(): string {

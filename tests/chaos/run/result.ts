@@ -1,4 +1,5 @@
 import type { GroupFigures } from '../checker/check-groups.ts';
+import type { QueueFigures } from '../checker/check-queue.ts';
 import type { StreamsFigures } from '../checker/check-streams.ts';
 import type { TransactionFigures } from '../checker/check-transactions.ts';
 import type { Figures } from '../checker/figures.ts';
@@ -24,6 +25,8 @@ export interface CellResult {
   readonly transactions: TransactionFigures | undefined;
   /** Undefined if the workload has no Streams application. */
   readonly streams: StreamsFigures | undefined;
+  /** Undefined if the workload has no queue. */
+  readonly queue: QueueFigures | undefined;
   readonly violations: readonly Violation[];
   readonly faultFromMs: number;
   readonly faultToMs: number;
@@ -51,7 +54,7 @@ export const ackBucketMs = 100;
 
 /** One line for the terminal. */
 export function summaryLine(result: CellResult): string {
-  const { cell, figures, group, transactions, streams, violations, fullIsrMs, network, unseen } = result;
+  const { cell, figures, group, transactions, streams, queue, violations, fullIsrMs, network, unseen } = result;
   const rules = [...new Set(violations.map((violation) => violation.rule))];
   const verdict = rules.length === 0 ? 'ok  ' : 'FAIL';
   const { acked, unknown, failed, lost, duplicated, reordered, torn } = figures;
@@ -69,7 +72,11 @@ export function summaryLine(result: CellResult): string {
     streams === undefined
       ? ''
       : ` streams: ${streams.updates} updates, ${streams.faults.join(' ')}, ${streams.settings}`;
-  return `${verdict} ${cell.padEnd(44)} ${counts} unseen ${unseen} ${times}${groupCounts}${transactionCounts}${streamsCounts} (${network})${rules.length > 0 ? ` ${rules.join(' ')}` : ''}`;
+  const queueCounts =
+    queue === undefined
+      ? ''
+      : ` queue: ${queue.jobs} jobs, ${queue.completed} completed, ${queue.dead} dead letters, ${queue.late} runs after a confirmation, ${queue.kills} workers killed`;
+  return `${verdict} ${cell.padEnd(44)} ${counts} unseen ${unseen} ${times}${groupCounts}${transactionCounts}${streamsCounts}${queueCounts} (${network})${rules.length > 0 ? ` ${rules.join(' ')}` : ''}`;
 }
 
 /** The summary of all runs. The expected losses of acks=1 (`single/`) and of the control are not counted. */

@@ -1,3 +1,5 @@
+import type { QueueShape } from './queue/jobs.ts';
+
 /** The client library that sends and reads: our SDK, KafkaJS, or Apache Kafka's own for Java. */
 export type ClientLibrary = 'naru' | 'kafkajs' | 'java';
 
@@ -22,6 +24,8 @@ export interface Workload {
   readonly hasTransactions: boolean;
   /** A Streams application reads the topic. */
   readonly hasStreams: boolean;
+  /** The workers of a share group process separate topics. Faults then aim at the plain one of those. */
+  readonly queue?: QueueShape;
   /**
    * The milliseconds beyond the session timeout for which the client may stall writes, until its request times out and
    * it finds the new leader.
@@ -69,6 +73,19 @@ const many: Workload = {
   partitions: 50,
   isKeyed: true,
   recordsPerSecond: 1_000,
+};
+
+const queue: Workload = {
+  ...steady,
+  name: 'queue',
+  doc: 'three workers that are killed, frozen and closed, on plain, compacted, transactional and re-created topics',
+  partitions: 2,
+  producers: 1,
+  consumers: 0,
+  recordsPerSecond: 20,
+  queue: { workers: 3, concurrency: 100, jobMs: 100, backlog: 0 },
+  // The processes of this workload share the machine with the nodes.
+  clientSlackMs: 3_000,
 };
 
 export const workloads = {
@@ -147,6 +164,14 @@ export const workloads = {
     // The processes of this workload share the machine with the nodes, and each partition receives only four records
     // per second.
     clientSlackMs: 3_000,
+  },
+  queue,
+  'queue-backlog': {
+    ...queue,
+    name: 'queue-backlog',
+    doc: '32 workers that are killed all the time share one partition of 100,000 jobs',
+    partitions: 1,
+    queue: { workers: 32, concurrency: 10, jobMs: 100, backlog: 100_000 },
   },
   kafkajs: {
     ...steady,
