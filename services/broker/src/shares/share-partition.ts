@@ -137,7 +137,7 @@ export class SharePartition implements Watcher {
     if (state === undefined || this.store.isFailing) return [];
     const acquisition = new Acquisition(state, this.#cache, holder, room);
     const hasMore = acquisition.run(now, held);
-    if (state.hasChanges && !this.store.isBusy) this.wake();
+    if (state.hasChanges && !this.store.isBusy && this.store.dueMs === undefined) this.wake();
     if (acquisition.acquired.length === 0) return [acquisition, hasMore];
     const { traffic } = this.partition;
     traffic.fetchRequests.add();
