@@ -50,12 +50,12 @@ const cites = (text: string, row: number): boolean =>
     return numbers.includes(row) || (isRange && row > Math.min(...numbers) && row < Math.max(...numbers));
   });
 
-/** Documented behaviour (14), requests that do not exist (19). */
-const withoutCode = [14, 19];
+/** Documented behaviour (14, 95), requests that do not exist (19). */
+const withoutCode = [14, 19, 95];
 
 describe('docs/reference/failure-catalogue.md', () => {
-  test('has rows 1 to 82 in order', () => {
-    expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 82 }, (_, i) => i + 1));
+  test('has rows 1 to 97 in order', () => {
+    expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 97 }, (_, i) => i + 1));
   });
 
   test.each(rows)('row $row has a source, a rule, code and a guard', ({ fields }) => {

@@ -106,6 +106,7 @@ export const seedsThatFailed: readonly { readonly seed: number; readonly showed:
       'a classic member of a migrated group committed, within its epoch, an offset of a partition that it had already revoked (the check of G4 was too strict)',
   },
   { seed: 1051, showed: 'code of a process that was killed during a write failed the run' },
+  { seed: 2_000_000_037, showed: 'a share partition woke itself endlessly while it deferred a write (crash)' },
 ];
 
 /** The same, of sweeps with transactions in all runs. */

@@ -9,7 +9,7 @@ import { ShareRecords } from './share-records.ts';
 export interface Session {
   readonly broker: number;
   readonly host: string;
-  readonly memberId: string;
+  readonly protocol: 'naru' | 'kafka';
   readonly openedMs: number;
   endedMs: number;
 }
@@ -136,6 +136,7 @@ export class SharePartitionChecker {
   confirmed(ack: SentAck): void {
     const { offset, type, session, asked } = ack;
     if (session.openedMs <= this.#resetMs) return;
+    if (session.protocol === 'kafka' && this.#mayBeIgnored(ack)) return;
     const own = this.#deliveryOf(ack);
     const isTakenOver = this.#of(offset).deliveries.some((other) => {
       if (own === undefined || other.session.broker !== session.broker || other.answered.ms >= asked.ms) return false;
@@ -145,6 +146,13 @@ export class SharePartitionChecker {
     this.#require(own !== undefined && !isTakenOver, 'Q3', offset, `is acknowledged by ${session.host} without a lock`);
     const isDurable = type !== ackTypes.accept || isFinished(this.stored, offset);
     this.#require(isDurable, 'Q2', offset, 'has a confirmed acceptance that is not committed');
+  }
+
+  /** Kafka confirms and ignores offsets before the start. A renewal is answered before that start is stored. */
+  #mayBeIgnored({ offset, type }: SentAck): boolean {
+    return (
+      type === ackTypes.renew || offset < Math.min(this.stored?.nextOffset ?? 0, ...(this.stored?.counts.keys() ?? []))
+    );
   }
 
   /** The latest delivery to the session that can have preceded the acknowledgement. */
@@ -176,6 +184,7 @@ export class SharePartitionChecker {
     return endings;
   }
 
+  /** Q1, and Q5 (row 90). */
   #finished(offset: number): Ending {
     const { deliveryLimit, brokerWritesLetters, workerWritesLetters, workers } = this.#parameters;
     const { acks, deliveries, hasLetter } = this.#of(offset);

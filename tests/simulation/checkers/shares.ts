@@ -75,7 +75,8 @@ export class ShareChecker {
     const end = (session: Session | undefined): void => {
       if (session !== undefined) session.endedMs = Math.min(session.endedMs, sim.nowMs);
     };
-    const session = { broker, host, memberId, openedMs: sim.nowMs, endedMs: Number.POSITIVE_INFINITY };
+    const protocol = this.#parameters.workers[this.#world.workerHosts.indexOf(host)]?.protocol ?? 'naru';
+    const session = { broker, host, protocol, openedMs: sim.nowMs, endedMs: Number.POSITIVE_INFINITY };
     end(this.#sessions.get(`${broker} ${memberId}`));
     this.#sessions.set(`${broker} ${memberId}`, session);
     return { requested: (acks) => this.#requested(session, acks), ended: () => end(session) };

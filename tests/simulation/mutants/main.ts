@@ -53,6 +53,9 @@ interface Hunt {
 /** Seeds that one mutant tries before the next one gets a turn. */
 const turnSeeds = 12;
 
+/** By seed: many mutants share one. */
+const resultsWithoutMutant = new Map<number, Promise<boolean>>();
+
 /** The seeds to try, in this order: the known one, those with the mutant's weather and protocol, then the others. */
 function* seedsFor(
   { known, weather, protocol, needsAccess, needsTransactions }: Mutant,
@@ -108,7 +111,8 @@ async function takeTurn(hunt: Hunt, deadlineMs: number, signal: AbortSignal): Pr
     },
   });
   for (const report of failed) {
-    if (!(await failsAnyway(report.seed))) return report;
+    if (!resultsWithoutMutant.has(report.seed)) resultsWithoutMutant.set(report.seed, failsAnyway(report.seed));
+    if (!(await resultsWithoutMutant.get(report.seed))) return report;
     const replay = `npm run sim -- --seed ${report.seed} --transactions some`;
     console.log(`seed ${report.seed} fails without ${mutant.name}, too: ${replay}`);
   }
@@ -131,7 +135,7 @@ async function failsAnyway(seed: number): Promise<boolean> {
 
 function printResult({ mutant, played }: Hunt, found: RunReport | undefined, isFresh: boolean): void {
   const { known } = mutant;
-  const fresh = known === undefined ? '' : `, ${known.taken} from a fresh start`;
+  const fresh = known?.taken === undefined ? '' : `, ${known.taken} from a fresh start`;
   const outcome =
     found === undefined
       ? `NOT FOUND in ${played}`

@@ -18,7 +18,7 @@ export interface Mutant extends WrongLine {
    * A seed that finds it, and how many seeds were tried until then. Both become invalid when the drawing of parameters
    * or the course of a run changes; then other seeds are tried.
    */
-  readonly known?: { readonly seed: number; readonly taken: number };
+  readonly known?: { readonly seed: number; readonly taken?: number };
   /** Instead of a seed: the test file that finds it, because random faults almost never produce its order of events. */
   readonly test?: string;
   /**

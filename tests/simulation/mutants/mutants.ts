@@ -11,6 +11,7 @@ import { readMutants } from './read-mutants.ts';
 import { requestMutants } from './request-mutants.ts';
 import { resourceMutants } from './resource-mutants.ts';
 import { scrubMutants } from './scrub-mutants.ts';
+import { shareMutants } from './share-mutants.ts';
 import { stagedMutants } from './staged-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 import { trustMutants } from './trust-mutants.ts';
@@ -396,6 +397,7 @@ export const mutants: readonly Mutant[] = [
   ...faultyNodeMutants,
   ...resourceMutants,
   ...electionMutants,
+  ...shareMutants,
 ];
 
 /** Throws a UsageError if there is no such mutant. */

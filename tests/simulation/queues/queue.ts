@@ -149,7 +149,7 @@ export class Queue {
       });
   }
 
-  /** Q7: when the producers have stopped, every record is finished and the reported lag is zero. */
+  /** Q7, row 93: when the producers have stopped, every record is finished and the reported lag is zero. */
   async drain(): Promise<void> {
     const { sim } = this.#world;
     for (const untilMs = sim.nowMs + drainMsMax; ; await sim.runFor(stepMs)) {

@@ -99,7 +99,9 @@ test('Q3: a write whose response was lost with its coordinator is repeated, and 
   cluster.sim.network.cut('b3', 'b1', { oneWay: true });
   cluster.sim.at(100, () => cluster.crashBroker(3));
   expect(await member.acknowledge(3, 4, accept)).toBe('NONE');
-  expect(await (await streamMember('b')).take(10)).toBe('');
+  const other = await streamMember('b');
+  expect(await other.take(10)).toBe('');
+  expect(await other.acknowledge(0, 2, accept)).toBe('INVALID_RECORD_STATE');
   expect(await member.acknowledge(0, 2, accept)).toBe('NONE');
 });
 
@@ -123,4 +125,28 @@ test('Q2: a slot does not return with a replica that missed its tombstone', asyn
   await move(offsets, [2, 3]);
   await move(topic, [2, 1]);
   expect(await (await streamMember('b')).take(10)).toBe('9');
+});
+
+test('row 84: a read that fails finishes no record', async () => {
+  await startGroup({ ...settings, 'log.memory.bytes': 0 }, 3);
+  for (let count = 0; count < 3; count++) await produce(batch(10));
+  let failures = 0;
+  cluster.node(`b${leaderId()}`).disk.failReads(`${topic}-0`, 1, () => failures++);
+  const first = await streamMember('a');
+  await first.take(0);
+  await cluster.sim.runFor(3_000);
+  expect(failures).toBe(1);
+  expect(await (await streamMember('b')).take(100)).toBe('0-29');
+});
+
+test('the leader does not spin while a write is deferred and a waiting member refuses the available record', async () => {
+  await startGroup({ 'group.share.delivery.count.limit': 2 });
+  await produce(batch(3));
+  const [crashing, member] = [await streamMember('a'), await streamMember('b')];
+  expect([await crashing.take(1), await member.take(2)]).toEqual(['0', '1-2']);
+  await crashing.crash();
+  member.demand(1, { refusesSuspect: true });
+  const before = cluster.sim.eventCount;
+  for (const offset of [1, 2]) expect(await member.acknowledge(offset, offset, accept)).toBe('NONE');
+  expect(cluster.sim.eventCount - before).toBeLessThan(500);
 });

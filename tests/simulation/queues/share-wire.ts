@@ -3,6 +3,7 @@ import { shareMethods } from '@naru/rpc';
 import type { Connection, Runtime } from '@naru/runtime';
 import { type Frame, FrameReader, frameKinds, preface } from '../../../packages/rpc/src/simulated/frames.ts';
 
+/** The numbers of `shares.proto`, repeated so that the checkers do not depend on the product's table. */
 export const ackTypes = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4, unstarted: 5, lettered: 6 } as const;
 
 export interface Place {

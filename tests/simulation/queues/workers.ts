@@ -15,7 +15,10 @@ export interface WorkerContext {
   fail(error: unknown): void;
 }
 
-/** The fraction of the jobs of each kind. A `slow` job outlasts its lock, and a `stalling` job freezes its process. */
+/**
+ * The fraction of the jobs of each kind. A `slow` job outlasts its lock, a `stalling` job freezes its process (row 96),
+ * and a `hanging` job does not return (row 97).
+ */
 const jobShares = { flaky: 0.08, failing: 0.015, invalid: 0.03, slow: 0.01, hanging: 0.002, stalling: 0.003 } as const;
 type JobKind = keyof typeof jobShares | 'poison' | 'plain';
 
