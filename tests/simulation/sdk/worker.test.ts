@@ -126,6 +126,22 @@ test('a stall that loses a lock is reported, and the result of that delivery is 
     expect(stalls).toMatchObject([{ groupId: 'q', lostLocks: 1, stalledMs: expect.closeTo(lockMs + 1_000, -3) }]);
   }));
 
+test('a worker does not start a delivery whose locks have expired while it was frozen', () =>
+  play(1, async (stage, { sim }) => {
+    await createQueue(stage, 'q', ['before']);
+    const [node, producer] = [sim.addNode('worker'), stage.client.producer()];
+    const frozen = startWorker(on(node, stage), 'q');
+    await frozen.settles('before accepted');
+    node.pause();
+    await producer.send({ topic: 'q', value: 'during' });
+    const other = startWorker(stage, 'q', {}, (_, { attempt }) => assert.equal(attempt, 2));
+    await other.settles('during accepted');
+    await other.worker.close();
+    node.resume();
+    await producer.send({ topic: 'q', value: 'after' });
+    await frozen.settles('before accepted', 'after accepted');
+  }));
+
 test('a job whose letter fails survives its worker, and an oversized letter is written without content', () =>
   play(1, async (stage) => {
     await createQueue(stage, 'q', ['a']);

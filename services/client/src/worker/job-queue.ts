@@ -57,7 +57,7 @@ export class JobQueue {
     return Math.min(0x7fffffff, Math.max(0, concurrency + ahead - this.runningCount - this.#waiting.length));
   }
 
-  add(jobs: readonly Job[]): void {
+  add(jobs: readonly Job[], isStale: boolean): void {
     const sinceMs = this.#parts.cluster.nowMs();
     const suspect = jobs.find(({ delivery }) => delivery.isSuspect && !delivery.isExhausted);
     const isLast = suspect !== undefined && suspect.delivery.deliveryCount >= this.#parts.deliveryLimit();
@@ -66,7 +66,7 @@ export class JobQueue {
     if (isLast && !this.#isDraining) this.#alone = suspect;
     if (jobs.length > 0 && !this.#isDraining) this.#drainUntilMs = undefined;
     for (const job of jobs) this.#waiting.push({ job, sinceMs });
-    if (this.#isClosing) this.#returnWaiting();
+    if (this.#isClosing || isStale) this.#returnWaiting();
     else if (isLast || this.#alone?.isEnded === false) this.#returnWaiting(this.#alone);
     this.#start();
   }

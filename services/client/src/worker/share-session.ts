@@ -17,7 +17,8 @@ export interface SessionParts extends LockEvents {
   readonly cluster: Cluster;
   readonly config: ConsumerConfig;
   readonly start: shares.ShareSessionStart;
-  onJobs(jobs: readonly Job[]): void;
+  /** A stale delivery has taken so long, as in a stalled process, that other workers may have run its jobs. */
+  onJobs(jobs: readonly Job[], isStale: boolean): void;
   /** The session has ended, or a partition has left it. */
   onError(error: KafkaError): void;
 }
@@ -219,7 +220,7 @@ export class ShareSession {
     }
     const records = jobs.map((job) => job.record);
     announceReceived({ clientId: start.clientId, groupId: start.groupId }, records, sentMs, cluster.runtime.clock);
-    this.#parts.onJobs(jobs);
+    this.#parts.onJobs(jobs, nowMs - sentMs >= this.#lockDurationMs);
   }
 
   #onLeft(key: string): void {

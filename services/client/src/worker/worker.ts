@@ -89,7 +89,7 @@ export class Worker<K = Buffer, V = Buffer> {
       config,
       wake,
       start: { ...this.#name, writesDeadLetters: parts.deadLetter !== undefined },
-      onJobs: (jobs) => this.#queue.add(jobs),
+      onJobs: (jobs, isStale) => this.#queue.add(jobs, isStale),
       onEnded: (job, outcome, error) => this.#onEnded(job, outcome, error),
       onError: (error) => this.#onError(error),
     });
