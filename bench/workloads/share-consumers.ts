@@ -56,11 +56,11 @@ export async function benchShareConsumers(options: LoadOptions): Promise<Figure[
 }
 
 async function measure(isKafka: boolean, load: ShareLoad, options: LoadOptions): Promise<Measured> {
-  const { scale, runs, overrides, warmUpSeconds: secondsMax = (isKafka ? 180 : 40) * scale } = options;
+  const { scale, runs, overrides, warmUpSeconds: secondsMax = (isKafka ? 150 : 60) * scale } = options;
   const settings = { 'group.share.min.heartbeat.interval.ms': heartbeatMs, ...(isKafka ? kafkaSettings : overrides) };
   await using system = await (isKafka ? startKafka : startNaru)({ settings });
   await using client = new Client({ ...system.clientSettings, logger: false });
-  const records = Math.max(10_000, Math.ceil(300_000 * scale));
+  const records = Math.max(10_000, Math.ceil(200_000 * scale));
   for (const [name, partitions] of Object.entries({ one: 1, many: 3 })) {
     await createTopic(client, { name, partitions, replicationFactor: 3, configs: { 'min.insync.replicas': '2' } });
     // No partition runs empty during a run, which would leave its consumers idle.

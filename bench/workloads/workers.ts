@@ -38,7 +38,7 @@ export async function benchBesideBullMq({ scale, runs }: LoadOptions): Promise<F
   }
   await using bullMq = started;
   await using server = new Server(variables);
-  const [target, jobs] = [await targetOf(server), Math.ceil(30_000 * scale)];
+  const [target, jobs] = [await targetOf(server), Math.ceil(20_000 * scale)];
   await createQueue(target, jobs, 1);
   const measurements = {
     own: () => work(target, { topic, jobs, concurrency }),

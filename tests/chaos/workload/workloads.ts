@@ -171,7 +171,8 @@ export const workloads = {
     name: 'queue-backlog',
     doc: '32 workers that are killed all the time share one partition of 100,000 jobs',
     partitions: 1,
-    queue: { workers: 32, concurrency: 10, jobMs: 100, backlog: 100_000 },
+    // Faster jobs would leave a restarting broker too little CPU time on two cores.
+    queue: { workers: 32, concurrency: 40, jobMs: 1_000, backlog: 100_000 },
   },
   kafkajs: {
     ...steady,

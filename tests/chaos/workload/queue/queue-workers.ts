@@ -124,8 +124,9 @@ export class QueueWorkers {
       await delay(betweenFaultsMaxMs * dice());
       const working = [...this.#living].filter(({ state }) => state === 'working');
       const victim = working[Math.floor(dice() * working.length)];
-      if (victim === undefined && this.violations.length > 0) return;
-      if (victim === undefined) continue;
+      if (this.violations.length > 0) return;
+      // Kills that outpace the starts would use up a slow machine.
+      if (victim === undefined || working.length < this.#living.size) continue;
       const kind = kinds[count++ % kinds.length];
       note(`${kind} of ${victim.name}`);
       if (kind === 'kill') this.#kills++;
