@@ -19,7 +19,7 @@ const codes: { readonly [Name in Operation]: number } = {
 const operations = {
   topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'],
   cluster: ['create', 'alter', 'describe', 'cluster-action', 'describe-configs', 'alter-configs', 'idempotent-write'],
-  group: ['read', 'delete', 'describe'],
+  group: ['read', 'delete', 'describe', 'describe-configs', 'alter-configs'],
 } as const satisfies { readonly [Type in ResourceType]?: readonly Operation[] };
 
 /** The operations that the client may perform on a resource. */
