@@ -22,6 +22,7 @@ const smoke = [
 const slow = [
   'tests/simulation/exhaustive/exhaustive.test.ts',
   'tests/simulation/kept-seeds.test.ts',
+  'tests/simulation/kafka-wire/share-requests.test.ts',
   'tests/simulation/storage/interrupted-moves.test.ts',
   'tests/simulation/storage/small-files.test.ts',
   'tests/simulation/controller/controller-sweep.test.ts',

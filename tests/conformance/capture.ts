@@ -1,6 +1,6 @@
 /**
  * Records the requests of third-party clients and the responses to them, one of each API and version: `node
- * tests/conformance/capture.ts DIRECTORY`.
+ * tests/conformance/capture.ts DIRECTORY [PREFIX]`. The prefix selects the files by name.
  *  The broker advertises the port of a relay, which forwards everything and keeps one exchange of each kind. The files
  *  are the test vectors of packages/kafka-protocol.
  */
@@ -15,6 +15,7 @@ import { startLocalCluster } from '../harness/local-cluster.ts';
 import { javaClient } from './java-client.ts';
 import { kcat } from './kcat.ts';
 import { scriptClients } from './script-clients.ts';
+import { observeScripts } from './shares/suite.ts';
 import { type Command, codecs, type ThirdPartyClient } from './third-party-client.ts';
 
 interface Exchange {
@@ -28,10 +29,11 @@ const frameBytesMax = 100 * 1024 * 1024;
 /** Larger exchanges test nothing that smaller ones do not. */
 const keptBytesMax = 6_000;
 const http2Preface = 'PRI ';
+const sharesName = 'java-4.4.0-shares';
 
-const [directory] = process.argv.slice(2);
+const [directory, prefix = ''] = process.argv.slice(2);
 if (directory === undefined) {
-  console.error('usage: node tests/conformance/capture.ts DIRECTORY');
+  console.error('usage: node tests/conformance/capture.ts DIRECTORY [PREFIX]');
   process.exit(1);
 }
 
@@ -48,7 +50,10 @@ const { port } = relay.address() as AddressInfo;
   await using cluster = await startLocalCluster({ brokers: 1, coordinators: 1, brokerSettings });
   brokerPort = Number(cluster.bootstrapServers.split(':')[1]);
   await using sdk = new Client({ 'bootstrap.servers': cluster.bootstrapServers });
-  for (const client of [kcat, ...scriptClients, javaClient(new KafkaRelease('4.3.0'))]) await capture(client, sdk);
+  for (const client of [kcat, ...scriptClients, javaClient(new KafkaRelease('4.3.0'))]) {
+    if (client.name.startsWith(prefix)) await capture(client, sdk);
+  }
+  if (sharesName.startsWith(prefix)) await captureShares();
 }
 relay.close();
 
@@ -67,9 +72,20 @@ async function capture(client: ThirdPartyClient, sdk: Client): Promise<void> {
     console.warn(`${client.name}: skipped, ${error.message}`);
     return;
   }
-  const exchanges = [...kept.values()].sort((a, b) => a.api.localeCompare(b.api) || a.version - b.version);
-  writeFileSync(join(directory as string, `${client.name}.json`), `${JSON.stringify(exchanges, null, 2)}\n`);
-  console.log(`${client.name}: ${exchanges.map(({ api, version }) => `${api} v${version}`).join(', ')}`);
+  save(client.name, [...kept.values()]);
+}
+
+async function captureShares(): Promise<void> {
+  kept = new Map();
+  await observeScripts(new KafkaRelease('4.4.0'), `localhost:${port}`, 'Admin|explicit mode');
+  const exchanges = [...kept.values()].filter(({ api }) => api.includes('Share'));
+  save(sharesName, exchanges);
+}
+
+function save(name: string, exchanges: Exchange[]): void {
+  exchanges.sort((a, b) => a.api.localeCompare(b.api) || a.version - b.version);
+  writeFileSync(join(directory as string, `${name}.json`), `${JSON.stringify(exchanges, null, 2)}\n`);
+  console.log(`${name}: ${exchanges.map(({ api, version }) => `${api} v${version}`).join(', ')}`);
 }
 
 function commandsFor(topic: string): Command[] {

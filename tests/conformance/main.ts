@@ -21,6 +21,7 @@ import { securityMatrix } from './security/matrix.ts';
 import { sdkClient } from './security/sdk-client.ts';
 import { securityTools } from './security/tools.ts';
 import { SharedWorld } from './shared-world.ts';
+import { shareGroups } from './shares/suite.ts';
 import type { OwnSuite, Suite } from './suite.ts';
 import type { ThirdPartyClient } from './third-party-client.ts';
 import {
@@ -50,6 +51,7 @@ const all: readonly (Suite | OwnSuite)[] = [
   transactionalJava(newest),
   ...[kcat, ...scriptClients, javaClient(newest)].map(asSuite),
   sdkOnKafka('4.4.0'),
+  shareGroups(new KafkaRelease('4.4.0')),
   ...suitesOf(newest),
   ...connectSuites(newest.version, '3.7.1.Final'),
   nearestReplica(newest),

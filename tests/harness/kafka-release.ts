@@ -50,13 +50,13 @@ export class KafkaRelease {
     return { ...output, stderr: output.stderr.replaceAll(/^SLF4J:.*\n/gm, '') };
   }
 
-  /** Compiles a Java source file against this release. Returns the directory of its classes. */
-  async compile(source: string): Promise<string> {
+  /** Compiles Java source files against this release. Returns the directory of their classes. */
+  async compile(...sources: readonly string[]): Promise<string> {
     const classes = await mkdtemp(join(tmpdir(), 'naru-conformance-classes-'));
-    const argv = ['-nowarn', '-d', classes, '-cp', await this.classPath(), source];
+    const argv = ['-nowarn', '-d', classes, '-cp', await this.classPath(), ...sources];
     const { status, stderr } = await run('javac', argv, { timeoutMs: 90_000 });
     if (status === null) throw new Unavailable(`javac is not installed: ${lastLine(stderr)}`);
-    if (status !== 0) throw new Error(`${source} does not compile with ${this.version}: ${stderr.slice(0, 500)}`);
+    if (status !== 0) throw new Error(`${sources[0]} does not compile with ${this.version}: ${stderr.slice(0, 500)}`);
     return classes;
   }
 

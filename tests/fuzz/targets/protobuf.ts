@@ -7,6 +7,7 @@ import {
   peerMethods,
   quorumMethods,
   replicationMethods,
+  shareMethods,
 } from '@naru/rpc';
 import { decoded, type FuzzTarget } from '../target.ts';
 
@@ -22,6 +23,7 @@ const codecs = [
   replicationMethods,
   controllerMethods,
   peerMethods,
+  shareMethods,
 ].flatMap((methods) => Object.values(methods).flatMap(({ request, response }) => [request, response]));
 
 /** The first byte selects the message. */

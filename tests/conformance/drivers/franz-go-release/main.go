@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// Delegation tokens, share groups, members of the quorum, and streams groups, which reject an empty request.
+// Delegation tokens, members of the quorum, and share and streams groups, which reject an empty request.
 var keys = []int16{38, 39, 40, 41, 76, 77, 78, 79, 80, 81, 83, 84, 85, 86, 87, 88, 89, 90, 91, 92, 93, 94}
 
 func main() {
