@@ -12,7 +12,7 @@ import { kafkaSettings, type LoadOptions } from './load.ts';
 
 type Measured = Record<'one' | 'many' | 'first' | 'single', Reading> & { readonly warmUpSeconds: number };
 
-/** Kafka assigns partitions in the second heartbeat. Except for the time to the first record, that wait is shortened. */
+/** Kafka assigns partitions in the second heartbeat. Except for the time to the first record, it is sent sooner. */
 const heartbeatMs = '500';
 const oneAtATime = '--command-property share.acquire.mode=record_limit --command-property max.poll.records=1';
 

@@ -113,10 +113,7 @@ export class CellRun {
       const cluster = await this.#start();
       window.startMs = monotonicMs();
       const traffic = await this.#startTraffic(cluster);
-      await this.#startMembers(cluster);
-      await this.#startTransactions(cluster);
-      await this.#startStreams(cluster);
-      await this.#startQueue(cluster);
+      await this.#startOtherClients(cluster);
       await delay(warmUpMs);
       window.fromMs = monotonicMs();
       const stalls = new StallMeter();
@@ -275,6 +272,13 @@ export class CellRun {
       if (monotonicMs() > deadline) throw new Error(`no record was ${command} within ${progressTimeoutMs} ms`);
       await delay(50);
     }
+  }
+
+  async #startOtherClients(cluster: ChaosCluster): Promise<void> {
+    await this.#startMembers(cluster);
+    await this.#startTransactions(cluster);
+    await this.#startStreams(cluster);
+    await this.#startQueue(cluster);
   }
 
   async #startMembers({ bootstrapServers: servers }: ChaosCluster): Promise<void> {

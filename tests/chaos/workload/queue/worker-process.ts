@@ -1,4 +1,4 @@
-/** One worker, as a process that is controlled over the IPC channel. The kind of each job says what the handler does. */
+/** One worker, as a process that is controlled over the IPC channel. A job's kind says what the handler does. */
 
 import { openSync, writeSync } from 'node:fs';
 import { Client, type ConsumerRecord, UnrecoverableError } from '@naru/client';
