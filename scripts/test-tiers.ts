@@ -23,6 +23,7 @@ const slow = [
   'tests/simulation/exhaustive/exhaustive.test.ts',
   'tests/simulation/kept-seeds.test.ts',
   'tests/simulation/kafka-wire/share-requests.test.ts',
+  'tests/simulation/queues/runs.test.ts',
   'tests/simulation/storage/interrupted-moves.test.ts',
   'tests/simulation/storage/small-files.test.ts',
   'tests/simulation/controller/controller-sweep.test.ts',

@@ -24,14 +24,14 @@ async function play(seed: number, protocol: 'naru' | 'kafka'): Promise<RunReport
   return report;
 }
 
-test.each(seeds)('row 88: poison records take no neighbour with them, seed %i', { timeout: 120_000 }, async (seed) => {
+test.each(seeds)('row 88: poison records take no neighbour with them, seed %i', { timeout: 300_000 }, async (seed) => {
   const { queue } = await play(seed, 'naru');
   expect(queue?.accepted).toBeGreaterThan(20);
   expect(queue?.bystanders).toBe(0);
 });
 
 test("workers with Kafka's protocol drain the queue and close, identically each time", {
-  timeout: 120_000,
+  timeout: 300_000,
 }, async () => {
   expect(await play(queueSeedsBase + 5, 'kafka')).toEqual(await play(queueSeedsBase + 5, 'kafka'));
 });

@@ -1,6 +1,5 @@
 import { type Client, KafkaError } from '@naru/client';
 import { sleep } from '@naru/runtime';
-import type { AdminFaults } from './scene.ts';
 import { require } from './violation.ts';
 import type { World } from './world.ts';
 
@@ -11,7 +10,7 @@ export const churnTopic = 'churn';
  * topic for which it was written. Records that were acknowledged before a deletion was requested must never be read
  * after the next creation.
  */
-export class Churn implements AdminFaults {
+export class Churn {
   readonly #world: World;
   readonly #client: Client;
   /** Records that were acknowledged in a deleted incarnation. */

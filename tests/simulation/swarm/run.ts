@@ -329,7 +329,7 @@ class Run {
     return true;
   }
 
-  /** The partitions of the workload, the copiers, the groups, the dead letters, the table and the ACL-protected topic. */
+  /** The partitions of the workload, the copiers, the groups, the dead letters, the table and the guarded topic. */
   *#partitions(): Iterable<{ readonly topic: string; readonly partition: number }> {
     yield* this.#workload.partitions;
     if (this.world.control.stateOf(copiesTopic, 0) !== undefined) yield* this.#copiers?.partitions ?? [];
