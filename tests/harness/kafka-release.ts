@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { mavenClassPath, Unavailable } from './installed.ts';
-import { lastLine, type Output, type RunOptions, run } from './processes.ts';
+import { isInstalled, type Output, type RunOptions, run } from './processes.ts';
 
 /** One release of Apache Kafka from Maven Central, with its clients, tools, Streams and log reader. */
 export class KafkaRelease {
@@ -52,10 +52,10 @@ export class KafkaRelease {
 
   /** Compiles Java source files against this release. Returns the directory of their classes. */
   async compile(...sources: readonly string[]): Promise<string> {
+    if (!(await isInstalled('javac'))) throw new Unavailable('javac is not installed');
     const classes = await mkdtemp(join(tmpdir(), 'naru-conformance-classes-'));
-    const argv = ['-nowarn', '-d', classes, '-cp', await this.classPath(), ...sources];
-    const { status, stderr } = await run('javac', argv, { timeoutMs: 90_000 });
-    if (status === null) throw new Unavailable(`javac is not installed: ${lastLine(stderr)}`);
+    const argv = ['-J-XX:TieredStopAtLevel=1', '-nowarn', '-d', classes, '-cp', await this.classPath(), ...sources];
+    const { status, stderr } = await run('javac', argv, { timeoutMs: 300_000 });
     if (status !== 0) throw new Error(`${sources[0]} does not compile with ${this.version}: ${stderr.slice(0, 500)}`);
     return classes;
   }
