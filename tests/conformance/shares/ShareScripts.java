@@ -95,27 +95,26 @@ public class ShareScripts {
       s.note("records", a.take(6, key -> RELEASE));
       s.finish(a);
     });
-    scripts.put("one lock is renewed and one expires", s -> {
+    scripts.put("a lock is renewed", s -> {
       s.configure("share.record.lock.duration.ms=10000");
-      s.produce("ab");
-      var a = s.member(EXPLICIT, "share.acquire.mode=record_limit", "max.poll.records=1");
-      var b = s.member(EXPLICIT, "share.acquire.mode=record_limit", "max.poll.records=1");
-      a.take(1, key -> RENEW);
-      s.note("renewal", a.commit());
-      b.take(1);
-      var c = s.member();
-      var expired = new FutureTask<>(() -> c.take(1));
-      new Thread(expired).start();
-      ShareStage.until("the expiry", () -> {
-        a.take(1, key -> RENEW);
-        a.commit();
-        return expired.isDone();
-      });
-      s.note("expired", expired.get());
-      s.note("renewed", a.take(1, key -> ACCEPT));
-      s.note("acceptance of the renewed record", a.commit());
-      b.acknowledge(b.taken.get(0));
-      s.note("acceptance of the expired record", b.commit());
+      s.produce("a");
+      var a = s.member(EXPLICIT);
+      var results = new TreeSet<String>();
+      for (int second = 0; second < 12; second++) {
+        results.add(a.take(1, key -> RENEW) + " " + a.commit());
+        Thread.sleep(1_000);
+      }
+      s.note("renewals", results);
+      s.note("acceptance", a.take(1, key -> ACCEPT) + " " + a.commit());
+    });
+    scripts.put("a lock expires", s -> {
+      s.configure("share.record.lock.duration.ms=10000");
+      s.produce("a");
+      var a = s.member(EXPLICIT, "share.acquire.mode=record_limit");
+      a.take(1);
+      s.note("another member", s.member().take(1));
+      a.acknowledge(a.taken.get(0));
+      s.note("a late acceptance", a.commit());
     });
     for (var mode : List.of("batch_optimized", "record_limit")) {
       scripts.put(mode, s -> {
