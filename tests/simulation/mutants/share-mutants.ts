@@ -51,7 +51,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'if (offset <= ack.lastOffset) return notAcquired;',
     wrong: '',
     guard: 'Q3',
-    known: brokerLetters,
+    test: races,
   },
   {
     name: 'confirm-a-renewal-without-effect',

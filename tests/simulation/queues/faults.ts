@@ -36,9 +36,12 @@ export const queueFaults: Readonly<Record<QueueKind, Action>> = {
   'pause-worker': ofWorker((worker, { durationMs }) => worker.pause(2 * durationMs)),
   'close-worker': ofWorker((worker, { random }) => worker.close(pick([0, 100, 5_000], random))),
   // The acknowledgements arrive when other workers may hold the locks.
-  'delay-acknowledgements': ofWorker(({ node }, { world, durationMs }) => {
-    const delayMs = (world.parameters.queue?.lockMs ?? 0) + durationMs / 10;
-    for (const id of world.brokerIds) world.sim.network.clog(node.name, `b${id}`, delayMs, { oneWay: true });
+  'delay-acknowledgements': ofWorker((worker, { world, durationMs, after }) => {
+    const delayMs = (world.parameters.queue?.lockMs ?? 0) + 100 + durationMs / 4;
+    const clog = (): void => {
+      for (const id of world.brokerIds) world.sim.network.clog(worker.node.name, `b${id}`, delayMs, { oneWay: true });
+    };
+    worker.atNextJob.push(() => after(0, clog));
   }),
   'interrupt-share-write': (scene) => {
     const { networkDelay, diskSyncDelay } = scene.world.parameters;

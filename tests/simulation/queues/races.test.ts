@@ -101,7 +101,7 @@ test('Q3: a write whose response was lost with its coordinator is repeated, and 
   expect(await member.acknowledge(3, 4, accept)).toBe('NONE');
   const other = await streamMember('b');
   expect(await other.take(10)).toBe('');
-  expect(await other.acknowledge(0, 2, accept)).toBe('INVALID_RECORD_STATE');
+  for (const offset of [0, 3]) expect(await other.acknowledge(offset, offset, accept)).toBe('INVALID_RECORD_STATE');
   expect(await member.acknowledge(0, 2, accept)).toBe('NONE');
 });
 

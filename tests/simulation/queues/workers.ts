@@ -25,6 +25,8 @@ type JobKind = keyof typeof jobShares | 'poison' | 'plain';
 /** A machine that runs the SDK's worker. */
 export class QueueWorker {
   readonly node: SimulatedNode;
+  /** Faults that matter only while the worker holds locks. */
+  readonly atNextJob: (() => void)[] = [];
   readonly #context: WorkerContext;
   readonly #own: QueueParameters['workers'][number];
   #worker: Worker | undefined;
@@ -84,6 +86,7 @@ export class QueueWorker {
     const { checker, parameters, runLog } = this.#context;
     const { name, runtime } = this.node;
     const kind = this.#kindOf(record);
+    this.atNextJob.shift()?.();
     checker.started(record, kind === 'plain');
     if (kind !== 'plain') runLog.write(name, `${record.topic}-${record.partition}@${record.offset} is ${kind}`);
     await sleep(runtime.timers, kind === 'slow' ? 1.3 * parameters.lockMs : 15 * runtime.random.nextInt(2));
