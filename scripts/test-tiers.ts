@@ -60,6 +60,9 @@ const slow = [
   'tests/console/share-groups.test.ts',
   'tests/processes/tls-between-nodes.test.ts',
   'tests/processes/waiting.test.ts',
+  'tests/processes/rolling-upgrade.test.ts',
+  'tests/simulation/groups/migration-sweep.test.ts',
+  'tests/streams/simulated-faults.test.ts',
 ];
 
 const simulationsBesideCode = 'services/**/*.{simulation,faults}.test.ts';

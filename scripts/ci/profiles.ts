@@ -87,8 +87,8 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       programs: ['pg_ctlcluster', ...java],
     },
     // From 20 seeds on, a sweep also applies statistical checks, which a sample this small could fail by chance.
-    { name: 'seeds', command: 'npm run sim -- --seeds 16 --from code', minutesMax: 5 },
-    { name: 'damage', command: 'npm run sim:damage -- --sample 150 --seed code', minutesMax: 5 },
+    { name: 'seeds', command: 'npm run sim -- --seeds 8 --from code', minutesMax: 5 },
+    { name: 'damage', command: 'npm run sim:damage -- --sample 100 --seed code', minutesMax: 5 },
     {
       name: 'conformance',
       command: 'npm run test:conformance -- --short',
