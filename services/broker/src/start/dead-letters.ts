@@ -18,6 +18,7 @@ export function deadLetterWriter(
   const { clock, random } = runtime;
   const { publisher } = parts.cluster;
   const createTopic = async (name: string): Promise<string | undefined> => {
+    if (!dynamic.get('errors.deadletterqueue.auto.create.topics.enable')) return undefined;
     const configs = { 'errors.deadletterqueue.group.enable': 'true', 'cleanup.policy': 'delete' };
     const topics = [{ name, topicId: '', numPartitions: -1, replicationFactor: -1, assignments: [], configs }];
     const request = { topics, timeoutMs: createTimeoutMs, validateOnly: false };
@@ -32,9 +33,9 @@ export function deadLetterWriter(
     workers: workersOf(runtime),
     clock,
     decodedBytesMax: config['batch.max.decoded.bytes'],
-    topicPrefix: config['errors.deadletterqueue.topic.name.prefix'],
+    topicPrefix: () => dynamic.get('errors.deadletterqueue.topic.name.prefix'),
     settingsOf,
     configOf: (topic) => logConfigOf(dynamic.topicDefaults, topic.config, logger),
-    createTopic: config['errors.deadletterqueue.auto.create.topics.enable'] ? createTopic : undefined,
+    createTopic,
   });
 }

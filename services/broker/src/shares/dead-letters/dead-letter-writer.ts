@@ -30,11 +30,11 @@ export interface DeadLetterWriterOptions {
   readonly workers: Workers;
   readonly clock: Clock;
   readonly decodedBytesMax: number;
-  readonly topicPrefix: string;
+  readonly topicPrefix: () => string;
   readonly settingsOf: (groupId: string) => { readonly deadLetterTopic: string; readonly copiesRecord: boolean };
   readonly configOf: (topic: TopicImage) => LogConfig;
-  /** Set if missing topics are created. Returns the reason of a failure. */
-  readonly createTopic: ((name: string) => Promise<string | undefined>) | undefined;
+  /** Creates the topic if the broker's settings allow it. Returns the reason of a failed attempt. */
+  readonly createTopic: (name: string) => Promise<string | undefined>;
 }
 
 /** The letters cannot be written now. The message is for the operator. */
@@ -79,13 +79,14 @@ export class DeadLetterWriter {
 
   /** The broker writes with its own permissions, so the topic must have been set aside for dead letters. */
   async #topicFor(source: Partition, name: string): Promise<TopicImage> {
-    const { publisher, topicPrefix, createTopic, configOf } = this.#options;
+    const { publisher, createTopic, configOf } = this.#options;
+    const topicPrefix = this.#options.topicPrefix();
     const change = "change the group's errors.deadletterqueue.topic.name";
     const enable = 'errors.deadletterqueue.group.enable';
     if (!name.startsWith(topicPrefix)) throw new DeadLetterError(`its name must begin with ${topicPrefix}; ${change}`);
     if (name.startsWith('__')) throw new DeadLetterError(`its name must not begin with __; ${change}`);
     if (name === source.topic) throw new DeadLetterError(`the group would receive its own letters; ${change}`);
-    const failure = publisher.image.topics.has(name) ? undefined : await createTopic?.(name);
+    const failure = publisher.image.topics.has(name) ? undefined : await createTopic(name);
     if (failure !== undefined) throw new DeadLetterError(`it could not be created: ${failure}`);
     const topic = publisher.image.topics.get(name);
     if (!topic || topic.markedForDeletion) throw new DeadLetterError(`it is missing; create it with ${enable}=true`);
