@@ -52,7 +52,8 @@ const rules = {
 
 /** Client input must never cause a broker to log an error. */
 const logger = { error: (fields: object) => assert.fail(JSON.stringify(fields)) } as unknown as Logger;
-const deps = { logger, groups: { brokerId: 1 }, admin: { publisher: { image: { clusterId: 'c' } } } };
+const image = { clusterId: 'c', brokers: new Map() };
+const deps = { logger, groups: { brokerId: 1 }, admin: { publisher: { image } } };
 const served: readonly KafkaApi[] = [
   apiVersionsApi(deps as unknown as KafkaDependencies, () => served),
   ...saslApis(deps as never),

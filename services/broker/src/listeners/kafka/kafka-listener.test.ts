@@ -4,6 +4,7 @@ import type { Connection } from '@naru/runtime';
 import { createSimulation, type Simulation } from '@naru/runtime/simulated';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { emptyImage } from '../../metadata/metadata-image.ts';
 import { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
 import { nothing } from '../../requests/authorization/required-acls.ts';
 import { apiVersionsApi } from '../../requests/kafka/api-versions.ts';
@@ -73,7 +74,9 @@ class World {
         await new Promise<void>((resolve) => this.metadatas.push(resolve));
         return { brokers: [], topics: [] };
       }),
-      apiVersionsApi({ logger } as KafkaDependencies, () => registry.values()),
+      apiVersionsApi({ logger, admin: { publisher: { image: emptyImage } } } as KafkaDependencies, () =>
+        registry.values(),
+      ),
     ];
   }
 
