@@ -16,7 +16,7 @@ let project: string;
  * which fails the check if a release has one of them.
  */
 const addedMethods =
-  /^\s+(?:describeConditions|describePermissions|currentMoves|moveDirectories|subjectsOf|referencedBy)(?=\()/gm;
+  /^\s+(?:describeConditions|describePermissions|currentMoves|moveDirectories|subjectsOf|referencedBy|worker|\w+ShareGroup\w+)(?=[(<])/gm;
 
 beforeAll(async () => {
   directory = await temporaryDirectory();
