@@ -24,9 +24,9 @@ export function registerShareMetrics(metrics: Metrics, shares: ShareLeader): voi
   metrics.gauge(sessions, 'Open share sessions', () => shares.sessionsCount);
   for (const [name, counter, help] of totals)
     metrics.total(`naru_share_${name}_total`, help, () => shares.counters[counter]);
-  for (const [ackType, counter] of Object.entries(ackTypes)) {
+  for (const [acktype, counter] of Object.entries(ackTypes)) {
     const name = 'kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec';
-    metrics.total(name, 'Records that share groups have acknowledged', () => shares.counters[counter], { ackType });
+    metrics.total(name, 'Records that share groups have acknowledged', () => shares.counters[counter], { acktype });
   }
   metrics.table<messages.ShareProgress & { readonly group: string; readonly partition: Partition }>({
     labelNames: ['consumergroup', 'topic', 'partition'],
