@@ -73,9 +73,9 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
     ...common,
     {
       name: 'connect',
-      // The files that need neither Java nor another server.
+      // The shorter files among those that need neither Java nor another server.
       command:
-        'npm run test:connect -- tasks/ worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
+        'npm run test:connect -- tasks/sink tasks/source tasks/user-code worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
       minutesMax: 10,
       sharesMachine: true,
     },
