@@ -107,6 +107,7 @@ export const seedsThatFailed: readonly { readonly seed: number; readonly showed:
   },
   { seed: 1051, showed: 'code of a process that was killed during a write failed the run' },
   { seed: 2_000_000_037, showed: 'a share partition woke itself endlessly while it deferred a write (crash)' },
+  { seed: 2_000_000_098, showed: 'a corrupt epoch in the last batch of a segment won the comparison of logs' },
 ];
 
 /** The same, of sweeps with transactions in all runs. */

@@ -21,3 +21,27 @@ test('a corrupt leader epoch beyond the recovery point is rejected at every rest
     world.node.crash();
   }
 });
+
+test.each([1, 2])('it is also rejected at the end of a segment, before %i further batches', async (further) => {
+  const world = new LogWorld('corrupt-epoch');
+  const log = await world.open();
+  await world.complete(log.leaderEpochs.assign(2, 0));
+  const sizes = [];
+  while (log.segments.length < 2) {
+    const records = batch(1);
+    sizes.push(records.length);
+    log.appendAsLeader(records, 2, 0);
+  }
+  if (further === 2) log.appendAsLeader(batch(1), 2, 0);
+  await world.complete(log.flush());
+  world.node.crash();
+  const position = sizes.slice(0, -2).reduce((sum, size) => sum + size, batchLayout.partitionLeaderEpoch + 3);
+  world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * position + 4);
+
+  for (let restart = 0; restart < 3; restart++) {
+    const recovered = await world.open();
+    expect(recovered.damage).toMatchObject({ offset: sizes.length - 2, beyondRecoveryPoint: true });
+    expect(recovered.latestEpoch).toBe(2);
+    world.node.crash();
+  }
+});

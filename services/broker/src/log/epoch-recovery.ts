@@ -2,6 +2,7 @@ import { type BatchHeader, readBatchHeader } from '@naru/record';
 import type { EpochStart, LeaderEpochs } from './leader-epochs.ts';
 import { batchBefore } from './segment/batch-lookup.ts';
 import type { Segment } from './segment/segment.ts';
+import { headerAt } from './segment/segment.ts';
 import { readBatches } from './segment/segment-reader.ts';
 
 export interface EpochRecoveryBounds {
@@ -62,6 +63,13 @@ export class EpochRecovery {
   rejectLastBatch(endOffset: number): boolean {
     this.#isSuspectRejected = this.#suspect?.lastOffset === endOffset - 1;
     return this.#isSuspectRejected;
+  }
+
+  /** Whether the differing batch directly precedes this segment, whose first batch cannot follow it (L2). */
+  async endsBefore(next: Segment | undefined): Promise<boolean> {
+    if (next === undefined || next.isEmpty || this.#suspect?.lastOffset !== next.baseOffset - 1) return false;
+    const first = await headerAt(await next.file(), 0);
+    return (first?.partitionLeaderEpoch ?? -1) < this.#suspect.partitionLeaderEpoch;
   }
 
   /**

@@ -334,7 +334,10 @@ class Recovery {
     if (mayResume && (await segment.resume(visit).catch(falseIfUnreadable))) return;
     let bad = await (mayResume ? scanAgain() : segment.rescan(visit));
     if (bad !== undefined && (await gaps.rejectBatchBefore(bad))) bad = await scanAgain();
-    const isEnd = bad !== undefined || this.#segments.findLastIndex((each) => !each.isEmpty) === i;
+    const isEnd =
+      bad !== undefined ||
+      this.#segments.findLastIndex((each) => !each.isEmpty) === i ||
+      (await this.#epochRecovery.endsBefore(this.#segments[i + 1]).catch(falseIfUnreadable));
     if (isEnd && this.#epochRecovery.rejectLastBatch(segment.nextOffset)) bad = await scanAgain();
     if (bad !== undefined) await this.#handleFlaw(i, bad);
     else if (i < this.#segments.length - 1) segment.needsSeal = true;
