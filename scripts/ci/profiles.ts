@@ -10,7 +10,7 @@ export interface Stage {
   readonly minutesMax: number;
   /** The programs that `.ci/setup` installs for the stage. `expected-skips.ts` says when a test may be skipped. */
   readonly programs?: readonly string[];
-  /** The stage leaves about one core idle. Such stages run last, two at a time. */
+  /** The stage leaves about one core idle and does not judge response times. Such stages run last, two at a time. */
   readonly sharesMachine?: boolean;
 }
 
@@ -102,7 +102,7 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       programs: deployChecks,
       sharesMachine: true,
     },
-    { name: 'chaos', command: `${chaos} --short`, minutesMax: 6, programs: faults, sharesMachine: true },
+    { name: 'chaos', command: `${chaos} --short`, minutesMax: 6, programs: faults },
   ],
   nightly: [
     ...common,

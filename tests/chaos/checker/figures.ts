@@ -6,8 +6,8 @@ export interface Figures {
   readonly acked: number;
   readonly unknown: number;
   readonly failed: number;
-  /** Acknowledged records that are missing in the final read. */
-  readonly lost: number;
+  /** Acknowledged records that are missing in the final read; undefined if that read did not complete. */
+  readonly lost: number | undefined;
   /** Records that are at more than one offset. */
   readonly duplicated: number;
   /** Acknowledged records that follow a later record of the same producer in their partition. */

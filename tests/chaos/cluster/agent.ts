@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
+import { flushCompileCache } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
 type Response = { readonly id: number; readonly ok: boolean; readonly value?: number; readonly message?: string };
@@ -75,6 +76,8 @@ export function serveRequests<Request extends { readonly id: number }>(
   handle: (request: Request) => Promise<unknown>,
   close?: () => Promise<void> | undefined,
 ): void {
+  // Node writes the cache only at a normal exit. The successor of a killed process would compile everything again.
+  flushCompileCache();
   process.on('message', (request: Request) => {
     handle(request).then(
       (value) => process.send?.({ id: request.id, ok: true, value }),

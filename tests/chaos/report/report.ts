@@ -56,7 +56,7 @@ function figuresTable(results: readonly CellResult[]): string {
       figures.acked,
       figures.unknown,
       figures.failed,
-      figures.lost,
+      figures.lost ?? '?',
       figures.duplicated,
       figures.reordered,
       figures.torn,

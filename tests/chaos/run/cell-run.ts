@@ -151,7 +151,8 @@ export class CellRun {
       cell: cell.name,
       seed,
       network: network.kind,
-      figures: figuresOf(history, window),
+      // A run that failed before its final read must not report all its records as lost.
+      figures: { ...figuresOf(history, window), ...(!this.#isReadToTheEnd && { lost: undefined }) },
       group: this.#members && groupFiguresOf(this.#members.histories),
       transactions: this.#transactions && transactionFiguresOf(this.#transactions.history),
       streams: this.#streams && streamsFiguresOf(this.#streams.history, this.#streams.settings),

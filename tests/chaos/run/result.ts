@@ -57,7 +57,7 @@ export function summaryLine(result: CellResult): string {
   const { cell, figures, group, transactions, streams, queue, violations, fullIsrMs, network, unseen } = result;
   const rules = [...new Set(violations.map((violation) => violation.rule))];
   const verdict = rules.length === 0 ? 'ok  ' : 'FAIL';
-  const { acked, unknown, failed, lost, duplicated, reordered, torn } = figures;
+  const { acked, unknown, failed, lost = '?', duplicated, reordered, torn } = figures;
   const counts = `acked ${acked} unknown ${unknown} failed ${failed} lost ${lost} duplicated ${duplicated} reordered ${reordered} torn ${torn}`;
   const times = `availability ${Math.round(figures.availability * 100)} % gap ${Math.round(figures.longestGapMs)} ms full ISR after ${
     fullIsrMs === undefined ? '—' : `${Math.round(fullIsrMs)} ms`
@@ -87,7 +87,7 @@ export function totalLines(results: readonly CellResult[], skipped: number): str
   if (results.length === 0) return [`${head}: nothing was tested`];
   const sum = (pick: (figures: Figures) => number) => results.reduce((total, { figures }) => total + pick(figures), 0);
   const lost = results.reduce(
-    (total, { cell, figures }) => total + (/^(single|control)\//.test(cell) ? 0 : figures.lost),
+    (total, { cell, figures }) => total + (/^(single|control)\//.test(cell) ? 0 : (figures.lost ?? 0)),
     0,
   );
   const unseen = results.reduce((total, result) => total + result.unseen, 0);

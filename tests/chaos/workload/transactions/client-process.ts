@@ -19,6 +19,7 @@ export type ProcessRequest =
   /** Responds when the writers or the copier have stopped. Fails when another process has replaced them. */
   | { readonly id: number; readonly command: 'write'; readonly process: ProcessOptions; readonly role: WriterOptions }
   | { readonly id: number; readonly command: 'copy'; readonly process: ProcessOptions; readonly role: CopierOptions }
+  | { readonly id: number; readonly command: 'loaded' }
   /** Responds when the writers or the copier have ended a transaction. */
   | { readonly id: number; readonly command: 'working' }
   | { readonly id: number; readonly command: 'stop' }
@@ -51,6 +52,8 @@ async function handle(request: ProcessRequest): Promise<void> {
     case 'copy':
       working = new Copier(clientFor(request.process.servers), request.role);
       return working.run();
+    case 'loaded':
+      return;
     case 'working':
       return working?.working;
     case 'stop':

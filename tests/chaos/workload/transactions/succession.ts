@@ -18,6 +18,7 @@ const lifeMinMs = 1_000;
 const lifeSpreadMs = 4_000;
 /** How long a frozen process stays frozen while its successor works. */
 const frozenMs = 1_500;
+/** How long a process may need for its first transaction after it has loaded its code. */
 const startTimeoutMs = 15_000;
 const endTimeoutMs = 20_000;
 const lastAttempts = 3;
@@ -44,6 +45,7 @@ export class Succession {
   readonly #frozen: Promise<void>[] = [];
   #lives = 0;
   #isSpared = false;
+  #isClosed = false;
   #done: Promise<void> | undefined;
   /** The reasons why processes exited although they had not been replaced. */
   readonly unexpectedExits: string[] = [];
@@ -70,6 +72,7 @@ export class Succession {
 
   /** Kills all processes immediately. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     this.#stopping.abort();
     const living = [...this.#living];
     for (const agent of living) agent.signal('SIGKILL');
@@ -82,6 +85,7 @@ export class Succession {
       const life = this.#begin();
       const ended = life.ended.then((reason) => ({ reason }));
       const end = await Promise.race([ended, this.#untilReplaced(life, lifeMinMs + lifeSpreadMs * dice())]);
+      if (this.#isClosed) return;
       if (end !== undefined) {
         await this.#dispose(life.agent);
         const reason = end.reason ?? 'it stopped';
@@ -99,7 +103,9 @@ export class Succession {
       }
     }
     // If the last process was killed or has failed, another process completes its open transactions.
-    for (let attempt = 0; attempt < lastAttempts; attempt++) if (await this.#finish(this.#begin())) return;
+    for (let attempt = 0; attempt < lastAttempts; attempt++) {
+      if (this.#isClosed || (await this.#finish(this.#begin()))) return;
+    }
     this.unexpectedExits.push(`${name} could not finish its work`);
   }
 
@@ -138,6 +144,8 @@ export class Succession {
 
   /** Resolves when the process has worked for this time, or when the succession is stopped. */
   async #untilReplaced(life: Life, timeoutMs: number): Promise<undefined> {
+    // Killing a process that is still loading tests nothing, and on a busy machine no successor would get any further.
+    await life.agent.request({ command: 'loaded' }).catch(() => undefined);
     const working = life.agent.request({ command: 'working' }).then(
       () => {
         life.isWorking = true;
@@ -153,6 +161,7 @@ export class Succession {
   /** Resolves after this time, or when the succession is stopped. */
   #untilStopped(timeoutMs: number): Promise<undefined> {
     const { signal } = this.#stopping;
+    if (signal.aborted) return Promise.resolve(undefined);
     return new Promise((resolve) => {
       const end = (): void => {
         clearTimeout(timer);
