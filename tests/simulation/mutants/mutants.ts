@@ -195,6 +195,14 @@ export const mutants: readonly Mutant[] = [
     test: 'services/broker/src/log/lost-files.test.ts',
   },
   {
+    name: 'believe-a-single-batch-against-the-epoch-checkpoint',
+    file: 'services/broker/src/log/epoch-recovery.ts',
+    line: 'if (this.#suspect?.lastOffset !== baseOffset - 1) return false;',
+    wrong: 'if (this.#suspect === undefined || baseOffset >= 0) return false;',
+    guard: 'row 62: L2',
+    test: 'services/broker/src/log/epoch-recovery.test.ts',
+  },
+  {
     name: 'ignore-the-recovery-point',
     file: 'services/broker/src/log/log-registry.ts',
     line: 'recoveryPoint: options.isNew ? 0 : dataDirectory.recoveryPointOf(topic, partition),',

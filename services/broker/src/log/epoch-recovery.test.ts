@@ -2,46 +2,50 @@ import { batchLayout } from '@naru/record';
 import { expect, test } from 'vitest';
 import { batch, LogWorld } from './testing/log-world.ts';
 
-// Row 62: with the corrupt epoch, the log would look more recent than every other replica in an election.
-test('a corrupt leader epoch beyond the recovery point is rejected at every restart', async () => {
+/** The epochs of the batches of each segment. Epochs change inside segments and between them. */
+const layouts = [[[2, 2, 2]], [[2, 2, 3, 3, 6, 7]], [[2, 2], [2]], [[2, 2], [2, 3], [7], [7, 7]]];
+
+// Row 62: with a higher epoch at its end, the log would look more recent than every other replica in an election. With
+// an epoch that begins at another offset, it would tell its followers to truncate committed records.
+test.each(layouts.map((segments) => ({ segments })))(
+  'every corrupt leader epoch beyond the recovery point is rejected at every restart: $segments',
+  async ({ segments }) => {
+    for (const offset of segments.flat().keys()) {
+      for (const bit of [0, 1, 2, 4]) {
+        const world = await crashedWithFlippedBit(segments, offset, bit);
+        for (let restart = 0; restart < 3; restart++) {
+          const { damage, latestEpoch, logEndOffset } = await world.open();
+          const title = `bit ${bit} at offset ${offset}, restart ${restart}`;
+          expect(logEndOffset, title).toBe(offset);
+          // The last batch is truncated like an unfinished write.
+          if (offset < segments.flat().length - 1) expect(damage, title).toMatchObject({ beyondRecoveryPoint: true });
+          expect(latestEpoch, title).toBeLessThanOrEqual(segments.flat()[offset] as number);
+          world.node.crash();
+        }
+      }
+    }
+  },
+);
+
+async function crashedWithFlippedBit(segments: number[][], offset: number, bit: number): Promise<LogWorld> {
   const world = new LogWorld('corrupt-epoch');
   const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(2, 0));
-  const first = batch(1);
-  for (const records of [first, batch(1), batch(1)]) log.appendAsLeader(records, 2, 0);
+  const places: [file: string, position: number][] = [];
+  for (const epochs of segments) {
+    if (places.length > 0) log.lifecycle.roll(places.length);
+    const file = world.path(`${String(places.length).padStart(20, '0')}.log`);
+    let position = 0;
+    for (const epoch of epochs) {
+      if (epoch > log.latestEpoch) await world.complete(log.leaderEpochs.assign(epoch, places.length));
+      const records = batch(1);
+      log.appendAsLeader(records, epoch, 0);
+      places.push([file, position]);
+      position += records.length;
+    }
+  }
   await world.complete(log.flush());
   world.node.crash();
-  const lowestEpochByte = first.length + batchLayout.partitionLeaderEpoch + 3;
-  world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * lowestEpochByte + 4);
-
-  for (let restart = 0; restart < 3; restart++) {
-    const recovered = await world.open();
-    expect(recovered.damage).toMatchObject({ offset: 1, beyondRecoveryPoint: true });
-    expect(recovered.latestEpoch).toBe(2);
-    world.node.crash();
-  }
-});
-
-test.each([1, 2])('it is also rejected at the end of a segment, before %i further batches', async (further) => {
-  const world = new LogWorld('corrupt-epoch');
-  const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(2, 0));
-  const sizes = [];
-  while (log.segments.length < 2) {
-    const records = batch(1);
-    sizes.push(records.length);
-    log.appendAsLeader(records, 2, 0);
-  }
-  if (further === 2) log.appendAsLeader(batch(1), 2, 0);
-  await world.complete(log.flush());
-  world.node.crash();
-  const position = sizes.slice(0, -2).reduce((sum, size) => sum + size, batchLayout.partitionLeaderEpoch + 3);
-  world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * position + 4);
-
-  for (let restart = 0; restart < 3; restart++) {
-    const recovered = await world.open();
-    expect(recovered.damage).toMatchObject({ offset: sizes.length - 2, beyondRecoveryPoint: true });
-    expect(recovered.latestEpoch).toBe(2);
-    world.node.crash();
-  }
-});
+  const [file, position] = places[offset] as [string, number];
+  world.node.disk.flipBit(file, 8 * (position + batchLayout.partitionLeaderEpoch + 3) + bit);
+  return world;
+}

@@ -1,8 +1,7 @@
 import { type BatchHeader, readBatchHeader } from '@naru/record';
 import type { EpochStart, LeaderEpochs } from './leader-epochs.ts';
 import { batchBefore } from './segment/batch-lookup.ts';
-import type { Segment } from './segment/segment.ts';
-import { headerAt } from './segment/segment.ts';
+import { headerAt, type Segment } from './segment/segment.ts';
 import { readBatches } from './segment/segment-reader.ts';
 
 export interface EpochRecoveryBounds {
@@ -37,11 +36,14 @@ export class EpochRecovery {
     const { baseOffset, partitionLeaderEpoch: epoch } = header;
     const last = this.#seen.at(-1)?.epoch ?? -1;
     if (epoch < last) return `a batch of leader epoch ${epoch} follows one of epoch ${last}`;
+    if (this.#refutesSuspect(header)) return 'the preceding batch has a wrong leader epoch';
     const known = this.#epochs.epochOf(baseOffset);
     if (known !== epoch && known !== -1) {
       const isSynced = header.lastOffset < this.#bounds.syncedEnd;
       const isVerified = baseOffset < this.#bounds.verifiedEnd;
-      const isRejected = this.#isSuspectRejected && baseOffset === this.#suspect?.baseOffset;
+      // An earlier recovery has cut the checkpoint after a damaged batch, so the next batch can no longer refute it.
+      const wasRejected = baseOffset === this.#bounds.verifiedEnd - 1;
+      const isRejected = wasRejected || (this.#isSuspectRejected && baseOffset === this.#suspect?.baseOffset);
       if (isVerified && (isSynced || isRejected)) return `the batch has leader epoch ${epoch} instead of ${known}`;
       if (isSynced) this.#disagrees = true;
       else if (isVerified) this.#suspect ??= header;
@@ -65,11 +67,20 @@ export class EpochRecovery {
     return this.#isSuspectRejected;
   }
 
-  /** Whether the differing batch directly precedes this segment, whose first batch cannot follow it (L2). */
+  /** Whether the valid batches end before this segment, because its first batch cannot follow the differing one. */
   async endsBefore(next: Segment | undefined): Promise<boolean> {
     if (next === undefined || next.isEmpty || this.#suspect?.lastOffset !== next.baseOffset - 1) return false;
     const first = await headerAt(await next.file(), 0);
-    return (first?.partitionLeaderEpoch ?? -1) < this.#suspect.partitionLeaderEpoch;
+    return first === undefined || this.#refutesSuspect(first);
+  }
+
+  /**
+   * Epochs do not decrease, and all batches after the end of an outdated checkpoint differ from it. A differing batch is
+   * therefore corrupt if the next batch has a lower epoch or agrees with the checkpoint again.
+   */
+  #refutesSuspect({ baseOffset, partitionLeaderEpoch: epoch }: BatchHeader): boolean {
+    if (this.#suspect?.lastOffset !== baseOffset - 1) return false;
+    return epoch < this.#suspect.partitionLeaderEpoch || epoch === this.#epochs.epochOf(baseOffset);
   }
 
   /**
