@@ -322,7 +322,7 @@ const catalog = {
   'share-progress-blocked': {
     of: ['broker'],
     severity: 'warning',
-    why: 'A leader cannot store the progress of a share group, so it delivers no records to that group.',
+    why: 'A leader cannot load or store the progress of a share group, so it delivers no records to that group.',
     remedy: 'Check that the partitions of `__consumer_offsets` have leaders and enough in-sync replicas.',
   },
   'dead-letters-blocked': {

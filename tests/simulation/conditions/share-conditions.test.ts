@@ -53,6 +53,10 @@ test('a share group is reported while its coordinator cannot store its progress'
   await sim.runFor(60_000);
   // The last broker becomes the coordinator, but cannot load the group without a second replica.
   expect(reported()).toMatchObject([{ text: expect.stringContaining('jobs-0 (COORDINATOR_LOAD_IN_PROGRESS)') }]);
+  // The condition must also cover state that could not even be loaded.
+  for (const shared of leader.shares.partitions) shared.close(undefined);
+  await sim.runFor(20_000);
+  expect(reported()).toMatchObject([{ text: expect.stringContaining('jobs-0') }]);
   for (const id of others) await cluster.restartBroker(id);
   await sim.runUntil(() => reported().length === 0, 60_000);
 });

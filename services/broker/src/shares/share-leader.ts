@@ -41,9 +41,9 @@ export class ShareLeader {
     this.options = options;
   }
 
-  /** The share partitions whose state is loaded. */
+  /** Includes the share partitions that are still loading their state. */
   get partitions(): SharePartition[] {
-    return [...this.#byGroup.keys()].flatMap((groupId) => this.ofGroup(groupId).filter(({ state }) => state));
+    return [...this.#byGroup.keys()].flatMap((groupId) => this.ofGroup(groupId));
   }
 
   ofGroup(groupId: string): SharePartition[] {

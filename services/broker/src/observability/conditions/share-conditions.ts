@@ -32,7 +32,7 @@ export function inspectShares(
     trouble: () => limited.trouble() && explain('must wait for new records', ({ limit }) => limit && limits[limit]),
   });
   conditions.inspect('share-progress-blocked', {
-    trouble: () => explain('cannot store its acknowledgements', ({ store }) => store.problem),
+    trouble: () => explain('cannot load or store the progress', ({ store }) => store.problem),
   });
   conditions.watch('dead-letters-blocked', {
     trouble: () => explain('cannot finish failed records', ({ deadLetterProblem }) => deadLetterProblem),
