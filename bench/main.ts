@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
-import { parseArgs } from 'node:util';
+import { type ParseArgsOptionsConfig, parseArgs } from 'node:util';
 import { parseProperties } from '@naru/config';
 import { release } from './kafka/apache-cluster.ts';
 import { limitFigures, type MachineLimits, measureMachine } from './limits/machine.ts';
@@ -47,24 +47,33 @@ import { benchVerify } from './workloads/verify.ts';
 import { benchWorkerThreads } from './workloads/worker-threads.ts';
 import { benchBacklogMemory, benchBesideBullMq, benchWorkers } from './workloads/workers.ts';
 
-const { values, tokens } = parseArgs({
-  tokens: true,
-  options: {
-    json: { type: 'string' },
-    only: { type: 'string' },
-    all: { type: 'boolean' },
-    systems: { type: 'string' },
-    workloads: { type: 'string' },
-    baseline: { type: 'string' },
-    override: { type: 'string', multiple: true, default: [] },
-    runs: { type: 'string', default: '3' },
-    'warm-up': { type: 'string' },
-    'without-kafka': { type: 'boolean' },
-    'without-consumers': { type: 'boolean' },
-    scale: { type: 'string', default: '1' },
-    minutes: { type: 'string', default: '1' },
-  },
-});
+const options = {
+  help: { type: 'boolean' },
+  json: { type: 'string' },
+  only: { type: 'string' },
+  all: { type: 'boolean' },
+  systems: { type: 'string' },
+  workloads: { type: 'string' },
+  baseline: { type: 'string' },
+  override: { type: 'string', multiple: true, default: [] },
+  runs: { type: 'string', default: '3' },
+  'warm-up': { type: 'string' },
+  'without-kafka': { type: 'boolean' },
+  'without-consumers': { type: 'boolean' },
+  scale: { type: 'string', default: '1' },
+  minutes: { type: 'string', default: '1' },
+} satisfies ParseArgsOptionsConfig;
+
+function readArguments(): ReturnType<typeof parseArgs<{ tokens: true; options: typeof options }>> {
+  try {
+    return parseArgs({ tokens: true, options });
+  } catch (error) {
+    console.error(`${(error as Error).message}\n--help lists the flags`);
+    return process.exit(1);
+  }
+}
+
+const { values, tokens } = readArguments();
 const scale = Number(values.scale);
 const loadOptions: LoadOptions = {
   ...values,
@@ -135,6 +144,11 @@ const standard = values.systems || values.workloads ? ['load'] : ['load', 'start
 const all = Object.keys(benches).filter((name) => name !== 'beside-kafka');
 const selected = values.only?.split(',') ?? (values.all ? all : standard);
 
+if (values.help) {
+  console.log(`Flags: --${Object.keys(options).join(', --')}\nBenchmarks for --only: ${all.join(', ')}`);
+  console.log('bench/README.md describes both.');
+  process.exit(0);
+}
 const unknown = selected.find((name) => !Object.hasOwn(benches, name));
 if (unknown !== undefined) {
   console.error(`unknown benchmark '${unknown}'; available: ${Object.keys(benches).join(', ')}`);
