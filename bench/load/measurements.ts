@@ -86,6 +86,11 @@ export function hasSettled(costs: readonly number[], compilers: number): boolean
   return compilers < 10 && Math.min(...costs.slice(-2)) > 0.95 * Math.min(...costs.slice(0, -2));
 }
 
+/** Names the systems that had not settled when they were measured. */
+export function warmUpNote(titles: readonly string[]): string | undefined {
+  return titles.length === 0 ? undefined : `The warm-up ended at its time limit for ${titles.join(' and ')}.`;
+}
+
 export type Loads = Readonly<Record<Workload['client'], Load | undefined>>;
 
 /** Runs workloads on one cluster, which has one topic at a time. */

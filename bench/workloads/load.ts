@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { Floor } from '../limits/floor.ts';
 import { JavaLoad } from '../load/java-load.ts';
-import { Driver, type Loads, type Metric, metrics, observe, type Result } from '../load/measurements.ts';
+import { Driver, type Loads, type Metric, metrics, observe, type Result, warmUpNote } from '../load/measurements.ts';
 import { SdkLoad } from '../load/sdk-load.ts';
 import { modelGp3, type Variant, variantOf } from '../load/variants.ts';
 import { type Workload, workloadOf } from '../load/workloads.ts';
@@ -175,10 +175,9 @@ function figuresOf(columns: readonly Column[]): Figure[] {
     }),
   );
   const cut = columns.filter(({ isWarm }) => isWarm === false).map(({ variant }) => variant.title);
-  const note = cut.length === 0 ? undefined : `The warm-up ended at its time limit for ${cut.join(' and ')}.`;
   return [
     figure('Before the load: one sync', 'ms', ({ syncMs }) => [syncMs]),
-    { ...figure('Before the load: warm-up', 's', ({ warmUpSeconds }) => [warmUpSeconds]), note },
+    { ...figure('Before the load: warm-up', 's', ({ warmUpSeconds }) => [warmUpSeconds]), note: warmUpNote(cut) },
     ...measured.filter(({ runs = {} }) => Object.values(runs).flat().length > 0),
   ];
 }

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { Client } from '@naru/client';
 import { createTopic } from '../../tests/harness/topics.ts';
-import { hasSettled } from '../load/measurements.ts';
+import { hasSettled, warmUpNote } from '../load/measurements.ts';
 import { mediansOf, type Reading } from '../queues/meter.ts';
 import { addJobs, work } from '../queues/sdk-jobs.ts';
 import { ShareLoad } from '../queues/share-load.ts';
@@ -10,7 +10,10 @@ import { type Aim, atLeast, atMost, type Figure } from '../report.ts';
 import { ifKafkaIsAvailable, type Settings, startKafka, startNaru } from '../systems.ts';
 import { kafkaSettings, type LoadOptions } from './load.ts';
 
-type Measured = Record<'one' | 'many' | 'first' | 'single', Reading> & { readonly warmUpSeconds: number };
+type Measured = Record<'one' | 'many' | 'first' | 'single', Reading> & {
+  readonly warmUpSeconds: number;
+  readonly isWarm: boolean;
+};
 
 /** Kafka assigns partitions in the second heartbeat. Except for the time to the first record, it is sent sooner. */
 const heartbeatMs = '500';
@@ -33,8 +36,11 @@ export async function benchShareConsumers(options: LoadOptions): Promise<Figure[
     ['one', '1 consumer, 1 partition'],
     ['many', '6 consumers, 3 partitions'],
   ] as const;
+  const unsettled = Object.entries({ Naru: naru, Kafka: kafka }).flatMap(([title, each]) =>
+    each?.isWarm === false ? title : [],
+  );
   return [
-    figure('Warm-up', 's', ({ warmUpSeconds }) => warmUpSeconds),
+    { ...figure('Warm-up', 's', ({ warmUpSeconds }) => warmUpSeconds), note: warmUpNote(unsettled) },
     ...shapes.flatMap(([shape, title]) => [
       figure(`${title}: consumed`, 'records/s', (each) => each[shape].rate, atLeast(1, 'kafka')),
       {
@@ -56,7 +62,7 @@ export async function benchShareConsumers(options: LoadOptions): Promise<Figure[
 }
 
 async function measure(isKafka: boolean, load: ShareLoad, options: LoadOptions): Promise<Measured> {
-  const { scale, runs, overrides, warmUpSeconds: secondsMax = (isKafka ? 150 : 60) * scale } = options;
+  const { scale, runs, overrides, warmUpSeconds: secondsMax = (isKafka ? 480 : 120) * scale } = options;
   const settings = { 'group.share.min.heartbeat.interval.ms': heartbeatMs, ...(isKafka ? kafkaSettings : overrides) };
   await using system = await (isKafka ? startKafka : startNaru)({ settings });
   await using client = new Client({ ...system.clientSettings, logger: false });
@@ -79,12 +85,13 @@ async function measure(isKafka: boolean, load: ShareLoad, options: LoadOptions):
   const many = (): Promise<Reading> => consume(records, '--topic many --threads 6');
   const startMs = performance.now();
   const elapsed = (): number => Math.round((performance.now() - startMs) / 1_000);
-  for (const costs: number[] = []; elapsed() < secondsMax; ) {
+  let isWarm = false;
+  for (const costs: number[] = []; !isWarm && elapsed() < secondsMax; ) {
     const [a, b] = [await one(), await many()];
     const compilers = (a.compiler + b.compiler) / 2 || 0;
     costs.push(Math.sqrt(a.cpu * b.cpu));
     console.error(`  warm-up: ${costs.at(-1)?.toFixed(1)} µs per record, JVM compilers ${compilers.toFixed(0)} %`);
-    if (hasSettled(costs, compilers)) break;
+    isWarm = hasSettled(costs, compilers);
   }
   const warmUpSeconds = elapsed();
   const medians = await mediansOf(runs, { one, many, first: () => consume(1, '--topic one', {}) });
@@ -92,5 +99,5 @@ async function measure(isKafka: boolean, load: ShareLoad, options: LoadOptions):
   const single = await (isKafka
     ? consume(jobs, `--topic one ${oneAtATime}`)
     : work(system, { topic: 'one', jobs, concurrency: 1 }));
-  return { ...medians, single, warmUpSeconds };
+  return { ...medians, single, warmUpSeconds, isWarm };
 }
