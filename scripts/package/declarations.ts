@@ -65,12 +65,14 @@ const undeclarable = /: error TS4\d{3}: /;
 /**
  * Runs the compiler with the service's `tsconfig.published.json`. That file lists the sources of all workspace packages
  * that the service uses, because the compiler writes no declarations for files that it reaches only through a package
- * name. Its `lib` matches the oldest Node in `engines`, so using a more recent built-in is an error.
+ * name. Its `lib` matches the oldest Node in `engines`. `npm run check` checks the same sources against that `lib`, so
+ * the types are not checked again here.
  */
 function emit(service: string, outDir: string): void {
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
   const project = join(service, 'tsconfig.published.json');
   const emission = [
+    '--noCheck',
     '--noEmit',
     'false',
     '--declaration',
