@@ -17,6 +17,7 @@ type Measured = Record<'one' | 'many' | 'first' | 'single', Reading> & {
 
 /** Kafka assigns partitions in the second heartbeat. Except for the time to the first record, it is sent sooner. */
 const heartbeatMs = '500';
+const runsPerRound = 5;
 const oneAtATime = '--command-property share.acquire.mode=record_limit --command-property max.poll.records=1';
 
 export async function benchShareConsumers(options: LoadOptions): Promise<Figure[]> {
@@ -87,7 +88,8 @@ async function measure(isKafka: boolean, load: ShareLoad, options: LoadOptions):
   const elapsed = (): number => Math.round((performance.now() - startMs) / 1_000);
   let isWarm = false;
   for (const costs: number[] = []; !isWarm && elapsed() < secondsMax; ) {
-    const [a, b] = [await one(), await many()];
+    // A single run takes about a second, and its noise would end the warm-up too early.
+    const { one: a, many: b } = await mediansOf(runsPerRound, { one, many });
     const compilers = (a.compiler + b.compiler) / 2 || 0;
     costs.push(Math.sqrt(a.cpu * b.cpu));
     console.error(`  warm-up: ${costs.at(-1)?.toFixed(1)} µs per record, JVM compilers ${compilers.toFixed(0)} %`);
