@@ -75,8 +75,8 @@ export class EpochRecovery {
   }
 
   /**
-   * Epochs do not decrease, and all batches after the end of an outdated checkpoint differ from it. A differing batch is
-   * therefore corrupt if the next batch has a lower epoch or agrees with the checkpoint again.
+   * Epochs do not decrease, and all batches after the end of an outdated checkpoint differ from it. A differing batch
+   * is therefore corrupt if the next batch has a lower epoch or agrees with the checkpoint again.
    */
   #refutesSuspect({ baseOffset, partitionLeaderEpoch: epoch }: BatchHeader): boolean {
     if (this.#suspect?.lastOffset !== baseOffset - 1) return false;
