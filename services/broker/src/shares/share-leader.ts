@@ -94,7 +94,7 @@ export class ShareLeader {
         logStartOffset: found.logStartOffset,
         endOffset: found.highWatermark,
         stateEpoch: shared?.store.stateEpoch ?? -1,
-        progress: shared?.state && shared.progress(),
+        progress: shared?.progress(),
       };
     });
     return { partitions };

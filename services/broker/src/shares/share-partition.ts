@@ -114,9 +114,9 @@ export class SharePartition implements Watcher {
     return (this.state?.availableCount(this.#cache.endOffset) ?? 0) > 0;
   }
 
-  /** Requires loaded state. */
-  progress(): shares.ShareProgress {
-    return { ...(this.state as ShareState).progress(this.partition.highWatermark), leaderEpoch: this.leaderEpoch };
+  /** Undefined until the state is loaded. */
+  progress(): shares.ShareProgress | undefined {
+    return this.state && { ...this.state.progress(this.partition.highWatermark), leaderEpoch: this.leaderEpoch };
   }
 
   readonly wake = (): void => this.#options.turnEnd.schedule(this.#step);
@@ -233,7 +233,7 @@ export class SharePartition implements Watcher {
     const { state, subscribers } = this;
     this.#sweptMs = nowMs;
     this.#cache.sweep();
-    const hasWork = state !== undefined && (state.hasChanges || this.store.isBusy || this.progress().locked > 0);
+    const hasWork = state !== undefined && (state.hasChanges || this.store.isBusy || this.progress()?.locked !== 0);
     if (subscribers.size > 0 || hasWork || state?.dead.length) this.#usedMs = nowMs;
     else if (nowMs - this.#usedMs >= idleMsMax) this.close(undefined);
   }

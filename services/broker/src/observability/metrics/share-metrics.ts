@@ -31,9 +31,10 @@ export function registerShareMetrics(metrics: Metrics, shares: ShareLeader): voi
   metrics.table<messages.ShareProgress & { readonly group: string; readonly partition: Partition }>({
     labelNames: ['consumergroup', 'topic', 'partition'],
     rows: () =>
-      shares.partitions
-        .filter(({ state }) => state)
-        .map((one) => ({ ...one.progress(), group: one.groupId, partition: one.partition })),
+      shares.partitions.flatMap((one) => {
+        const progress = one.progress();
+        return progress ? { ...progress, group: one.groupId, partition: one.partition } : [];
+      }),
     labelsOf: ({ group, partition }) => [group, partition.topic, String(partition.index)],
     rowsMax: partitionSeriesMax,
     columns: states.map(([name, state, help]) => {
