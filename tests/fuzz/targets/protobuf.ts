@@ -1,4 +1,4 @@
-import assert from 'node:assert';
+import { Assert, type AssertStrict } from 'node:assert';
 import {
   brokerMethods,
   controllerMethods,
@@ -25,6 +25,9 @@ const codecs = [
   peerMethods,
   shareMethods,
 ].flatMap((methods) => Object.values(methods).flatMap(({ request, response }) => [request, response]));
+
+/** An absent field of bytes is decoded as a Uint8Array and an empty one as a Buffer, which is the same value. */
+const assert: AssertStrict = new Assert({ skipPrototype: true });
 
 /** The first byte selects the message. */
 export const target: FuzzTarget = {
