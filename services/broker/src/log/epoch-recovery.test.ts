@@ -1,5 +1,6 @@
-import { batchLayout } from '@naru/record';
+import { batchLayout, readBatchHeader } from '@naru/record';
 import { expect, test } from 'vitest';
+import { EpochRecovery } from './epoch-recovery.ts';
 import { batch, LogWorld } from './testing/log-world.ts';
 
 /** The epochs of the batches of each segment. Epochs change inside segments and between them. */
@@ -26,6 +27,20 @@ test.each(layouts.map((segments) => ({ segments })))(
     }
   },
 );
+
+test.each([3, 4])('intact batches of epochs 3 and %i are kept after an older checkpoint', async (last) => {
+  const world = new LogWorld('older-checkpoint');
+  const { leaderEpochs } = await world.open();
+  await world.complete(leaderEpochs.assign(2, 0));
+  const recovery = new EpochRecovery(leaderEpochs, { syncedEnd: 1, verifiedEnd: Number.POSITIVE_INFINITY });
+  const header = readBatchHeader(batch(1));
+  for (const [offset, partitionLeaderEpoch] of [2, 3, last].entries()) {
+    expect(recovery.visit({ ...header, baseOffset: offset, lastOffset: offset, partitionLeaderEpoch })).toBeUndefined();
+  }
+  expect(recovery.rejectLastBatch(3)).toBe(false);
+  recovery.reconcile(0, 3);
+  expect([0, 1, 2].map((offset) => leaderEpochs.epochOf(offset))).toEqual([2, 3, last]);
+});
 
 async function crashedWithFlippedBit(segments: number[][], offset: number, bit: number): Promise<LogWorld> {
   const world = new LogWorld('corrupt-epoch');
