@@ -18,6 +18,7 @@ const lifeMinMs = 1_000;
 const lifeSpreadMs = 4_000;
 /** How long a frozen process stays frozen while its successor works. */
 const frozenMs = 1_500;
+const loadTimeoutMs = 60_000;
 /** How long a process may need for its first transaction after it has loaded its code. */
 const startTimeoutMs = 15_000;
 const endTimeoutMs = 20_000;
@@ -43,6 +44,7 @@ export class Succession {
   readonly #stopping = new AbortController();
   readonly #living = new Set<Agent>();
   readonly #frozen: Promise<void>[] = [];
+  readonly #firstLoad = Promise.withResolvers<void>();
   #lives = 0;
   #isSpared = false;
   #isClosed = false;
@@ -54,8 +56,10 @@ export class Succession {
     this.#options = options;
   }
 
-  start(): void {
+  /** Resolves when the first process has loaded its code, or has failed to. */
+  start(): Promise<void> {
     this.#done = this.#run();
+    return this.#firstLoad.promise;
   }
 
   /** After this call, a process is replaced only if it exits on its own. */
@@ -145,7 +149,9 @@ export class Succession {
   /** Resolves when the process has worked for this time, or when the succession is stopped. */
   async #untilReplaced(life: Life, timeoutMs: number): Promise<undefined> {
     // Killing a process that is still loading tests nothing, and on a busy machine no successor would get any further.
-    await life.agent.request({ command: 'loaded' }).catch(() => undefined);
+    const loaded = life.agent.request({ command: 'loaded' }).catch(() => undefined);
+    await Promise.race([loaded, this.#untilStopped(loadTimeoutMs)]);
+    this.#firstLoad.resolve();
     const working = life.agent.request({ command: 'working' }).then(
       () => {
         life.isWorking = true;

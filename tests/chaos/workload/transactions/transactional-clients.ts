@@ -76,7 +76,7 @@ export class TransactionalClients {
   async start(): Promise<void> {
     const role: ReadersOptions = transactionalTopics;
     await this.#readers.request({ command: 'read', process: this.#processOptions('readers'), role });
-    for (const one of [...this.#writers, this.#copier]) one.start();
+    await Promise.all([...this.#writers, this.#copier].map((one) => one.start()));
     await this.awaitCommits(0);
   }
 
