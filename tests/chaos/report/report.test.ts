@@ -142,3 +142,9 @@ describe('the HTML report', () => {
     expect(empty).not.toContain('class="good"');
   });
 });
+
+test('a run without a final read does not count as a run without losses', () => {
+  const unread = { ...result, figures: { ...result.figures, lost: undefined } };
+  expect(reportHtml([result], [], [])).toContain('lost 0,');
+  expect(reportHtml([result, unread], [], [])).toContain('lost 0 or more,');
+});

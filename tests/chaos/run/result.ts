@@ -90,10 +90,11 @@ export function totalLines(results: readonly CellResult[], skipped: number): str
     (total, { cell, figures }) => total + (/^(single|control)\//.test(cell) ? 0 : (figures.lost ?? 0)),
     0,
   );
+  const orMore = results.some(({ figures }) => figures.lost === undefined) ? ' or more' : '';
   const unseen = results.reduce((total, result) => total + result.unseen, 0);
   return [
     head,
-    `records        acked ${sum((f) => f.acked)}, unknown ${sum((f) => f.unknown)}, failed ${sum((f) => f.failed)}, lost ${lost}, duplicated ${sum((f) => f.duplicated)}, ` +
+    `records        acked ${sum((f) => f.acked)}, unknown ${sum((f) => f.unknown)}, failed ${sum((f) => f.failed)}, lost ${lost}${orMore}, duplicated ${sum((f) => f.duplicated)}, ` +
       `reordered ${sum((f) => f.reordered)}, torn ${sum((f) => f.torn)}, unseen ${unseen}`,
     spread(
       'availability  ',
