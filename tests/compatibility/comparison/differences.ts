@@ -1,0 +1,78 @@
+/** The reviewed list of everything that a user can observe to differ between releases. See README.md. */
+import type { Difference } from './compare.ts';
+
+export const differences: readonly Difference[] = [
+  {
+    since: '0.4.0',
+    kind: 'closed security hole',
+    summary: 'The console decodes a message only with a schema that its user may see.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'closed security hole',
+    summary: 'In a secured cluster, `/v1/timeline` and the metrics of topics, groups and connectors need credentials.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'closed security hole',
+    summary: 'In a secured cluster, `monitoring.yml` binds Prometheus to 127.0.0.1.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'The SQL sink widens a column or reports a value that the database would round or shorten.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'A fault of the target or of the registry fails the task, even with `errors.tolerance=all`.',
+  },
+  { since: '0.4.0', kind: 'corrected result', summary: 'A task whose restarts repeat its output becomes `FAILED`.' },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'The search and Redis sinks do not store the placeholder of an unchanged large value.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary:
+      'Captured times are dates in Parquet and Avro files, in directory names, in new search indexes and in `TimestampConverter`.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary:
+      'Schemas have the default of an added `NOT NULL` column, Protobuf values keep nulls and logical types, and `schema.name.adjustment.mode` takes effect.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'Change capture does not publish updates that PostgreSQL would then refuse.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'A mirror raises the default limits of a copy to those of its source.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'A JSON number without a schema is a `Decimal` if a double would change it.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'Serializers refuse values that they would change, such as a `Map` in place of an object.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'In draft 7 of JSON Schema, keywords beside `$ref` are ignored.',
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: "A schema with metadata or rules has Confluent's GUID in addition to its former one.",
+  },
+];
