@@ -3,6 +3,7 @@ export const releases = {
   '0.1.0': { version: '0.1.0', commit: '994ec994e9c2c090860307f5f1f48b5ea23bf1d3', dataFormat: 1 },
   '0.2.0': { version: '0.2.0', commit: '0f6ea45c0b8088f1509ff47f1aae4ded263ee80a', dataFormat: 2 },
   '0.3.0': { version: '0.3.0', commit: 'd1c1d12fc4fe8dddb765d94ffd40161f4093a574', dataFormat: 2 },
+  '0.4.0': { version: '0.4.0', commit: '3db4a058c6c687b30b965c7169975c16ed9daaca', dataFormat: 3 },
 } as const;
 
 export type Release = (typeof releases)[keyof typeof releases];
