@@ -33,6 +33,8 @@ export const supportedFeatures = {
   peer_assistance: 1,
   /** 1: coordinates share groups and serves their fetches (KIP-932). */
   share_groups: 1,
+  /** 1: describes ranges of its logs, so that other replicas can compare theirs. */
+  replica_comparison: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;
