@@ -38,6 +38,8 @@ export interface BrokerRegistration {
   readonly refusals?: TruncationRefusals | undefined;
   /** The broker has waited `recovery.wait.max.ms` for the missing replicas of its partitions. */
   readonly hasWaited?: boolean | undefined;
+  /** A data directory does not distinguish names that differ only in case. */
+  readonly ignoresCase?: boolean | undefined;
 }
 
 /**
@@ -93,6 +95,7 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     ...encodeFeatures(broker.features),
     log_ends: broker.logEnds && encodeLogEnds(broker.logEnds),
     first_epoch: broker.firstEpoch,
+    ignores_case: broker.ignoresCase || undefined,
     waited: broker.hasWaited || undefined,
     refusals: broker.refusals?.size ? Object.fromEntries([...broker.refusals].slice(0, listedReplicasMax)) : undefined,
   });
@@ -114,6 +117,7 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
     features: decodeFeatures(fields),
     ...(fields.has('log_ends') && { logEnds: decodeLogEnds(fields.object('log_ends')) }),
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch', 0, Number.MAX_SAFE_INTEGER) }),
+    ...(fields.flag('ignores_case') && { ignoresCase: true }),
     ...(fields.flag('waited') && { hasWaited: true }),
     ...(fields.has('refusals') && { refusals: decodeRefusals(fields.object('refusals')) }),
   };

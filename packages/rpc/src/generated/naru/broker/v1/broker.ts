@@ -355,7 +355,20 @@ export interface DeleteTopicsRequest {
    * Identifies the request, so that a retry with the same id finds that the change was already made. 22 characters like
    * a topic id. If empty, a broker generates it.
    */
-  requestId?: string | undefined;
+  requestId?:
+    | string
+    | undefined;
+  /** A topic that is listed here is deleted only if it still has this id. Otherwise its error is UNKNOWN_TOPIC_ID. */
+  expected?: TopicIds | undefined;
+}
+
+export interface TopicIds {
+  topics: TopicId[];
+}
+
+export interface TopicId {
+  name: string;
+  id: string;
 }
 
 export interface DeleteTopicsResponse {
@@ -3716,7 +3729,7 @@ export const TopicResult: MessageFns<TopicResult> = {
 };
 
 function createBaseDeleteTopicsRequest(): DeleteTopicsRequest {
-  return { names: [], timeoutMs: 0, requestId: undefined };
+  return { names: [], timeoutMs: 0, requestId: undefined, expected: undefined };
 }
 
 export const DeleteTopicsRequest: MessageFns<DeleteTopicsRequest> = {
@@ -3729,6 +3742,9 @@ export const DeleteTopicsRequest: MessageFns<DeleteTopicsRequest> = {
     }
     if (message.requestId !== undefined) {
       writer.uint32(26).string(message.requestId);
+    }
+    if (message.expected !== undefined) {
+      TopicIds.encode(message.expected, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -3768,6 +3784,117 @@ export const DeleteTopicsRequest: MessageFns<DeleteTopicsRequest> = {
             }
 
             message.requestId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expected = TopicIds.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTopicIds(): TopicIds {
+  return { topics: [] };
+}
+
+export const TopicIds: MessageFns<TopicIds> = {
+  encode(message: TopicIds, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.topics) {
+      TopicId.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TopicIds {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTopicIds();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.topics.push(TopicId.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTopicId(): TopicId {
+  return { name: "", id: "" };
+}
+
+export const TopicId: MessageFns<TopicId> = {
+  encode(message: TopicId, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TopicId {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTopicId();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
             continue;
           }
         }
