@@ -59,8 +59,14 @@ spec:
             - --override
             - broker.rack=$(ZONE)
             - --override
+            - host.id=$(NODE_NAME)
+            - --override
             - advertised.listeners=PLAINTEXT://$(HOST):9092,INTERNAL://$(HOST):9093
           env:
+            - name: NODE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
             - name: POD_NUMBER
               valueFrom:
                 fieldRef:

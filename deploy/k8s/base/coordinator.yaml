@@ -52,8 +52,18 @@ spec:
         - name: coordinator
           image: naru
           command: [naru, coordinator]
-          args: [--config, /etc/naru/coordinator.properties, --override, node.id=$(POD_NUMBER)]
+          args:
+            - --config
+            - /etc/naru/coordinator.properties
+            - --override
+            - node.id=$(POD_NUMBER)
+            - --override
+            - host.id=$(NODE_NAME)
           env:
+            - name: NODE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
             - name: POD_NUMBER
               valueFrom:
                 fieldRef:

@@ -21,6 +21,7 @@ export type Setting =
       readonly oneOf?: readonly string[];
       /** Set where Kafka compares the choices case-insensitively. The parsed value is spelled as in `oneOf`. */
       readonly anyCase?: boolean;
+      readonly lengthMax?: number;
     })
   | (Described<boolean> & { readonly type: 'boolean'; readonly default?: boolean })
   | (Described<readonly string[]> & {

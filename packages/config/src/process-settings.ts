@@ -2,6 +2,11 @@ import type { Settings } from './definition.ts';
 
 /** Settings of the process that runs a node, for brokers and coordinators. */
 export const processSettings = {
+  'host.id': {
+    type: 'string',
+    lengthMax: 255,
+    doc: 'The name of the machine on which this node runs. Nodes with the same value count as one in the fault model. Set it on all nodes of a machine or on none. By default, nodes that share a running kernel have the same value, also in containers.',
+  },
   'max.open.files': {
     type: 'int',
     min: 128,

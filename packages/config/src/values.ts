@@ -33,7 +33,8 @@ function parseString(key: string, setting: Extract<Setting, { type: 'string' }>,
   const text = typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;
   if (typeof text !== 'string') throw invalid(key, setting.isSecret ? '[hidden]' : value, 'text');
   const trimmed = text.trim();
-  const { oneOf, anyCase = false } = setting;
+  const { oneOf, anyCase = false, lengthMax = Number.POSITIVE_INFINITY } = setting;
+  if (trimmed.length > lengthMax) throw invalid(key, value, `text of at most ${lengthMax} characters`);
   if (oneOf === undefined) return trimmed;
   const same = (one: string): boolean => one === trimmed || (anyCase && one.toLowerCase() === trimmed.toLowerCase());
   const choice = oneOf.find(same);

@@ -13,4 +13,5 @@ export * from './rest/connector-secrets.ts';
 export * from './rest/rest-server.ts';
 export * from './rest/rest-settings.ts';
 export * from './rest/rest-user.ts';
+export * from './restart-scope.ts';
 export * from './route-table.ts';

@@ -18,6 +18,8 @@ export interface Runtime {
   readonly disk: Disk;
   readonly stores: StoreFactory;
   readonly network: Network;
+  /** Equal for all processes that share a kernel, and with it a wall clock. Read it with `hostIdOf`. */
+  readonly machineId?: string | undefined;
   /** Read it with `workersOf`, which runs tasks on the event loop if it is absent. */
   readonly workers?: Workers;
   /** Set by `withDescriptorBudget`. Without it, files and connections are not limited. */

@@ -60,7 +60,8 @@ export async function startRoles(
   await readIdentity(runtime.disk, dirname(String(config.ownCoordinator.settings['data.dir']))).catch((error) => {
     if (error instanceof StorageError && error.code === 'foreign-directory') throw error;
   });
-  const coordinator = await startCoordinator(runtime, config.ownCoordinator.settings, edges);
+  const host = config['host.id'] === undefined ? {} : { 'host.id': config['host.id'] };
+  const coordinator = await startCoordinator(runtime, { ...config.ownCoordinator.settings, ...host }, edges);
   const hasFreePort = config.ownCoordinator.settings['client.port'] === 0;
   const connected = hasFreePort
     ? { ...config, 'coordinator.connect': [formatAddress(coordinator.clientAddress)] }

@@ -1,5 +1,5 @@
 import { watchCertificates } from '@naru/coordinator-client';
-import { jsonResponse, type Route, serveNodeEndpoints } from '@naru/http';
+import { jsonResponse, type Route, restartScopeOf, serveNodeEndpoints } from '@naru/http';
 import {
   type Condition,
   type Logger,
@@ -10,7 +10,7 @@ import {
 } from '@naru/observability';
 import { version } from '@naru/observability/version';
 import { createRpcWith, type RpcServer, type coordinator as wire, withReflection } from '@naru/rpc';
-import { type Address, type DiskLock, formatAddress, type Runtime } from '@naru/runtime';
+import { type Address, type DiskLock, formatAddress, hostIdOf, type Runtime } from '@naru/runtime';
 import { CoordinatorHealth } from './coordinator-conditions.ts';
 import { type CoordinatorConfig, initialMembers, recoveryWaitMsDefault } from './coordinator-config.ts';
 import { registerDiskMetrics, registerMetrics } from './coordinator-metrics.ts';
@@ -182,8 +182,9 @@ async function openHttpPort(
   const canRestart: Route = {
     method: 'GET',
     path: '/v1/can-restart',
-    handle: async () => {
-      const check = await checkRestart(runtime, late.quorum);
+    handle: async ({ query }) => {
+      const hostId = hostIdOf(runtime, config['host.id'], config['listen.host']);
+      const check = await checkRestart(runtime, late.quorum, restartScopeOf(query) === 'host' ? hostId : undefined);
       const nodeId = config['node.id'];
       const isLeader = late.quorum?.status().leader === nodeId;
       return jsonResponse({ nodeId, isLeader, ...check }, check.canRestart ? 200 : 503);
@@ -294,6 +295,7 @@ function sessionServices(
     roles: security.roles,
     recovery,
     relays,
+    hostId: hostIdOf(runtime, config['host.id'], config['listen.host']),
     configuredIds: initialMembers(config).map(({ id }) => id),
   };
 }

@@ -18,9 +18,13 @@ const checkIntervalMs = 100;
 /**
  * Checks whether a majority remains when this coordinator restarts. Enough other coordinators must respond, be
  * confirmed and have applied every entry that is currently committed. If the quorum is too small for that, all other
- * coordinators must be up to date.
+ * coordinators must be up to date. The coordinators on `restartingHost` do not count.
  */
-export async function checkRestart(runtime: Runtime, log: ReplicatedLog | undefined): Promise<RestartCheck> {
+export async function checkRestart(
+  runtime: Runtime,
+  log: ReplicatedLog | undefined,
+  restartingHost?: string,
+): Promise<RestartCheck> {
   const status = log?.status();
   if (status === undefined || status.leader === 0)
     return no('the coordinators have no leader that this node can reach');
@@ -28,7 +32,7 @@ export async function checkRestart(runtime: Runtime, log: ReplicatedLog | undefi
   const voters = status.members.filter(({ voter }) => voter);
   const others = voters.filter(({ id }) => id !== status.nodeId);
   const majority = Math.floor(voters.length / 2) + 1;
-  const problems = await problemsOf(runtime, others, status.commitIndex);
+  const problems = await problemsOf(runtime, others, status.commitIndex, restartingHost);
   if (others.length - problems.length < Math.min(majority, others.length)) return no(...problems);
   const stops = `brokers wait during the restart: ${majority} of ${voters.length} coordinators must run`;
   return { canRestart: true, reasons: [], warnings: others.length < majority ? [stops] : [] };
@@ -38,15 +42,22 @@ function no(...reasons: readonly string[]): RestartCheck {
   return { canRestart: false, reasons, warnings: [] };
 }
 
-/** Returns one line for each member that does not respond or is lagging. */
+/** Returns one line for each member that does not respond, is lagging, or restarts too. */
 async function problemsOf(
   runtime: Runtime,
   members: readonly QuorumMember[],
   ownCommitIndex: number,
+  restartingHost: string | undefined,
 ): Promise<readonly string[]> {
   const responses = await Promise.all(members.map((member) => statusOf(runtime, member)));
   const committed = Math.max(ownCommitIndex, ...responses.map((response) => response?.commitIndex ?? 0));
-  const problems = await Promise.all(members.map((member) => problemOf(runtime, member, committed)));
+  const problems = await Promise.all(
+    members.map((member, index) =>
+      restartingHost !== undefined && responses[index]?.hostId === restartingHost
+        ? `coordinator ${member.id} also runs on this host`
+        : problemOf(runtime, member, committed),
+    ),
+  );
   return problems.filter((problem) => problem !== undefined);
 }
 

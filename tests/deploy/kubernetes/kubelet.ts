@@ -92,6 +92,8 @@ function environmentValue(
   const path = valueFrom?.fieldRef?.fieldPath;
   if (path === 'metadata.name') return pod.name;
   if (path === 'metadata.namespace') return pod.namespace;
+  // The pods with the same ordinal share a machine.
+  if (path === 'spec.nodeName') return `machine-${pod.labels['apps.kubernetes.io/pod-index']}`;
   const label = /^metadata\.labels\['(.+)'\]$/.exec(path ?? '')?.[1];
   if (label !== undefined) return pod.labels[label] ?? '';
   const { name: map = '', key = '' } = valueFrom?.configMapKeyRef ?? {};

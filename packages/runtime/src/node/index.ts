@@ -1,6 +1,7 @@
 import type { Runtime } from '../runtime.ts';
 import { nodeClock } from './clock.ts';
 import { nodeDisk } from './disk.ts';
+import { readMachineId } from './machine-id.ts';
 import { nodeNetwork } from './network.ts';
 import { nodeRandom } from './random.ts';
 import { nodeStores } from './store.ts';
@@ -23,6 +24,7 @@ export function createNodeRuntime(): Runtime {
     disk: nodeDisk,
     stores: nodeStores,
     network: nodeNetwork,
+    machineId: readMachineId(),
     workers: nodeWorkers,
   };
 }

@@ -1,6 +1,7 @@
 import type { CoordinatorSession, WatchChange, WatchListener, Znode, Zxid } from '@naru/coordinator-client';
 import type { Logger } from '@naru/observability';
 import { formatMs, type Timers } from '@naru/runtime';
+import { hostsOf } from './hosts.ts';
 import { applyChanges, applySnapshot } from './metadata-builder.ts';
 import { diffImages, isEmptyDelta, type MetadataDelta } from './metadata-delta.ts';
 import { emptyImage, type MetadataImage } from './metadata-image.ts';
@@ -39,6 +40,7 @@ export class MetadataPublisher {
   readonly #logger: Logger;
   readonly #listeners: MetadataListener[] = [];
   readonly #waiters = new Set<Waiter>();
+  readonly #lastHosts = new Map<number, string>();
   #image: MetadataImage = emptyImage;
   #watch: { cancel(): void } | undefined;
   #ready = false;
@@ -52,6 +54,11 @@ export class MetadataPublisher {
 
   get image(): MetadataImage {
     return this.#image;
+  }
+
+  /** The host of each broker in the last image that had its registration. */
+  get lastHosts(): ReadonlyMap<number, string> {
+    return this.#lastHosts;
   }
 
   /** Whether a snapshot was received. */
@@ -159,6 +166,7 @@ export class MetadataPublisher {
     const before = this.#image;
     const delta = diffImages(before, next);
     this.#image = next;
+    if (next.brokers !== before.brokers) for (const [id, host] of hostsOf(next.brokers)) this.#lastHosts.set(id, host);
     if (!isEmptyDelta(delta)) {
       for (const listener of [...this.#listeners]) listener(next, delta);
     }

@@ -10,6 +10,8 @@ export interface BrokerRegistration {
   /** Its advertised addresses, by listener. */
   readonly endpoints: readonly Endpoint[];
   readonly rack: string | undefined;
+  /** `host.id`. Earlier releases register none, so read it with `hostsOf`. */
+  readonly hostId?: string | undefined;
   /** Identifies the data rather than the machine. A broker that has lost all its data directories receives a new id. */
   readonly directoryId: string;
   /** Damaged replicas on this broker, by `replicaKey`, with their intact parts (row 57). */
@@ -85,6 +87,7 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
       broker.endpoints.map(({ listener, protocol }) => [listener, protocol]),
     ),
     rack: broker.rack ?? null,
+    host_id: broker.hostId,
     directory_id: broker.directoryId,
     damaged: encodeDamaged(broker.damaged),
     // Complete, unlike `damaged`, which also lists these replicas for the controllers of earlier releases.
@@ -109,6 +112,7 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
   return {
     endpoints: endpointsIn(fields),
     rack: fields.optionalText('rack'),
+    ...(fields.has('host_id') && { hostId: fields.text('host_id') }),
     directoryId: fields.text('directory_id'),
     damaged: new Map([...decodeDamaged(fields.object('damaged')), ...decodeOffline(fields)]),
     stopping: fields.flag('stopping'),

@@ -60,3 +60,19 @@ test('a topic that is being deleted and partitions on other brokers do not matte
   await partition('elsewhere', [2, 3], [2]);
   expect(answer(1)).toEqual({ canRestart: true, reasons: [], warnings: [] });
 });
+
+test('a host may restart only if enough replicas are in sync on other hosts', async () => {
+  const ofHost = (hosts: string, scope?: 'host') => {
+    const brokers = new Map([...cluster.image.brokers].map(([id, each]) => [id, { ...each, hostId: hosts[id - 1] }]));
+    return checkRestart({ image: { ...cluster.image, brokers }, brokerId: 1, minIsrOf: () => 2 }, scope);
+  };
+  await partition('pair', [2, 3], [2]);
+  expect(ofHost('abc', 'host').canRestart).toBe(true);
+  expect(ofHost('aab', 'host').reasons).toEqual([expect.stringMatching(/^pair-0: besides this host, 0 of 1/)]);
+  await setIsr('pair', [2, 3]);
+  expect(ofHost('aab', 'host').canRestart).toBe(true);
+  await partition('orders', [1, 2, 3], [1, 2, 3]);
+  expect(ofHost('aab', 'host').reasons).toEqual([expect.stringMatching('orders-0: 2 of 3 replicas are on this host')]);
+  expect(ofHost('aab')).toMatchObject({ canRestart: true, warnings: [expect.stringMatching('brokers 1, 2 share')] });
+  expect(ofHost('aaa')).toMatchObject({ canRestart: true, warnings: [] });
+});

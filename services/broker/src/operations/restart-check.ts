@@ -1,3 +1,5 @@
+import type { RestartScope } from '@naru/http';
+import { hostsOf } from '../metadata/hosts.ts';
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts';
 import type { Member } from '../metadata/partition-state.ts';
 import { linesOf, type PartitionNote, waitsFor } from './partition-notes.ts';
@@ -23,25 +25,45 @@ interface Finding extends PartitionNote {
   readonly kind: 'blocks' | 'stops';
 }
 
+/** The brokers that stop together. */
+interface Outage {
+  readonly name: 'this broker' | 'this host';
+  readonly ids: readonly number[];
+}
+
 /**
- * Whether this broker can restart now without making a partition unavailable or blocking its writes. As with Kubernetes
- * operators for Kafka, enough other replicas must be in sync. Waiting cannot protect a partition that has no more
- * replicas than `min.insync.replicas`, so such a partition produces only a warning.
+ * Whether this broker or its host can restart now without making a partition unavailable or blocking its writes. As
+ * with Kubernetes operators for Kafka, enough other replicas must be in sync. Waiting cannot protect a partition that
+ * has fewer other replicas than `min.insync.replicas`, so such a partition produces only a warning.
  */
-export function checkRestart(view: RestartView): RestartVerdict {
-  const findings = [...partitionsOn(view)].flatMap(([name, topic, partition]) => {
-    return check(view, name, view.minIsrOf(topic), partition);
+export function checkRestart(view: RestartView, scope: RestartScope = 'node'): RestartVerdict {
+  const hosts = hostsOf(view.image.brokers);
+  const ids = [...hosts.keys()].filter((id) => hosts.get(id) === hosts.get(view.brokerId));
+  const checkHost = (): RestartVerdict => checkOutage(view, { name: 'this host', ids });
+  if (scope === 'host') return checkHost();
+  const verdict = checkOutage(view, { name: 'this broker', ids: [view.brokerId] });
+  if (!verdict.canRestart || ids.length === 1 || ids.length === hosts.size || checkHost().canRestart) return verdict;
+  const warning = `brokers ${ids.join(', ')} share this host and cannot restart together; ?scope=host gives the reasons`;
+  return { ...verdict, warnings: [...verdict.warnings, warning] };
+}
+
+function checkOutage(view: RestartView, outage: Outage): RestartVerdict {
+  const findings = [...partitionsOn(view, outage)].flatMap(([name, topic, partition]) => {
+    return check(view, outage, name, view.minIsrOf(topic), partition);
   });
   const reasons = linesOf(findings.filter(({ kind }) => kind === 'blocks'));
   const warnings = linesOf(findings.filter(({ kind }) => kind === 'stops'));
   return { canRestart: reasons.length === 0, reasons, warnings };
 }
 
-function* partitionsOn({ image, brokerId }: RestartView): Iterable<readonly [string, TopicImage, PartitionImage]> {
+function* partitionsOn(
+  { image }: RestartView,
+  { ids }: Outage,
+): Iterable<readonly [string, TopicImage, PartitionImage]> {
   for (const topic of image.topics.values()) {
     if (topic.markedForDeletion) continue;
     for (const [index, partition] of topic.partitions.entries()) {
-      if (partition.replicas.includes(brokerId)) yield [`${topic.name}-${index}`, topic, partition];
+      if (partition.replicas.some((id) => ids.includes(id))) yield [`${topic.name}-${index}`, topic, partition];
     }
   }
 }
@@ -50,22 +72,33 @@ function* partitionsOn({ image, brokerId }: RestartView): Iterable<readonly [str
  * Enough other replicas must be in sync. If the partition has too few replicas, all of them must be in sync, after
  * which further waiting would not help.
  */
-function check({ image, brokerId }: RestartView, name: string, minIsr: number, partition: PartitionImage): Finding[] {
+function check(
+  { image }: RestartView,
+  outage: Outage,
+  name: string,
+  minIsr: number,
+  partition: PartitionImage,
+): Finding[] {
   const { replicas, state } = partition;
-  const remains = ({ brokerId: id, brokerEpoch }: Member): boolean => {
-    const broker = image.brokers.get(id);
-    return id !== brokerId && broker?.epoch === brokerEpoch && !broker.stopping;
+  const others = replicas.filter((id) => !outage.ids.includes(id));
+  if (others.length < Math.min(minIsr, replicas.length - 1)) {
+    const text = `${replicas.length - others.length} of ${replicas.length} replicas are on this host`;
+    return [{ name, kind: 'blocks', text: `${text}: restart its brokers one at a time, or run naru rebalance` }];
+  }
+  const remains = ({ brokerId, brokerEpoch }: Member): boolean => {
+    const broker = image.brokers.get(brokerId);
+    return others.includes(brokerId) && broker?.epoch === brokerEpoch && !broker.stopping;
   };
   const inSync = (state?.isr ?? []).filter(remains).map((member) => member.brokerId);
-  if (inSync.length < Math.min(minIsr, replicas.length - 1)) {
-    const missing = replicas.filter((id) => id !== brokerId && !inSync.includes(id));
-    const text = `besides this broker, ${inSync.length} of ${replicas.length - 1} replicas are in sync`;
+  if (inSync.length < Math.min(minIsr, others.length)) {
+    const missing = others.filter((id) => !inSync.includes(id));
+    const text = `besides ${outage.name}, ${inSync.length} of ${others.length} replicas are in sync`;
     return [{ name, kind: 'blocks', text: `${text}, min.insync.replicas is ${minIsr}: ${waitsFor(image, missing)}` }];
   }
-  return replicas.length > minIsr ? [] : [{ name, kind: 'stops', text: unprotected(replicas.length, minIsr) }];
+  return replicas.length > minIsr ? [] : [{ name, kind: 'stops', text: unprotected(outage, replicas.length, minIsr) }];
 }
 
-function unprotected(replicas: number, minIsr: number): string {
-  if (replicas === 1) return 'the only replica is on this broker, so it cannot be used during the restart';
+function unprotected({ name }: Outage, replicas: number, minIsr: number): string {
+  if (replicas === 1) return `the only replica is on ${name}, so it cannot be used during the restart`;
   return `writes with acks=all stop during the restart, because min.insync.replicas (${minIsr}) needs all ${replicas} replicas`;
 }

@@ -1,4 +1,4 @@
-import { type HttpResponse, jsonResponse, type Route, withheld } from '@naru/http';
+import { type HttpResponse, jsonResponse, type RestartScope, type Route, restartScopeOf, withheld } from '@naru/http';
 import type { Condition } from '@naru/observability';
 import type { ClusterMembership } from '../metadata/membership.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
@@ -21,8 +21,8 @@ export function restartRoute(broker: RestartedBroker): Route {
   return {
     method: 'GET',
     path: '/v1/can-restart',
-    handle: async ({ mayReadNames }) => {
-      const verdict = await restartAnswer(broker);
+    handle: async ({ mayReadNames, query }) => {
+      const verdict = await restartAnswer(broker, restartScopeOf(query));
       const answer = mayReadNames()
         ? verdict
         : { ...verdict, reasons: hidden(verdict.reasons), warnings: hidden(verdict.warnings) };
@@ -33,7 +33,7 @@ export function restartRoute(broker: RestartedBroker): Route {
   };
 }
 
-async function restartAnswer(broker: RestartedBroker): Promise<RestartVerdict> {
+async function restartAnswer(broker: RestartedBroker, scope: RestartScope): Promise<RestartVerdict> {
   const { brokerId, cluster, minIsrOf, conditions, silentBrokers } = broker;
   const { publisher, membership } = cluster();
   // Without a registration, the metadata may be stale and the broker may still be recovering.
@@ -46,7 +46,7 @@ async function restartAnswer(broker: RestartedBroker): Promise<RestartVerdict> {
   // A broker that was killed is still registered until its session expires.
   const silent = await silentBrokers();
   const brokers = new Map([...image.brokers].filter(([id]) => !silent.has(id)));
-  return checkRestart({ image: { ...image, brokers }, brokerId, minIsrOf });
+  return checkRestart({ image: { ...image, brokers }, brokerId, minIsrOf }, scope);
 }
 
 function hidden(lines: readonly string[]): string[] {

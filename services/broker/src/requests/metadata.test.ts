@@ -38,7 +38,14 @@ describe('metadata', () => {
     const { cluster, publisher, topic } = await setUp();
     const answer = metadata({ publisher }, { topics: [], allTopics: true }, 'PLAINTEXT');
     expect(answer.brokers).toEqual(
-      [1, 2].map((id) => ({ id, host: `host-${id}`, port: 9092, rack: '', brokerEpoch: cluster.epoch(id) })),
+      [1, 2].map((id) => ({
+        id,
+        host: `host-${id}`,
+        hostId: `host-${id}`,
+        port: 9092,
+        rack: '',
+        brokerEpoch: cluster.epoch(id),
+      })),
     );
     expect(answer.topics).toEqual([topic('t')]);
     expect(topic('t')).toMatchObject({ errorCode: 0, topicId: topicIdOf('t'), internal: false });

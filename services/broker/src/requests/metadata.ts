@@ -2,6 +2,7 @@ import { apis, errorCodes, type KafkaErrorName, type RequestOf, type ResponseOf,
 import { type broker, brokerMethods } from '@naru/rpc';
 import { isInternalTopic, topicNameProblem } from '../controller/core/topic-name.ts';
 import { addressOf } from '../metadata/endpoint.ts';
+import { hostsOf } from '../metadata/hosts.ts';
 import { reportedLog } from '../metadata/log-status.ts';
 import { isAlive, type MetadataImage, type PartitionImage, type TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
@@ -66,7 +67,15 @@ export function metadata(
     const address = addressOf(broker, listener);
     return address === undefined
       ? []
-      : [{ id: broker.id, ...address, rack: broker.rack ?? '', brokerEpoch: broker.epoch }];
+      : [
+          {
+            id: broker.id,
+            ...address,
+            rack: broker.rack ?? '',
+            brokerEpoch: broker.epoch,
+            hostId: hostsOf(image.brokers).get(broker.id),
+          },
+        ];
   });
   return {
     clusterId: image.clusterId ?? '',

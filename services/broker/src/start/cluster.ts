@@ -5,13 +5,13 @@ import {
   openSession,
   type SessionOptions,
 } from '@naru/coordinator-client';
-import { isDiskError } from '@naru/runtime';
+import { hostIdOf, isDiskError } from '@naru/runtime';
 import { storedClusterId } from '../log/files/log-manifest.ts';
 import { StorageError } from '../log/log-errors.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
-import type { Endpoint } from '../metadata/endpoint.ts';
+import { addressOf, type Endpoint } from '../metadata/endpoint.ts';
 import type { LogEnd, LogEnds } from '../metadata/log-ends.ts';
 import { ClusterMembership } from '../metadata/membership.ts';
 import { MetadataPublisher } from '../metadata/metadata-publisher.ts';
@@ -99,10 +99,13 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
   const { sessions, clusterId, endpoints, logs } = identity;
   const { timers, random } = runtime;
   const publisher = new MetadataPublisher({ timers, logger });
+  const name = addressOf({ endpoints }, config.listening.interBroker)?.host ?? '';
+  const hostId = hostIdOf(runtime, config['host.id'], name);
   const registered = {
     brokerId: config['broker.id'],
     endpoints,
     rack: config['broker.rack'],
+    hostId,
     directoryId: logs.directoryId,
     damaged: logs.damaged,
   };

@@ -125,7 +125,7 @@ async function generate(admin: Admin, values: Values): Promise<number> {
   const brokers = ids.map((id) => {
     const broker = known.get(id);
     if (broker === undefined) throw new CommandError(`broker ${id} of --broker-list is not registered`);
-    return { id, rack: values['disable-rack-aware'] ? undefined : broker.rack };
+    return { id, hostId: broker.hostId, rack: values['disable-rack-aware'] ? undefined : broker.rack };
   });
   const racks = brokers.filter(({ rack }) => rack !== undefined).length;
   if (racks > 0 && racks < brokers.length) {

@@ -3,6 +3,7 @@ import { findingsOf } from './cluster-findings.ts';
 import type { BrokerView, ClusterView, TopicView } from './cluster-view.ts';
 import { leastSkew } from './node-report.ts';
 import { reportFindings } from './report-findings.ts';
+import { coordinatorHosts } from './shared-hosts.ts';
 
 const broker = (id: number, extra: Partial<BrokerView> = {}): BrokerView => {
   return { id, host: `b${id}`, port: 9092, rack: undefined, unreachable: undefined, reports: [], ...extra };
@@ -48,6 +49,8 @@ test.each<[string, Partial<ClusterView>]>([
   ['warning: the racks are uneven: a has 2, b has 1 brokers', three((id) => ({ rack: id === 3 ? 'b' : 'a' }))],
   ['warning: all 3 brokers run on one host, b', three(() => ({ host: 'b' }))],
   ['note: all 3 brokers run on one host, localhost', three(() => ({ host: 'localhost' }))],
+  ['note: all 3 brokers run on one host, m', three(() => ({ hostId: 'm' }))],
+  ['warning: 1 partition has replicas that share a host', three((id) => ({ hostId: id === 3 ? 'b' : 'a' }))],
 ])('%s', (what, change) => {
   expect(whatIn(change)).toEqual([expect.stringContaining(what)]);
 });
@@ -57,4 +60,16 @@ test('clock skew is reported only as far as it is certain', () => {
   expect(leastSkew(10_000, 10_900, 11_000)).toBe(0);
   expect(leastSkew(10_000, 13_000, 13_100)).toBe(-1_500);
   expect(leastSkew(10_000, 7_000, 8_000)).toBe(2_000);
+});
+
+test.each([
+  ['abc', 'abc', []],
+  ['aaa', 'aaa', []],
+  ['aabbc', 'abc', []],
+  ['aab', 'abc', ['coordinators 1, 2 run on one host, a']],
+  ['aaa', 'abc', ['coordinators 1, 2, 3 run on one host, a']],
+])('coordinators on the hosts %s, with brokers on %s', (hosts, brokerHosts, expected) => {
+  const nodes = [...hosts].map((hostId, index) => ({ nodeId: index + 1, hostId }));
+  const ids = nodes.map(({ nodeId }) => nodeId);
+  expect(coordinatorHosts(nodes, ids, [...brokerHosts]).map(({ what }) => what)).toEqual(expected);
 });

@@ -1,6 +1,7 @@
 import { groupBy } from '@naru/runtime';
 import { type BrokerView, type ClusterView, isLoopback, type TopicView } from './cluster-view.ts';
 import { countText, type Finding, listed } from './finding.ts';
+import { brokerHosts } from './shared-hosts.ts';
 
 /** Returns the problems of a cluster as seen by a client on this machine. The function has no side effects. */
 export function findingsOf({ cluster, brokers, topics }: ClusterView): readonly Finding[] {
@@ -10,7 +11,7 @@ export function findingsOf({ cluster, brokers, topics }: ClusterView): readonly 
     ...replicasInSync(topics),
     ...replication(topics, brokers.length),
     ...racks(brokers),
-    ...hosts(brokers),
+    ...brokerHosts(brokers, topics),
   ];
 }
 
@@ -124,19 +125,6 @@ function racks(brokers: readonly BrokerView[]): readonly Finding[] {
       what: `the racks are uneven: ${sizes.map(({ rack, size }) => `${rack} has ${size}`).join(', ')} brokers`,
       why: 'each rack gets about as many replicas as the others, so brokers of small racks store and serve more.',
       remedy: 'add brokers to the small racks.',
-    },
-  ];
-}
-
-function hosts(brokers: readonly BrokerView[]): readonly Finding[] {
-  const [host, ...others] = new Set(brokers.map((broker) => broker.host));
-  if (brokers.length < 2 || host === undefined || others.length > 0) return [];
-  return [
-    {
-      severity: isLoopback(host) ? 'note' : 'warning',
-      what: `all ${brokers.length} brokers run on one host, ${host}`,
-      why: 'a failure of this host stops the cluster, however many replicas there are.',
-      remedy: 'for anything but tests, run the brokers on three hosts or more.',
     },
   ];
 }

@@ -10,6 +10,7 @@ export interface BrokerView {
   readonly id: number;
   readonly host: string;
   readonly port: number;
+  readonly hostId?: string;
   readonly rack: string | undefined;
   /** The reason why this machine cannot connect to the advertised address. */
   readonly unreachable: string | undefined;

@@ -16,6 +16,8 @@ export interface Connection {
 
 export interface ClusterExamination extends Examination {
   readonly reports: readonly NodeReport[];
+  /** The hosts of the brokers. */
+  readonly hostIds: readonly string[];
   readonly coordinators: readonly CoordinatorAddress[];
 }
 
@@ -59,6 +61,7 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
       findings: [...findings, ...presented, ...findingsOf(view)],
       notChecked: missingIn(view),
       reports: [...reports, ...brokers.flatMap((broker) => broker.reports)],
+      hostIds: brokers.flatMap(({ hostId }) => hostId ?? []),
       coordinators: brokers.find(({ coordinators }) => coordinators?.length)?.coordinators ?? [],
     };
   } catch (error) {
@@ -77,7 +80,7 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
           "A broker that has just started serves nothing while the coordinators have no leader: 'naru coordinator status' names the cause, and 'naru coordinator elect' ends their wait for a lost coordinator.",
       },
     );
-    return { seen: [], findings, notChecked: [], reports, coordinators: [] };
+    return { seen: [], findings, notChecked: [], reports, hostIds: [], coordinators: [] };
   }
 }
 

@@ -8,6 +8,7 @@ import { combined, type Examination, type Finding, quoted } from './finding.ts';
 import { examineHost, readNode, type StartCommand } from './host.ts';
 import { askCoordinator, askHttpPort, type NodeReport } from './node-report.ts';
 import { reportFindings } from './report-findings.ts';
+import { coordinatorHosts } from './shared-hosts.ts';
 
 export interface Subject {
   readonly servers: string | undefined;
@@ -65,6 +66,11 @@ export async function examine(subject: Subject): Promise<Examination> {
     ...services.findings,
     ...reported,
     ...(voters?.length ? coordinators(voters.length) : configured),
+    ...coordinatorHosts(
+      quorum.map(({ status }) => status),
+      voters?.map(({ id }) => id) ?? [],
+      cluster.hostIds,
+    ),
   ];
   const missing = reports.some(({ node }) => node.startsWith('coordinator')) ? 'the clocks and the number of ' : '';
   const notChecked = quorum.length === 0 ? [`${missing}the coordinators, which do not respond to this machine`] : [];

@@ -36,12 +36,14 @@ export function planText(plan: RebalancePlan, throttle: number): string {
   ];
   if (moves.length > 0) {
     const copyMs = (1_000 * Math.max(...brokers.map(({ incomingBytes }) => incomingBytes))) / throttle;
-    const racks = `${rackViolations.before} -> ${rackViolations.after} partitions could span more racks`;
+    const spread = `${rackViolations.before} -> ${rackViolations.after} partitions could span more`;
+    const hasRacks = brokers.some(({ rack }) => rack !== undefined) && !plan.goal.ignoreRacks;
     const summary = [
       ['Partitions:', String(moves.length)],
       ['Bytes to move:', bytesText(bytesToMove)],
       ['Leader changes:', String(leaderChanges)],
-      ...(brokers.some(({ rack }) => rack !== undefined) && !plan.goal.ignoreRacks ? [['Racks:', racks]] : []),
+      ...(hasRacks ? [['Racks:', `${spread} racks`]] : []),
+      ...(!hasRacks && rackViolations.before > 0 ? [['Hosts:', `${spread} hosts`]] : []),
       ['Throttle:', `${throttleText(throttle)}${copyMs > 0 ? `, about ${durationText(copyMs)}` : ''}`],
     ];
     parts.push(movesText(moves), table(summary));

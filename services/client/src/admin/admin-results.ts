@@ -74,6 +74,8 @@ export interface ClusterDescription {
     readonly host: string;
     readonly port: number;
     readonly rack: string | undefined;
+    /** Equal for the brokers of one machine (`host.id`). Absent for Kafka, and for Naru before 0.5.0. */
+    readonly hostId?: string;
   }[];
 }
 

@@ -30,7 +30,13 @@ export class ClusterAdmin {
       clusterId: response.clusterId,
       controller: response.controllerId < 0 ? undefined : response.controllerId,
       brokers: response.brokers
-        .map(({ id, host, port, rack }) => ({ id, host, port, rack: rack === '' ? undefined : rack }))
+        .map(({ id, host, port, rack, hostId }) => ({
+          id,
+          host,
+          port,
+          rack: rack || undefined,
+          ...(hostId && { hostId }),
+        }))
         .sort((a, b) => a.id - b.id),
     };
   }

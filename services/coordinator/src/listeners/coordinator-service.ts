@@ -15,6 +15,7 @@ import type { SessionRelays } from './session-relay.ts';
 import { type SessionServices, SessionStream } from './session-stream.ts';
 
 export interface ClientServices extends SessionServices {
+  readonly hostId?: string;
   /** The ids in the setting `members`. */
   readonly configuredIds?: readonly number[];
   /** The text of the condition `no-leader`. */
@@ -76,7 +77,7 @@ function allow(refusal: string | undefined): void {
 }
 
 export function statusOf(
-  { log, machine, configuredIds, trouble }: ClientServices,
+  { log, machine, hostId, configuredIds, trouble }: ClientServices,
   version: string,
 ): wire.StatusResponse {
   const status = log.status();
@@ -99,6 +100,7 @@ export function statusOf(
     configuredIds: configuredIds?.join(),
     trouble: trouble?.(),
     version,
+    hostId,
   };
 }
 

@@ -1,9 +1,10 @@
 import { SeededRandom } from '@naru/runtime/simulated';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AssignableBroker, assignReplicas } from './assignment.ts';
+import { assignReplicas } from './assignment.ts';
+import type { PlacedBroker } from './crowding.ts';
 
-const noRack = (id: number): AssignableBroker => ({ id, rack: undefined });
+const noRack = (id: number): PlacedBroker => ({ id, rack: undefined });
 
 function assigned(...args: Parameters<typeof assignReplicas>): readonly (readonly number[])[] {
   const result = assignReplicas(...args);
@@ -139,4 +140,17 @@ describe('replica assignment', () => {
     const leaders = [...first, ...added].map((list) => list[0] as number);
     expect(counts(leaders, [1, 2, 3])).toEqual([3, 3, 3]);
   });
+});
+
+it('the replicas of a partition span as many hosts as possible, with and without racks', () => {
+  const hostLists = fc.array(fc.nat(4), { minLength: 3, maxLength: 12 });
+  fc.assert(
+    fc.property(hostLists, fc.boolean(), (hosts, hasRacks) => {
+      const brokers = hosts.map((host, id) => ({ id, hostId: `${host}`, rack: hasRacks ? `${host % 2}` : undefined }));
+      const result = assignReplicas({ brokers, partitions: 30, replicationFactor: 3 }, new SeededRandom('1'));
+      const spans = result.ok ? result.replicas.map((ids) => new Set(ids.map((id) => hosts[id])).size) : [];
+      expect(spans).toEqual(Array(30).fill(Math.min(3, new Set(hosts).size)));
+    }),
+    { seed: 1 },
+  );
 });

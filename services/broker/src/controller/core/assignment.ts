@@ -1,14 +1,8 @@
 import { groupBy, type Random } from '@naru/runtime';
-import { RackUse, zoneOf } from './rack-use.ts';
-
-/** A broker that can be assigned replicas. */
-export interface AssignableBroker {
-  readonly id: number;
-  readonly rack: string | undefined;
-}
+import { crowding, type PlacedBroker, zoneOf } from './crowding.ts';
 
 export interface AssignmentRequest {
-  readonly brokers: readonly AssignableBroker[];
+  readonly brokers: readonly PlacedBroker[];
   readonly partitions: number;
   readonly replicationFactor: number;
   /** The number of the first partition to assign; above 0 when partitions are added. */
@@ -26,6 +20,7 @@ export type Assignment =
  * - Leaders are assigned round-robin over the ring of brokers, from a random start.
  * - The other replicas of a partition follow at a distance that grows by one with each round, so that the followers of
  *   one broker's partitions are spread over all other brokers.
+ * - A partition reuses a host only after it has used every host.
  * - With racks, neighbours in the ring are in different racks, and a partition reuses a rack only after it has used
  *   every rack. Racks of the form `zone/host` are also spread over zones.
  *
@@ -46,7 +41,7 @@ export function assignReplicas(request: AssignmentRequest, random: Random): Assi
   return { ok: true, replicas };
 }
 
-function startOf(ring: readonly AssignableBroker[], startBroker: number | undefined, random: Random): number {
+function startOf(ring: readonly PlacedBroker[], startBroker: number | undefined, random: Random): number {
   if (startBroker === undefined) return random.nextInt(ring.length);
   return Math.max(
     0,
@@ -54,14 +49,18 @@ function startOf(ring: readonly AssignableBroker[], startBroker: number | undefi
   );
 }
 
-/** Orders the brokers by id. With racks, the order alternates between zones, and between the racks within a zone. */
-function ringOf(brokers: readonly AssignableBroker[]): readonly AssignableBroker[] {
+/** Orders the brokers by id. The order alternates between zones, the racks of a zone, and the hosts of a rack. */
+function ringOf(brokers: readonly PlacedBroker[]): readonly PlacedBroker[] {
   const sorted = [...brokers].sort((a, b) => a.id - b.id);
   if (sorted.some((broker) => broker.rack === undefined)) {
-    return sorted.map((broker) => ({ id: broker.id, rack: undefined }));
+    return alternateHosts(sorted.map((broker) => ({ ...broker, rack: undefined })));
   }
   const zones = byName(sorted, (broker) => zoneOf(broker.rack as string));
-  return interleave(zones.map((members) => interleave(byName(members, (broker) => broker.rack as string))));
+  return interleave(zones.map((zone) => interleave(byName(zone, ({ rack }) => rack as string).map(alternateHosts))));
+}
+
+function alternateHosts(brokers: readonly PlacedBroker[]): readonly PlacedBroker[] {
+  return interleave([...groupBy(brokers, ({ hostId }) => hostId).values()]);
 }
 
 /** Groups the items by name, and sorts the groups by name. */
@@ -75,23 +74,20 @@ function interleave<T>(groups: readonly (readonly T[])[]): readonly T[] {
 }
 
 /**
- * Selects the leader at `first`, then brokers in ring order from a distance of `shift`. Brokers in the least used racks
- * are preferred.
+ * Selects the leader at `first`, then brokers in ring order from a distance of `shift`. Brokers on the least used hosts
+ * and racks are preferred.
  */
-function replicasOf(ring: readonly AssignableBroker[], first: number, shift: number, count: number): readonly number[] {
-  const leader = ring[first] as AssignableBroker;
-  const rest: AssignableBroker[] = [];
+function replicasOf(ring: readonly PlacedBroker[], first: number, shift: number, count: number): readonly number[] {
+  const leader = ring[first] as PlacedBroker;
+  const rest: PlacedBroker[] = [];
   for (let step = 0; step < ring.length - 1; step++) {
     const distance = 1 + ((shift + step) % (ring.length - 1));
-    rest.push(ring[(first + distance) % ring.length] as AssignableBroker);
+    rest.push(ring[(first + distance) % ring.length] as PlacedBroker);
   }
-  const chosen = [leader.id];
-  const used = new RackUse([leader.rack]);
+  const chosen = [leader];
   while (chosen.length < count) {
-    const next = rest.reduce((best, broker) => (used.compare(broker.rack, best.rack) < 0 ? broker : best));
-    rest.splice(rest.indexOf(next), 1);
-    chosen.push(next.id);
-    used.add(next.rack);
+    const costs = rest.map((broker) => crowding(broker, chosen));
+    chosen.push(...rest.splice(costs.indexOf(Math.min(...costs)), 1));
   }
-  return chosen;
+  return chosen.map(({ id }) => id);
 }

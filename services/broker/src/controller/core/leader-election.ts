@@ -38,6 +38,8 @@ export interface ClusterView {
    * (`absent-brokers.ts`).
    */
   readonly away: readonly number[];
+  /** The host on which this process last saw each broker, including the absent ones. */
+  readonly lastHosts?: ReadonlyMap<number, string>;
   readonly settingsOf: (topic: TopicImage) => PartitionSettings;
 }
 

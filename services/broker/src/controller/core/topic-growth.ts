@@ -1,9 +1,9 @@
 import type { WriteOperation } from '@naru/coordinator-client';
-import type { BrokerImage, TopicImage } from '../../metadata/metadata-image.ts';
+import type { TopicImage } from '../../metadata/metadata-image.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
+import { crowding, type PlacedBroker, placedBrokers } from './crowding.ts';
 import type { ClusterView } from './leader-election.ts';
 import type { ControllerGuard } from './planner.ts';
-import { RackUse } from './rack-use.ts';
 import { type PartitionMove, planMoves } from './reassignment.ts';
 
 /**
@@ -23,7 +23,7 @@ export function planGrowth(
 ): readonly (readonly WriteOperation[])[] {
   const { moves: rebalanced, drained = [] } = view.image.rebalance ?? {};
   if (topic.markedForDeletion || topic.placedByOperator || rebalanced?.has(topic.id)) return [];
-  const brokers = [...view.image.brokers.values()].filter(({ id }) => !view.stopping.has(id) && !drained.includes(id));
+  const brokers = placedBrokers(view.image).filter(({ id }) => !view.stopping.has(id) && !drained.includes(id));
   const load = new Load(topic);
   const joined = new Set(topic.partitions.flatMap(({ state }) => state?.isr.map((member) => member.brokerId) ?? []));
   const tried = new Set(topic.partitions.flatMap(({ adding }) => adding));
@@ -58,18 +58,17 @@ class Load {
   }
 
   /**
-   * Returns up to `missing` brokers without a replica: first those in the least used racks, then those with the fewest
-   * replicas.
+   * Returns up to `missing` brokers without a replica: first those on the least used hosts and racks, then those with
+   * the fewest replicas.
    */
-  choose(brokers: readonly BrokerImage[], replicas: readonly number[], missing: number): readonly number[] {
-    const rackOf = new Map(brokers.map(({ id, rack }) => [id, rack]));
+  choose(brokers: readonly PlacedBroker[], replicas: readonly number[], missing: number): readonly number[] {
     const chosen: number[] = [];
     while (chosen.length < missing) {
       const taken = [...replicas, ...chosen];
-      const used = new RackUse(taken.map((id) => rackOf.get(id)));
+      const used = brokers.filter(({ id }) => taken.includes(id));
       const free = brokers.filter(({ id }) => !taken.includes(id));
       const [next] = free.sort(
-        (a, b) => used.compare(a.rack, b.rack) || this.#replicasOf(a.id) - this.#replicasOf(b.id),
+        (a, b) => crowding(a, used) - crowding(b, used) || this.#replicasOf(a.id) - this.#replicasOf(b.id),
       );
       if (next === undefined) break;
       count(this.#replicas, next.id, 1);

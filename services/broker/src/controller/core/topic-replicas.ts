@@ -1,6 +1,7 @@
 import { assert, type Random } from '@naru/runtime';
 import type { TopicImage } from '../../metadata/metadata-image.ts';
 import { assignReplicas } from './assignment.ts';
+import { type PlacedBroker, placedBrokers } from './crowding.ts';
 import type { ClusterView } from './leader-election.ts';
 import { targetOf } from './reassignment.ts';
 import { type Refusal, refuse } from './refusal.ts';
@@ -54,7 +55,7 @@ interface Wanted {
  */
 function assign(view: ClusterView, wanted: Wanted, random: Random): Replicas | Refusal {
   const { replicationFactor } = wanted;
-  const live = [...view.image.brokers.values()];
+  const live = placedBrokers(view.image);
   const drained = view.image.rebalance?.drained ?? [];
   const staying = live.filter(({ id }) => !view.stopping.has(id) && !drained.includes(id));
   const leaders = staying.length > 0 ? staying : live;
@@ -64,11 +65,32 @@ function assign(view: ClusterView, wanted: Wanted, random: Random): Replicas | R
   if (leaders.length + others.length < replicationFactor) {
     return tooFewBrokers(view, replicationFactor, leaders.length + others.length);
   }
-  const spread = Math.min(replicationFactor, leaders.length);
+  const undrained = others.filter((id) => !drained.includes(id));
+  const returning = brokersOfMissingHost(view, leaders, undrained, replicationFactor);
+  const spread = Math.min(replicationFactor - Math.min(1, returning.length), leaders.length);
   const assigned = assignReplicas({ brokers: leaders, ...wanted, replicationFactor: spread }, random);
   assert(assigned.ok, 'there are as many brokers as replicas');
-  const rest = others.slice(0, replicationFactor - spread);
-  return { ok: true, replicas: assigned.replicas.map((replicas) => [...replicas, ...rest]) };
+  const restOf = (partition: number): readonly number[] =>
+    returning.length > 0
+      ? [returning[partition % returning.length] as number]
+      : others.slice(0, replicationFactor - spread);
+  return { ok: true, replicas: assigned.replicas.map((replicas, partition) => [...replicas, ...restOf(partition)]) };
+}
+
+/**
+ * While a host restarts, the other hosts may have enough brokers, but two replicas would then share a host for ever.
+ * Returns the brokers of that host if exactly one host is lacking, and at least two remain to acknowledge records.
+ */
+function brokersOfMissingHost(
+  { lastHosts }: ClusterView,
+  running: readonly PlacedBroker[],
+  others: readonly number[],
+  replicationFactor: number,
+): readonly number[] {
+  const hosts = new Set(running.map(({ hostId }) => hostId));
+  if (hosts.size < 2 || hosts.size !== replicationFactor - 1 || running.length < replicationFactor) return [];
+  const missing = others.map((id) => lastHosts?.get(id)).find((host) => host !== undefined && !hosts.has(host));
+  return missing === undefined ? [] : others.filter((id) => lastHosts?.get(id) === missing);
 }
 
 function tooFewBrokers({ image, away }: ClusterView, replicationFactor: number, known: number): Refusal {

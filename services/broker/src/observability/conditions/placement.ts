@@ -1,4 +1,5 @@
 import { groupBy } from '@naru/runtime';
+import { crowding, type PlacedBroker, placedBrokers } from '../../controller/core/crowding.ts';
 import { isMoving, targetOf } from '../../controller/core/reassignment.ts';
 import { obstacleOf, type TrackedMove, trackMoves } from '../../controller/core/rebalance-status.ts';
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/metadata-image.ts';
@@ -44,33 +45,33 @@ export function underReplicated(metadata: MetadataImage): string | undefined {
 
 /** Uses the rule of the SDK's planner, so that `naru rebalance` repairs exactly these partitions. */
 export function crowdedRacks(metadata: MetadataImage): string | undefined {
-  const { brokers, rebalance } = metadata;
-  const places = new Map(
-    [...brokers].flatMap(([id, { rack }]) => (rack ? [[id, { rack, zone: rack.split('/')[0] }] as const] : [])),
+  const brokers = placedBrokers(metadata);
+  const onHosts = crowded(
+    metadata,
+    brokers.map((broker) => ({ ...broker, rack: undefined })),
   );
-  if (places.size === 0) return undefined;
-  const targets = [...brokers.keys()].filter((id) => !rebalance?.drained.includes(id));
-  // A shared rack weighs more than any number of replicas in the same zone.
-  const crowding = (id: number, others: readonly number[]): number => {
-    const own = places.get(id);
-    const near = others.map((other) => places.get(other)).filter((place) => own && place?.zone === own.zone);
-    return near.length + 1_000 * near.filter((place) => place?.rack === own?.rack).length;
-  };
-  const canSpread = (replicas: readonly number[]): boolean =>
-    replicas.some((from) => {
-      const others = replicas.filter((id) => id !== from);
-      const now = crowding(from, others);
-      return now > 0 && targets.some((to) => !replicas.includes(to) && crowding(to, others) < now);
-    });
+  const [found, place] = onHosts.length > 0 ? [onHosts, 'host'] : [crowded(metadata, brokers), 'rack or zone'];
+  if (found.length === 0) return undefined;
+  return `replicas of ${namesOf(found)} share a ${place}, although another is available; naru rebalance spreads them`;
+}
+
+function crowded(metadata: MetadataImage, brokers: readonly PlacedBroker[]): readonly Located[] {
+  const targets = brokers.filter(({ id }) => !metadata.rebalance?.drained.includes(id));
+  const canSpread = (ids: readonly number[]): boolean =>
+    brokers
+      .filter(({ id }) => ids.includes(id))
+      .some((from, _, replicas) => {
+        const others = replicas.filter((other) => other !== from);
+        const now = crowding(from, others);
+        return now > 0 && targets.some((to) => !ids.includes(to.id) && crowding(to, others) < now);
+      });
   const verdicts = new Map<string, boolean>();
-  const found = partitionsWhere(metadata, ({ replicas, adding }) => {
+  return partitionsWhere(metadata, ({ replicas, adding }) => {
     const current = replicas.filter((id) => !adding.includes(id)).sort();
     const key = current.join();
     if (!verdicts.has(key)) verdicts.set(key, canSpread(current));
     return verdicts.get(key) === true;
   });
-  if (found.length === 0) return undefined;
-  return `replicas of ${namesOf(found)} share a rack or zone, although another is available; naru rebalance spreads them`;
 }
 
 /** Covers the reassignments of all tools, and the moves that a rebalance cannot start. */

@@ -52,7 +52,7 @@ export async function readSnapshot(
     return [resource.name, Number(entries.find(({ name }) => name === 'min.insync.replicas')?.value ?? 1)] as const;
   });
   return {
-    brokers: brokers.map(({ id, rack }) => ({ id, rack, disks: disksOf(directories.get(id) ?? []) })),
+    brokers: brokers.map(({ id, hostId, rack }) => ({ id, hostId, rack, disks: disksOf(directories.get(id) ?? []) })),
     partitions,
     directories,
     minInsyncReplicas: new Map(minima),

@@ -15,6 +15,7 @@ export interface ClusterSnapshot {
 
 export interface BrokerSnapshot {
   readonly id: number;
+  readonly hostId?: string | undefined;
   readonly rack: string | undefined;
   /** The log directories that receive new replicas; undefined if their sizes are unknown. */
   readonly disks: readonly { readonly totalBytes: number; readonly usableBytes: number }[] | undefined;
@@ -30,6 +31,8 @@ export interface PartitionSnapshot extends TopicPartition {
 /** A broker in a plan that is being made. */
 export interface Broker extends BrokerSnapshot {
   readonly isOnline: boolean;
+  /** Equal for the brokers of one host, unless all brokers share it. */
+  readonly hostKey: number;
   /** Equal for the brokers of one rack. A broker without a rack shares it with no other. */
   readonly rackKey: number;
   /** As on the controller, the zone of the rack `zone-a/host-7` is `zone-a`. */
@@ -59,10 +62,12 @@ export function placementOf(snapshot: ClusterSnapshot, ignoreRacks: boolean): Pl
   const keys = new Map<string | number, number>();
   const keyOf = (name: string | number): number => keys.get(name) ?? keys.set(name, keys.size).size - 1;
   const brokers = new Map<number, Broker>();
-  const add = ({ id, rack, disks }: BrokerSnapshot, isOnline: boolean): Broker => {
+  const hasHosts = new Set(snapshot.brokers.map(({ hostId }) => hostId)).size > 1;
+  const add = ({ id, hostId, rack, disks }: BrokerSnapshot, isOnline: boolean): Broker => {
     const place = ignoreRacks ? undefined : rack;
     const [rackKey, zoneKey] = [keyOf(place ?? id), keyOf(place?.split('/')[0] ?? id)];
-    const broker = { id, rack, disks, isOnline, rackKey, zoneKey, partitions: new Set<Partition>(), bytes: 0 };
+    const hostKey = keyOf((hasHosts ? hostId : undefined) ?? id);
+    const broker = { id, rack, disks, isOnline, hostKey, rackKey, zoneKey, partitions: new Set<Partition>(), bytes: 0 };
     brokers.set(id, broker);
     return broker;
   };
@@ -96,21 +101,23 @@ export function move(partition: Partition, from: Broker, to: Broker): void {
   assign(partition, replicas);
 }
 
-/** How many replicas other than `except` share the rack of `broker`, and with a lower weight its zone. */
+/** How many replicas other than `except` share the host of `broker`, and with lower weights its rack and zone. */
 export function crowding({ replicas }: Partition, broker: Broker, except?: Broker): number {
   let sum = 0;
   for (const other of replicas) {
-    if (other !== except && other.zoneKey === broker.zoneKey) sum += other.rackKey === broker.rackKey ? 1_001 : 1;
+    if (other === except) continue;
+    if (other.hostKey === broker.hostKey) sum += 1_000_000;
+    if (other.zoneKey === broker.zoneKey) sum += other.rackKey === broker.rackKey ? 1_001 : 1;
   }
   return sum;
 }
 
-/** A replica never moves to a place where the failure of one rack would affect more replicas. */
+/** A replica never moves to a place where the failure of one host or rack would affect more replicas. */
 export function mayMove(partition: Partition, from: Broker, to: Broker): boolean {
   return !partition.replicas.includes(to) && crowding(partition, to, from) <= crowding(partition, from, from);
 }
 
-/** The replicas for which one of `targets` is in a less used rack. */
+/** The replicas for which one of `targets` is on a less used host or rack. */
 export function misplacedReplicas(partition: Partition, targets: readonly Broker[]): Broker[] {
   return partition.replicas.filter((from) => {
     const now = crowding(partition, from, from);

@@ -95,7 +95,7 @@ function plannedBroker(broker: Broker, { before, after }: Loads): PlannedBroker 
   };
 }
 
-function warningsOf({ brokers }: Placement, targets: readonly Broker[], goal: RebalanceGoal): string[] {
+function warningsOf({ brokers, partitions }: Placement, targets: readonly Broker[], goal: RebalanceGoal): string[] {
   const hasRacks = !goal.ignoreRacks && targets.some(({ rack }) => rack !== undefined);
   const warnings = brokers.flatMap((broker) => {
     const { id, isOnline, rack } = broker;
@@ -106,13 +106,22 @@ function warningsOf({ brokers }: Placement, targets: readonly Broker[], goal: Re
   });
   const mean = sumOf(targets, ({ bytes }) => bytes) / targets.length;
   if (goal.kind === 'rebalance' && targets.some(({ bytes }) => Math.abs(bytes - mean) > mean / 10)) {
-    const cause = `single partitions are too large${hasRacks ? ' or the racks have different numbers of brokers' : ''}`;
+    const places = hasRacks ? 'racks' : sharesHost(targets) && 'hosts';
+    const cause = `single partitions are too large${places ? ` or the ${places} have different numbers of brokers` : ''}`;
     warnings.push(`Some brokers remain more than 10 % from the mean size, because ${cause}.`);
+  }
+  const crowded = partitions.filter(({ replicas }) => sharesHost(replicas)).map(({ current }) => nameOf(current));
+  if (crowded.length > 0) {
+    warnings.push(`Replicas of ${listed('partition', crowded)} will share a host, whose failure can lose records.`);
   }
   if (goal.kind === 'replication-factor' && goal.replicationFactor === 1) {
     warnings.push('With a single replica, the loss of one disk loses records.');
   }
   return warnings;
+}
+
+function sharesHost(brokers: readonly Broker[]): boolean {
+  return new Set(brokers.map(({ hostKey }) => hostKey)).size < brokers.length;
 }
 
 /** The `description` of the plans and the progress of a goal, such as `drain of broker 2`. */

@@ -245,3 +245,20 @@ describe('data directories', () => {
     );
   });
 });
+
+test('a rebalance spreads replicas over as many hosts as possible, and warns if they are too few', () => {
+  const hostLists = fc.array(fc.constantFrom(...'wxyz'), { minLength: 8, maxLength: 8 });
+  fc.assert(
+    fc.property(clusters, hostLists, (plain, hosts) => {
+      const brokers = plain.brokers.map((each) => ({ ...each, hostId: hosts[each.id - 1] }));
+      const available = new Set(brokers.map(({ hostId }) => hostId)).size;
+      const plan = planRebalance({ ...plain, brokers }, rebalance);
+      const { partitions } = applied(plain, plan);
+      for (const { replicas } of partitions)
+        expect(new Set(replicas.map((id) => hosts[id - 1])).size).toBe(Math.min(available, replicas.length));
+      const areTooFew = available > 1 && partitions.some(({ replicas }) => replicas.length > available);
+      expect(plan.warnings.join().includes('will share a host')).toBe(areTooFew);
+    }),
+    { seed: 1 },
+  );
+});

@@ -4,7 +4,7 @@ import type { AdminCallOptions } from '../admin-options.ts';
 /** What a plan achieves. */
 export type RebalanceGoal = (
   | {
-      /** Spreads bytes and leaders evenly over the brokers, and the replicas of each partition over the racks. */
+      /** Spreads bytes and leaders evenly over the brokers, and the replicas of each partition over hosts and racks. */
       readonly kind: 'rebalance';
       /** Only these topics are counted and moved. Default: all topics. */
       readonly topics?: readonly string[] | undefined;
@@ -101,7 +101,7 @@ export interface RebalancePlan {
   readonly moves: readonly PlannedMove[];
   readonly bytesToMove: number;
   readonly leaderChanges: number;
-  /** The number of partitions whose replicas could be spread over more racks. */
+  /** The number of partitions whose replicas could be spread over more hosts or racks. */
   readonly rackViolations: { readonly before: number; readonly after: number };
   readonly brokers: readonly PlannedBroker[];
   /** Only for the goal `rebalance`. */

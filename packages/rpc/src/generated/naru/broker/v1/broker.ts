@@ -246,6 +246,8 @@ export interface BrokerMetadata {
   port: number;
   rack: string;
   brokerEpoch: number;
+  /** Equal for the brokers of one machine. Absent before release 0.5.0. */
+  hostId?: string | undefined;
 }
 
 export interface TopicMetadata {
@@ -2542,7 +2544,7 @@ export const MetadataResponse: MessageFns<MetadataResponse> = {
 };
 
 function createBaseBrokerMetadata(): BrokerMetadata {
-  return { id: 0, host: "", port: 0, rack: "", brokerEpoch: 0 };
+  return { id: 0, host: "", port: 0, rack: "", brokerEpoch: 0, hostId: undefined };
 }
 
 export const BrokerMetadata: MessageFns<BrokerMetadata> = {
@@ -2561,6 +2563,9 @@ export const BrokerMetadata: MessageFns<BrokerMetadata> = {
     }
     if (message.brokerEpoch !== 0) {
       writer.uint32(40).int64(message.brokerEpoch);
+    }
+    if (message.hostId !== undefined) {
+      writer.uint32(50).string(message.hostId);
     }
     return writer;
   },
@@ -2616,6 +2621,14 @@ export const BrokerMetadata: MessageFns<BrokerMetadata> = {
             }
 
             message.brokerEpoch = longToNumber(reader.int64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.hostId = reader.string();
             continue;
           }
         }

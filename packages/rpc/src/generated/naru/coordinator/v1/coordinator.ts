@@ -389,7 +389,11 @@ export interface StatusResponse {
     | string
     | undefined;
   /** Only with `with_conditions`. */
-  health?: NodeHealth | undefined;
+  health?:
+    | NodeHealth
+    | undefined;
+  /** The node's host.id. Absent before release 0.5.0. */
+  hostId?: string | undefined;
 }
 
 export interface NodeHealth {
@@ -2818,6 +2822,7 @@ function createBaseStatusResponse(): StatusResponse {
     configuredIds: undefined,
     trouble: undefined,
     health: undefined,
+    hostId: undefined,
   };
 }
 
@@ -2879,6 +2884,9 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     }
     if (message.health !== undefined) {
       NodeHealth.encode(message.health, writer.uint32(154).fork()).join();
+    }
+    if (message.hostId !== undefined) {
+      writer.uint32(162).string(message.hostId);
     }
     return writer;
   },
@@ -3046,6 +3054,14 @@ export const StatusResponse: MessageFns<StatusResponse> = {
             }
 
             message.health = NodeHealth.decode(reader, reader.uint32());
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.hostId = reader.string();
             continue;
           }
         }
