@@ -2,15 +2,10 @@ import { readFileSync } from 'node:fs';
 import { join, matchesGlob } from 'node:path';
 import { expect, test } from 'vitest';
 import { repositoryFiles } from './repository-files.ts';
-import { tiers } from './test-tiers.ts';
+import { tiers, tiersOf } from './test-tiers.ts';
 
 const root = join(import.meta.dirname, '..');
 const files = repositoryFiles(root).filter((file) => file.endsWith('.test.ts'));
-const matches = (file: string, patterns: readonly string[]) => patterns.some((pattern) => matchesGlob(file, pattern));
-const tiersOf = (file: string): string[] =>
-  Object.entries(tiers).flatMap(([name, { include, exclude }]) =>
-    matches(file, include) && !matches(file, exclude) ? [name] : [],
-  );
 
 test('every test file belongs to exactly one tier', () => {
   expect(files).toContain('scripts/test-tiers.test.ts');

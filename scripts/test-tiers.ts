@@ -1,3 +1,5 @@
+import { matchesGlob } from 'node:path';
+
 /**
  * The tiers of the vitest files. `vitest run --mode NAME` runs one tier; without a mode, any file can be selected by
  * its path. Every test file belongs to exactly one tier, which `test-tiers.test.ts` verifies.
@@ -18,10 +20,9 @@ const smoke = [
   'tests/processes/leader-failover.test.ts',
 ];
 
-/** The files that only the nightly profile has time for. Remove a file here to run it for every pull request. */
+/** The files that run every night, and when `.ci/run --since` selects them for a change. */
 const slow = [
   'tests/simulation/exhaustive/exhaustive.test.ts',
-  'tests/simulation/kept-seeds.test.ts',
   'tests/simulation/kafka-wire/share-requests.test.ts',
   'tests/simulation/queues/runs.test.ts',
   'tests/simulation/storage/interrupted-moves.test.ts',
@@ -96,3 +97,10 @@ export const tiers: Readonly<Record<string, Tier>> = {
   connect: { script: 'test:connect', include: ['tests/{connect,schema-registry}/**/*.test.ts'], exclude: smoke },
   slow: { script: 'test:slow', include: slow, exclude: [] },
 };
+
+export function tiersOf(file: string): string[] {
+  const matches = (patterns: readonly string[]): boolean => patterns.some((pattern) => matchesGlob(file, pattern));
+  return Object.entries(tiers).flatMap(([name, { include, exclude }]) =>
+    matches(include) && !matches(exclude) ? [name] : [],
+  );
+}

@@ -43,7 +43,10 @@ export function refuseTogether(values: object, options: readonly string[], why: 
 /** Exits with the status that `main` returns, or with 2 and a message after a UsageError. */
 export async function runCommand(main: () => Promise<number> | number): Promise<never> {
   try {
-    process.exit(await main());
+    const status = await main();
+    // Output that a pipe has not accepted yet would be lost.
+    await new Promise((resolve) => process.stdout.write('', resolve));
+    process.exit(status);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     console.error(`${error.message}\n--help lists the options`);

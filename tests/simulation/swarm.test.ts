@@ -3,26 +3,11 @@ import { drawParameters } from './swarm/parameters.ts';
 import { type RunReport, runSeed } from './swarm/run.ts';
 import { RunLog } from './swarm/run-log.ts';
 import { isVacuous } from './sweep/summary.ts';
-import { playInWorkers } from './sweep/workers.ts';
+import { playInAnotherProcess } from './sweep/workers.ts';
 
 function expectPassed(report: RunReport): void {
   expect(report.violation?.message, `npm run sim -- --transactions some --trace --seed ${report.seed}`).toBeUndefined();
   expect(isVacuous(report)).toBe(false);
-}
-
-async function playInAnotherProcess(seed: number): Promise<RunReport | undefined> {
-  const waiting = [seed];
-  let result: RunReport | undefined;
-  await playInWorkers({
-    workers: 1,
-    transactions: 'some',
-    nextSeed: () => waiting.shift(),
-    onReport: (report) => {
-      result = report;
-      return true;
-    },
-  });
-  return result;
 }
 
 describe('whole simulated clusters', { timeout: 120_000 }, () => {
@@ -32,7 +17,7 @@ describe('whole simulated clusters', { timeout: 120_000 }, () => {
     const printed = await runSeed(drawParameters(seed), new RunLog((line) => lines.push(line)));
     expectPassed(printed);
     expect(await runSeed(drawParameters(seed))).toEqual(printed);
-    expect(await playInAnotherProcess(seed)).toEqual(JSON.parse(JSON.stringify(printed)));
+    expect(await playInAnotherProcess({ id: seed, transactions: 'some' })).toEqual(JSON.parse(JSON.stringify(printed)));
     expect(lines.length).toBeGreaterThan(50);
   });
 

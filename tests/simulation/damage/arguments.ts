@@ -1,4 +1,5 @@
-import { parseOptions, positiveNumber, UsageError, wholeNumber } from '../../harness/command-line.ts';
+import { portionOf, portionOptions, portionUsage } from '../../../scripts/checks/check-queue.ts';
+import { parseOptions, UsageError, wholeNumber } from '../../harness/command-line.ts';
 import { type Case, machineFaults, orders, outages, roles, volumeFaults } from './cases.ts';
 import { damageKinds } from './file-damage.ts';
 
@@ -13,9 +14,11 @@ export const usage = `npm run sim:damage -- [options]    damage each file of one
                       directories  1, 2 (the data directories of each broker)
    --path PATH        only this file, directory or type of file, as --list prints it
    --match REGEX      only the paths that match
-   --sample 200       only this many of the selected cases, drawn at random
-   --seed 1|code      determines the sample and the order of the cases, default 1; code: derived from the code
-   --minutes 10       start no new case after this time
+   --covering         only the cases that have failed before, and one case for each pair of file type and damage.
+                      Every sweep runs these cases first, and the others in random order
+   --sample 200       only the first 200 cases
+   --seed 1|code      determines the order of the cases, default 1; code: derived from the code
+${portionUsage}
    --workers 2        number of processes, default 2
    --mutant NAME      replace a rule of the production code with a wrong one (npm run sim:mutants -- --list)
    --list             print the selected cases instead of running them
@@ -30,13 +33,13 @@ export function parseArguments(argv: readonly string[]) {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
   const values = parseOptions(argv, {
     ...{ role: text, outage: text, order: text, damage: text, path: text, match: text, directories: text },
-    ...{ sample: text, seed: text, minutes: text, workers: text, mutant: text },
-    ...{ list: flag, verbose: flag, trace: flag, help: flag },
+    ...{ sample: text, seed: text, workers: text, mutant: text },
+    ...portionOptions,
+    ...{ covering: flag, list: flag, verbose: flag, trace: flag, help: flag },
   });
   const chosenOrders = someOf('order', values.order, orders);
   const damages = someOf('damage', values.damage, [...damageKinds, ...volumeFaults, ...machineFaults]);
   const pattern = patternOf(values.match ?? '');
-  const unlimited = Number.POSITIVE_INFINITY;
   return {
     situations: someOf('role', values.role, roles).flatMap((role) =>
       someOf('outage', values.outage, outages).flatMap((outage) =>
@@ -51,9 +54,10 @@ export function parseArguments(argv: readonly string[]) {
       chosenOrders.includes(order) && damages.includes(damage) && path === (values.path ?? path) && pattern.test(path),
     /** An explicitly named path is tested even if another case produces the same disk. */
     isPathNamed: values.path !== undefined,
-    sample: values.sample === undefined ? unlimited : wholeNumber('sample', values.sample),
+    sample: values.sample === undefined ? Number.POSITIVE_INFINITY : wholeNumber('sample', values.sample),
     seed: values.seed === 'code' ? ('code' as const) : wholeNumber('seed', values.seed ?? '1', 0),
-    limitMs: values.minutes === undefined ? unlimited : 60_000 * positiveNumber('minutes', values.minutes),
+    covering: values.covering === true,
+    ...portionOf(values),
     workers: wholeNumber('workers', values.workers ?? '2'),
     mutant: values.mutant,
     list: values.list === true,

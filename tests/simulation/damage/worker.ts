@@ -1,6 +1,6 @@
 import { serveTasks } from '../sweep/pool.ts';
-import type { Case } from './cases.ts';
+import type { DamageCheck } from './checks.ts';
 import { DamageCases } from './play.ts';
 
 const cases = new DamageCases();
-serveTasks((chosen: Case) => cases.play(chosen));
+serveTasks((check: DamageCheck) => cases.play(check.case));

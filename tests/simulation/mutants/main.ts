@@ -2,10 +2,17 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
+  CheckQueue,
+  type Portion,
+  portionOf,
+  portionOptions,
+  portionUsage,
+} from '../../../scripts/checks/check-queue.ts';
+import { CheckRecord } from '../../../scripts/checks/record.ts';
+import {
   interruptedStatus,
   interruption,
   parseOptions,
-  positiveNumber,
   runCommand,
   UsageError,
   wholeNumber,
@@ -13,13 +20,14 @@ import {
 import { queueSeedsBase } from '../queues/parameters.ts';
 import { drawParameters } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
-import { playInWorkers } from '../sweep/workers.ts';
+import { playInAnotherProcess, playInWorkers, type SeedTask } from '../sweep/workers.ts';
+import { type MutantCheck, mutantCheck } from './checks.ts';
 import { failedTest } from './failed-test.ts';
 import type { Mutant } from './mutant.ts';
 import { mutantNamed, mutants } from './mutants.ts';
 import { withWrongLine } from './wrong-line.ts';
 
-const usage = `npm run sim:mutants -- [--only NAME,NAME] [--guard TEXT] [--seeds 1000] [--from 1] [--fresh] [--workers 2] [--minutes 60] [--list]
+const usage = `npm run sim:mutants -- [options]
 Finds a seed that fails with each mutant, a wrong rule in the production code. It tries the known seed first, then seeds
 with the mutant's weather and protocol, then the others. The mutants take turns of a few seeds. A mutant that names a
 test file must make that file fail instead.
@@ -29,23 +37,22 @@ test file must make that file fail instead.
    --from 1           first seed
    --fresh            ignore the known seeds, to see how many seeds it takes
    --workers 2        number of mutants to search for at the same time
-   --minutes 60       start no new seed after this time; by default there is no time limit
+${portionUsage}
    --list             print all mutants
 npm run sim -- --seed N --mutant NAME --trace shows how a mutant was found, --minimise with how few faults.
 Exit status 1: a mutant was not found. 2: wrong arguments. 130: interrupted.`;
 
-interface Options {
+interface Options extends Portion {
   readonly only: readonly Mutant[] | undefined;
   readonly seeds: number;
   readonly from: number;
   readonly isFresh: boolean;
   readonly workers: number;
-  readonly deadlineMs: number;
 }
 
 /** The search for one mutant. */
 interface Hunt {
-  readonly mutant: Mutant;
+  readonly check: MutantCheck;
   readonly seeds: Iterator<number, undefined>;
   played: number;
 }
@@ -54,7 +61,8 @@ interface Hunt {
 const turnSeeds = 12;
 
 /** By seed: many mutants share one. */
-const resultsWithoutMutant = new Map<number, Promise<boolean>>();
+const resultsWithoutMutant = new Map<number, Promise<RunReport>>();
+const record = new CheckRecord();
 
 /** The seeds to try, in this order: the known one, those with the mutant's weather and protocol, then the others. */
 function* seedsFor(
@@ -84,56 +92,48 @@ function* seedsFor(
  * Plays one turn. Returns the first run that fails with the mutant and passes without it, or `ended` if there are no
  * more seeds.
  */
-async function takeTurn(hunt: Hunt, deadlineMs: number, signal: AbortSignal): Promise<RunReport | 'ended' | undefined> {
-  const { mutant, seeds } = hunt;
-  const isOver = (): boolean => signal.aborted || performance.now() > deadlineMs;
+async function takeTurn(
+  hunt: Hunt,
+  isOver: () => boolean,
+  signal: AbortSignal,
+): Promise<RunReport | 'ended' | undefined> {
+  const { mutant, suite } = hunt.check;
   const failed: RunReport[] = [];
   let left = turnSeeds;
   let isAtEnd = false;
-  const nextSeed = (): number | undefined => {
+  const nextTask = (): SeedTask | undefined => {
     if (left-- === 0 || isOver()) return undefined;
-    const { value } = seeds.next();
+    const { value } = hunt.seeds.next();
     isAtEnd = value === undefined;
-    return value;
+    return value === undefined ? undefined : { id: value, transactions: 'some' };
   };
   await playInWorkers({
     workers: 1,
     execArgv: ['--import', fileURLToPath(new URL('./preload.ts', import.meta.url))],
     env: { NARU_MUTANT: mutant.name },
-    nextSeed,
+    nextTask,
     signal,
     onReport: (report) => {
       // A process that never played a run means a broken mutant, not a found one.
       if (report.events === 0) throw new Error(`${mutant.name}: ${report.violation?.message}`);
       hunt.played++;
       if (report.violation !== undefined) failed.push(report);
+      else record.add({ suite, id: report.seed }, true);
       return failed.length === 0;
     },
   });
   for (const report of failed) {
-    if (!resultsWithoutMutant.has(report.seed)) resultsWithoutMutant.set(report.seed, failsAnyway(report.seed));
-    if (!(await resultsWithoutMutant.get(report.seed))) return report;
+    const without =
+      resultsWithoutMutant.get(report.seed) ?? playInAnotherProcess({ id: report.seed, transactions: 'some' });
+    resultsWithoutMutant.set(report.seed, without);
+    if ((await without).violation === undefined) return report;
     const replay = `npm run sim -- --seed ${report.seed} --transactions some`;
     console.log(`seed ${report.seed} fails without ${mutant.name}, too: ${replay}`);
   }
-  return isAtEnd || isOver() ? 'ended' : undefined;
+  return isAtEnd ? 'ended' : undefined;
 }
 
-async function failsAnyway(seed: number): Promise<boolean> {
-  const waiting = [seed];
-  let fails = false;
-  await playInWorkers({
-    workers: 1,
-    nextSeed: () => waiting.pop(),
-    onReport: ({ violation }) => {
-      fails = violation !== undefined;
-      return true;
-    },
-  });
-  return fails;
-}
-
-function printResult({ mutant, played }: Hunt, found: RunReport | undefined, isFresh: boolean): void {
+function printResult({ check: { mutant }, played }: Hunt, found: RunReport | undefined, isFresh: boolean): void {
   const { known } = mutant;
   const fresh = known?.taken === undefined ? '' : `, ${known.taken} from a fresh start`;
   const outcome =
@@ -165,30 +165,38 @@ async function isCovered(mutant: Mutant, signal: AbortSignal): Promise<boolean> 
   return alone === undefined && together !== undefined;
 }
 
-/** Returns how many mutants were found. */
-async function huntAll(wanted: readonly Mutant[], options: Options, signal: AbortSignal): Promise<number> {
-  const waiting: Hunt[] = wanted.map((mutant) => ({ mutant, seeds: seedsFor(mutant, options), played: 0 }));
-  let foundCount = 0;
+function startHunt(check: MutantCheck, options: Options): Hunt {
+  const isUntried = (id: number): boolean => !options.resumes || !record.hasPassed({ suite: check.suite, id });
+  return { check, seeds: seedsFor(check.mutant, options).filter(isUntried), played: 0 };
+}
+
+async function huntAll(queue: CheckQueue<MutantCheck>, options: Options, signal: AbortSignal): Promise<void> {
+  const unfinished: Hunt[] = [];
+  const isOver = (): boolean => signal.aborted || queue.isOutOfTime;
+  const finish = ({ check }: Hunt, isFound: boolean): void => {
+    // An interrupted search has no result.
+    if (!signal.aborted) queue.finish(check, isFound ? undefined : 'the mutant was not found');
+  };
   const takeTurns = async (): Promise<void> => {
-    for (let hunt = waiting.shift(); hunt !== undefined; hunt = waiting.shift()) {
-      if (hunt.mutant.test !== undefined && !signal.aborted) {
-        if (await isFoundByTest(hunt.mutant, hunt.mutant.test, signal)) foundCount++;
+    while (!isOver()) {
+      const check = queue.next();
+      const hunt = check === undefined ? unfinished.shift() : startHunt(check, options);
+      if (hunt === undefined) return;
+      const { mutant } = hunt.check;
+      if (mutant.test !== undefined) {
+        finish(hunt, await isFoundByTest(mutant, mutant.test, signal));
         continue;
       }
-      const outcome = await takeTurn(hunt, options.deadlineMs, signal);
-      // An interrupted search has no result.
-      if (signal.aborted) return;
+      const outcome = await takeTurn(hunt, isOver, signal);
       if (outcome === undefined) {
-        waiting.push(hunt);
+        unfinished.push(hunt);
         continue;
       }
-      const found = outcome === 'ended' ? undefined : outcome;
-      printResult(hunt, found, options.isFresh);
-      if (found !== undefined) foundCount++;
+      printResult(hunt, outcome === 'ended' ? undefined : outcome, options.isFresh);
+      finish(hunt, outcome !== 'ended');
     }
   };
   await Promise.all(Array.from({ length: options.workers }, takeTurns));
-  return foundCount;
 }
 
 function list(): void {
@@ -203,7 +211,7 @@ await runCommand(async () => {
     from: { type: 'string', default: '1' },
     fresh: { type: 'boolean', default: false },
     workers: { type: 'string', default: '2' },
-    minutes: { type: 'string' },
+    ...portionOptions,
     list: { type: 'boolean' },
     help: { type: 'boolean' },
   });
@@ -213,7 +221,7 @@ await runCommand(async () => {
     from: wholeNumber('from', values.from, 0),
     isFresh: values.fresh,
     workers: wholeNumber('workers', values.workers),
-    deadlineMs: values.minutes === undefined ? Infinity : 60_000 * positiveNumber('minutes', values.minutes),
+    ...portionOf(values),
   };
   if (values.help) console.log(usage);
   else if (values.list) list();
@@ -224,10 +232,8 @@ await runCommand(async () => {
   const wanted = (options.only ?? mutants).filter(({ guard }) => guard.includes(values.guard));
   if (wanted.length === 0) throw new UsageError(`no guard contains '${values.guard}'; --list prints the guards`);
   const signal = interruption();
-  const foundCount = await huntAll(wanted, options, signal);
-  const seconds = (performance.now() / 1_000).toFixed(0);
-  console.log(
-    `${signal.aborted ? 'interrupted: ' : ''}${foundCount} of ${wanted.length} mutants found in ${seconds} s`,
-  );
-  return signal.aborted ? interruptedStatus : foundCount === wanted.length ? 0 : 1;
+  const queue = new CheckQueue(wanted.map(mutantCheck), options, record);
+  await huntAll(queue, options, signal);
+  const hasPassed = queue.close('mutants');
+  return signal.aborted ? interruptedStatus : hasPassed ? 0 : 1;
 });

@@ -1,4 +1,5 @@
-import { parseOptions, positiveNumber, refuseTogether, UsageError, wholeNumber } from '../../harness/command-line.ts';
+import { type Portion, portionOf, portionOptions, portionUsage } from '../../../scripts/checks/check-queue.ts';
+import { parseOptions, refuseTogether, UsageError, wholeNumber } from '../../harness/command-line.ts';
 import type { RunsWithTransactions } from '../swarm/parameters.ts';
 
 export const usage = `npm run sim -- --seeds 1000 [--from 1|code] [--minutes 10] [--workers 2]   play many seeds
@@ -7,7 +8,8 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
    --from 1|code      first seed, default 1; code: derived from the code without its comments, so that each change of
                       the code plays other seeds, and a failure can be repeated
                       Seeds above 2000000000 have a share group. A sweep of lower seeds adds one of them for every eight
-   --minutes 10       start no new seed after this time
+   --kept             play the seeds that have failed before, instead of consecutive ones
+${portionUsage}
    --workers 2        number of processes, default 2
    --transactions all|some
                       which runs have transactions. Default all, with --mutant some. some: 10 of 64, and more plain
@@ -19,12 +21,11 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
    --time 4000        stop injecting faults after this many milliseconds
 Exit status 1: an invariant was violated, or the runs proved too little. 2: wrong arguments. 130: interrupted.`;
 
-export interface Sweep {
+export interface Sweep extends Portion {
   readonly kind: 'sweep';
-  readonly from: number | 'code';
+  readonly from: number | 'code' | 'kept';
   /** Infinity: as many as there is time for. */
   readonly seeds: number;
-  readonly limitMs: number;
   readonly workers: number;
   readonly transactions: RunsWithTransactions;
 }
@@ -49,7 +50,8 @@ export function parseArguments(argv: readonly string[]): Command {
   const values = parseOptions(argv, {
     seeds: { type: 'string' },
     from: { type: 'string' },
-    minutes: { type: 'string' },
+    kept: { type: 'boolean' },
+    ...portionOptions,
     workers: { type: 'string' },
     seed: { type: 'string' },
     trace: { type: 'boolean' },
@@ -66,7 +68,11 @@ export function parseArguments(argv: readonly string[]): Command {
     throw new UsageError(`--transactions is all or some, not '${transactions}'`);
   }
   if (values.seed !== undefined) {
-    refuseTogether(values, ['seeds', 'from', 'minutes', 'workers'], '--seed plays one seed alone');
+    refuseTogether(
+      values,
+      ['seeds', 'from', 'kept', 'minutes', 'shard', 'resume', 'workers'],
+      '--seed plays one seed alone',
+    );
     if (values.trace && values.minimise)
       throw new UsageError('--minimise plays many runs, --trace prints a single one');
     return {
@@ -83,16 +89,20 @@ export function parseArguments(argv: readonly string[]): Command {
     };
   }
   refuseTogether(values, ['trace', 'minimise', 'mutant', 'faults', 'time'], 'which need --seed N');
+  if (values.kept) refuseTogether(values, ['seeds', 'from', 'transactions'], '--kept determines the runs');
   return {
     kind: 'sweep',
-    // 'commit' is an old name for it.
-    from: values.from === 'code' || values.from === 'commit' ? 'code' : wholeNumber('from', values.from ?? '1', 0),
+    from: values.kept ? 'kept' : firstSeedOf(values.from),
     seeds: seedsOf(values),
-    limitMs:
-      values.minutes === undefined ? Number.POSITIVE_INFINITY : 60_000 * positiveNumber('minutes', values.minutes),
+    ...portionOf(values),
     workers: wholeNumber('workers', values.workers ?? '2'),
     transactions,
   };
+}
+
+function firstSeedOf(from = '1'): number | 'code' {
+  // 'commit' is an old name for it.
+  return from === 'code' || from === 'commit' ? 'code' : wholeNumber('from', from, 0);
 }
 
 function seedsOf({ seeds, minutes }: { readonly seeds?: string; readonly minutes?: string }): number {

@@ -17,7 +17,7 @@ export interface PoolOptions<Task, Report> {
   /** When this signal aborts, the processes exit and their current tasks are not counted. */
   readonly signal?: AbortSignal;
   /** Returns false to stop. */
-  readonly onReport: (report: Report) => boolean;
+  readonly onReport: (report: Report, task: Task) => boolean;
   /** The report of a task whose process died. */
   readonly lost: (task: Task, message: string) => Report;
 }
@@ -28,8 +28,11 @@ export async function runInWorkers<Task extends Serializable, Report>(
 ): Promise<void> {
   const { workerPath, workers, execArgv = [], env, nextTask, signal, onReport, lost } = options;
   let enough = false;
+  const take = (): Task | undefined => (enough || signal?.aborted ? undefined : nextTask());
   const one = (): Promise<void> =>
     new Promise((resolve) => {
+      let task = take();
+      if (task === undefined) return resolve();
       const child = fork(workerPath, {
         // A run allocates many short-lived objects. A larger young generation saves a tenth of the time.
         execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32', ...execArgv],
@@ -38,25 +41,22 @@ export async function runInWorkers<Task extends Serializable, Report>(
       });
       const errors: Buffer[] = [];
       child.stderr?.on('data', (bytes: Buffer) => errors.push(bytes));
-      let task: Task | undefined;
-      const next = (): void => {
-        task = enough || signal?.aborted ? undefined : nextTask();
+      child.on('message', (report) => {
+        enough ||= !onReport(report as Report, task as Task);
+        task = take();
         if (task === undefined) child.disconnect();
         else child.send(task);
-      };
-      child.on('message', (report) => {
-        enough ||= !onReport(report as Report);
-        next();
       });
       child.on('exit', () => {
         if (task === undefined || signal?.aborted) return resolve();
-        enough ||= !onReport(lost(task, `the worker process ended: ${Buffer.concat(errors).toString().slice(-2_000)}`));
+        const message = `the worker process ended: ${Buffer.concat(errors).toString().slice(-2_000)}`;
+        enough ||= !onReport(lost(task, message), task);
         // A new process runs the remaining tasks.
         void (enough ? undefined : one())?.then(resolve);
         if (enough) resolve();
       });
       stopWithParent(child, signal);
-      next();
+      child.send(task);
     });
   await Promise.all(Array.from({ length: workers }, one));
 }

@@ -10,7 +10,7 @@ import {
   latestKinds,
   operationKinds,
 } from '../swarm/schedule.ts';
-import { Summary } from './summary.ts';
+import { activityOf, Summary, vacuityOf } from './summary.ts';
 
 /** A run in which everything happened that a sweep requires. */
 const full: RunReport = {
@@ -49,10 +49,11 @@ const full: RunReport = {
   recoveredMs: 900,
 };
 
-function sweepOf(count: number, of: (seed: number) => Partial<RunReport> = () => ({})): Summary {
+function sweepOf(count: number, of: (seed: number) => Partial<RunReport> = () => ({})) {
+  const reports = Array.from({ length: count }, (_, index) => ({ ...full, seed: index + 1, ...of(index + 1) }));
   const summary = new Summary();
-  for (let seed = 1; seed <= count; seed++) summary.add({ ...full, seed, ...of(seed) });
-  return summary;
+  for (const report of reports) summary.add(report);
+  return { vacuity: vacuityOf(summary.seeds, new Set(reports.flatMap(activityOf))), lines: summary.lines(10_000) };
 }
 
 describe('a sweep that proves too little fails', () => {
@@ -60,8 +61,8 @@ describe('a sweep that proves too little fails', () => {
     expect(sweepOf(300).vacuity).toBeUndefined();
     const { clog: _, ...others } = full.faults;
     expect(sweepOf(149, () => ({ faults: others })).vacuity).toBeUndefined();
-    expect(sweepOf(150, () => ({ faults: others })).vacuity).toBe('never in effect in 150 runs: clog');
-    expect(sweepOf(20, () => ({ truncations: 0 })).vacuity).toBe('no truncations in 20 runs');
+    expect(sweepOf(150, () => ({ faults: others })).vacuity).toBe('missing in 150 runs: clog');
+    expect(sweepOf(20, () => ({ truncations: 0 })).vacuity).toBe('missing in 20 runs: truncations');
   });
 
   test('one run in twenty may have too few acknowledged records, elections or faults, but not more', () => {
@@ -79,13 +80,13 @@ describe('a sweep that proves too little fails', () => {
 
   test('a run that violated an invariant is a failure, not a vacuous run', () => {
     const summary = sweepOf(1, () => ({ acked: 0, violation: { invariant: 'C1', message: 'C1: gone' } }));
-    expect(summary.failures.map(({ seed }) => seed)).toEqual([1]);
+    expect(summary.lines[0]).toMatch(/1 with a violation/);
     expect(summary.vacuity).toBeUndefined();
   });
 });
 
 test('the summary shows seeds, simulated hours, events, acknowledged records, elections, faults by kind, seeds per second', () => {
-  const lines = sweepOf(20).lines(10_000).join('\n');
+  const lines = sweepOf(20).lines.join('\n');
   expect(lines).toMatch(/^seeds +20, 0 with a violation$/m);
   expect(lines).toMatch(/10\.0 s, 2\.00 seeds\/s$/m);
   expect(lines).toMatch(/^simulated +0\.11 hours$/m);

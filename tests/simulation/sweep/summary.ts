@@ -1,4 +1,5 @@
 import { shareCounts } from '../checkers/shares.ts';
+import { queueSeedsBase } from '../queues/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import {
   addedKinds,
@@ -26,6 +27,7 @@ const mustHappen = [
   'generations',
   'commits',
   'cleaned',
+  'registers',
 ] as const;
 /** In a sweep of at least this many runs every kind of fault must have taken effect. */
 const allFaultsMin = 150;
@@ -43,71 +45,59 @@ export function faultsOf(report: RunReport): number {
   return Object.values(report.faults).reduce((sum, count) => sum + count, 0);
 }
 
+/** Names what occurred in a run, as far as `vacuityOf` needs to know. */
+export function activityOf(report: RunReport): string[] {
+  return [
+    ...[...mustHappen, ...mustHappenToo].filter((what) => report[what] > 0),
+    ...shareCounts.filter((name) => (report.queue?.[name] ?? 0) > 0).map((name) => `jobs ${name}`),
+    ...Object.keys(report.faults),
+    ...(report.violation === undefined && isVacuous(report) ? [`vacuous ${report.seed}`] : []),
+  ];
+}
+
+/** Returns the reason why a sweep exercised too little of the system, or undefined if it exercised enough. */
+export function vacuityOf(seeds: readonly number[], activity: ReadonlySet<unknown>): string | undefined {
+  const vacuous = seeds.filter((seed) => activity.has(`vacuous ${seed}`));
+  const tolerated = seeds.length < sweepMin ? Math.max(0, seeds.length - 1) : vacuousShareMax * seeds.length;
+  if (vacuous.length > tolerated)
+    return `${vacuous.length} of ${seeds.length} runs proved nothing: ${vacuous.join(' ')}`;
+  const queueRuns = seeds.filter((seed) => seed > queueSeedsBase).length;
+  const otherRuns = seeds.length - queueRuns;
+  const outcomesOfJobs = shareCounts.filter((name) => name !== 'bystanders').map((name) => `jobs ${name}`);
+  const allFaults = [...faultKinds, ...addedKinds, ...lateKinds, ...latestKinds, ...fileKinds, ...lastingKinds];
+  const missing = [
+    ...(queueRuns < sweepMin ? [] : [...outcomesOfJobs, ...queueKinds]),
+    ...(otherRuns < sweepMin ? [] : mustHappen),
+    ...(otherRuns < allFaultsMin ? [] : [...mustHappenToo, ...allFaults]),
+    ...(otherRuns < allAmbushesMin ? [] : [...ambushKinds, ...operationKinds]),
+  ].filter((what) => !activity.has(what));
+  return missing.length === 0 ? undefined : `missing in ${seeds.length} runs: ${missing.join(', ')}`;
+}
+
 /** Adds up the results of a sweep. */
 export class Summary {
-  readonly failures: RunReport[] = [];
   readonly #reports: RunReport[] = [];
 
   add(report: RunReport): void {
     this.#reports.push(report);
-    if (report.violation !== undefined) this.failures.push(report);
   }
 
-  get seeds(): number {
-    return this.#reports.length;
-  }
-
-  /** Returns the reason why the sweep exercised too little of the system, or undefined if it exercised enough. */
-  get vacuity(): string | undefined {
-    const vacuous = this.#reports.filter((report) => report.violation === undefined && isVacuous(report));
-    const tolerated = this.seeds < sweepMin ? this.seeds - 1 : vacuousShareMax * this.seeds;
-    if (vacuous.length > tolerated) {
-      return `${vacuous.length} of ${this.seeds} runs proved nothing: ${vacuous.map(({ seed }) => seed).join(' ')}`;
-    }
-    return this.#missingInQueues() ?? this.#missingInOthers();
+  get seeds(): number[] {
+    return this.#reports.map(({ seed }) => seed);
   }
 
   get #queueSeeds(): number {
     return this.#reports.filter(({ queue }) => queue !== undefined).length;
   }
 
-  #missingInQueues(): string | undefined {
-    if (this.#queueSeeds < sweepMin) return undefined;
-    const missing = [
-      ...shareCounts.filter((name) => name !== 'bystanders' && this.#sum(({ queue }) => queue?.[name] ?? 0) === 0),
-      ...queueKinds.filter((kind) => !this.#faultCounts().has(kind)),
-    ];
-    return missing.length === 0 ? undefined : `missing in ${this.#queueSeeds} runs with a share group: ${missing}`;
-  }
-
-  #missingInOthers(): string | undefined {
-    const seeds = this.seeds - this.#queueSeeds;
-    if (seeds < sweepMin) return undefined;
-    for (const what of [...mustHappen, 'registers'] as const) {
-      if (this.#sum((report) => report[what]) === 0) return `no ${what} in ${this.seeds} runs`;
-    }
-    for (const what of seeds < allFaultsMin ? [] : mustHappenToo) {
-      if (this.#sum((report) => report[what]) === 0) return `no ${what} in ${this.seeds} runs`;
-    }
-    const struck = this.#faultCounts();
-    const due = [
-      ...(seeds < allFaultsMin
-        ? []
-        : [...faultKinds, ...addedKinds, ...lateKinds, ...latestKinds, ...fileKinds, ...lastingKinds]),
-      ...(seeds < allAmbushesMin ? [] : [...ambushKinds, ...operationKinds]),
-    ];
-    const missing = due.filter((kind) => !struck.has(kind));
-    if (missing.length === 0) return undefined;
-    return `never in effect in ${this.seeds} runs: ${missing.join(', ')}`;
-  }
-
   lines(elapsedMs: number): string[] {
-    if (this.seeds === 0) return ['no seeds were played'];
+    const { length } = this.#reports;
+    if (length === 0) return ['no seeds were played'];
     const seconds = elapsedMs / 1_000;
     const byCount = [...this.#faultCounts()].sort(([, a], [, b]) => b - a).map(([kind, count]) => `${kind} ${count}`);
     return [
-      `seeds           ${this.seeds}, ${this.failures.length} with a violation`,
-      `time            ${seconds.toFixed(1)} s, ${(this.seeds / seconds).toFixed(2)} seeds/s`,
+      `seeds           ${length}, ${this.#sum((r) => (r.violation === undefined ? 0 : 1))} with a violation`,
+      `time            ${seconds.toFixed(1)} s, ${(length / seconds).toFixed(2)} seeds/s`,
       `simulated       ${(this.#sum((r) => r.simulatedMs) / 3_600_000).toFixed(2)} hours`,
       `events          ${this.#sum((r) => r.events)}, median ${this.#median((r) => r.events)} a seed`,
       `acknowledged    ${this.#sum((r) => r.acked)} records, median ${this.#median((r) => r.acked)} a seed; polled ${this.#sum((r) => r.polled)}`,

@@ -1,9 +1,9 @@
-import { type TestResult, writeReport } from '../../harness/report.ts';
-import { queueSeedsBase } from '../queues/parameters.ts';
+import { CheckQueue } from '../../../scripts/checks/check-queue.ts';
+import { CheckRecord } from '../../../scripts/checks/record.ts';
 import type { RunReport } from '../swarm/run.ts';
 import type { Sweep } from './arguments.ts';
-import { seedOfCode } from './code-seed.ts';
-import { Summary } from './summary.ts';
+import { activitySuite, consecutiveSeeds, keptSeeds, type SeedCheck, seedOfCode } from './checks.ts';
+import { activityOf, Summary, vacuityOf } from './summary.ts';
 import { playInWorkers } from './workers.ts';
 
 const printEveryMs = 10_000;
@@ -13,57 +13,49 @@ const printEveryMs = 10_000;
  * sweep proved too little.
  */
 export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolean> {
-  const { from, seeds, limitMs, workers, transactions } = options;
+  const record = new CheckRecord();
+  const queue = new CheckQueue(select(options, record), options, record);
+  const activitySuites = { some: activitySuite('some'), all: activitySuite('all') };
+  const activity = new Set(options.resumes ? record.passedIn(activitySuites[options.transactions]) : []);
   const summary = new Summary();
   const startedMs = performance.now();
-  const elapsedMs = (): number => performance.now() - startedMs;
-  const first = from === 'code' ? await seedOfCode() : from;
-  const waiting = seedsOfSweep(first, seeds);
-  console.log(`seeds from ${first}, transactions in ${transactions} runs`);
-  let printedMs = 0;
+  let printedMs = startedMs;
   await playInWorkers({
-    workers,
-    transactions,
+    workers: options.workers,
     signal,
-    nextSeed: () => (elapsedMs() < limitMs ? waiting.next().value : undefined),
-    onReport: (report) => {
+    nextTask: () => queue.next(),
+    onReport: (report, check) => {
       summary.add(report);
-      if (report.violation !== undefined) printFailure(report, options);
-      if (elapsedMs() - printedMs > printEveryMs) {
-        printedMs = elapsedMs();
-        console.log(`… ${summary.seeds} seeds in ${(printedMs / 1_000).toFixed(0)} s`);
+      for (const id of activityOf(report)) {
+        activity.add(id);
+        record.add({ suite: activitySuites[check.transactions], id }, true);
+      }
+      queue.finish(check, report.violation?.message);
+      if (report.violation !== undefined) printFailure(report, check);
+      if (performance.now() - printedMs > printEveryMs) {
+        printedMs = performance.now();
+        console.log(`… ${summary.seeds.length} seeds in ${((printedMs - startedMs) / 1_000).toFixed(0)} s`);
       }
       return true;
     },
   });
-  if (signal.aborted) console.log(`interrupted: ${summary.seeds} seeds were completed`);
-  else if (!waiting.next().done && seeds < Number.POSITIVE_INFINITY) {
-    console.log(`out of time after ${limitMs / 60_000} minutes: ${summary.seeds} of ${seeds} seeds`);
-  }
-  for (const line of summary.lines(elapsedMs())) console.log(line);
-  if (summary.vacuity !== undefined) console.log(`VACUOUS ${summary.vacuity}`);
-  writeCounts(summary);
-  return summary.failures.length === 0 && summary.vacuity === undefined;
+  for (const line of summary.lines(performance.now() - startedMs)) console.log(line);
+  // The kept seeds and a shard lack some kinds of runs. `npm run checks` judges all shards together.
+  const isSample = options.from !== 'kept' && options.shard[1] === 1;
+  const vacuity = isSample ? vacuityOf([...queue.resumed.map(({ id }) => id), ...summary.seeds], activity) : undefined;
+  if (vacuity === undefined) return queue.close('seeds');
+  console.log(`VACUOUS ${vacuity}`);
+  return queue.close('seeds', [{ name: 'coverage of the sweep', outcome: 'failed', detail: vacuity }]);
 }
 
-/** A seed with a share group follows every eighth seed. These are consecutive too, so that all weathers occur. */
-function* seedsOfSweep(first: number, count: number): Generator<number, undefined> {
-  for (let played = 1; played <= count; played++) {
-    yield first + played - 1;
-    if (first <= queueSeedsBase && played % 8 === 0) yield queueSeedsBase + Math.floor((first + played) / 8);
-  }
+function select({ from, seeds, transactions }: Sweep, record: CheckRecord): Iterable<SeedCheck> {
+  if (from === 'kept') return keptSeeds(record);
+  const first = from === 'code' ? seedOfCode() : from;
+  console.log(`seeds from ${first}, transactions in ${transactions} runs`);
+  return consecutiveSeeds(first, seeds, transactions);
 }
 
-function printFailure({ seed, violation }: RunReport, { transactions }: Sweep): void {
+function printFailure({ seed, violation }: RunReport, { transactions }: SeedCheck): void {
   console.log(`VIOLATION in seed ${seed}: ${violation?.message.split('\n').slice(0, 3).join('\n  ')}`);
   console.log(`  npm run sim -- --seed ${seed} --transactions ${transactions} --trace`);
-}
-
-function writeCounts({ seeds, failures, vacuity }: Summary): void {
-  const count = seeds - failures.length;
-  const results: TestResult[] = [{ name: `${count} seeds`, outcome: 'passed', count }];
-  for (const { seed, violation } of failures)
-    results.push({ name: `seed ${seed}`, outcome: 'failed', detail: violation?.message });
-  if (vacuity !== undefined) results.push({ name: 'coverage of the sweep', outcome: 'failed', detail: vacuity });
-  writeReport('simulation', results);
 }

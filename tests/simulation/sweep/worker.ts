@@ -1,5 +1,6 @@
-import { drawParameters, type RunsWithTransactions } from '../swarm/parameters.ts';
+import { drawParameters } from '../swarm/parameters.ts';
 import { runSeed } from '../swarm/run.ts';
 import { serveTasks } from './pool.ts';
+import type { SeedTask } from './workers.ts';
 
-serveTasks(([seed, transactions]: [number, RunsWithTransactions]) => runSeed(drawParameters(seed, transactions)));
+serveTasks(({ id, transactions }: SeedTask) => runSeed(drawParameters(id, transactions)));

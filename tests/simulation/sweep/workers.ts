@@ -3,32 +3,37 @@ import type { RunsWithTransactions } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import { type PoolOptions, runInWorkers } from './pool.ts';
 
-type Task = readonly [seed: number, transactions: RunsWithTransactions];
-
-export interface WorkerOptions extends Omit<PoolOptions<Task, RunReport>, 'workerPath' | 'nextTask' | 'lost'> {
-  /** The default is `some`. */
-  readonly transactions?: RunsWithTransactions;
-  /** Returns the next seed to play; undefined: no more. */
-  readonly nextSeed: () => number | undefined;
+export interface SeedTask {
+  /** The seed. */
+  readonly id: number;
+  readonly transactions: RunsWithTransactions;
 }
 
 /**
  * Plays seeds in separate processes until there are no more or `onReport` stops them. A process that dies counts as a
  * failed seed.
  */
-export function playInWorkers({ transactions = 'some', nextSeed, ...options }: WorkerOptions): Promise<void> {
-  return runInWorkers<Task, RunReport>({
-    ...options,
-    workerPath: fileURLToPath(new URL('./worker.ts', import.meta.url)),
-    nextTask: () => {
-      const seed = nextSeed();
-      return seed === undefined ? undefined : [seed, transactions];
-    },
-    lost,
-  });
+export function playInWorkers<Task extends SeedTask>(
+  options: Omit<PoolOptions<Task, RunReport>, 'workerPath' | 'lost'>,
+): Promise<void> {
+  return runInWorkers({ ...options, workerPath: fileURLToPath(new URL('./worker.ts', import.meta.url)), lost });
 }
 
-function lost([seed]: Task, message: string): RunReport {
+export async function playInAnotherProcess(task: SeedTask): Promise<RunReport> {
+  const waiting = [task];
+  const reports: RunReport[] = [];
+  await playInWorkers({
+    workers: 1,
+    nextTask: () => waiting.pop(),
+    onReport: (report) => {
+      reports.push(report);
+      return false;
+    },
+  });
+  return reports[0] as RunReport;
+}
+
+function lost({ id: seed }: SeedTask, message: string): RunReport {
   return {
     seed,
     traceHash: '',

@@ -1,0 +1,38 @@
+import type { Case } from './cases.ts';
+
+type Row = readonly [Case['role'], Case['outage'], Case['order'], Case['damage'], path: string, directories?: number];
+
+const rows: readonly Row[] = [
+  ['broker', 'stopped', 'first', 'deleted', '/data/events-0'],
+  ['broker', 'killed', 'first', 'older', '/data'],
+  ['broker', 'killed', 'first', 'cut-cleanly', '*.log'],
+  ['broker', 'lagging', 'first', 'flipped-end', '*.log'],
+  ['broker', 'lagging', 'first', 'older', '/data'],
+  ['broker', 'stopped', 'first', 'cut', '/data'],
+  ['broker', 'stopped', 'first', 'emptied', '/data/meta.properties'],
+  ['broker', 'lagging', 'last', 'deleted', '/data'],
+  ['broker', 'alone', 'first', 'deleted', '*.firstabort,*.txnindex'],
+  ['broker', 'alone', 'last', 'oldest', '/data/table-0'],
+  ['broker', 'working', 'first', 'older', '/data/__consumer_offsets-0'],
+  ['coordinator', 'lagging', 'first', 'deleted', '/coordinator'],
+  ['coordinator', 'lagging', 'first', 'older', '/coordinator'],
+  ['coordinator', 'alone', 'first', 'flipped-middle', '/coordinator/raft/state'],
+  ['broker', 'lagging', 'first', 'emptied', '/data', 2],
+  ['broker', 'lagging', 'first', 'older', '/data2', 2],
+  ['broker', 'lagging', 'first', 'oldest', '/data', 2],
+  ['broker', 'lagging', 'first', 'swapped', '/data', 2],
+  ['broker', 'lagging', 'first', 'unmounted', '/data2', 2],
+  ['broker', 'lagging', 'first', 'flipped-epoch', '*.log'],
+  ['host', 'killed', 'last', 'clock', 'ahead'],
+  ['host', 'killed', 'last', 'clock', 'behind'],
+];
+
+/** One case for each defence of the fault model. Every sweep begins with these and with the failures in the record. */
+export const keptCases: readonly Case[] = rows.map(([role, outage, order, damage, path, directories = 1]) => ({
+  role,
+  outage,
+  order,
+  damage,
+  path,
+  directories,
+}));
