@@ -16,6 +16,8 @@ export default defineConfig(({ mode }) => ({
     // A busy machine can exceed the default of one second.
     expect: { poll: { timeout: 20_000 } },
     pool: 'forks',
+    // Simulations allocate many short-lived objects. A larger young generation saves a tenth of their time.
+    execArgv: ['--min-semi-space-size=32'],
     // Each process loads the sources once for all its files. A test must restore anything it replaces in a module.
     isolate: false,
     // By default, vitest leaves one processor idle.

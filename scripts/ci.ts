@@ -1,14 +1,16 @@
 /**
- * Runs the stages of a profile without installing anything: `node scripts/ci.ts [PROFILE] [STAGE…]`.
- * `scripts/ci/profiles.ts` defines the profiles.
+ * Runs the stages of `.ci/run` without installing anything. `scripts/ci/profiles.ts` defines the profiles.
  *
- * The output ends with the failures and skips of all stages, one line for each stage, and the totals. If a stage fails,
- * the remaining stages still run, and the exit status is 1.
+ * The output ends with the failures and skips of all stages, one line for each stage, and the totals.
  */
 import { join } from 'node:path';
-import { reportsFolder, type Stage, selectStages } from './ci/profiles.ts';
+import { interruptedStatus, runCommand } from '../tests/harness/command-line.ts';
+import { CheckRecord } from './checks/record.ts';
+import { type Plan, planOf, usage } from './ci/plan.ts';
+import { reportsFolder, type Stage } from './ci/profiles.ts';
 import { root } from './ci/programs.ts';
 import { type Outcome, runStage } from './ci/run-stage.ts';
+import { stageCheck } from './ci/stage-check.ts';
 
 /** These limits keep the closing lines visible, however many tests fail. */
 const remarksMax = 40;
@@ -20,28 +22,52 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => in
 const outcomes: Outcome[] = [];
 const remarks: string[] = [];
 const lines: string[] = [];
-const stages = selectStages(process.argv.slice(2));
-await runInSequence(stages.filter(({ sharesMachine }) => !sharesMachine));
-const sharedQueue = stages.filter(({ sharesMachine }) => sharesMachine).values();
-await Promise.all([runInSequence(sharedQueue), runInSequence(sharedQueue)]);
 
-for (const remark of remarks.slice(0, remarksMax)) console.log(remark.replaceAll('\n', ' ').slice(0, remarkCharsMax));
-if (remarks.length > remarksMax) console.log(`and ${remarks.length - remarksMax} more`);
-console.log(`\n${lines.join('\n')}\n${totalsOf(outcomes)}`);
-process.exitCode = interruption.signal.aborted ? 130 : outcomes.some(({ failed }) => failed > 0) ? 1 : 0;
+await runCommand(async () => {
+  const plan = planOf(process.argv.slice(2));
+  if (plan.change !== undefined) console.log(plan.change);
+  if (plan.action === 'help') console.log(usage);
+  else if (plan.action === 'list') for (const { name, command } of plan.stages) console.log(`${name}: ${command}`);
+  else await runAll(plan);
+  return interruption.signal.aborted ? interruptedStatus : hasFailed() ? 1 : 0;
+});
 
-async function runInSequence(queue: Iterable<Stage>): Promise<void> {
-  for (const stage of queue) {
-    if (interruption.signal.aborted) break;
-    console.log(`\n=== ${stage.name}: ${stage.command}`);
-    const start = performance.now();
-    const outcome = await runStage(stage, join(root, reportsFolder), interruption.signal);
-    const minutes = ((performance.now() - start) / 60_000).toFixed(1);
-    const [verdict, log] = outcome.failed === 0 ? ['ok', ''] : ['FAILED', ` (${reportsFolder}/${stage.name}.log)`];
-    outcomes.push(outcome);
-    remarks.push(...outcome.remarks.map((remark) => `${stage.name}: ${remark}`));
-    lines.push(`${verdict.padEnd(6)} ${stage.name}: ${totalsOf([outcome])} in ${minutes} min${log}`);
-  }
+async function runAll({ stages, change }: Plan): Promise<void> {
+  const runInSequence = async (queue: Iterable<Stage>): Promise<void> => {
+    for (const stage of queue) {
+      if (interruption.signal.aborted || (change !== undefined && hasFailed())) lines.push(`not run ${stage.name}`);
+      else await run(stage);
+    }
+  };
+  const { alone = [], paired = [], background = [] } = Object.groupBy(stages, ({ runs = 'alone' }) => runs);
+  const inBackground = runInSequence(background);
+  await runInSequence(alone);
+  const pairedQueue = paired.values();
+  await Promise.all([runInSequence(pairedQueue), runInSequence(pairedQueue), inBackground]);
+
+  for (const remark of remarks.slice(0, remarksMax)) console.log(remark.replaceAll('\n', ' ').slice(0, remarkCharsMax));
+  if (remarks.length > remarksMax) console.log(`and ${remarks.length - remarksMax} more`);
+  console.log(`\n${lines.join('\n')}\n${totalsOf(outcomes)}`);
+}
+
+async function run(stage: Stage): Promise<void> {
+  console.log(`\n=== ${stage.name}: ${stage.command}`);
+  const check = stage.isSweep ? undefined : stageCheck(stage);
+  const start = performance.now();
+  const outcome = await runStage(stage, join(root, reportsFolder), interruption.signal);
+  const minutes = ((performance.now() - start) / 60_000).toFixed(1);
+  const hasPassed = outcome.failed === 0;
+  if (check !== undefined && !interruption.signal.aborted && (outcome.isComplete || !hasPassed))
+    new CheckRecord().add(check, hasPassed, stage.name);
+  const [verdict, log] = hasPassed ? ['ok', ''] : ['FAILED', ` (${reportsFolder}/${stage.name}.log)`];
+  const where = stage.runs === 'background' ? ', in the background' : '';
+  outcomes.push(outcome);
+  remarks.push(...outcome.remarks.map((remark) => `${stage.name}: ${remark}`));
+  lines.push(`${verdict.padEnd(7)} ${stage.name}: ${totalsOf([outcome])} in ${minutes} min${where}${log}`);
+}
+
+function hasFailed(): boolean {
+  return outcomes.some(({ failed }) => failed > 0);
 }
 
 function totalsOf(some: readonly Outcome[]): string {

@@ -5,6 +5,7 @@ on:
   schedule:
     - cron: '17 1 * * *'
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
@@ -22,12 +23,15 @@ jobs:
           - compatibility
           - docs
           - workflows
+          - comparison
           - exhaustive
           - slow
           - streams
           - connect
           - partitions
+          - kept-seeds
           - seeds
+          - daily-seeds
           - damage
           - mutants
           - fuzz

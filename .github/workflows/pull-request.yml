@@ -5,7 +5,6 @@ on:
   pull_request:
   push:
     branches: [main]
-  workflow_call:
 
 concurrency:
   group: pull-request-${{ github.ref }}
@@ -38,3 +37,10 @@ jobs:
     with:
       profile: pull-request
       stage: ${{ matrix.stage }}
+
+  # The slow tests, kept seeds and mutants of the changed parts.
+  changes:
+    if: github.event_name == 'pull_request'
+    uses: ./.github/workflows/stage.yml
+    with:
+      profile: --since=${{ github.event.pull_request.base.sha }}

@@ -10,7 +10,7 @@ permissions:
 
 jobs:
   tests:
-    uses: ./.github/workflows/pull-request.yml
+    uses: ./.github/workflows/nightly.yml
 
   release:
     needs: tests
@@ -25,6 +25,15 @@ jobs:
       - name: Check that the tag names the version of the packages
         run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./package.json').version")"
       - run: npm ci
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: reports-*
+          path: ${{ runner.temp }}/reports
+      - name: Check that this code has passed every check
+        run: |
+          mkdir -p .ci/reports
+          cat "$RUNNER_TEMP"/reports/*/checks.jsonl > .ci/reports/checks.jsonl
+          npm run checks
       - run: npm run release
       - uses: actions/upload-artifact@v4
         with:

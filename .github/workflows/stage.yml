@@ -8,8 +8,9 @@ on:
         type: string
         required: true
       stage:
+        description: By default, all stages run.
         type: string
-        required: true
+        default: ''
 
 permissions:
   contents: read
@@ -34,7 +35,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: apt-get update -qq && apt-get install -qq -y --no-install-recommends python3-venv prometheus-node-exporter
       - name: Install a current Python for the newest Ansible, and a kubectl that supports components
-        if: inputs.stage == 'deploy' || inputs.stage == 'end-to-end'
+        if: inputs.stage == 'deploy' || inputs.stage == 'end-to-end' || inputs.stage == ''
         run: micromamba create --yes --prefix "$PWD/.cache/conda" --channel conda-forge python kubernetes-client
       # Debian's Go is too old for Kubernetes and for the Go clients.
       - if: inputs.profile == 'nightly'
@@ -46,7 +47,7 @@ jobs:
         run: .ci/setup ${{ inputs.profile }} ${{ inputs.stage }}
       - name: Run ${{ inputs.stage }}
         run: node_modules/.bin/node scripts/ci.ts ${{ inputs.profile }} ${{ inputs.stage }}
-      - name: Upload JUnit reports and the logs of failures
+      - name: Upload JUnit reports, the record of checks and the logs of failures
         if: always()
         uses: actions/upload-artifact@v4
         with:

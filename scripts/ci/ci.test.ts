@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { tiers } from '../test-tiers.ts';
 import { unexpectedSkips } from './expected-skips.ts';
-import { profiles, selectStages } from './profiles.ts';
+import { profiles } from './profiles.ts';
 import { root } from './programs.ts';
 import { runStage } from './run-stage.ts';
 
 test('the nightly profile runs every tier', () => {
-  const commands = selectStages(['nightly']).map(({ command }) => command.replace(/^(?:\w+=\w+ )*npm (?:run )?/, ''));
+  const commands = profiles.nightly.map(({ command }) => command.replace(/^(?:\w+=\w+ )*npm (?:run )?/, ''));
   expect(commands).toEqual(expect.arrayContaining(Object.values(tiers).map(({ script }) => script)));
 });
 
@@ -18,10 +18,10 @@ test('no stage decides by the clock how much it tests', () => {
   expect(stages.filter(({ command }) => command.includes('--minutes'))).toEqual([]);
 });
 
-test.each(Object.keys(profiles))('the workflow %s has a job for every stage of its profile', (profile) => {
+test.each(Object.entries(profiles))('the workflow %s has a job for every stage of its profile', (profile, stages) => {
   const workflow = readFileSync(join(root, `.github/workflows/${profile}.yml`), 'utf8');
   const jobs = Array.from(workflow.matchAll(/^ +- ([\w-]+)$/gm), ([, name]) => name);
-  expect(jobs).toEqual(selectStages([profile]).map(({ name }) => name));
+  expect(jobs).toEqual(stages.map(({ name }) => name));
 });
 
 const strict = { isStrict: true, isPrepared: true };
@@ -46,10 +46,10 @@ test.each([
 });
 
 describe('a stage', () => {
-  async function run(command: string, minutesMax = 1) {
+  async function run(command: string, minutesMax = 1, machine = strict) {
     const folder = mkdtempSync(join(tmpdir(), 'naru-ci-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
-    const outcome = await runStage({ name: 'a', command, minutesMax }, folder, new AbortController().signal, strict);
+    const outcome = await runStage({ name: 'a', command, minutesMax }, folder, new AbortController().signal, machine);
     const files = readdirSync(folder).map((file) => [file, readFileSync(join(folder, file), 'utf8')]);
     return { ...outcome, files: Object.fromEntries(files) };
   }
@@ -58,18 +58,24 @@ describe('a stage', () => {
 
   test('that succeeds leaves only a JUnit report', async () => {
     const files = { 'a.xml': expect.stringContaining('failures="0"') };
-    expect(await run('echo')).toEqual({ passed: 1, failed: 0, skipped: 0, remarks: [], files });
+    expect(await run('echo')).toEqual({ passed: 1, failed: 0, skipped: 0, isComplete: true, remarks: [], files });
   });
 
   test('that fails after its tests have passed is a failure, and leaves its log', async () => {
     const files = { 'a.log': '\n', 'a.xml': expect.stringContaining('failures="1"') };
     const outcome = await run(`${counts(5)}; echo >&2; exit 3`);
-    expect(outcome).toEqual({ passed: 5, failed: 1, skipped: 0, remarks: ['exit status 3'], files });
+    expect(outcome).toEqual({ passed: 5, failed: 1, skipped: 0, isComplete: true, remarks: ['exit status 3'], files });
   });
 
   test('that skips a test unexpectedly is a failure', async () => {
     const outcome = await run(`${counts(1, 1)}; echo '${junitOf('c', 'd')}' > "$NARU_TEST_JUNIT"`);
     expect(outcome).toMatchObject({ passed: 1, failed: 1, skipped: 0, remarks: [expect.stringMatching(/: c > d$/)] });
+  });
+
+  test('that skips a test for lack of a program passes, but is too incomplete for a release', async () => {
+    const command = `${counts(1, 1)}; echo '${junitOf('c', 'd')}' > "$NARU_TEST_JUNIT"`;
+    const outcome = await run(command, 1, { isStrict: false, isPrepared: false });
+    expect(outcome).toMatchObject({ failed: 0, skipped: 1, isComplete: false });
   });
 
   test('that finds no tests is a failure', async () => {

@@ -10,8 +10,15 @@ export interface Stage {
   readonly minutesMax: number;
   /** The programs that `.ci/setup` installs for the stage. `expected-skips.ts` says when a test may be skipped. */
   readonly programs?: readonly string[];
-  /** The stage leaves about one core idle and does not judge response times. Such stages run last, two at a time. */
-  readonly sharesMachine?: boolean;
+  /**
+   * The default is `alone`. A `paired` stage leaves about one core idle and does not judge response times; such stages
+   * run last, two at a time. A `background` stage does not depend on real time, and uses what the others leave idle.
+   */
+  readonly runs?: 'alone' | 'paired' | 'background';
+  /** The command records the result of each of its checks, so no result is recorded for the stage. */
+  readonly isSweep?: boolean;
+  /** The recorded result stays valid when only pages change. */
+  readonly ignoresPages?: boolean;
 }
 
 /** The ignored folder for JUnit reports and for the logs of failed stages. */
@@ -38,6 +45,7 @@ export const debianPackages: Readonly<Record<string, string>> = {
 
 const java = ['javac', 'mvn'];
 const faults = ['cc', 'ip'];
+const connectServers = ['pg_ctlcluster', 'mariadbd', 'redis-server', 'openssl', ...java];
 const deployChecks = [
   'ansible-playbook',
   'ansible-lint',
@@ -50,25 +58,68 @@ const deployChecks = [
 ];
 const deployHosts = ['systemd-nspawn', 'mmdebstrap', 'ssh', 'pgrep', 'kcat', 'curl', 'buildah', 'podman', 'crun'];
 
+/** The programs that test files need, by their paths. */
+export function programsOfTests(files: readonly string[]): string[] {
+  const needs: readonly (readonly [RegExp, readonly string[]])[] = [
+    [/^tests\/console\//, ['chromium', 'nginx']],
+    [/^tests\/(connect|schema-registry)\//, connectServers],
+    [/^tests\/compatibility\//, ['pg_ctlcluster']],
+    [/^tests\/(processes|chaos|deploy)\/|\.system\./, ['openssl', 'kubectl', ...faults]],
+    [/^tests\/streams\//, java],
+  ];
+  return needs.flatMap(([pattern, programs]) => (files.some((file) => pattern.test(file)) ? programs : []));
+}
+
+/** The number of seeds, derived from the code, that a release must have passed. */
+export const releaseSeedsCount = 1_000;
+
+function sweep(name: string, command: string, minutesMax: number): Stage {
+  return { name, command, minutesMax, isSweep: true };
+}
+
+/** A stage in the background may have to wait for all other stages, which its time limit must allow. */
+function inBackground(stage: Stage): Stage {
+  return { ...stage, runs: 'background', minutesMax: stage.minutesMax + 60 };
+}
+
+const keptSeeds = sweep('kept-seeds', 'npm run sim -- --kept --resume', 30);
+const exhaustive = sweep('exhaustive', 'npm run sim:exhaustive -- --resume', 30);
+
+/** The first part of `npm test`. */
+export const staticStage: Stage = { name: 'static', command: 'npm run check', minutesMax: 5 };
+
+/** The stages that `--since` can select in addition to those of the pull-request profile. */
+export const strongerStages: readonly Stage[] = [
+  inBackground(exhaustive),
+  keptSeeds,
+  sweep('queue-seeds', 'npm run sim -- --from 2000000001 --seeds 16 --resume', 10),
+];
+
 const common: readonly Stage[] = [
   { name: 'tests', command: 'npm test', minutesMax: 12 },
-  { name: 'simulation', command: 'npm run test:simulation', minutesMax: 15 },
+  { name: 'simulation', command: 'npm run test:simulation', minutesMax: 15, ignoresPages: true },
   {
     name: 'end-to-end',
     command: 'npm run test:end-to-end',
     minutesMax: 20,
     programs: ['chromium', 'openssl', 'kubectl', ...faults],
   },
-  { name: 'compatibility', command: 'npm run test:compatibility', minutesMax: 15, sharesMachine: true },
+  {
+    name: 'compatibility',
+    command: 'npm run test:compatibility',
+    minutesMax: 20,
+    programs: ['pg_ctlcluster'],
+    runs: 'paired',
+  },
   // Fails if a public name of the SDK has no documentation.
-  { name: 'docs', command: 'npm run docs -- --emit none', minutesMax: 5, sharesMachine: true },
+  inBackground({ name: 'docs', command: 'npm run docs -- --emit none', minutesMax: 5 }),
   { name: 'workflows', command: 'node scripts/ci/check-workflows.ts', minutesMax: 2, programs: ['actionlint'] },
 ];
 
 const chaos = `npm run chaos -- --out ${reportsFolder}/chaos`;
 
-export const profiles: Readonly<Record<string, readonly Stage[]>> = {
-  // It must stay below 25 minutes on two cores, including the installation.
+export const profiles: Readonly<Record<'pull-request' | 'nightly', readonly Stage[]>> = {
+  // It must stay below 20 minutes on two cores, including the installation.
   'pull-request': [
     ...common,
     {
@@ -77,7 +128,7 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       command:
         'npm run test:connect -- tasks/sink tasks/source tasks/user-code worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
       minutesMax: 10,
-      sharesMachine: true,
+      runs: 'paired',
     },
     {
       name: 'oracles',
@@ -87,8 +138,8 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       programs: ['pg_ctlcluster', ...java],
     },
     // From 20 seeds on, a sweep also applies statistical checks, which a sample this small could fail by chance.
-    { name: 'seeds', command: 'npm run sim -- --seeds 8 --from code', minutesMax: 5 },
-    { name: 'damage', command: 'npm run sim:damage -- --sample 100 --seed code', minutesMax: 5 },
+    inBackground(sweep('seeds', 'npm run sim -- --seeds 8 --from code', 5)),
+    inBackground(sweep('damage', 'npm run sim:damage -- --covering --seed code', 10)),
     {
       name: 'conformance',
       command: 'npm run test:conformance -- --short',
@@ -100,13 +151,19 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       command: 'npm run test:deploy -- --short',
       minutesMax: 10,
       programs: deployChecks,
-      sharesMachine: true,
+      runs: 'paired',
     },
     { name: 'chaos', command: `${chaos} --short`, minutesMax: 6, programs: faults },
   ],
   nightly: [
     ...common,
-    { name: 'exhaustive', command: 'npm run sim:exhaustive', minutesMax: 30 },
+    {
+      name: 'comparison',
+      command: 'NARU_COMPARISON_SIZE=5 npx vitest run tests/compatibility/comparison',
+      minutesMax: 60,
+      programs: ['pg_ctlcluster', 'mariadbd'],
+    },
+    exhaustive,
     {
       name: 'slow',
       command: 'npm run test:slow',
@@ -118,32 +175,38 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       command: 'NARU_SEEDS=100 NARU_INTERRUPTIONS=25 npm run test:streams',
       minutesMax: 120,
       programs: java,
+      ignoresPages: true,
     },
     {
       name: 'connect',
       command: 'NARU_HISTORIES=500 NARU_ORACLE_VALUES=25 NARU_SERDE_VALUES=50000 npm run test:connect',
       minutesMax: 90,
-      programs: ['pg_ctlcluster', 'mariadbd', 'redis-server', 'openssl', ...java],
+      programs: connectServers,
     },
     {
       name: 'partitions',
       command: 'NARU_PARTITIONS=100000 NODE_OPTIONS=--max-old-space-size=12288 npx vitest run idle-partitions',
       minutesMax: 60,
+      ignoresPages: true,
     },
+    keptSeeds,
+    sweep('seeds', `npm run sim -- --seeds ${releaseSeedsCount} --from code --resume`, 240),
     // The first seed depends on the date, so that unchanged code is also tested with new seeds.
-    { name: 'seeds', command: 'npm run sim -- --seeds 1000 --from "$(date -u +%y%j)000"', minutesMax: 240 },
-    { name: 'damage', command: 'npm run sim:damage', minutesMax: 330 },
-    { name: 'mutants', command: 'npm run sim:mutants', minutesMax: 330 },
+    sweep('daily-seeds', 'npm run sim -- --seeds 300 --from "$(date -u +%y%j)000" --resume', 120),
+    sweep('damage', 'npm run sim:damage -- --resume', 330),
+    sweep('mutants', 'npm run sim:mutants -- --resume', 330),
     {
       name: 'fuzz',
       command: 'npm run fuzz -- --inputs 200000 && npm run fuzz -- --mutants --inputs 2000000',
       minutesMax: 240,
+      ignoresPages: true,
     },
     {
       name: 'conformance',
       command: 'npm run test:conformance',
       minutesMax: 240,
       programs: ['kcat', 'pg_ctlcluster', 'go', 'ip', ...java],
+      ignoresPages: true,
     },
     {
       name: 'deploy',
@@ -152,18 +215,6 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       minutesMax: 330,
       programs: [...deployChecks, ...deployHosts, 'etcd', 'go', 'prometheus-node-exporter', 'prometheus-alertmanager'],
     },
-    { name: 'chaos', command: chaos, minutesMax: 330, programs: [...faults, ...java] },
+    { name: 'chaos', command: chaos, minutesMax: 330, programs: [...faults, ...java], ignoresPages: true },
   ],
 };
-
-/** Selects stages by the arguments `[PROFILE] [STAGE…]`. Exits with status 2 if a name is unknown. */
-export function selectStages(argv: readonly string[]): readonly Stage[] {
-  const [profile = '', ...names] = Object.hasOwn(profiles, argv[0] ?? '') ? argv : ['pull-request', ...argv];
-  const stages = profiles[profile] as readonly Stage[];
-  const unknown = names.filter((name) => !stages.some((stage) => stage.name === name));
-  if (unknown.length === 0) return stages.filter(({ name }) => names.length === 0 || names.includes(name));
-  console.error(`unknown stage: ${unknown.join(', ')}\nusage: .ci/run [PROFILE] [STAGE...]`);
-  for (const [name, all] of Object.entries(profiles))
-    console.error(`  ${name}: ${all.map((one) => one.name).join(' ')}`);
-  return process.exit(2);
-}

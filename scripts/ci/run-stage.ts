@@ -13,6 +13,8 @@ export interface Outcome {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
+  /** False if tests were skipped that a better equipped machine would have run. */
+  readonly isComplete: boolean;
   /** One line for each failure and for each reason why tests were skipped. */
   readonly remarks: readonly string[];
 }
@@ -54,21 +56,26 @@ export async function runStage(
   }
   // A failed hook also skips tests, and they would hide the failure.
   if (outcome.failed === 0 && outcome.skipped > 0) {
-    const titles = unexpectedSkips(stage.name, readFileSync(xml, 'utf8'), machine);
+    const junit = readFileSync(xml, 'utf8');
+    const titles = unexpectedSkips(stage.name, junit, machine);
+    const isComplete = unexpectedSkips(stage.name, junit, { ...machine, isStrict: true }).length === 0;
     const remarks = [
       ...titles.map((title) => `skipped, but not declared in expected-skips.ts: ${title}`),
       ...outcome.remarks,
     ];
-    outcome = { ...outcome, failed: titles.length, skipped: outcome.skipped - titles.length, remarks };
+    outcome = { ...outcome, failed: titles.length, skipped: outcome.skipped - titles.length, isComplete, remarks };
   }
   rmSync(json);
   if (outcome.failed === 0) rmSync(log, { force: true });
   return outcome;
 }
 
+/** Linux divides processor time among sessions before it considers priorities, and each stage is a session. */
+const lowestPriority = '{ renice -n 19 -p $$; echo 19 > /proc/self/autogroup; } > /dev/null 2>&1; ';
+
 /** Returns the reason why the command failed, or undefined if it succeeded. */
 async function execute(stage: Stage, env: object, log: string, signal: AbortSignal): Promise<string | undefined> {
-  const child = spawn('sh', ['-c', stage.command], {
+  const child = spawn('sh', ['-c', `${stage.runs === 'background' ? lowestPriority : ''}${stage.command}`], {
     cwd: root,
     env: { ...process.env, PATH: searchPath, ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -121,6 +128,7 @@ function outcomeOf(report: Report): Outcome {
     passed: report.numPassedTests,
     failed: report.numFailedTests,
     skipped: report.numPendingTests,
+    isComplete: true,
     remarks: [...failures, ...inFiles, ...skips.map((skip) => `skipped ${skip}`)],
   };
 }

@@ -1,0 +1,109 @@
+/**
+ * What `.ci/run --since COMMIT` runs for each part of the repository, in addition to the checks that `selection.ts`
+ * finds by itself. A file can belong to several areas. A file that belongs to none selects everything, which is
+ * intended for code that all parts use, such as `packages/runtime`.
+ */
+export interface Area {
+  /** Globs of the files of the area. */
+  readonly paths: readonly string[];
+  /** Globs of test files below `tests/`, without `.test.ts`. They can belong to any tier. */
+  readonly tests?: readonly string[];
+  /** Stages of the pull-request profile or of `strongerStages`. */
+  readonly stages?: readonly string[];
+}
+
+const broker = 'services/broker/src';
+const client = 'services/client/src';
+const connect = 'services/connect/src';
+
+export const pageAreas: readonly Area[] = [
+  { paths: ['docs/**', '**/*.md'], tests: ['manual/{names,samples}'] },
+  { paths: ['README.md'], tests: ['manual/quick-start'] },
+  { paths: ['docs/reference/**'], tests: ['compatibility/interfaces'], stages: ['static'] },
+  { paths: ['docs/operations/{ansible,kubernetes}.md'], stages: ['deploy'] },
+];
+
+export const codeAreas: readonly Area[] = [
+  {
+    paths: [`${broker}/replication/**`],
+    tests: ['simulation/replication/*', 'simulation/storage/{removal,repair}', 'processes/rolling-upgrade'],
+    stages: ['kept-seeds', 'exhaustive'],
+  },
+  { paths: [`${broker}/replication/removal/**`], stages: ['damage'] },
+  {
+    paths: [`${broker}/log/**`],
+    tests: ['simulation/storage/*', 'compatibility/{data-format-1,formats/*}', 'processes/{disks,lost-files}'],
+    stages: ['kept-seeds', 'exhaustive', 'damage'],
+  },
+  {
+    paths: [`${broker}/{controller,metadata}/**`],
+    tests: ['simulation/{controller,replication}/*', 'processes/rolling-upgrade'],
+    stages: ['kept-seeds', 'exhaustive'],
+  },
+  {
+    paths: ['packages/{raft,coordinator-client}/src/**', 'services/coordinator/src/**', `${broker}/restore/**`],
+    tests: ['simulation/coordinators/*', 'processes/{coordinator-*,rolling-upgrade}', 'compatibility/formats/*'],
+    stages: ['kept-seeds', 'damage'],
+  },
+  {
+    paths: [`${broker}/{groups,state-topics}/**`, `${client}/consumer/**`],
+    tests: ['simulation/groups/*', 'simulation/kafka-wire/{*groups,migration}', 'processes/group-tools'],
+    stages: ['kept-seeds'],
+  },
+  {
+    paths: [`${broker}/{transactions,state-topics,log/transactions,log/producers}/**`, `${client}/producer/**`],
+    tests: ['simulation/**/*{transaction,marker,idempoten}*', 'simulation/transactions/*', 'processes/exactly-once'],
+    stages: ['kept-seeds'],
+  },
+  {
+    paths: [`${broker}/**/share*/**`, `${client}/worker/**`],
+    tests: ['simulation/{queues/*,sdk/worker}', '**/share-*', 'manual/queues', 'compatibility/programs'],
+    stages: ['queue-seeds'],
+  },
+  {
+    paths: [`${broker}/{requests,listeners}/**`, 'packages/kafka-protocol/src/**'],
+    tests: ['simulation/{requests,kafka-wire,access}/*', 'processes/request-limits'],
+    stages: ['seeds', 'conformance'],
+  },
+  {
+    paths: [`${broker}/{security,listeners}/**`],
+    tests: ['simulation/access/*', 'processes/{*authentication,tls*,secure-cluster,secrets,acl-tools}'],
+  },
+  {
+    paths: [`${broker}/{observability,operations}/**`],
+    tests: ['simulation/conditions/*', 'processes/{metrics,operations}'],
+    stages: ['compatibility'],
+  },
+  { paths: [`${client}/**`], tests: ['simulation/sdk/*', 'manual/{names,samples}'], stages: ['compatibility', 'docs'] },
+  {
+    paths: ['services/streams/src/**', 'tests/streams/**'],
+    tests: ['streams/*', 'compatibility/{programs,comparison/**/*streams*}'],
+    stages: ['docs'],
+  },
+  {
+    paths: [`${connect}/**`, 'services/schema-registry/src/**'],
+    tests: ['connect/formats/*', 'compatibility/{programs,comparison/connect/*}'],
+    stages: ['oracles', 'docs'],
+  },
+  { paths: [`${connect}/!(connectors|converters|data|transforms)/**`], tests: ['connect/{tasks,worker,verify}/*'] },
+  { paths: [`${connect}/connectors/{sql,postgres}/**`], tests: ['connect/database/*'] },
+  { paths: [`${connect}/connectors/{bulk,redis,search}/**`], tests: ['connect/{stores/*,oracle/parquet}'] },
+  { paths: [`${connect}/connectors/{file,http}/**`], tests: ['connect/{tasks/files,http/*}'] },
+  { paths: [`${connect}/connectors/mirror/**`], tests: ['connect/mirror/*'] },
+  { paths: ['services/schema-registry/src/**', 'tests/schema-registry/**'], tests: ['schema-registry/*'] },
+  { paths: ['services/console/src/**', `${broker}/console/**`, 'tests/console/**'], tests: ['console/*'] },
+  { paths: ['services/cli/**', 'bin/**'], tests: ['processes/*', 'manual/quick-start'], stages: ['compatibility'] },
+  { paths: ['services/cli/src/**/doctor/**'], tests: ['chaos/doctor/*'] },
+  { paths: ['examples/**', 'services/testing/**'], tests: ['**/examples', 'package/naru'], stages: ['docs'] },
+  { paths: ['deploy/**', 'tests/deploy/**'], tests: ['deploy/**/*'], stages: ['deploy'] },
+  { paths: ['.github/**'], stages: ['workflows'] },
+  { paths: ['tests/simulation/**'], stages: ['seeds', 'exhaustive'] },
+  { paths: ['tests/simulation/{swarm/**,checkers/**,seeds.ts}'], stages: ['kept-seeds'] },
+  { paths: ['tests/simulation/damage/**'], stages: ['damage'] },
+  { paths: ['tests/chaos/**'], stages: ['chaos'] },
+  { paths: ['tests/conformance/**'], stages: ['conformance'] },
+  { paths: ['tests/compatibility/**'], stages: ['compatibility'] },
+  { paths: ['tests/fuzz/**'], tests: ['fuzz/*'] },
+  // The static checks and the tests that import these files cover them.
+  { paths: ['bench/**', 'scripts/{tidy,generate}/**', 'tests/{connect,processes,manual,package}/**/*.ts'] },
+];

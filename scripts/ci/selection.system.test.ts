@@ -1,0 +1,80 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, matchesGlob } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { repositoryFiles } from '../repository-files.ts';
+import { codeAreas, pageAreas } from './areas.ts';
+import { planOf } from './plan.ts';
+import { profiles, staticStage, strongerStages } from './profiles.ts';
+import { root } from './programs.ts';
+import { changedSince, isPage, stagesFor } from './selection.ts';
+
+const files = repositoryFiles(root);
+const leaderState = 'services/broker/src/replication/core/leader-state.ts';
+const commandsFor = (...changed: string[]) =>
+  Object.fromEntries(stagesFor(changed, files).map(({ name, command }) => [name, command]));
+
+test('every glob and stage of an area exists, so that a renamed file is not left out unnoticed', () => {
+  const areas = [...pageAreas, ...codeAreas];
+  const globs = areas.flatMap(({ paths, tests = [] }) => [...paths, ...tests.map((glob) => `tests/${glob}.test.ts`)]);
+  const exists = (glob: string) => {
+    const [prefix = ''] = glob.split(/[*{!]/);
+    return files.some((file) => file.startsWith(prefix) && matchesGlob(file, glob));
+  };
+  expect(globs.filter((glob) => !exists(glob))).toEqual([]);
+  const known = [staticStage, ...profiles['pull-request'], ...strongerStages].map(({ name }) => name);
+  expect(known).toEqual(expect.arrayContaining(areas.flatMap(({ stages = [] }) => stages)));
+});
+
+test('a change of replication runs its strongest checks, and none of the console or Connect', () => {
+  const commands = commandsFor(leaderState);
+  expect(Object.keys(commands)).toEqual(['static', 'selected-tests', 'exhaustive', 'kept-seeds', 'mutants']);
+  expect(commands['selected-tests']).toMatch(/partition-state-machine\.test.*rolling-upgrade.*replication-sweep/);
+  expect(commands['selected-tests']).not.toMatch(/tests\/(console|connect)/);
+  expect(commands.mutants).toContain('high-watermark-over-the-isr-alone');
+  expect(commands.mutants).not.toContain('forget-the-vote');
+});
+
+test('pages run the tests that read them, and no simulation', () => {
+  const commands = Object.values(commandsFor(...files.filter(isPage))).join('\n');
+  expect(commands).toMatch(/scripts\/tidy\.test.*tests\/console\/nginx/);
+  expect(commands).not.toMatch(/simulation|\.faults\.|npm (test|run sim)/);
+});
+
+test.each(['new-folder/a.ts', 'package-lock.json', 'packages/runtime/src/index.ts'])(
+  '%s selects everything, including the slow checks of other changes',
+  (path) => {
+    const commands = commandsFor(path, leaderState);
+    const all = [...profiles['pull-request'], ...strongerStages].map(({ name }) => name);
+    expect(Object.keys(commands)).toEqual(expect.arrayContaining([...all, 'mutants']));
+    expect(commands['selected-tests']).toContain('rolling-upgrade');
+    expect(commands['selected-tests']).not.toContain('partition-state-machine');
+  },
+);
+
+test('a changed test runs itself, a deleted test does not, and a decoder runs its fuzz target', () => {
+  const commands = commandsFor('tests/processes/moves.test.ts', 'tests/processes/deleted.test.ts');
+  expect(commands['selected-tests']?.match(/processes\/\w+/g)).toEqual(['processes/moves']);
+  expect(commandsFor('services/broker/src/log/journal/journal-format.ts').fuzz).toContain('journal-frames');
+});
+
+test('committed, moved, edited and untracked files count as changed', () => {
+  const cwd = mkdtempSync(join(tmpdir(), 'naru-since-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgsign=false'].flatMap((s) => ['-c', s]);
+  const git = (line: string) => execFileSync('git', [...settings, ...line.split(' ')], { cwd, stdio: 'ignore' });
+  for (const name of ['same', 'edited', 'old']) writeFileSync(join(cwd, name), name);
+  for (const line of ['init', 'add .', 'commit -m 1', 'mv old moved', 'commit -m 2']) git(line);
+  for (const name of ['edited', 'new 파일']) writeFileSync(join(cwd, name), '');
+  expect(changedSince('HEAD~', cwd).sort()).toEqual(['edited', 'moved', 'new 파일', 'old']);
+});
+
+test.each([
+  ['--since no-such-commit', "--since needs a commit of this clone, not 'no-such-commit'"],
+  ['--since', 'argument missing'],
+  ['nightly --since HEAD', 'not both'],
+  ['nightly oracles', "there is no stage 'oracles'"],
+])('%s is rejected', (line, message) => {
+  expect(() => planOf(line.split(' '))).toThrow(message);
+});
