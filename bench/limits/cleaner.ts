@@ -11,6 +11,7 @@ import { createNodeRuntime } from '@naru/runtime/node';
 import { defaultLogConfig } from '../../services/broker/src/log/log-config.ts';
 import { LogManager } from '../../services/broker/src/log/log-manager.ts';
 import type { PartitionLog } from '../../services/broker/src/log/partition-log.ts';
+import { permit } from '../../services/broker/src/log/testing/permit.ts';
 
 const mebibyte = 1024 * 1024;
 const totalBytes = 128 * mebibyte;
@@ -42,7 +43,7 @@ async function openManager(name: string): Promise<LogManager> {
     gate: () => ({
       agreedMs: Date.now,
       applyRetention: async () => {},
-      compactionOf: () => ({ nowMs: Date.now(), isFullyReplicated: true }),
+      compactionOf: () => ({ ...permit, nowMs: Date.now(), isFullyReplicated: true }),
     }),
     highWatermarkOf: (log) => log.logEndOffset,
     onFailure: (_, error) => console.error(error),

@@ -3,18 +3,16 @@ import type { Source } from './repository.ts';
 const broker = 'services/broker/src/';
 const gate = 'replication/removal/';
 
-/** Each way to destroy records, with the only places of the broker that may use it. */
+/**
+ * The compiler demands a `RemovalPermit` for every removal of records. These are the two ways around it, with the only
+ * places of the broker that may use them: making a permit, and removing files directly.
+ */
 const removals: readonly (readonly [call: RegExp, places: readonly string[]])[] = [
-  // The decisions.
-  [/\.(truncateTo|truncateFullyAndStartAt)\(|lifecycle\.deleteRecordsBefore\(/, [gate, 'log/log-truncation.ts']],
-  [/(?<![#\w])logs\.(delete|reopen)\(/, [gate, 'log/log-registry.ts']],
-  [/\b(emptyRange|installReplacement|adoptSalvaged)\(/, [gate, 'log/repair/']],
-  // A pass of the cleaner cannot be built without a permit of the gate.
-  [/\.replaceSegments\(/, ['log/compaction/cleaning-pass.ts']],
+  [/\bas (Removal|Compaction)Permit\b/, [`${gate}gate-context.ts`]],
   [
     /([dD]isk|[sS]egment)\.remove\(|\.(truncate|renameToDeleted)\(/,
     [
-      // The mechanisms of these decisions.
+      // The mechanisms behind the methods that take a permit.
       ...['log-manager', 'log-lifecycle', 'log-truncation'].map((name) => `log/${name}.ts`),
       ...['segment', 'segment-list', 'segment-swap'].map((name) => `log/segment/${name}.ts`),
       'log/repair/',

@@ -12,6 +12,7 @@ import { awaitsMembers } from '../../../services/broker/src/metadata/partition-s
 import { LeaderState } from '../../../services/broker/src/replication/core/leader-state.ts';
 import { reconcile, truncationPoint } from '../../../services/broker/src/replication/core/log-reconciliation.ts';
 import {
+  agreedStart,
   agreedTerms,
   mayRecordDeletion,
   permittedStart,
@@ -28,9 +29,11 @@ export interface Scope {
   readonly epochs: number;
   readonly crashes: number;
   readonly hasRetention: boolean;
+  /** No deletion is recorded yet, as after an upgrade, and the faulty broker can lose the start of its log. */
+  readonly isUpgraded?: boolean;
 }
 
-export function firstWorld({ records, crashes }: Scope): World {
+export function firstWorld({ records, crashes, isUpgraded }: Scope): World {
   return {
     replicas: ids.map(() => ({ epochs: [], start: 0, isUp: true, highWatermark: 0, reported: -1 })),
     state: change.create({
@@ -39,7 +42,7 @@ export function firstWorld({ records, crashes }: Scope): World {
       isr: ids.map(memberOf),
       elr: [],
       controllerEpoch: 1,
-      deletedBelow: 0,
+      deletedBelow: isUpgraded ? undefined : 0,
     }),
     committed: [],
     expired: 0,
@@ -80,10 +83,23 @@ export function* stepsOf(world: World, scope: Scope): Generator<readonly [name: 
     if (scope.hasRetention) yield [`broker ${id} applies retention`, retain(world, id)];
     if (scope.hasRetention && fault === undefined)
       yield [`the clock of broker ${id} jumps`, { ...world, fault: { id } }];
+    if (scope.isUpgraded && fault === undefined && world.replicas.every(({ highWatermark }) => highWatermark > start)) {
+      const faulty = { ...world, fault: { id, hasLostStart: true } };
+      yield [`broker ${id} loses its first record`, withReplica(faulty, id, { start: start + 1 })];
+    }
+    if (id === state.leader && state.deletedBelow === undefined) yield ['the leader records its start', record(world)];
     if (leader === undefined || id === state.leader) continue;
     yield [`broker ${id} fetches`, fetch(world, id)];
     if (state.leaderEpoch < scope.epochs) yield [`broker ${id} is preferred`, decide(world, { preferred: id })];
   }
+}
+
+function record(world: World): World {
+  const { state } = world;
+  const others = state.isr.flatMap(({ brokerId }) =>
+    brokerId === state.leader ? [] : replicaOf(world, brokerId).start,
+  );
+  return { ...world, state: change.recordDeletion(state, agreedStart(replicaOf(world, state.leader).start, others)) };
 }
 
 function crash(world: World, some: readonly number[]): World {

@@ -23,7 +23,7 @@ export interface World {
   /** The records below this offset have exceeded their retention. */
   readonly expired: number;
   /** The one fault of a run: a copy that will replace a log, or a wrong clock. `spent` permits no further fault. */
-  readonly fault: { readonly id: number; readonly copy?: Log } | 'spent' | undefined;
+  readonly fault: { readonly id: number; readonly copy?: Log; readonly hasLostStart?: boolean } | 'spent' | undefined;
   readonly recordsLeft: number;
   readonly crashesLeft: number;
 }
@@ -73,15 +73,16 @@ export function keyOf({ replicas, state, committed, expired, fault, recordsLeft,
       state.abandonedEpochs,
       state.deletedBelow,
     ],
-    typeof fault === 'object' ? [fault.id, fault.copy?.start, fault.copy?.epochs] : fault,
+    typeof fault === 'object' ? [fault.id, fault.hasLostStart, fault.copy?.start, fault.copy?.epochs] : fault,
     `${committed.join('')} ${expired}${recordsLeft}${crashesLeft}`,
   ].join('|');
 }
 
 /** The property that a world violates, if any. */
 export function violationOf(world: World): string | undefined {
-  const { state, committed, expired, replicas } = world;
-  if (replicas.some(({ start }) => start > expired)) return 'a record was deleted before it had expired';
+  const { state, committed, expired, replicas, fault } = world;
+  const sound = replicas.filter((_, id) => !(typeof fault === 'object' && fault.hasLostStart && fault.id === id));
+  if (sound.some(({ start }) => start > expired)) return 'a record was deleted before it had expired';
   const leader = replicas[state.leader];
   const lost = committed.findIndex((epoch, offset) => leader && offset >= expired && leader.epochs[offset] !== epoch);
   return lost < 0 ? undefined : `the leader, broker ${state.leader}, lacks the committed record at offset ${lost}`;

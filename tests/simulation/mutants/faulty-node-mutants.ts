@@ -22,7 +22,7 @@ export const faultyNodeMutants: readonly Mutant[] = [
     guard: 'row 78',
     test: 'tests/simulation/storage/removal.test.ts',
     file: 'services/broker/src/replication/core/removal-rules.ts',
-    line: 'return Math.min(wanted, deletedBelow ?? wanted);',
+    line: 'return Math.min(wanted, deletedBelow ?? 0);',
     wrong: 'return wanted;',
   },
   {
@@ -30,7 +30,7 @@ export const faultyNodeMutants: readonly Mutant[] = [
     guard: 'row 78',
     test: 'tests/simulation/storage/removal.test.ts',
     file: 'services/broker/src/replication/core/removal-rules.ts',
-    line: 'return ownStart > Math.max(otherStart, permittedStart(ownStart, deletedBelow));',
+    line: 'return deletedBelow !== undefined && ownStart > Math.max(otherStart, deletedBelow);',
     wrong: 'return false;',
   },
   {

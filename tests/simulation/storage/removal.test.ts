@@ -1,6 +1,7 @@
 // Row 78: no single node can order a deletion.
 
 import { describe, expect, test } from 'vitest';
+import { permit } from '../../../services/broker/src/log/testing/permit.ts';
 import { Operator } from '../coordinators/operator.ts';
 
 const settings = {
@@ -51,7 +52,7 @@ test('the retention of one broker applies only to the partitions that it stores 
 test.each([1, 2])('a log start of broker %i that is not recorded is repaired instead of followed', async (id) => {
   const operator = await withRecords();
   const { cluster } = operator;
-  await cluster.sim.complete(cluster.logOf(id, 't')?.lifecycle.deleteRecordsBefore(2) as Promise<void>);
+  await cluster.sim.complete(cluster.logOf(id, 't')?.lifecycle.deleteRecordsBefore(permit, 2) as Promise<void>);
   await operator.send('t', 'd');
   await cluster.sim.runFor(5_000);
   expect(startsOf(operator)).toEqual([0, 0, 0]);
@@ -180,7 +181,7 @@ test('a follower behind an unrecorded log start quarantines its records, as soon
   const { cluster } = operator;
   for (const id of [2, 3]) await cluster.sim.complete(cluster.closeBroker(id));
   for (const value of values) await operator.send('t', value);
-  await cluster.sim.complete(cluster.logOf(1, 't')?.lifecycle.deleteRecordsBefore(5) as Promise<void>);
+  await cluster.sim.complete(cluster.logOf(1, 't')?.lifecycle.deleteRecordsBefore(permit, 5) as Promise<void>);
   const { disk } = cluster.node('b2');
   cluster.crashBroker(2);
   cluster.sim.network.cut('b1', 'b2');

@@ -46,6 +46,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   readonly directoryId: string;
   /** From the clean shutdown marker of the last broker process; undefined after a crash. */
   readonly cleanShutdown: { readonly brokerEpoch: number } | undefined;
+  readonly ignoresCase: boolean;
   readonly logs = new Set<PartitionLog>();
   readonly expected: ExpectedLogs;
   readonly journal: Journal;
@@ -81,6 +82,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     options: LogDirectoryOptions,
     opened: {
       readonly directoryId: string;
+      readonly ignoresCase: boolean;
       readonly lock: DiskLock;
       readonly manifest: LogManifest;
       readonly clean: { brokerEpoch: number } | undefined;
@@ -89,6 +91,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     this.#options = options;
     this.path = options.path;
     this.directoryId = opened.directoryId;
+    this.ignoresCase = opened.ignoresCase;
     this.cleanShutdown = opened.clean;
     this.#lock = opened.lock;
     this.#start = opened.manifest.start;
@@ -124,7 +127,8 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
       if (found === undefined) await LogDirectory.#claim(options, identity, owner);
       const directoryId = await confirmDirectoryId(disk, path, identity, logger);
       manifest.setOwner({ brokerId, clusterId, directoryId });
-      const directory = new LogDirectory(options, { directoryId, lock, clean, manifest });
+      const ignoresCase = (await disk.stat(`${path}/META.PROPERTIES`)) !== undefined;
+      const directory = new LogDirectory(options, { directoryId, ignoresCase, lock, clean, manifest });
       await directory.#readCheckpoints();
       return directory;
     } catch (error) {

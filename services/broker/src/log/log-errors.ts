@@ -12,6 +12,8 @@ export type StorageErrorCode =
    * 57).
    */
   | 'damaged'
+  /** The directory of a new log belongs to a log whose name differs only in case. Nothing was changed. */
+  | 'name-taken'
   /** The data directory belongs to another broker or cluster. */
   | 'foreign-directory'
   /** Two entries of `log.dirs` are the same directory, or one contains the other. */

@@ -4,6 +4,7 @@ import { writeDamageMark } from './files/damage-mark.ts';
 import { partitionDirectoryName } from './files/partition-directory.ts';
 import { correctTopicId, rewriteTopicId, writeNewTopicId } from './files/topic-identity.ts';
 import type { LogDirectory } from './log-directory.ts';
+import { StorageError } from './log-errors.ts';
 import type { NewLog } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
 import type { PartitionLog } from './partition-log.ts';
@@ -31,6 +32,10 @@ export class LogLifecycle {
     for (const sameName of this.#registry.findByName(wanted)) await this.quarantine(sameName);
     const path = `${dataDirectory.path}/${name}`;
     const isNew = (await this.#disk.stat(path)) === undefined;
+    if (!isNew && !(await this.#disk.list(dataDirectory.path)).includes(name)) {
+      const problem = `${path} belongs to a topic whose name differs only in case; delete one of the two topics`;
+      throw new StorageError('name-taken', problem);
+    }
     try {
       return await this.#createIn(dataDirectory, wanted, isNew);
     } catch (error) {

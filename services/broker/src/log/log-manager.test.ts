@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { readIdentity } from './files/directory-identity.ts';
 import { LogManager } from './log-manager.ts';
 import { batch, dataDirectory, LogWorld, topicId } from './testing/log-world.ts';
+import { permit } from './testing/permit.ts';
 
 const manifestPath = `${dataDirectory}/log-manifest`;
 const otherId = 'DDDDDDDDDDDDDDDDDDDDDD';
@@ -175,7 +176,7 @@ test('row 64: a wrong log start offset is logged with the one that is used inste
   const log = await world.open();
   await world.complete(log.leaderEpochs.assign(0, 0));
   for (let i = 0; i < 60; i++) log.appendAsLeader(batch(3), 0, 0);
-  await world.complete(log.lifecycle.deleteRecordsBefore(50));
+  await world.complete(log.lifecycle.deleteRecordsBefore(permit, 50));
   await world.complete(world.manager.close(1));
   world.node.crash();
   const file = `${dataDirectory}/log-start-offset-checkpoint`;
@@ -244,7 +245,7 @@ describe('partition directories', () => {
     await world.complete(world.manager.close(1));
     world.node.crash();
     expect((await world.open()).state.kind, 'also after another start').toBe('damaged');
-    await world.complete(world.manager.quarantine(topicId, 0));
+    await world.complete(world.manager.quarantine(permit, topicId, 0));
     expect((await world.log()).state.kind, 'a leader fills it').toBe('open');
   });
 
@@ -284,7 +285,7 @@ describe('partition directories', () => {
       await world.complete(log.flush());
       const start = world.simulation.eventCount;
       let isOver = false;
-      void world.manager.delete(topicId, 0).then(() => {
+      void world.manager.delete(permit, topicId, 0).then(() => {
         isOver = true;
       });
       await world.simulation.runUntil(() => isOver || world.simulation.eventCount >= start + stopAt);
@@ -326,3 +327,17 @@ function markOf(world: LogWorld): string | undefined {
   const path = `${dataDirectory}/.kafka_cleanshutdown`;
   return files(world).includes(path) ? Buffer.from(world.node.disk.contentOf(path)).toString() : undefined;
 }
+
+test('a log does not adopt the directory of a topic whose name differs only in case', async () => {
+  const world = new LogWorld(1);
+  const { disk } = world.node.runtime;
+  const stat = disk.stat.bind(disk);
+  disk.stat = async (path) => (await stat(path)) ?? stat(path.toLowerCase());
+  const { ignoresCase } = await world.start();
+  expect(ignoresCase).toBe(true);
+  const otherId = 'B'.repeat(22);
+  void world.manager.getOrCreate({ topic: 'orders', topicId, partition: 0, config: world.config });
+  await expect(world.log('Orders', otherId)).rejects.toMatchObject({ code: 'name-taken' });
+  await world.complete(world.manager.delete(permit, topicId, 0));
+  expect((await world.log('Orders', otherId)).topicId).toBe(otherId);
+});

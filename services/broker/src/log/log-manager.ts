@@ -5,7 +5,7 @@ import { DataDirectories } from './directories/data-directories.ts';
 import { DirectoryStartup } from './directories/directory-startup.ts';
 import { LogMover } from './directories/log-mover.ts';
 import type { MissingLog } from './expected-logs.ts';
-import { partitionDirectoryName } from './files/partition-directory.ts';
+import { type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
 import { isCorruptCopy } from './files/topic-identity.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { StorageError } from './log-errors.ts';
@@ -14,6 +14,7 @@ import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import { keyOf, LogRegistry } from './log-registry.ts';
 import type { IntactPart } from './log-types.ts';
 import type { PartitionLog } from './partition-log.ts';
+import type { RemovalPermit } from './removal-permit.ts';
 import { ignoreShortage, isShortage } from './shortage.ts';
 
 /** The delay between rolling a segment and writing the recovery points. It lets many logs share one write. */
@@ -137,6 +138,16 @@ export class LogManager {
     return this.#registry.get(topicId, partition);
   }
 
+  /** The logs of this partition in all topics that have had its name. */
+  findByName(name: PartitionName): readonly PartitionLog[] {
+    return this.#registry.findByName(name);
+  }
+
+  /** Whether a data directory does not distinguish names that differ only in case, as on macOS by default. */
+  get ignoresCase(): boolean {
+    return this.directories.online.some(({ ignoresCase }) => ignoresCase);
+  }
+
   /**
    * All damaged, missing and offline logs by `topicId:partition`, with the end of their intact part. The broker
    * publishes them in its registration.
@@ -222,7 +233,7 @@ export class LogManager {
   }
 
   /** The directory is renamed before it is removed. */
-  async delete(topicId: string, partition: number): Promise<void> {
+  async delete(_: RemovalPermit, topicId: string, partition: number): Promise<void> {
     try {
       await this.#delete(topicId, partition);
     } catch (error) {
@@ -247,7 +258,7 @@ export class LogManager {
   }
 
   /** Closes a log that is no longer used, and renames its directory instead of deleting it. */
-  quarantine(topicId: string, partition: number): Promise<void> {
+  quarantine(_: RemovalPermit, topicId: string, partition: number): Promise<void> {
     const log = this.get(topicId, partition);
     return this.#change(log, async () => {
       if (log !== undefined) await this.mover.cancel(log);
@@ -256,7 +267,7 @@ export class LogManager {
   }
 
   /** Changes the files of a damaged log while it is closed, and then verifies the whole log. */
-  reopen(log: PartitionLog, change: (directory: string) => Promise<void>): Promise<PartitionLog> {
+  reopen(_: RemovalPermit, log: PartitionLog, change: (directory: string) => Promise<void>): Promise<PartitionLog> {
     return this.#change(log, async () => {
       await this.mover.cancel(log);
       return this.#lifecycle.reopen(log, change);
@@ -372,7 +383,9 @@ export class LogManager {
     work: () => Promise<T>,
   ): Promise<T> {
     const name = of === undefined ? '' : partitionDirectoryName(of.topic, of.partition);
-    const done = (this.#changes.get(name) ?? Promise.resolve()).then(() => {
+    // Names that differ only in case can be the same directory.
+    const key = name.toLowerCase();
+    const done = (this.#changes.get(key) ?? Promise.resolve()).then(() => {
       if (this.#isClosed) throw new StorageError('closed', 'the logs are closed');
       return work().catch((error: unknown) => {
         // The next startup completes an interrupted creation or removal. Until then, further changes to the directory
@@ -384,9 +397,9 @@ export class LogManager {
       });
     });
     const settled = done.catch(() => {});
-    this.#changes.set(name, settled);
+    this.#changes.set(key, settled);
     void settled.then(() => {
-      if (this.#changes.get(name) === settled) this.#changes.delete(name);
+      if (this.#changes.get(key) === settled) this.#changes.delete(key);
     });
     return done;
   }

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import type { PartitionLog } from './partition-log.ts';
 import { batchesIn, compactConfig, keyedBatch } from './testing/compacted-log.ts';
 import { batch, dataDirectory, LogWorld, readAll, smallConfig, topicId } from './testing/log-world.ts';
+import { permit } from './testing/permit.ts';
 import { marker, readBoth, type SeenRecord, transactionalBatch } from './testing/transactional-log.ts';
 
 type Stop = 'clean' | 'kill';
@@ -75,7 +76,7 @@ async function usedLog(isCompacted: boolean, how: Stop) {
       append(keyedBatch([{ key: `deleted ${round - 1}`, value: null }]));
     }
     await world.complete(log.flush());
-    if (round > 2) await world.complete(log.lifecycle.deleteRecordsBefore(round - 2));
+    if (round > 2) await world.complete(log.lifecycle.deleteRecordsBefore(permit, round - 2));
     await world.complete(world.manager.checkpoint());
     history.push(filesOf(world));
     await world.complete(world.manager.compact());
@@ -165,7 +166,7 @@ describe.each(['clean', 'kill'] as const)('after a %s stop', (how) => {
       if (isOpened) expect((await world.log()).state.kind).toBe('damaged');
       await stop(world, how);
     }
-    await world.complete((await world.start()).quarantine(topicId, 0));
+    await world.complete((await world.start()).quarantine(permit, topicId, 0));
     expect((await world.log()).state.kind).toBe('open');
     await stop(world, how);
     expect((await world.start()).damaged.size).toBe(0);
@@ -233,7 +234,7 @@ describe('a missing log', () => {
     for (const [path, bytes] of earlier) world.node.disk.writeAtRest(path, bytes);
     const manager = await world.start();
     expect([...manager.damaged.keys()]).toEqual([`${otherId}:0`]);
-    await world.complete(manager.delete(topicId, 0));
+    await world.complete(manager.delete(permit, topicId, 0));
     expect((await world.log('topic', otherId)).state.kind).toBe('damaged');
   });
 
@@ -243,7 +244,7 @@ describe('a missing log', () => {
       await world.complete(world.manager.checkpoint());
       const end = world.simulation.eventCount + (stopAt >> 1);
       let isOver = false;
-      void world.manager[stopAt % 2 ? 'delete' : 'quarantine'](topicId, 0).then(() => {
+      void world.manager[stopAt % 2 ? 'delete' : 'quarantine'](permit, topicId, 0).then(() => {
         isOver = true;
       });
       await world.simulation.runUntil(() => isOver || world.simulation.eventCount >= end);
@@ -368,7 +369,7 @@ describe('while the broker runs', () => {
     await damage(world);
     await world.complete(world.manager.checkpoint());
     expect(world.manager.damaged.has(key)).toBe(true);
-    await world.complete(world.manager.quarantine(topicId, 0));
+    await world.complete(world.manager.quarantine(permit, topicId, 0));
     expect([(await world.log()).state.kind, world.failures]).toEqual(['open', []]);
   });
 

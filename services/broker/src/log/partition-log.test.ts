@@ -2,6 +2,7 @@ import { batchesOf, setPartitionLeaderEpoch, validateBatch } from '@naru/record'
 import { describe, expect, test } from 'vitest';
 import type { StorageError } from './log-errors.ts';
 import { applyRetention, batch, LogWorld, readAll, smallConfig } from './testing/log-world.ts';
+import { permit } from './testing/permit.ts';
 
 describe('append', () => {
   test('a leader sets offsets and its epoch in place and changes no other byte', async () => {
@@ -113,7 +114,7 @@ describe('a truncation', () => {
     for (let i = 0; i < 6; i++) log.appendAsLeader(batch(2), 0, 0);
     await world.complete(log.flush());
     world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * 300);
-    await expect(world.complete(log.lifecycle.truncateTo(10))).rejects.toMatchObject({ code: 'damaged' });
+    await expect(world.complete(log.lifecycle.truncateTo(permit, 10))).rejects.toMatchObject({ code: 'damaged' });
     expect(log.logEndOffset).toBe(12);
     expect(log.damage?.offset).toBeLessThan(10);
     expect(world.manager.damaged).toHaveLength(1);
@@ -192,7 +193,7 @@ describe('read', () => {
 
   test('an offset outside the log returns the start and end offset of the log', async () => {
     const { world, log } = await filled('range', 3);
-    await world.complete(log.lifecycle.deleteRecordsBefore(2));
+    await world.complete(log.lifecycle.deleteRecordsBefore(permit, 2));
     const expected = { kind: 'out-of-range', logStartOffset: 2, logEndOffset: log.logEndOffset };
     expect(await world.complete(log.read(1, 100, log.logEndOffset))).toEqual(expected);
     expect(await world.complete(log.read(log.logEndOffset + 1, 100, log.logEndOffset))).toEqual(expected);
@@ -225,7 +226,7 @@ describe('truncation', () => {
   test('removes batches, epochs and later segments, and appends continue', async () => {
     const { world, log } = await filled('cut', 40);
     const before = await readAll(world, log);
-    await world.complete(log.lifecycle.truncateTo(11));
+    await world.complete(log.lifecycle.truncateTo(permit, 11));
     expect(log.logEndOffset).toBeLessThanOrEqual(11);
     const after = await readAll(world, log);
     expect(before.subarray(0, after.length).equals(after)).toBe(true);
@@ -243,7 +244,7 @@ describe('truncation', () => {
     const end = log.logEndOffset;
     await world.complete(log.leaderEpochs.assign(7, end));
     expect(log.latestEpoch).toBe(7);
-    await world.complete(log.lifecycle.truncateTo(end));
+    await world.complete(log.lifecycle.truncateTo(permit, end));
     expect(log.latestEpoch).toBe(0);
     expect(log.logEndOffset).toBe(end);
   });
@@ -252,7 +253,7 @@ describe('truncation', () => {
     const { world, log } = await filled('over', 20);
     await world.complete(log.flush());
     await world.complete(world.manager.checkpoint());
-    await world.complete(log.lifecycle.truncateFullyAndStartAt(500));
+    await world.complete(log.lifecycle.truncateFullyAndStartAt(permit, 500));
     expect([log.logStartOffset, log.logEndOffset, log.flushedOffset]).toEqual([500, 500, 500]);
     world.node.losePower();
     const again = await world.open();

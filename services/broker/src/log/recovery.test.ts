@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { formatCheckpoint } from './files/checkpoint-file.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { batch, dataDirectory, LogWorld, readAll, topicId } from './testing/log-world.ts';
+import { permit } from './testing/permit.ts';
 
 /** A log with `batches` batches of three records each in epoch 0, all flushed. */
 async function flushedWorld(seed: string, batches: number) {
@@ -97,7 +98,7 @@ describe('row 57', () => {
     const { world, log } = await flushedWorld('below the cut', 4);
     const { path, size } = lastSegment(world);
     world.node.disk.flipBit(path, 8 * 400);
-    await expect(world.complete(log.lifecycle.truncateTo(9))).rejects.toMatchObject({ code: 'damaged' });
+    await expect(world.complete(log.lifecycle.truncateTo(permit, 9))).rejects.toMatchObject({ code: 'damaged' });
     expect(log.damage).toMatchObject({ offset: 3 });
     expect(world.node.disk.files().get(path)).toBe(size);
   });
@@ -113,7 +114,7 @@ describe('row 57', () => {
     world.node.crash();
     const damaged = await world.open();
     expect(damaged.damage).toMatchObject({ offset: 3 });
-    await world.complete(damaged.lifecycle.truncateTo(damaged.logEndOffset));
+    await world.complete(damaged.lifecycle.truncateTo(permit, damaged.logEndOffset));
     expect(damaged.state.kind).toBe('open');
     damaged.appendAsLeader(batch(3), 0, 0);
     await world.complete(damaged.flush());
@@ -287,7 +288,7 @@ describe('power loss at every event', () => {
     }
     await world.manager.checkpoint();
     promises.acked = Math.min(promises.acked, 12);
-    await log.lifecycle.truncateTo(12);
+    await log.lifecycle.truncateTo(permit, 12);
     promises.history.length = 4;
     await log.leaderEpochs.assign(2, log.logEndOffset);
     for (let i = 0; i < 10; i++) {
@@ -296,7 +297,7 @@ describe('power loss at every event', () => {
       append(2, 1);
       await flushed;
     }
-    await log.lifecycle.deleteRecordsBefore(30);
+    await log.lifecycle.deleteRecordsBefore(permit, 30);
     await flush();
     await world.manager.checkpoint();
   }
@@ -319,7 +320,7 @@ describe('power loss at every event', () => {
       const served = await readAll(world, again);
       expectPrefix(served, Buffer.concat(promises.history), `seed ${stopAt}`);
       outcomes = { ...outcomes, [again.state.kind]: outcomes[again.state.kind as 'open'] + 1 };
-      if (again.state.kind === 'damaged') await world.complete(again.lifecycle.truncateTo(again.logEndOffset));
+      if (again.state.kind === 'damaged') await world.complete(again.lifecycle.truncateTo(permit, again.logEndOffset));
       await world.complete(again.leaderEpochs.assign(99, again.logEndOffset));
       again.appendAsLeader(batch(2), 99, 0);
       await world.complete(again.flush());
@@ -410,7 +411,7 @@ describe('random operations', () => {
           expect(log.logEndOffset).toBeGreaterThanOrEqual(durable);
           model = model.filter((entry) => entry.last < log.logEndOffset);
           if (log.state.kind !== 'damaged') return;
-          await world.complete(log.lifecycle.truncateTo(log.logEndOffset));
+          await world.complete(log.lifecycle.truncateTo(permit, log.logEndOffset));
           // A gap in the part that was never synced, below the log start offset: the log ends before it.
           start = Math.min(start, log.logEndOffset);
         };
@@ -465,7 +466,7 @@ describe('random operations', () => {
               break;
             case 'truncate': {
               const offset = start + Math.floor((log.logEndOffset - start) * operation.part);
-              await world.complete(log.lifecycle.truncateTo(offset));
+              await world.complete(log.lifecycle.truncateTo(permit, offset));
               model = model.filter((entry) => entry.last >= start && entry.last < offset);
               durable = Math.min(durable, log.logEndOffset);
               await beginEpoch();
@@ -473,7 +474,7 @@ describe('random operations', () => {
             }
             case 'delete': {
               const offset = start + Math.floor((log.logEndOffset - start) * operation.part);
-              await world.complete(log.lifecycle.deleteRecordsBefore(offset));
+              await world.complete(log.lifecycle.deleteRecordsBefore(permit, offset));
               start = Math.max(start, offset);
               break;
             }
@@ -483,7 +484,7 @@ describe('random operations', () => {
               break;
             case 'start over':
               start = Math.max(0, log.logEndOffset + operation.skip);
-              await world.complete(log.lifecycle.truncateFullyAndStartAt(start));
+              await world.complete(log.lifecycle.truncateFullyAndStartAt(permit, start));
               model = [];
               durable = start;
               await beginEpoch();
@@ -526,7 +527,7 @@ function expectEpochsMatch(log: PartitionLog, bytes: Buffer): void {
 test('the recovery point of an earlier partition with the same name does not make a new one damaged', async () => {
   const { world } = await flushedWorld('recreated', 10);
   await world.complete(world.manager.checkpoint());
-  await world.complete(world.manager.delete(topicId, 0));
+  await world.complete(world.manager.delete(permit, topicId, 0));
   const log = await world.log('topic', 'CCCCCCCCCCCCCCCCCCCCCC');
   await world.complete(log.leaderEpochs.assign(0, 0));
   log.appendAsLeader(batch(1), 0, 0);

@@ -9,6 +9,7 @@ import type { LogParts } from './log-parts.ts';
 import type { LogReader } from './log-reader.ts';
 import { LogTruncation } from './log-truncation.ts';
 import { findChangedSegment } from './lost-files.ts';
+import type { RemovalPermit } from './removal-permit.ts';
 import type { Segment } from './segment/segment.ts';
 import type { SegmentList } from './segment/segment-list.ts';
 import type { CleanedSegment } from './segment/segment-swap.ts';
@@ -106,7 +107,7 @@ export class SegmentLifecycle {
    * be damaged loses all records from the damage onwards and counts as repaired, so it may be truncated only if its
    * leader has all records.
    */
-  truncateTo(offset: number): Promise<void> {
+  truncateTo(_: RemovalPermit, offset: number): Promise<void> {
     return this.#truncate(async () => {
       if (offset < this.#bounds.logStartOffset) return this.#truncation.truncateFully(offset);
       this.#parts.leaderEpochs.truncateFromEnd(offset);
@@ -116,12 +117,12 @@ export class SegmentLifecycle {
   }
 
   /** Removes all records. The log then starts and ends at `offset`. Clears damage. */
-  truncateFullyAndStartAt(offset: number): Promise<void> {
+  truncateFullyAndStartAt(_: RemovalPermit, offset: number): Promise<void> {
     return this.#truncate(() => this.#truncation.truncateFully(offset));
   }
 
   /** Moves the log start offset forward, at most to the log end, and deletes the segments below it. */
-  async deleteRecordsBefore(offset: number): Promise<void> {
+  async deleteRecordsBefore(_: RemovalPermit, offset: number): Promise<void> {
     const { logEndOffset } = this.#bounds;
     // The last segment can be deleted only after a roll.
     if (offset >= logEndOffset && this.#isUsable && !this.#segments.active.isEmpty) {
@@ -155,6 +156,7 @@ export class SegmentLifecycle {
    * deleted, the log was closed, or the disk is full. Throws `StorageError`.
    */
   replaceSegments(
+    _: RemovalPermit,
     old: readonly Segment[],
     cleaned: CleanedSegment,
     truncationsCount: number,

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { batch, LogWorld } from './testing/log-world.ts';
+import { permit } from './testing/permit.ts';
 
 const full = { name: 'StorageError', code: 'full' };
 
@@ -26,11 +27,11 @@ describe('on a full disk (row 74)', () => {
 
   test('a truncation and a quarantine change nothing, and can be repeated', async () => {
     const { world, log, makeRoom } = await stage();
-    await expect(world.complete(log.lifecycle.truncateTo(5))).rejects.toMatchObject(full);
-    await expect(world.complete(world.manager.quarantine(log.topicId, 0))).rejects.toMatchObject(full);
+    await expect(world.complete(log.lifecycle.truncateTo(permit, 5))).rejects.toMatchObject(full);
+    await expect(world.complete(world.manager.quarantine(permit, log.topicId, 0))).rejects.toMatchObject(full);
     expect([log.state.kind, log.logEndOffset]).toEqual(['open', 10]);
     makeRoom();
-    await world.complete(log.lifecycle.truncateTo(5));
+    await world.complete(log.lifecycle.truncateTo(permit, 5));
     expect([log.logEndOffset, world.failures]).toEqual([5, []]);
   });
 

@@ -3,6 +3,7 @@ import { assert } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
 import { pendingEpochFile } from '../log/leader-epochs.ts';
 import { batch, smallConfig } from '../log/testing/log-world.ts';
+import { permit } from '../log/testing/permit.ts';
 import { ReplicaWorld } from './testing/replica-world.ts';
 
 /** The leader of epoch 1 with two synced records. They are committed only if the leader is alone in the ISR. */
@@ -29,7 +30,7 @@ describe('row 62: the epoch of a new leader', () => {
     expect(partition.log.leaderEpochs.endOffsetFor(3, 2)).toEqual({ epoch: 3, endOffset: 2 });
     expect([...world.node.disk.files()]).toEqual(files);
 
-    await world.complete(partition.log.lifecycle.truncateTo(2));
+    await world.complete(partition.log.lifecycle.truncateTo(permit, 2));
     expect([partition.log.latestEpoch, partition.log.leaderEpochs.isDirty]).toEqual([1, false]);
   });
 
@@ -124,7 +125,7 @@ describe('row 62: the epoch of a new leader', () => {
     const { world, partition } = await leaderWithRecords();
     await world.lead(partition, 2, [1]);
     await world.complete(partition.deleteRecordsBefore(1));
-    await world.complete(partition.log.lifecycle.truncateTo(2));
+    await world.complete(partition.log.lifecycle.truncateTo(permit, 2));
     await world.complete(partition.log.flush());
     world.node.crash();
     expect((await world.open()).leaderEpochs.entries).toEqual([{ epoch: 1, startOffset: 1 }]);

@@ -173,6 +173,7 @@ export class HostedPartition {
 
   async #open(): Promise<void> {
     const { store, gate, events, partitionOptions } = this.#options;
+    await gate.removePredecessors(this.identity);
     const log = await store.open(this.identity, this.#config);
     log.updateConfig(this.#config);
     gate.repair.inspect(log);
@@ -276,7 +277,9 @@ export class HostedPartition {
         'a replica cannot change its role until the disk has free space',
       );
     }
-    if (error.code === 'full' || (error.code === 'damaged' && this.isDamaged)) {
+    if (error.code === 'name-taken' && this.#retry === undefined)
+      logger.error({ ...this.identity, cause: error.message }, 'a replica cannot create its log');
+    if (error.code === 'full' || error.code === 'name-taken' || (error.code === 'damaged' && this.isDamaged)) {
       this.#retry = timers.after(retryMs, () => this.#advance());
       return;
     }

@@ -71,6 +71,11 @@ export class Partition {
     return this.log.logStartOffset;
   }
 
+  /** On a leader: work on the records below this offset may be given up. See `StartGate.confirmedStart`. */
+  get confirmedStartOffset(): number {
+    return this.#options.gate.start.confirmedStart(this.log, this.followerLogStarts);
+  }
+
   get leaderEpoch(): number {
     return this.state.leaderEpoch;
   }
@@ -279,6 +284,7 @@ export class Partition {
     const result = reconcile(request, this.replica.logView);
     if (result.kind !== 'consistent') return result;
     this.replica.followerFetched(request);
+    this.#options.gate.start.followerFetched(this.log, this.followerLogStarts);
     if (request.logStartOffset < this.logStartOffset)
       this.#options.gate.start.compare(this.log, request.brokerId, request.logStartOffset);
     return result;

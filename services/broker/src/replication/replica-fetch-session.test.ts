@@ -2,6 +2,7 @@ import { errorCodes } from '@naru/kafka-protocol';
 import type { replication } from '@naru/rpc';
 import { describe, expect, test, vi } from 'vitest';
 import { batch, topicId } from '../log/testing/log-world.ts';
+import { permit } from '../log/testing/permit.ts';
 import type { Partition } from './partition.ts';
 import { ReplicaFetchSession } from './replica-fetch-session.ts';
 import { epochOf, ReplicaWorld } from './testing/replica-world.ts';
@@ -339,7 +340,7 @@ describe('a dormant partition', () => {
     leader.request([{ partition: 0, fetchOffset: 5 }]);
     partition.replica.tick();
     expect(partition.replica.isDormant).toBe(true);
-    await leader.world.complete(partition.log.lifecycle.deleteRecordsBefore(3));
+    await leader.world.complete(partition.log.lifecycle.deleteRecordsBefore(permit, 3));
     expect(partition.replica.isDormant).toBe(false);
   });
 });

@@ -126,7 +126,7 @@ export class BatchCache {
     this.#isReading = false;
     this.#budget.diskReads--;
     const read = result?.kind === 'batches' ? this.#keep(offset, result) : undefined;
-    if (read === undefined && offset >= this.#partition.logStartOffset) this.#failedAtEnd = endOffset;
+    if (read === undefined && offset >= this.#partition.confirmedStartOffset) this.#failedAtEnd = endOffset;
     if (this.#isClosed) this.close();
     for (const onRead of this.#budget.waiting) onRead();
     this.#budget.waiting.clear();

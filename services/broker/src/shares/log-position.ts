@@ -9,7 +9,7 @@ export type OffsetReset = NonNullable<ShareSettings['reset']>;
 export async function resetOffsetOf(partition: Partition, reset: OffsetReset, wallMs: number): Promise<number> {
   // A new leader's high watermark can be lower than that of its predecessor (row 15).
   const latest = Math.max(partition.highWatermark, partition.state.leader?.leadership.epochStartOffset ?? 0);
-  if (reset.kind !== 'by-duration') return reset.kind === 'latest' ? latest : partition.logStartOffset;
+  if (reset.kind !== 'by-duration') return reset.kind === 'latest' ? latest : partition.confirmedStartOffset;
   try {
     const found = await partition.log.offsetForTimestamp(Math.max(0, wallMs - reset.durationMs));
     return Math.min(found?.offset ?? latest, latest);

@@ -82,7 +82,7 @@ export class SharePartition implements Watcher {
       clock,
       startOffsets: async () => ({
         resetOffset: reset === undefined ? -1 : await resetOffsetOf(partition, reset, clock.wallMs()),
-        logStartOffset: partition.logStartOffset,
+        logStartOffset: partition.confirmedStartOffset,
       }),
       onLoaded: (stored) => {
         this.state = new ShareState(stored, this.#settings, counters, this.#now());
@@ -193,7 +193,8 @@ export class SharePartition implements Watcher {
       this.#cache = this.#newCache();
     }
     // The holder of an expired suspect can receive the records of its other partitions again.
-    if (this.state?.advance(now, this.partition.logStartOffset)) this.#options.turnEnd.schedule(this.#wakeSubscribers);
+    if (this.state?.advance(now, this.partition.confirmedStartOffset))
+      this.#options.turnEnd.schedule(this.#wakeSubscribers);
     return this.state;
   }
 

@@ -5,7 +5,7 @@ import {
   readTree,
   type SessionOptions,
 } from '@naru/coordinator-client';
-import { sleep } from '@naru/runtime';
+import { assert, sleep } from '@naru/runtime';
 import type { LogManager } from '../log/log-manager.ts';
 import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import { ForeignClusterError } from '../metadata/membership.ts';
@@ -175,7 +175,9 @@ export class CoordinatorLink {
       // Replication still holds the log open.
       if (publisher.ready)
         throw new ForeignClusterError('the coordinators were restored without this broker; restart it');
-      await logs.quarantine(topicId, partition);
+      const { gate } = this.#context.late;
+      assert(gate !== undefined, 'the removal gate exists before the broker joins');
+      await gate.quarantine({ topic, topicId, partition });
     }
     await createIfMissing(session, recoveryPaths.adopted(identity.brokerId), new Uint8Array());
   }

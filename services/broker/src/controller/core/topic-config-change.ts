@@ -7,6 +7,7 @@ import { paths } from '../../metadata/znode-paths.ts';
 import { type ClusterView, decidePartition } from './leader-election.ts';
 import { controllerCheck } from './planner.ts';
 import { type Refusal, refuse } from './refusal.ts';
+import { isInternalTopic } from './topic-name.ts';
 import type { TopicRules } from './topic-spec.ts';
 
 /** A change of overrides: `remove` is applied first, then `set`. */
@@ -32,6 +33,10 @@ export function planAlterTopicConfig(
   const twice = change.remove.find((name) => change.set.has(name));
   if (twice !== undefined) return refuse('INVALID_REQUEST', `configuration key '${twice}' is both set and removed`);
   const config = changedConfig(topic.config, change);
+  if (isInternalTopic(topic.name) && mayExpire(config) && !keepsRetention(topic.config, config)) {
+    const fix = 'Keep cleanup.policy=compact, and lower segment.ms to free space sooner.';
+    return refuse('INVALID_CONFIG', `Retention would erase the state that the brokers keep in '${topic.name}'. ${fix}`);
+  }
   const path = paths.topicConfig(topic.name);
   const data = encodeConfig(config);
   const write: WriteOperation =
@@ -39,6 +44,19 @@ export function planAlterTopicConfig(
       ? { kind: 'create', path, data }
       : { kind: 'set-data', path, data, version: topic.configVersion };
   return { ok: true, multis: [[controllerCheck(rules.guard), write, ...endedElrs(view, { ...topic, config })]] };
+}
+
+const retentionLimits = ['retention.ms', 'retention.bytes'];
+
+/** A setting without an override has the default of each broker, which may delete records. */
+function mayExpire(config: ConfigOverrides): boolean {
+  const deletes = /delete/i.test(config.get('cleanup.policy') ?? 'delete');
+  return deletes && !retentionLimits.every((name) => Number(config.get(name)) < 0);
+}
+
+/** An earlier release may have accepted such settings, which must not prevent unrelated changes. */
+function keepsRetention(before: ConfigOverrides, after: ConfigOverrides): boolean {
+  return ['cleanup.policy', ...retentionLimits].every((name) => before.get(name) === after.get(name));
 }
 
 export function changedConfig(config: ConfigOverrides, { set, remove }: ConfigChange): ConfigOverrides {

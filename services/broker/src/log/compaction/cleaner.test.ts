@@ -13,6 +13,7 @@ import {
   tableOf,
 } from '../testing/compacted-log.ts';
 import { applyRetention, batch, dataDirectory, LogWorld, readAll } from '../testing/log-world.ts';
+import { permit } from '../testing/permit.ts';
 
 async function openLeader(world: LogWorld): Promise<PartitionLog> {
   // All reads go to disk.
@@ -320,8 +321,8 @@ describe('concurrent operations', () => {
         const start = world.simulation.eventCount;
         const cleaning = world.manager.compact();
         await world.simulation.runUntil(() => world.simulation.eventCount >= start + afterEvents);
-        if (change === 'truncate') await world.complete(log.lifecycle.truncateTo(30));
-        if (change === 'delete') await world.complete(log.lifecycle.deleteRecordsBefore(60));
+        if (change === 'truncate') await world.complete(log.lifecycle.truncateTo(permit, 30));
+        if (change === 'delete') await world.complete(log.lifecycle.deleteRecordsBefore(permit, 60));
         if (change === 'append') append(log, [{ key: 'new', value: 'n' }]);
         if (change === 'close') await world.complete(world.manager.close(1));
         await world.complete(cleaning);
@@ -350,7 +351,7 @@ describe('concurrent operations', () => {
     const log = await openLeader(world);
     await fill(world, log, 100, 5);
     await cleanAll(world, log);
-    await world.complete(log.lifecycle.truncateTo(60));
+    await world.complete(log.lifecycle.truncateTo(permit, 60));
     const path = `${dataDirectory}/cleaner-offset-checkpoint`;
     const cleanedTo = (): number =>
       Number(Buffer.from(world.node.disk.contentOf(path)).toString().split('\n')[2]?.split(' ')[2]);
@@ -446,7 +447,7 @@ describe('followers', () => {
     const follower = await other.open();
     await follow(world, leader, follower);
     for (const offset of [110, 99, 50, 2]) {
-      await other.complete(follower.lifecycle.truncateTo(offset));
+      await other.complete(follower.lifecycle.truncateTo(permit, offset));
       expect(follower.logEndOffset).toBeLessThanOrEqual(offset);
       await follow(world, leader, follower);
       expect((await readAll(other, follower)).equals(await readAll(world, leader))).toBe(true);

@@ -4,10 +4,11 @@ import { isDiskError, isDiskShortage, type Runtime, sleep, WorkerError, type Wor
 import { isCompacted } from '../log-config.ts';
 import { StorageError } from '../log-errors.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import type { RemovalPermit } from '../removal-permit.ts';
 import { CleaningPass, type PassResult } from './cleaning-pass.ts';
 import { findLogToClean, type LogToClean } from './log-to-clean.ts';
 
-export interface CompactionPermit {
+export interface CompactionPermit extends RemovalPermit {
   readonly nowMs: number;
   /** Whether tombstones and transaction markers may be removed. */
   readonly isFullyReplicated: boolean;

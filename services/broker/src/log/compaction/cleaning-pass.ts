@@ -3,6 +3,7 @@ import type { Workers } from '@naru/runtime';
 import { type LogConfig, relativeOffsetMax } from '../log-config.ts';
 import type { LogDamage } from '../log-types.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import type { RemovalPermit } from '../removal-permit.ts';
 import { storedBatchBytesMax } from '../segment/batch-scan.ts';
 import { OffsetCheck } from '../segment/offset-check.ts';
 import { ReadBuffer } from '../segment/read-buffer.ts';
@@ -23,7 +24,7 @@ interface StoredBatch {
   readonly position: number;
 }
 
-export interface PassOptions {
+export interface PassOptions extends RemovalPermit {
   /** `log.cleaner.dedupe.buffer.size`. */
   readonly mapBytesMax: number;
   readonly nowMs: number;
@@ -183,7 +184,8 @@ export class CleaningPass {
       }
       await cleaned.finish();
       const removals = { markers: markers.removed, below: this.#hasRemoved ? this.#endOffset : 0 };
-      if (await this.#log.lifecycle.replaceSegments(group, cleaned, this.#truncationsAtStart, removals)) return true;
+      if (await this.#log.lifecycle.replaceSegments(this.#options, group, cleaned, this.#truncationsAtStart, removals))
+        return true;
       await cleaned.discard();
       return false;
     } catch (error) {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { PartitionLog } from '../partition-log.ts';
 import { compactConfig, keyedBatch, recordsOf, tableOf } from '../testing/compacted-log.ts';
 import { LogWorld } from '../testing/log-world.ts';
+import { permit } from '../testing/permit.ts';
 
 const config = { ...compactConfig, 'segment.bytes': 500 };
 
@@ -56,7 +57,7 @@ class Pair {
   }
 
   async replaceFollower(): Promise<void> {
-    await this.followerWorld.complete(this.followerWorld.manager.quarantine(this.follower.topicId, 0));
+    await this.followerWorld.complete(this.followerWorld.manager.quarantine(permit, this.follower.topicId, 0));
     this.follower = await this.followerWorld.log();
   }
 

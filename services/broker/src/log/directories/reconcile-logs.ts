@@ -43,16 +43,16 @@ interface Copy {
 export async function reconcileLogs(parts: StorageParts, evidence: Evidence): Promise<void> {
   const { directories } = parts;
   const epochs = new Map(evidence.assigned.map((log) => [keyOfLog(log), log.memberEpoch]));
+  const present = directories.online.filter(
+    ({ directoryId }) => !evidence.returned.some(({ id }) => id === directoryId),
+  );
   const copies = directories.online.flatMap((directory) => {
     const absentAfter = evidence.returned.find(({ id }) => id === directory.directoryId)?.absentAfterEpoch;
     return [...directory.logs].map((log): Copy => {
       const isIncoming = directory.incoming.has(partitionDirectoryName(log.topic, log.partition));
-      return {
-        log,
-        directory,
-        isIncoming,
-        isStale: absentAfter !== undefined && (epochs.get(keyOfLog(log)) ?? -1) > absentAfter,
-      };
+      const hasMissedWrites = absentAfter !== undefined && (epochs.get(keyOfLog(log)) ?? -1) > absentAfter;
+      const isStale = hasMissedWrites && !present.some((source) => wasMovedFrom(source, log));
+      return { log, directory, isIncoming, isStale };
     });
   });
   const confine = (error: unknown, log?: LogName): void => {
@@ -66,6 +66,12 @@ export async function reconcileLogs(parts: StorageParts, evidence: Evidence): Pr
   const seen = new Set<string>();
   for (const directory of directories.online) await forgetMoved(parts, directory, seen).catch(confine);
   if (evidence.isIncomplete) await recordAbsent(parts, evidence.assigned).catch(confine);
+}
+
+/** Whether a directory has closed exactly this log cleanly, and no longer has it. */
+function wasMovedFrom(source: LogDirectory, { topic, partition, topicId, logEndOffset }: PartitionLog): boolean {
+  const isMissing = source.expected.missing.get(partitionDirectoryName(topic, partition))?.topicId === topicId;
+  return isMissing && source.cleanShutdown !== undefined && source.recoveryPointOf(topic, partition) === logEndOffset;
 }
 
 function keyOfLog({ topicId, partition }: LogName): string {

@@ -5,6 +5,7 @@ import { LogManager } from '../log-manager.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { append, commit, JournalWorld } from '../testing/journal-world.ts';
 import { batch, readAll } from '../testing/log-world.ts';
+import { permit } from '../testing/permit.ts';
 
 /** What one log must contain: the first `committed` batches, and nothing but `batches`. Each has one record. */
 interface Model {
@@ -20,7 +21,7 @@ async function changeLog(world: JournalWorld, log: PartitionLog, model: Model, r
     if (random.chance(0.03)) {
       const offset = Math.max(0, log.logEndOffset - random.nextInt(6));
       model.committed = Math.min(model.committed, offset);
-      await log.lifecycle.truncateTo(offset);
+      await log.lifecycle.truncateTo(permit, offset);
       model.batches.length = offset;
       await log.assignEpoch(log.latestEpoch + 1, offset);
     }
@@ -48,7 +49,7 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
         const log = await world.log(model.topic, model.topic.repeat(22));
         expect(log.logEndOffset).toBeGreaterThanOrEqual(model.committed);
         expect(log.damage?.beyondRecoveryPoint ?? log.damage === undefined).toBe(true);
-        if (log.damage !== undefined) await world.complete(log.lifecycle.truncateTo(log.logEndOffset));
+        if (log.damage !== undefined) await world.complete(log.lifecycle.truncateTo(permit, log.logEndOffset));
         model.batches = model.batches.slice(0, log.logEndOffset);
         expect((await readAll(world, log)).equals(Buffer.concat(model.batches))).toBe(true);
         logs.push(log);

@@ -6,6 +6,7 @@ import type { PartitionLog } from '../partition-log.ts';
 import { compactConfig, keyedBatch } from '../testing/compacted-log.ts';
 import { append, commit, JournalWorld } from '../testing/journal-world.ts';
 import { batch, readAll } from '../testing/log-world.ts';
+import { permit } from '../testing/permit.ts';
 import { marker, transactionalBatch } from '../testing/transactional-log.ts';
 import { blockBytes } from './journal-format.ts';
 
@@ -89,7 +90,7 @@ describe('row 76: a committed record survives a power failure', () => {
     for (let delayMs = 0; delayMs < 4; delayMs += 0.2) {
       const { world, log } = await started();
       for (let i = 0; i < 2; i++) await world.write(log);
-      void log.lifecycle.truncateTo(2);
+      void log.lifecycle.truncateTo(permit, 2);
       await world.simulation.runFor(delayMs);
       expect((await world.afterPowerLoss(log)).logEndOffset).toBeGreaterThanOrEqual(2);
     }
@@ -215,7 +216,7 @@ describe.each(['.journal', '.journalid'])(
       const { world, log } = await started();
       for (let i = 0; i < 3; i++) await world.write(log);
       const restore = world.backUp(suffix);
-      await world.complete(log.lifecycle.truncateTo(2));
+      await world.complete(log.lifecycle.truncateTo(permit, 2));
       await expectSurvives(world, log, restore);
     });
 
@@ -225,7 +226,7 @@ describe.each(['.journal', '.journalid'])(
       const restore = world.backUp(suffix);
       const recovered = await world.afterPowerLoss(log);
       expect(world.pathsWith('.journalid')).toEqual([]);
-      await world.complete(recovered.lifecycle.truncateTo(2));
+      await world.complete(recovered.lifecycle.truncateTo(permit, 2));
       await expectSurvives(world, recovered, restore);
     });
 
@@ -233,7 +234,7 @@ describe.each(['.journal', '.journalid'])(
       const { world, log } = await started();
       await world.write(log);
       const restore = world.backUp(suffix);
-      await world.complete(log.lifecycle.truncateFullyAndStartAt(0));
+      await world.complete(log.lifecycle.truncateFullyAndStartAt(permit, 0));
       await expectSurvives(world, log, restore);
     });
 
@@ -252,7 +253,7 @@ describe.each(['.journal', '.journalid'])(
       const { world, log } = await started();
       await world.write(log);
       const restore = world.backUp(suffix);
-      await world.complete(world.manager[step](log.topicId, 0));
+      await world.complete(world.manager[step](permit, log.topicId, 0));
       await expectSurvives(world, await world.leasedLog(), restore);
     });
   },

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import type { PartitionLog } from '../partition-log.ts';
 import { applyRetention, LogWorld } from '../testing/log-world.ts';
+import { permit } from '../testing/permit.ts';
 import { type ProducerBatchFields, producerBatch, producerBatches } from '../testing/producer-batches.ts';
 import { encodeProducerSnapshot } from './producer-snapshot-format.ts';
 import { ProducerState } from './producer-state.ts';
@@ -111,7 +112,7 @@ test('a truncation restores the earlier producer state', async () => {
   const { world, log } = await opened('cut');
   fill(log);
   await world.complete(log.flush());
-  await world.complete(log.lifecycle.truncateTo(40));
+  await world.complete(log.lifecycle.truncateTo(permit, 40));
   expect(log.logEndOffset).toBe(39);
   const expected = { kind: 'out-of-order-sequence' };
   expect(log.producers.check(producerBatch(of(42)))).toEqual(expected);
@@ -120,7 +121,7 @@ test('a truncation restores the earlier producer state', async () => {
   world.node.losePower();
   const again = await world.open();
   expect(again.producers.check(producerBatch(of(42)))).toEqual(expected);
-  await world.complete(again.lifecycle.truncateFullyAndStartAt(100));
+  await world.complete(again.lifecycle.truncateFullyAndStartAt(permit, 100));
   expect(again.producers.size).toBe(0);
   expect(snapshots(world)).toEqual([]);
 });
@@ -214,7 +215,7 @@ test('C4: after any stops, truncations and deletions, the state equals a replay 
           case 'truncate': {
             const { logStartOffset, logEndOffset } = log;
             const to = logStartOffset + Math.floor((logEndOffset - logStartOffset) * step.part);
-            await world.complete(log.lifecycle.truncateTo(to));
+            await world.complete(log.lifecycle.truncateTo(permit, to));
             // If the truncation point is below the log start offset, no record and no producer state is left.
             if (log.logEndOffset === log.logStartOffset && log.logEndOffset < logEndOffset && log.producers.size === 0)
               batches = [];
@@ -225,14 +226,14 @@ test('C4: after any stops, truncations and deletions, the state equals a replay 
           }
           case 'delete':
             await world.complete(log.flush());
-            await world.complete(log.lifecycle.deleteRecordsBefore(Math.floor(log.logEndOffset * step.part)));
+            await world.complete(log.lifecycle.deleteRecordsBefore(permit, Math.floor(log.logEndOffset * step.part)));
             break;
           case 'stop':
             if (step.how === 'clean') await world.complete(world.manager.close(1));
             if (step.how === 'power') world.node.losePower();
             else world.node.crash();
             log = await world.open();
-            if (log.state.kind === 'damaged') await world.complete(log.lifecycle.truncateTo(log.logEndOffset));
+            if (log.state.kind === 'damaged') await world.complete(log.lifecycle.truncateTo(permit, log.logEndOffset));
             keep(log.logEndOffset);
             epoch++;
             await world.complete(log.leaderEpochs.assign(epoch, log.logEndOffset));

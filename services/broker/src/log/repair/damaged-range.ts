@@ -2,6 +2,7 @@ import type { Disk, Random } from '@naru/runtime';
 import { writeTopicId } from '../files/partition-directory.ts';
 import { strayPathOf } from '../files/quarantined-segments.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import type { RemovalPermit } from '../removal-permit.ts';
 import {
   baseOffsetOf,
   indexSuffix,
@@ -63,7 +64,7 @@ export async function writeReplacement(
 }
 
 /** Frees the space of a damaged file before its replacement is complete. */
-export async function emptyRange({ segment, sizeBytes }: DamagedRange): Promise<void> {
+export async function emptyRange(_: RemovalPermit, { segment, sizeBytes }: DamagedRange): Promise<void> {
   if (sizeBytes > 0) (await segment.file()).truncate(0);
 }
 
@@ -72,6 +73,7 @@ export async function emptyRange({ segment, sizeBytes }: DamagedRange): Promise<
  * files that were derived from the damaged batches are removed first. Returns the path of the quarantine, if any.
  */
 export async function installReplacement(
+  _: RemovalPermit,
   { disk, random }: { readonly disk: Disk; readonly random: Random },
   { directory, topicId }: { readonly directory: string; readonly topicId: string },
   { baseOffset }: DamagedRange,

@@ -10,11 +10,13 @@ import type { Disk } from '@naru/runtime';
 import { leaderEpochFile } from '../leader-epochs.ts';
 import { LogStartMark } from '../log-start-mark.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import type { RemovalPermit } from '../removal-permit.ts';
 import { findValidBatch, type ScanResult, scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix } from '../segment/segment.ts';
 import type { DamagedRange } from './damaged-range.ts';
 
 export interface Salvaged {
+  readonly range: DamagedRange;
   /** The number of offsets without an intact batch. */
   readonly lostCount: number;
   readonly endOffset: number;
@@ -28,10 +30,12 @@ export interface Salvaged {
  */
 export async function salvageRange(
   log: PartitionLog,
-  { segment, baseOffset, sizeBytes, later: [next] }: DamagedRange,
+  range: DamagedRange,
   knownEnd: number,
   append: (batches: Uint8Array) => void = () => {},
 ): Promise<Salvaged> {
+  const { segment, baseOffset, sizeBytes } = range;
+  const [next] = range.later;
   const { leaderEpochs, damage, disk } = log;
   let offset = baseOffset;
   let lostCount = 0;
@@ -66,7 +70,7 @@ export async function salvageRange(
     await file?.close();
   }
   fillUpTo(next?.baseOffset ?? knownEnd);
-  return { lostCount, endOffset: offset };
+  return { range, lostCount, endOffset: offset };
 }
 
 /** Reads the log from the damage to its end. Throws `DiskError`. */
@@ -86,7 +90,12 @@ export async function surveyLoss(log: PartitionLog, range: DamagedRange, knownEn
 }
 
 /** Runs while the log is closed. Recovery then takes the epochs from the batches, and starts at `startOffset`. */
-export async function adoptSalvaged(disk: Disk, directory: string, startOffset: number): Promise<void> {
+export async function adoptSalvaged(
+  _: RemovalPermit,
+  disk: Disk,
+  directory: string,
+  startOffset: number,
+): Promise<void> {
   await disk.remove(`${directory}/${leaderEpochFile}`);
   if (startOffset > 0) await LogStartMark.among(await disk.list(directory), disk, directory).move(startOffset);
 }

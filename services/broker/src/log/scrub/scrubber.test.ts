@@ -5,6 +5,7 @@ import type { PartitionLog } from '../partition-log.ts';
 import { ReadBuffer } from '../segment/read-buffer.ts';
 import type { Segment } from '../segment/segment.ts';
 import { batch, dataDirectory, LogWorld, smallConfig } from '../testing/log-world.ts';
+import { permit } from '../testing/permit.ts';
 import { scrubCheckpointFile } from './scrub-position.ts';
 import { Scrubber } from './scrubber.ts';
 import { checkSegment } from './segment-check.ts';
@@ -148,7 +149,7 @@ describe('a replica that the partition cannot spare', () => {
 
   test('needs no repair once the corrupt segment is deleted', async () => {
     const { world, log, scrubber, control } = await postponed();
-    await world.complete(log.lifecycle.deleteRecordsBefore((log.segments[1] as Segment).baseOffset));
+    await world.complete(log.lifecycle.deleteRecordsBefore(permit, (log.segments[1] as Segment).baseOffset));
     control.canBeRepaired = true;
     await world.simulation.runFor(2_000);
     expect([log.state.kind, scrubber.postponed]).toEqual(['open', []]);
@@ -171,12 +172,12 @@ test.each([1, 2, 3])('retention, compaction, truncation and deletion are never d
   const below = (end: number): number => Math.floor(world.node.runtime.random.nextFloat() * end);
   const someOffset = (): number => log.logStartOffset + below(log.logEndOffset - log.logStartOffset);
   const changes = [
-    () => log.lifecycle.truncateTo(someOffset()),
-    () => log.lifecycle.truncateTo(Math.max(log.logStartOffset, log.logEndOffset - 8)),
-    () => log.lifecycle.truncateFullyAndStartAt(someOffset()),
-    () => log.lifecycle.deleteRecordsBefore(someOffset()),
+    () => log.lifecycle.truncateTo(permit, someOffset()),
+    () => log.lifecycle.truncateTo(permit, Math.max(log.logStartOffset, log.logEndOffset - 8)),
+    () => log.lifecycle.truncateFullyAndStartAt(permit, someOffset()),
+    () => log.lifecycle.deleteRecordsBefore(permit, someOffset()),
     () => world.manager.compact(),
-    () => world.manager.delete(log.topicId, 0),
+    () => world.manager.delete(permit, log.topicId, 0),
   ];
   for (let step = 0; step < 300; step++) {
     const epoch = log.latestEpoch + 1;
@@ -201,7 +202,7 @@ test('a segment that is truncated and written again during its check is not dama
   await fill(world, log, 30, 10_000);
   const { scrubber, nextPass } = scrub(world, { ioBytesPerSecondMax: 100_000 });
   await world.simulation.runUntil(() => scrubber.counts.readBytes > 0);
-  await world.complete(log.lifecycle.truncateTo(3));
+  await world.complete(log.lifecycle.truncateTo(permit, 3));
   await fill(world, log, 40, 9_000);
   await nextPass();
   await nextPass();

@@ -3,6 +3,7 @@ import { readInt64, setBaseOffset, setPartitionLeaderEpoch } from '@naru/record'
 import { expect, test } from 'vitest';
 import { batchesIn } from '../testing/compacted-log.ts';
 import { batch, LogWorld, readAll, smallConfig } from '../testing/log-world.ts';
+import { permit } from '../testing/permit.ts';
 import { segmentName } from './segment.ts';
 
 /** Each batch has two records. A segment holds three batches. */
@@ -37,7 +38,7 @@ test.each([...baseOffsets.keys()])('a flipped bit in the base offset of batch %i
     world.node.disk.flipBit(path, 8 * position + bit);
     const log = await world.open();
     expect(log.logEndOffset, `bit ${bit}`).toBeLessThanOrEqual(endOffset);
-    if (log.damage?.beyondRecoveryPoint) await world.complete(log.lifecycle.truncateTo(log.damage.offset));
+    if (log.damage?.beyondRecoveryPoint) await world.complete(log.lifecycle.truncateTo(permit, log.damage.offset));
     else if (log.logEndOffset === endOffset) {
       // The batch has moved within a gap, which the first read detects.
       await readAll(world, log).catch(() => {});
@@ -65,7 +66,7 @@ test('a repair removes invalid bytes after the last batch of a closed segment', 
   world.node.disk.writeAtRest(path, Buffer.concat([world.node.disk.contentOf(path), Buffer.alloc(100, 1)]));
   const log = await world.open();
   expect(log.damage).toMatchObject({ offset: 8, beyondRecoveryPoint: true });
-  await world.complete(log.lifecycle.truncateTo(8));
+  await world.complete(log.lifecycle.truncateTo(permit, 8));
   expect([log.state.kind, log.logEndOffset]).toEqual(['open', 8]);
   expect(world.node.disk.contentOf(path)).toHaveLength(3 * batchBytes);
 });

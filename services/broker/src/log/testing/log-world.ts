@@ -7,6 +7,7 @@ import type { StorageError } from '../log-errors.ts';
 import { LogManager } from '../log-manager.ts';
 import type { LogManagerOptions, SeveralDirectories } from '../log-manager-options.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import { permit } from './permit.ts';
 
 export const topicId = 'AAAAAAAAAAAAAAAAAAAAAA';
 export const dataDirectory = '/data';
@@ -96,7 +97,7 @@ export class LogWorld {
         agreedMs: nowMs,
         applyRetention: async (log) =>
           void (await applyRetention(log, nowMs(), this.highWatermark ?? log.logEndOffset)),
-        compactionOf: () => ({ nowMs: nowMs(), isFullyReplicated: this.isFullyReplicated }),
+        compactionOf: () => ({ ...permit, nowMs: nowMs(), isFullyReplicated: this.isFullyReplicated }),
       }),
       onFailure: (_, error) => this.failures.push(error),
     };
@@ -121,7 +122,7 @@ export class LogWorld {
 export async function applyRetention(log: PartitionLog, nowMs: number, highWatermark: number): Promise<number> {
   const before = log.segments;
   const end = await log.lifecycle.expiredEnd(nowMs, highWatermark, log.config);
-  if (end > log.logStartOffset) await log.lifecycle.deleteRecordsBefore(end);
+  if (end > log.logStartOffset) await log.lifecycle.deleteRecordsBefore(permit, end);
   return before.filter(({ isGone }) => isGone).length;
 }
 

@@ -5,6 +5,7 @@ import { StorageError } from '../log-errors.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { compactConfig } from '../testing/compacted-log.ts';
 import { LogWorld, smallConfig } from '../testing/log-world.ts';
+import { permit } from '../testing/permit.ts';
 import { marker, NaiveReader, readBoth, type SeenRecord, transactionalBatch } from '../testing/transactional-log.ts';
 
 /** A log of leader epoch 0, with a reader that knows how each transaction ended. */
@@ -55,7 +56,7 @@ class Writer {
     this.log = await this.world.open();
     // After a power loss, a replica in this state is truncated to its intact part.
     const { damage, logEndOffset } = this.log;
-    if (damage?.beyondRecoveryPoint) await this.world.complete(this.log.lifecycle.truncateTo(logEndOffset));
+    if (damage?.beyondRecoveryPoint) await this.world.complete(this.log.lifecycle.truncateTo(permit, logEndOffset));
     expect(this.log.state.kind).toBe('open');
   }
 
@@ -150,7 +151,7 @@ test('an index from before a truncation is not used, even if the log has the sam
   const [, segment] = writer.log.sealedSegments;
   const end = segment?.nextOffset as number;
   const start = (segment?.baseOffset as number) + 1;
-  await writer.world.complete(writer.log.lifecycle.truncateTo(start));
+  await writer.world.complete(writer.log.lifecycle.truncateTo(permit, start));
   writer.naive.truncated(writer.log.logEndOffset);
   // The same producers as before, but now they commit.
   while (writer.log.logEndOffset < end - 3) writer.write(1 + (writer.log.logEndOffset % 3));
@@ -192,7 +193,7 @@ test.each(['kill', 'power'] as const)(
         await world.complete(log.flush());
         writer.transactions(10);
         const { eventCount } = world.simulation;
-        void (work === 'flush' ? log.flush() : log.lifecycle.truncateTo(40)).then(() => {
+        void (work === 'flush' ? log.flush() : log.lifecycle.truncateTo(permit, 40)).then(() => {
           isOver = true;
         });
         await world.simulation.runUntil(() => isOver || world.simulation.eventCount >= eventCount + events);
@@ -213,7 +214,7 @@ test('truncation brings the transaction back whose marker it removes', async () 
   const writer = await Writer.start('alive again');
   writer.write(1);
   writer.append(marker(1, 'abort'));
-  await writer.world.complete(writer.log.lifecycle.truncateTo(1));
+  await writer.world.complete(writer.log.lifecycle.truncateTo(permit, 1));
   expect(writer.log.committed.lastStableOffset(1)).toBe(0);
   writer.append(marker(1, 'commit'));
   expect(writer.log.committed.lastStableOffset(2)).toBe(2);
@@ -226,7 +227,7 @@ test('retention may delete the beginning of an open transaction', async () => {
   writer.transactions(30);
   await writer.world.complete(writer.log.flush());
   expect(writer.log.committed.lastStableOffset(writer.log.logEndOffset)).toBe(0);
-  await writer.world.complete(writer.log.lifecycle.deleteRecordsBefore(50));
+  await writer.world.complete(writer.log.lifecycle.deleteRecordsBefore(permit, 50));
   expect(writer.log.committed.lastStableOffset(writer.log.logEndOffset)).toBe(50);
   await writer.restart('kill');
   expect(writer.log.committed.lastStableOffset(writer.log.logEndOffset)).toBe(50);
@@ -241,7 +242,7 @@ test('row 47: a slow read does not return aborted records whose index was delete
   const { log, world } = writer;
   const abortedBetween = log.committed.abortedBetween.bind(log.committed);
   log.committed.abortedBetween = (from, end) =>
-    log.lifecycle.deleteRecordsBefore(100).then(() => abortedBetween(from, end));
+    log.lifecycle.deleteRecordsBefore(permit, 100).then(() => abortedBetween(from, end));
   const read = await world.complete(log.committed.read(0, 250, log.logEndOffset));
   expect(read).toEqual({ kind: 'out-of-range', logStartOffset: 100, logEndOffset: 120 });
 });

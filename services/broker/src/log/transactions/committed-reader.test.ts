@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { PartitionLog } from '../partition-log.ts';
 import { compactConfig } from '../testing/compacted-log.ts';
 import { LogWorld, readAll, smallConfig } from '../testing/log-world.ts';
+import { permit } from '../testing/permit.ts';
 import { marker, NaiveReader, readBoth, transactionalBatch } from '../testing/transactional-log.ts';
 
 const someProducer = fc.integer({ min: 1, max: 4 });
@@ -56,7 +57,7 @@ class Scenario {
   async open(): Promise<void> {
     this.log = await this.world.open();
     if (this.log.state.kind === 'damaged')
-      await this.world.complete(this.log.lifecycle.truncateTo(this.log.logEndOffset));
+      await this.world.complete(this.log.lifecycle.truncateTo(permit, this.log.logEndOffset));
     this.naive.truncated(this.log.logEndOffset);
     await this.world.complete(this.log.assignEpoch(this.#leaderEpoch++, this.log.logEndOffset));
   }
@@ -95,13 +96,13 @@ class Scenario {
         return world.complete(world.manager.compact());
       case 'truncate':
         await world.complete(
-          log.lifecycle.truncateTo(logStartOffset + Math.floor((logEndOffset - logStartOffset) * one.part)),
+          log.lifecycle.truncateTo(permit, logStartOffset + Math.floor((logEndOffset - logStartOffset) * one.part)),
         );
         this.naive.truncated(log.logEndOffset);
         return world.complete(log.assignEpoch(this.#leaderEpoch++, log.logEndOffset));
       case 'delete':
         await world.complete(log.flush());
-        return world.complete(log.lifecycle.deleteRecordsBefore(Math.floor(logEndOffset * one.part)));
+        return world.complete(log.lifecycle.deleteRecordsBefore(permit, Math.floor(logEndOffset * one.part)));
       case 'stop':
         return this.#stop(one);
     }
@@ -174,12 +175,12 @@ async function checkFollower(scenario: Scenario, checked: Parameters<Scenario['c
   const bytes = await readAll(world, log);
   const [first] = batchesOf(bytes);
   if (first === undefined) return;
-  await world.complete(follower.lifecycle.truncateFullyAndStartAt(first.header.baseOffset));
+  await world.complete(follower.lifecycle.truncateFullyAndStartAt(permit, first.header.baseOffset));
   for (const batch of batchesOf(bytes)) {
     const appended = follower.followerAppender.append(Buffer.from(batch.bytes), { fetchOffset: follower.logEndOffset });
     expect(appended.kind).toBe('appended');
   }
-  await world.complete(follower.lifecycle.deleteRecordsBefore(log.logStartOffset));
+  await world.complete(follower.lifecycle.deleteRecordsBefore(permit, log.logStartOffset));
   const ends = [follower, log].map((each) => each.committed.lastStableOffset(each.logEndOffset));
   // A transaction whose first batches were deleted on the leader begins later on the follower.
   expect(ends[0]).toBeGreaterThanOrEqual(ends[1] as number);

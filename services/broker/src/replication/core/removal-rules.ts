@@ -52,12 +52,22 @@ export function mayRecordDeletion({ leader, isr, elr }: PartitionState, self: Me
 
 /** The log start advances to what a replica wants, but not beyond the recorded deletion. */
 export function permittedStart(wanted: number, deletedBelow: number | undefined): number {
-  return Math.min(wanted, deletedBelow ?? wanted);
+  return Math.min(wanted, deletedBelow ?? 0);
+}
+
+/**
+ * The first record of a partition that has none, after an upgrade or a restore. `followerStarts` are the log starts of
+ * the other members of the ISR. Two replicas must have deleted the records. A follower that is ahead postpones the
+ * record until the leader has caught up, because its log would otherwise count as damaged.
+ */
+export function agreedStart(leaderStart: number, followerStarts: readonly number[]): number | undefined {
+  const latest = Math.max(...followerStarts);
+  return followerStarts.length > 0 && latest <= leaderStart ? latest : undefined;
 }
 
 /** Whether a log lacks records that no recorded deletion covers and that another replica still has. */
 export function hasLostStart(ownStart: number, otherStart: number, deletedBelow: number | undefined): boolean {
-  return ownStart > Math.max(otherStart, permittedStart(ownStart, deletedBelow));
+  return deletedBelow !== undefined && ownStart > Math.max(otherStart, deletedBelow);
 }
 
 export interface UnassignedLog {

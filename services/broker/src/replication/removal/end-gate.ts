@@ -1,3 +1,4 @@
+import { assert } from '@naru/runtime';
 import { quarantineSegments } from '../../log/files/quarantined-segments.ts';
 import type { LogName } from '../../log/log-manager-options.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
@@ -43,7 +44,7 @@ export class EndGate {
     if (!(await this.#permits(log, followed, request))) return false;
     if (request.to < log.logEndOffset)
       this.#context.announce(log, request.to, log.logEndOffset, 'the log diverges from that of the leader');
-    await log.lifecycle.truncateTo(request.to);
+    await log.lifecycle.truncateTo(this.#context.permit, request.to);
     return true;
   }
 
@@ -53,8 +54,9 @@ export class EndGate {
     const end = Math.min(request.to, log.logEndOffset);
     const recorded = Math.max(log.logStartOffset, permittedStart(end, this.#context.deletedBelow(log)));
     if (recorded < end) await this.#quarantine(log, recorded, followed);
-    this.#context.announce(log, log.logStartOffset, log.logEndOffset, `the log of the leader starts at ${request.to}`);
-    await log.lifecycle.truncateFullyAndStartAt(request.to);
+    const reason = `the log of the leader starts at ${request.to}`;
+    const permit = this.#context.announce(log, log.logStartOffset, log.logEndOffset, reason);
+    await log.lifecycle.truncateFullyAndStartAt(permit, request.to);
     return true;
   }
 
@@ -97,6 +99,8 @@ export class EndGate {
       this.#options.onRefusalsChanged();
       return false;
     }
+    const isCommitted = request.to < Math.min(request.highWatermark, request.logEndOffset);
+    assert(verdict === 'quarantine' || !isCommitted, 'committed records are truncated only after a quarantine');
     if (this.#refusals.delete(key)) this.#options.onRefusalsChanged();
     if (verdict === 'quarantine') await this.#quarantine(log, request.to, followed);
     return true;

@@ -3,6 +3,7 @@ import type { Runtime } from '@naru/runtime';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { LogName } from '../../log/log-manager-options.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import type { RemovalPermit } from '../../log/removal-permit.ts';
 import { brokersWithout } from '../../metadata/features.ts';
 import { type MetadataImage, type PartitionImage, topicById } from '../../metadata/metadata-image.ts';
 import type { Member } from '../../metadata/partition-state.ts';
@@ -36,6 +37,8 @@ export interface WithheldRemoval {
 /** What the parts of the gate share: the evidence in the metadata, and the account of their decisions. */
 export class GateContext {
   readonly options: GateOptions;
+  /** For the removals that are logged in another way, or that find no records. */
+  readonly permit = {} as RemovalPermit;
   readonly withheld = new Map<PartitionLog, WithheldRemoval>();
 
   constructor(options: GateOptions) {
@@ -51,12 +54,14 @@ export class GateContext {
     return brokersWithout(this.options.image().brokers, 'recorded_removals').length === 0;
   }
 
+  /** The recorded deletion. It has no limit while a broker deletes without recording it. */
   deletedBelow(log: LogName): number | undefined {
-    return this.areRemovalsRecorded ? this.partitionOf(log)?.state?.deletedBelow : undefined;
+    return this.areRemovalsRecorded ? this.partitionOf(log)?.state?.deletedBelow : Number.POSITIVE_INFINITY;
   }
 
-  /** Called before every removal. */
-  announce({ topic, partition }: LogName, from: number, to: number, reason: string): void {
+  /** Logs a removal, and returns the permit that it needs. */
+  announce({ topic, partition }: LogName, from: number, to: number, reason: string): RemovalPermit {
     this.options.logger.info({ topic, partition, from, to, reason }, 'removing records');
+    return this.permit;
   }
 }

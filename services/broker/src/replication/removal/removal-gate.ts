@@ -6,7 +6,7 @@ import { RepairGate } from './repair-gate.ts';
 import { StartGate } from './start-gate.ts';
 
 /**
- * The only way to destroy records, which the layer check enforces. Each part collects the facts for its rule in
+ * The only way to destroy records, because only it has a `RemovalPermit`. Each part collects the facts for its rule in
  * `../core`, and then logs and performs the removal, or withholds it. `docs/internals/removal.md` has the argument.
  */
 export class RemovalGate {
@@ -58,9 +58,22 @@ export class RemovalGate {
       context.announce(log, log.logStartOffset, log.logEndOffset, reason);
     }
     const wasDamaged = log === undefined || log.damage !== undefined;
-    await logs.delete(name.topicId, name.partition);
+    await logs.delete(context.permit, name.topicId, name.partition);
     // If the registration still listed the damage, a later replica on this broker could never join the ISR.
     if (wasDamaged) onDamageChanged();
+  }
+
+  /** Deletes the logs of deleted topics that occupy the directory of this replica. Throws `StorageError`. */
+  async removePredecessors(name: LogName): Promise<void> {
+    const { logs, image } = this.#context.options;
+    for (const log of logs.findByName(name)) {
+      if (log.topicId !== name.topicId && image().deletedTopicIds.has(log.topicId)) await this.removeReplica(log);
+    }
+  }
+
+  /** Sets a log aside that the metadata cannot account for. Its records stay on disk. Throws `StorageError`. */
+  quarantine({ topicId, partition }: LogName): Promise<void> {
+    return this.#context.options.logs.quarantine(this.#context.permit, topicId, partition);
   }
 
   /** Handles the topics that were deleted, and the partitions that were reassigned, while this broker was offline. */

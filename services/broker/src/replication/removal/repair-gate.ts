@@ -1,4 +1,4 @@
-import { isDiskError } from '@naru/runtime';
+import { assert, isDiskError } from '@naru/runtime';
 import { hasRoomFor, quarantineSegments } from '../../log/files/quarantined-segments.ts';
 import { StorageError, UnreadableError } from '../../log/log-errors.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
@@ -15,6 +15,7 @@ import { repeatableStepFailed } from '../../log/shortage.ts';
 import { supports } from '../../metadata/features.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
 import type { FollowedLeader } from '../core/partition-state-machine.ts';
+import { planRepair, type RepairFacts, type RepairPlan } from '../core/repair-plan.ts';
 import { fetchRange } from '../range-transfer.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
 
@@ -46,66 +47,80 @@ export class RepairGate {
    */
   async refetch(damaged: PartitionLog, followed: FollowedLeader, isWanted: () => boolean): Promise<void> {
     let log = damaged;
-    for (let count = 0; log.damage !== undefined && isWanted(); count++) {
-      if (log.damage.beyondRecoveryPoint) return this.#truncate(log);
-      const repaired =
-        count < segmentsMax ? await this.#refetchSegment(log, followed, isWanted).catch(unlessLost) : undefined;
-      if (repaired !== undefined) log = repaired;
-      else if (isWanted()) return this.#replace(log).catch(unlessLost);
+    for (let segmentsLeft = segmentsMax; log.damage !== undefined; ) {
+      const range = segmentsLeft > 0 ? await damagedRangeOf(log).catch(unlessLost) : undefined;
+      if (!isWanted()) return;
+      const plan = this.#plan('follower', log, range);
+      if (plan === 'truncate') return this.#truncate(log);
+      if (plan === 'replace-log') return this.#replace(log).catch(unlessLost);
+      assert(range !== undefined, `${plan} has a segment`);
+      const step = plan === 'drop-segment' ? this.#drop(log, range) : this.#fetch(log, range, followed, isWanted);
+      const repaired = await step.catch(unlessLost);
+      segmentsLeft = repaired === undefined ? 0 : segmentsLeft - 1;
+      log = repaired ?? log;
     }
   }
 
-  /** Prepares an elected damaged log. Unless logs were compared, no byte is discarded. Throws `StorageError`. */
-  async recover(damaged: PartitionLog, { leaderEpoch, uncleanEpoch, uncomparedEpoch }: PartitionState): Promise<void> {
-    if (uncleanEpoch !== leaderEpoch && uncomparedEpoch !== leaderEpoch) return this.#truncate(damaged);
+  /** Prepares an elected damaged log. Throws `StorageError`. */
+  async recover(damaged: PartitionLog, state: PartitionState): Promise<void> {
+    assert(state.leader === this.#options.brokerId, 'only the elected replica gives up records without a leader');
     let log = damaged;
-    for (
-      let salvagedAt = -1;
-      uncleanEpoch === leaderEpoch && log.damage !== undefined && log.damage.offset > salvagedAt;
-    ) {
-      salvagedAt = log.damage.offset;
-      log = (await this.#salvage(log).catch(unlessLost)) ?? log;
+    for (let salvagedAt = -1; log.damage !== undefined; ) {
+      const { offset } = log.damage;
+      const range = offset > salvagedAt ? await damagedRangeOf(log).catch(unlessLost) : undefined;
+      const plan = this.#plan(electionOf(state), log, range);
+      if (plan === 'truncate') return this.#truncate(log);
+      if (plan === 'quarantine-end') return this.#quarantineEnd(log, offset);
+      assert(range !== undefined, `${plan} has a segment`);
+      salvagedAt = offset;
+      log = (await this.#salvage(log, range).catch(unlessLost)) ?? log;
     }
-    if (log.damage === undefined) return;
-    const { topic, partition } = log;
-    const path = await quarantineSegments(this.#options.runtime, log, log.damage.offset);
-    this.#options.logger.error({ topic, partition, path }, 'quarantined the end of a damaged log before leading');
-    await this.#truncate(log);
   }
 
   /** The most records that `recover` would drop after an unclean election. Reads the log. Throws `DiskError`. */
   async lossOf(log: PartitionLog): Promise<number> {
     const knownEnd = this.#options.logs.knownEndOf(log);
-    const range = await damagedRangeOf(log);
-    const found = range === undefined ? [] : await surveyLoss(log, range, knownEnd);
-    const lostCount = found.reduce((sum, each) => sum + each.lostCount, 0);
-    const isSalvaged =
-      range !== undefined &&
-      lostCount > 0 &&
-      (this.#isOnlyReplica(log) || (isLostStart(range) && lostCount === found[0]?.lostCount));
-    return isSalvaged ? lostCount : (found.at(-1)?.endOffset ?? knownEnd) - (log.damage?.offset ?? knownEnd);
+    const first = await damagedRangeOf(log);
+    const found = first === undefined ? [] : await surveyLoss(log, first, knownEnd);
+    const losses = found.filter(({ lostCount }) => lostCount > 0);
+    if (losses.length > 0 && losses.every(({ range }) => this.#plan('unclean', log, range) === 'salvage'))
+      return losses.reduce((sum, { lostCount }) => sum + lostCount, 0);
+    return (found.at(-1)?.endOffset ?? knownEnd) - (log.damage?.offset ?? knownEnd);
   }
 
-  /** Returns the reopened log, or undefined if the leader cannot replace just one segment. */
-  async #refetchSegment(
+  #plan(role: RepairFacts['role'], log: PartitionLog, range: DamagedRange | undefined): RepairPlan {
+    return planRepair({
+      role,
+      isTorn: log.damage?.beyondRecoveryPoint === true,
+      isOnlyReplica: this.#context.partitionOf(log)?.replicas.length === 1,
+      segment: range && {
+        isFirst: range.isFirst,
+        isLast: range.later.every(({ isEmpty }) => isEmpty),
+        isLostStart: range.isFirst && range.sizeBytes === 0 && range.later.length > 0,
+        mayHaveGaps: range.segment.mayHaveGaps,
+      },
+    });
+  }
+
+  async #drop(log: PartitionLog, range: DamagedRange): Promise<PartitionLog> {
+    if (!(await hasRoomFor(this.#options.runtime.disk, log.directory, range.sizeBytes))) await this.#empty(log, range);
+    await writeReplacement(log, async () => true);
+    const shortened = await this.#install(log, range, range.baseOffset);
+    if (shortened.damage?.offset === range.baseOffset) await this.#truncate(shortened);
+    return shortened;
+  }
+
+  /** Returns the reopened log, or undefined if the leader cannot replace just this segment. */
+  async #fetch(
     log: PartitionLog,
+    range: DamagedRange,
     { leader, leaderEpoch }: FollowedLeader,
     isWanted: () => boolean,
   ): Promise<PartitionLog | undefined> {
     const { runtime, peers, image } = this.#options;
-    const range = await damagedRangeOf(log);
-    if (range === undefined || range.segment.mayHaveGaps) return undefined;
     let needsSpace = !(await hasRoomFor(runtime.disk, log.directory, range.sizeBytes));
     const [next] = range.later;
-    if (next === undefined || range.later.every(({ isEmpty }) => isEmpty)) {
-      if (range.isFirst) return undefined;
-      // Replication fetches the end of the log.
-      if (needsSpace) await this.#empty(log, range);
-      await writeReplacement(log, async () => true);
-      const shortened = await this.#install(log, range, range.baseOffset);
-      if (shortened.damage?.offset === range.baseOffset) await this.#truncate(shortened);
-      return shortened;
-    }
+    assert(next !== undefined, 'a fetched segment ends where the next one starts');
     const endEpoch = (await next.use(async () => headerAt(await next.file(), 0)))?.partitionLeaderEpoch;
     if (endEpoch === undefined || !supports(image().brokers.get(leader)?.features, 'peer_assistance')) return undefined;
     const { topicId, partition } = log;
@@ -123,11 +138,9 @@ export class RepairGate {
     return firstOffset === undefined ? undefined : this.#install(log, range, firstOffset);
   }
 
-  /** A log whose first segments are lost starts after them. Other intact records survive only in a single replica. */
-  async #salvage(log: PartitionLog): Promise<PartitionLog | undefined> {
+  /** A log whose first segments are lost starts after them. */
+  async #salvage(log: PartitionLog, range: DamagedRange): Promise<PartitionLog> {
     const { runtime, logs, logger } = this.#options;
-    const range = await damagedRangeOf(log);
-    if (range === undefined || !(isLostStart(range) || this.#isOnlyReplica(log))) return undefined;
     const { lostCount, endOffset } = await salvageRange(log, range, logs.knownEndOf(log));
     const movesStart = range.isFirst && lostCount === endOffset - range.baseOffset;
     await writeReplacement(log, async (append) => {
@@ -139,14 +152,14 @@ export class RepairGate {
       'dropping the lost records of a damaged log',
     );
     const adopt = (directory: string): Promise<void> =>
-      adoptSalvaged(runtime.disk, directory, movesStart ? endOffset : log.logStartOffset);
+      adoptSalvaged(this.#context.permit, runtime.disk, directory, movesStart ? endOffset : log.logStartOffset);
     return this.#install(log, range, movesStart ? endOffset : range.baseOffset, adopt);
   }
 
   #empty(log: PartitionLog, range: DamagedRange): Promise<void> {
     const end = range.later[0]?.baseOffset ?? this.#options.logs.knownEndOf(log);
-    this.#context.announce(log, range.baseOffset, end, 'the segment is damaged, and its replacement needs the space');
-    return emptyRange(range);
+    const reason = 'the segment is damaged, and its replacement needs the space';
+    return emptyRange(this.#context.announce(log, range.baseOffset, end, reason), range);
   }
 
   #install(
@@ -157,8 +170,8 @@ export class RepairGate {
   ): Promise<PartitionLog> {
     const { runtime, logs, logger } = this.#options;
     const { topic, partition, damage } = log;
-    return logs.reopen(log, async (directory) => {
-      const path = await installReplacement(runtime, log, range, firstOffset);
+    return logs.reopen(this.#context.permit, log, async (directory) => {
+      const path = await installReplacement(this.#context.permit, runtime, log, range, firstOffset);
       await finish?.(directory);
       logger.warn({ topic, partition, damage, path }, 'replaced a damaged segment');
     });
@@ -172,31 +185,35 @@ export class RepairGate {
     for (const segment of log.segments) bytes += (await runtime.disk.stat(segment.path(logSuffix)))?.size ?? 0;
     if (await hasRoomFor(runtime.disk, directory, bytes)) {
       logger.warn({ topic, partition, damage }, 'quarantining a damaged log and fetching it again');
-      await logs.quarantine(topicId, partition);
+      await logs.quarantine(this.#context.permit, topicId, partition);
     } else {
-      this.#context.announce(
+      const permit = this.#context.announce(
         log,
         log.logStartOffset,
         logs.knownEndOf(log),
         'the log is damaged, and a quarantine would fill the disk',
       );
-      await logs.delete(topicId, partition);
+      await logs.delete(permit, topicId, partition);
     }
+  }
+
+  async #quarantineEnd(log: PartitionLog, offset: number): Promise<void> {
+    const { topic, partition } = log;
+    const path = await quarantineSegments(this.#options.runtime, log, offset);
+    this.#options.logger.error({ topic, partition, path }, 'quarantined the end of a damaged log before leading');
+    await this.#truncate(log);
   }
 
   async #truncate(log: PartitionLog): Promise<void> {
     const { topic, partition, damage } = log;
     this.#options.logger.warn({ topic, partition, damage }, 'truncating a damaged log to its intact part');
-    await log.lifecycle.truncateTo(damage?.offset ?? log.logEndOffset);
-  }
-
-  #isOnlyReplica(log: PartitionLog): boolean {
-    return this.#context.partitionOf(log)?.replicas.length === 1;
+    await log.lifecycle.truncateTo(this.#context.permit, damage?.offset ?? log.logEndOffset);
   }
 }
 
-function isLostStart({ isFirst, sizeBytes, later }: DamagedRange): boolean {
-  return isFirst && sizeBytes === 0 && later.length > 0;
+function electionOf({ leaderEpoch, uncleanEpoch, uncomparedEpoch }: PartitionState): RepairFacts['role'] {
+  if (uncleanEpoch === leaderEpoch) return 'unclean';
+  return uncomparedEpoch === leaderEpoch ? 'uncompared' : 'compared';
 }
 
 /** Further lost files end the repair of a single segment. */

@@ -1,3 +1,4 @@
+import { assert } from '@naru/runtime';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { CleanupGate, LogName } from '../../log/log-manager-options.ts';
@@ -5,6 +6,7 @@ import type { PartitionLog } from '../../log/partition-log.ts';
 import { isAlive, topicById } from '../../metadata/metadata-image.ts';
 import { recordDeletion } from '../../metadata/partition-change.ts';
 import {
+  agreedStart,
   agreedTerms,
   agreedTime,
   type CleanupTerms,
@@ -13,6 +15,7 @@ import {
   permittedStart,
   skewMsMax,
 } from '../core/removal-rules.ts';
+import type { FollowerLogStarts } from '../follower-log-starts.ts';
 import { writeState } from '../isr-change.ts';
 import { termsOf } from './cleanup-witnesses.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
@@ -28,6 +31,10 @@ export class StartGate implements CleanupGate {
   readonly #recording = new Set<PartitionLog>();
   /** The offset of each deletion in progress. */
   readonly #deleting = new Map<PartitionLog, { readonly offset: number; readonly done: Promise<void> }>();
+  /** What the followers have reported, for the logs that this broker has led. */
+  readonly #followerStarts = new WeakMap<PartitionLog, FollowerLogStarts>();
+  /** The logs for which `#completeRecord` waits for the coordinators. */
+  readonly #completing = new Set<PartitionLog>();
 
   constructor(context: GateContext) {
     this.#context = context;
@@ -44,7 +51,7 @@ export class StartGate implements CleanupGate {
     const knowsTime = replicas.length === 1 || this.#options.witnesses.current().length > 0;
     if (!cleanupPolicy.includes('compact') || (!knowsTime && log.config['min.compaction.lag.ms'] > 0)) return undefined;
     const areInSync = state !== undefined && replicas.every((id) => state.isr.some(({ brokerId }) => brokerId === id));
-    return { nowMs: wallMs, isFullyReplicated: knowsTime && areInSync };
+    return { ...this.#context.permit, nowMs: wallMs, isFullyReplicated: knowsTime && areInSync };
   }
 
   async applyRetention(log: PartitionLog): Promise<void> {
@@ -71,11 +78,16 @@ export class StartGate implements CleanupGate {
   async deleteBefore(log: PartitionLog, offset: number, reason: 'retention' | 'a request'): Promise<boolean> {
     const context = this.#context;
     const { truncationsCount } = log;
+    assert(offset <= log.logEndOffset, 'a deletion is recorded only for records that exist');
     const recording = this.#record(log, offset);
     const needsRecord = context.areRemovalsRecorded && context.partitionOf(log)?.replicas.length !== 1;
     const isRecorded = !needsRecord || (await recording);
     if (log.truncationsCount !== truncationsCount || log.lifecycle.isTruncating) return false;
-    await this.#delete(log, isRecorded ? offset : permittedStart(offset, context.deletedBelow(log) ?? 0), reason);
+    await this.#delete(
+      log,
+      isRecorded ? offset : permittedStart(offset, context.partitionOf(log)?.state?.deletedBelow),
+      reason,
+    );
     return isRecorded;
   }
 
@@ -90,6 +102,33 @@ export class StartGate implements CleanupGate {
       withheld.set(log, { reason, retry: () => this.follow(log, leaderStart, isWanted, onAdvanced) });
     }
     void this.#logFailure(log, this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced));
+  }
+
+  /** Called on a leader after each fetch of a follower. */
+  followerFetched(log: PartitionLog, starts: FollowerLogStarts): void {
+    if (log.logStartOffset === 0 || this.#context.partitionOf(log)?.state?.deletedBelow !== undefined) return;
+    this.#followerStarts.set(log, starts);
+    this.#completeRecord(log);
+  }
+
+  /**
+   * The offset below which the records of a leader are gone for good: their deletion is recorded, or no other member of
+   * the ISR has them. A repair can bring back the records between this offset and the log start.
+   */
+  confirmedStart(log: PartitionLog, starts: FollowerLogStarts): number {
+    const { logStartOffset } = log;
+    if (logStartOffset === 0 || this.#context.partitionOf(log)?.replicas.length === 1) return logStartOffset;
+    const recorded = permittedStart(logStartOffset, this.#context.deletedBelow(log));
+    const others = recorded < logStartOffset ? this.#startsInSync(log, starts) : [];
+    return others.length === 0 ? recorded : Math.max(recorded, Math.min(logStartOffset, ...others));
+  }
+
+  /** The log starts of the other members of the ISR. Empty until all of them have fetched. */
+  #startsInSync(log: PartitionLog, starts: FollowerLogStarts | undefined): readonly number[] {
+    const reported = (this.#context.partitionOf(log)?.state?.isr ?? [])
+      .filter(({ brokerId }) => brokerId !== this.#options.brokerId)
+      .map(({ brokerId, brokerEpoch }) => starts?.of(brokerId, brokerEpoch));
+    return reported.every((start) => start !== undefined) ? reported : [];
   }
 
   /** Called when the log of another replica starts earlier. Records that were lost instead of deleted are repaired. */
@@ -128,8 +167,14 @@ export class StartGate implements CleanupGate {
   /** Starts the record after an upgrade or a restore, and keeps it current for the later replicas of a single one. */
   #completeRecord(log: PartitionLog): void {
     const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
-    const isDue = state?.leader === this.#options.brokerId && (state.deletedBelow ?? -1) < log.logStartOffset;
-    if (isDue && (log.logStartOffset === 0 || replicas.length === 1)) void this.#record(log, log.logStartOffset);
+    if (state?.leader !== this.#options.brokerId || this.#completing.has(log)) return;
+    let start: number | undefined;
+    if (log.logStartOffset === 0 || replicas.length === 1) start = log.logStartOffset;
+    else if (state.deletedBelow === undefined)
+      start = agreedStart(log.logStartOffset, this.#startsInSync(log, this.#followerStarts.get(log)));
+    if (start === undefined || start <= (state.deletedBelow ?? -1)) return;
+    this.#completing.add(log);
+    void this.#record(log, start).then(() => this.#completing.delete(log));
   }
 
   async #record(log: PartitionLog, offset: number): Promise<boolean> {
@@ -156,8 +201,8 @@ export class StartGate implements CleanupGate {
   async #delete(log: PartitionLog, offset: number, reason: string): Promise<void> {
     const running = this.#deleting.get(log);
     if (offset <= (running?.offset ?? log.logStartOffset)) return running?.done;
-    this.#context.announce(log, log.logStartOffset, offset, reason);
-    const done = log.lifecycle.deleteRecordsBefore(offset).finally(() => this.#deleting.delete(log));
+    const permit = this.#context.announce(log, log.logStartOffset, offset, reason);
+    const done = log.lifecycle.deleteRecordsBefore(permit, offset).finally(() => this.#deleting.delete(log));
     this.#deleting.set(log, { offset, done });
     return done;
   }

@@ -1,6 +1,7 @@
 import { silentLogger } from '@naru/observability';
 import { Deadlines, TurnEnd } from '@naru/runtime';
 import { LogWorld, topicId } from '../../log/testing/log-world.ts';
+import { permit } from '../../log/testing/permit.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
 import { ReplicaTraffic } from '../../observability/traffic/topic-traffic.ts';
 import type { Registrations } from '../core/leader-state.ts';
@@ -16,14 +17,18 @@ export const epochOf: Registrations = new Map([
 /** Removes whatever a leader asks for. */
 export const permissiveGate = {
   end: {
-    truncate: (log, _, { to }) => log.lifecycle.truncateTo(to).then(() => true),
-    restart: (log, _, { to }) => log.lifecycle.truncateFullyAndStartAt(to).then(() => true),
+    truncate: (log, _, { to }) => log.lifecycle.truncateTo(permit, to).then(() => true),
+    restart: (log, _, { to }) => log.lifecycle.truncateFullyAndStartAt(permit, to).then(() => true),
   },
   start: {
-    deleteBefore: (log, offset, _) => log.lifecycle.deleteRecordsBefore(offset).then(() => true),
-    follow: (log, offset, _, onAdvanced): void => void log.lifecycle.deleteRecordsBefore(offset).then(onAdvanced),
+    deleteBefore: (log, offset, _) => log.lifecycle.deleteRecordsBefore(permit, offset).then(() => true),
+    follow: (log, offset, _, onAdvanced): void =>
+      void log.lifecycle.deleteRecordsBefore(permit, offset).then(onAdvanced),
     compare: (..._) => {},
+    followerFetched: (..._) => {},
+    confirmedStart: (log, _) => log.logStartOffset,
   },
+  removePredecessors: async (_) => {},
   repair: { inspect: (_) => {} },
 } as RemovalGate;
 

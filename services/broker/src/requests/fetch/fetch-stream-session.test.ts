@@ -4,6 +4,7 @@ import type { broker } from '@naru/rpc';
 import { retainAll } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
 import { batch } from '../../log/testing/log-world.ts';
+import { permit } from '../../log/testing/permit.ts';
 import { transactionalBatch } from '../../log/testing/transactional-log.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
@@ -133,7 +134,7 @@ describe('a response describes a single moment (row 16)', () => {
     const leader = await Leader.start(1);
     await leader.write(20);
     await leader.askSlowDisk(0);
-    void leader.partition.log.lifecycle.deleteRecordsBefore(10);
+    void leader.partition.log.lifecycle.deleteRecordsBefore(permit, 10);
     await leader.run();
     expect(leader.last).toMatchObject({ errorCode: errorCodes.OFFSET_OUT_OF_RANGE, logStartOffset: 10, records: [] });
   });

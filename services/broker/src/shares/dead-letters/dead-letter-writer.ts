@@ -103,8 +103,8 @@ export class DeadLetterWriter {
     while (all[0] !== undefined) {
       const { offset } = all[0];
       const read = await source.read(offset, 1);
-      // Only the log start or a later batch proves that a record is gone. A new leader's high watermark can be behind.
-      if (read.kind === 'batches' ? read.firstOffset > offset : offset < source.logStartOffset) {
+      // Only a deletion or a later batch proves that a record is gone. A new leader's high watermark can be behind.
+      if (read.kind === 'batches' ? read.firstOffset > offset : offset < source.confirmedStartOffset) {
         yield originLetter(all.shift() as Letter, removedRecord);
         continue;
       }
