@@ -10,6 +10,7 @@ const scopes: readonly Scope[] = [
   { records: 2, epochs: 3, crashes: 1, hasRetention: false },
   { records: 1, epochs: 2, crashes: 2, hasRetention: false },
   { records: 1, epochs: 1, crashes: 1, hasRetention: true },
+  { records: 1, epochs: 1, crashes: 0, hasRetention: true, isUpgraded: true },
 ];
 
 export function scopeChecks(): ScopeCheck[] {
