@@ -17,6 +17,10 @@ export function recorded(file: string): string {
   return join(import.meta.dirname, file);
 }
 
+export async function recordedLines(file: string): Promise<string[]> {
+  return (await readFile(recorded(file), 'utf8')).trimEnd().split('\n');
+}
+
 const blockBytes = 512;
 
 /** Extracts an archive without `tar`, which `npm test` must not need. The top folder of an npm package is removed. */

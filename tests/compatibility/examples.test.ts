@@ -1,6 +1,6 @@
 // The examples of every release run unchanged. Other tests run today's examples with faults.
-import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { glob, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { Client } from '@naru/client';
 import { startCluster } from '@naru/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -35,6 +35,7 @@ const expectations: Readonly<Record<string, Expectation>> = {
   'exactly-once.ts': { result: /stored up to offset 3/ },
   'graceful-shutdown.ts': { result: /(\n[0-3]){4}\n$/ },
   'idempotent.ts': { flags: ['--topic=log', '--count=10'], result: /10 records are in/, end: 'by-itself' },
+  'job-queue.ts': { result: /(^[0-3]\n){4}/m },
   'orders-with-customers.ts': { result: /Ada Lovelace ordered for 12/ },
   'plain-grpc.ts': { result: /numbers-0: end offset 4/, end: 'by-itself' },
   'rebalance-listener.ts': { result: handled },
@@ -47,6 +48,8 @@ const sharedModules = ['orders.ts', 'settings.ts'];
 
 const versions = Object.keys(releases);
 const directory = await temporaryDirectory();
+const count = async (files: string): Promise<number> =>
+  (await Array.fromAsync(glob(files, { cwd: directory.path }))).length;
 
 beforeAll(async () => {
   await symlink(join(root, 'node_modules'), join(directory.path, 'node_modules'));
@@ -55,8 +58,26 @@ beforeAll(async () => {
     await extract(recorded(`${version}/examples.tar.gz`), join(directory.path, version));
     await symlink(join(root, 'proto'), join(directory.path, version, 'proto'));
   }
+  await removeRepetitions();
+  expect(await count('*/examples/*')).toBeGreaterThan(Object.keys(expectations).length);
 });
 afterAll(() => directory[Symbol.asyncDispose]());
+
+/** An example runs only once if a later release has changed nothing but comments in it and in the shared modules. */
+async function removeRepetitions(): Promise<void> {
+  const codeOf = async (file: string): Promise<string> =>
+    (await readFile(file, 'utf8')).replaceAll(/^ *(?:\/\/.*|\/\*\*.*\*\/)\n/gm, '');
+  const seen = new Set<string>();
+  for (const version of versions) {
+    for await (const file of glob(join(directory.path, version, '{.,services/testing}/examples/*'))) {
+      if (sharedModules.includes(basename(file))) continue;
+      let code = await codeOf(file);
+      for (const name of sharedModules) if (code.includes(`./${name}`)) code += await codeOf(join(file, '..', name));
+      if (seen.has(code)) await rm(file);
+      seen.add(code);
+    }
+  }
+}
 
 test.each(versions)('the examples of release %s give their results', { timeout: 300_000 }, async (version) => {
   await using cluster = await startCluster({ brokers: 1 });
@@ -74,7 +95,6 @@ test.each(versions)('the examples of release %s give their results', { timeout: 
   const cwd = join(directory.path, version, 'examples');
   const examples = (await readdir(cwd)).filter((name) => !sharedModules.includes(name));
   expect(Object.keys(expectations)).toEqual(expect.arrayContaining(examples));
-  expect(examples.length).toBeGreaterThan(5);
   for (const name of examples) {
     const { flags = [], result, end } = expectations[name] as Expectation;
     const out = join(cwd, `${name}.out`);
@@ -88,14 +108,15 @@ test.each(versions)('the examples of release %s give their results', { timeout: 
 });
 
 test('the examples of the test cluster pass', { timeout: 300_000 }, async () => {
-  const forNode = ['--test', '--test-isolation=none', '--test-reporter=tap', '*/services/testing/examples/*.mjs'];
-  expect(await runOrThrow(process.execPath, forNode, directory.path)).toContain(`# pass ${versions.length}\n`);
+  const [ofNode, ofVitest] = ['*/services/testing/examples/*.mjs', '*/services/testing/examples/*.test.{js,ts}'];
+  const forNode = ['--test', '--test-isolation=none', '--test-reporter=tap', ofNode];
+  expect(await runOrThrow(process.execPath, forNode, directory.path)).toContain(`# pass ${await count(ofNode)}\n`);
   // With its globals, vitest also runs the examples for jest.
   const configuration = `export default { test: {
-    include: ['*/services/testing/examples/*.test.{js,ts}'], server: { deps: { external: [/src.index/] } },
+    include: ['${ofVitest}'], server: { deps: { external: [/src.index/] } },
     globals: true, isolate: false, maxWorkers: 1, testTimeout: 60_000, hookTimeout: 60_000,
   } };`;
   await writeFile(join(directory.path, 'vitest.config.js'), configuration);
   const forVitest = [join(root, 'node_modules/vitest/vitest.mjs'), 'run'];
-  expect(await runOrThrow(process.execPath, forVitest, directory.path)).toContain(`${2 * versions.length} passed`);
+  expect(await runOrThrow(process.execPath, forVitest, directory.path)).toContain(`${await count(ofVitest)} passed`);
 });

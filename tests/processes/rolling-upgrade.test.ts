@@ -1,20 +1,17 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { isBefore } from '../compatibility/comparison/compare.ts';
+import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
 import { type Release, releases } from '../compatibility/releases.ts';
-import { expectedQueue, resumeQueue, writeQueue } from '../compatibility/share-groups/stored-queue.ts';
 import type { Settings } from '../harness/node-process.ts';
 import { freePortOffset } from '../harness/ports.ts';
 import { RollingNodes } from './rolling-nodes.ts';
+import { expectedQueue, resumeQueue, writeQueue } from './stored-queue.ts';
 
-const upgraded = [releases['0.2.0'], releases['0.3.0']];
-const project = join(import.meta.dirname, '../..');
-/** A shallow clone or a source archive does not have the releases. */
-const hasReleases = upgraded.every(
-  ({ commit }) => spawnSync('git', ['-C', project, 'cat-file', '-e', `${commit}^{commit}`]).status === 0,
-);
+// Release 0.1.0 cannot say when a node may be restarted. The tests of the playbooks upgrade it.
+const upgraded = Object.values(releases).slice(1);
+const hasReleases = Object.values(releases).every(isInHistory);
 
 let nodes: RollingNodes;
 let offset: number;
@@ -44,37 +41,35 @@ const broker = (id: number): Settings => ({
   'min.insync.replicas': 2,
 });
 
-/** Returns the `naru` command of the release. It runs its own sources, with the libraries of this checkout. */
-function checkOutRelease(release: Release): string {
-  const root = join(nodes.folder, release.version);
-  mkdirSync(join(root, 'node_modules'), { recursive: true });
-  const archive = join(nodes.folder, 'release.tar');
-  execFileSync('git', [
-    '-C',
-    project,
-    'archive',
-    '-o',
-    archive,
-    release.commit,
-    'bin',
-    'packages',
-    'services',
-    'package.json',
-  ]);
-  execFileSync('tar', ['-C', root, '-xf', archive]);
-  for (const name of readdirSync(join(project, 'node_modules')).filter((each) => each !== '.cache')) {
-    const [from, to] = [project, root].map((each) => join(each, 'node_modules', name)) as [string, string];
-    // The links to the workspaces are relative.
-    if (name === '@naru') cpSync(from, to, { recursive: true, verbatimSymlinks: true });
-    else symlinkSync(from, to);
-  }
-  return join(root, 'bin', 'naru');
+const commandOf = (release: Release): string => join(checkOutRelease(release), 'bin/naru');
+
+/**
+ * Runs the records of `t` as jobs, and delays one other job for an hour. The returned function verifies that the given
+ * jobs have run, and that the delay has survived.
+ */
+async function startQueue(client: Client): Promise<(jobs: readonly string[]) => Promise<void>> {
+  const admin = client.admin();
+  await admin.createTopics([{ name: 'later', partitions: 1 }]).orThrow();
+  await client.producer().send({ topic: 'later', value: 'delayed' });
+  const done = new Set<string>();
+  let failures = 0;
+  client.worker({ groupId: 'q', topics: ['t', 'later'], retry: { backoffMs: 3_600_000 } }, async ({ topic, value }) => {
+    if (topic === 'later') throw new Error(`failure ${++failures}`);
+    done.add(`${value}`);
+  });
+  const counts = async () => (await admin.listShareGroupOffsets('q')).find(({ topic }) => topic === 'later')?.counts;
+  await expect.poll(counts, { timeout: 60_000 }).toMatchObject({ delayed: 1 });
+  return async (jobs) => {
+    await expect.poll(() => jobs.filter((job) => !done.has(job)), { timeout: 60_000 }).toEqual([]);
+    await expect.poll(counts).toMatchObject({ delayed: 1 });
+    expect(failures).toBe(1);
+  };
 }
 
 test.skipIf(!hasReleases).each(upgraded)(
   'a cluster of release $version is upgraded under load, and one node is downgraded again',
   async (release) => {
-    const earlier = checkOutRelease(release);
+    const earlier = commandOf(release);
     const restartHost = (id: number, signal: 'SIGTERM' | 'SIGKILL', command?: string) =>
       Promise.all([
         nodes.restart('coordinator', id, coordinator(id), signal, command),
@@ -87,6 +82,7 @@ test.skipIf(!hasReleases).each(upgraded)(
       .createTopics([{ name: 't', partitions: 6, replicationFactor: 3 }])
       .orThrow();
     const producer = client.producer();
+    const expectJobs = isBefore(release.version, '0.4.0') ? undefined : await startQueue(client);
     const acknowledged: string[] = [];
     let isWriting = true;
     const writing = (async () => {
@@ -121,6 +117,7 @@ test.skipIf(!hasReleases).each(upgraded)(
     const read: string[] = [];
     for await (const { value } of consumer) if (read.push(`${value}`) === acknowledged.length) break;
     expect(read.toSorted()).toEqual(acknowledged.toSorted());
+    await expectJobs?.(acknowledged);
   },
   400_000,
 );
@@ -141,7 +138,7 @@ test.skipIf(!hasReleases)(
     for (const value of 'abc') await producer.send({ topic: 't', value });
     await nodes.kill('broker', 1);
     for (const release of Object.values(releases).filter(({ dataFormat }) => dataFormat < 3)) {
-      const started = nodes.restart('broker', 1, settings, 'SIGKILL', checkOutRelease(release));
+      const started = nodes.restart('broker', 1, settings, 'SIGKILL', commandOf(release));
       const outcome = await started.then(() => 'it has started', String);
       expect(outcome, release.version).toContain('journal-format-03/partition.metadata');
       await nodes.kill('broker', 1);
@@ -173,7 +170,7 @@ test.skipIf(!hasReleases)(
     }
     await nodes.stop('broker', 1);
     const cleaning = { 'log.roll.ms': 100, 'log.cleaner.backoff.ms': 100, 'log.cleaner.min.cleanable.ratio': 0 };
-    await nodes.restart('broker', 1, { ...settings, ...cleaning }, 'SIGTERM', checkOutRelease(releases['0.3.0']));
+    await nodes.restart('broker', 1, { ...settings, ...cleaning }, 'SIGTERM', commandOf(releases['0.3.0']));
     {
       await using client = connect();
       const admin = client.admin();

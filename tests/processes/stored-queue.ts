@@ -1,5 +1,5 @@
 import { type Client, UnrecoverableError } from '@naru/client';
-import { waitUntil } from '../../harness/wait.ts';
+import { waitUntil } from '../harness/wait.ts';
 
 const queue = { groupId: 'workers', topics: ['jobs'], concurrency: 20, retry: { backoffMs: 0 } };
 const jobs = 600;

@@ -1,0 +1,90 @@
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Output } from '../harness/processes.ts';
+import { root, run } from '../package/packed.ts';
+
+/** Maps the name by which a program imports an entry point to its declarations. */
+export type Entries = Readonly<Record<string, string>>;
+
+/** The classes whose names end in `Calls` are parts of `Admin`. */
+const classes = /^(?:export )?declare (?:abstract )?class (?:\w+Calls\b|(\w+)).*?^}/gms;
+const privateMembers = /^\s*(?:#private|private .*);$/gm;
+const members = /^ {4}(?!constructor)(?:readonly )?(\w+)(?=[(<:])/gm;
+
+const compilerOptions = {
+  noEmit: true,
+  strict: true,
+  skipLibCheck: true,
+  target: 'es2024',
+  lib: ['es2024', 'esnext.disposable'],
+  module: 'nodenext',
+  types: ['node'],
+};
+
+/** Returns the public entry points of all packages in the `node_modules` of a folder. */
+export function entriesIn(folder: string): Entries {
+  const entries: Record<string, string> = {};
+  for (const file of globSync('node_modules/{naru,@naru/*}/package.json', { cwd: folder })) {
+    const { name, exports } = JSON.parse(readFileSync(join(folder, file), 'utf8'));
+    for (const [path, { types }] of Object.entries<{ types?: string }>(exports))
+      if (path !== './internal' && types !== undefined) entries[join(name, path)] = join(dirname(file), types);
+  }
+  return entries;
+}
+
+/**
+ * Compiles a program that assigns the exports of the project's packages to their declarations in `FOLDER/released`, and
+ * that imports every released type by its name.
+ */
+export function compareDeclarations(project: string, folder: string, entries: Entries): Promise<Output> {
+  const released = join(folder, 'released');
+  const releasedClasses = new Map<string, string>();
+  // Private members would make classes nominal. Only the public members must be compatible.
+  copyDeclarations(released, released, (text, name) => {
+    if (name === 'Admin' || text.match(privateMembers))
+      releasedClasses.set(name, `${releasedClasses.get(name) ?? ''}${text}`);
+    return text.replaceAll(privateMembers, '');
+  });
+  copyDeclarations(project, folder, (text, name) =>
+    withOptionalAdditions(text, releasedClasses.get(name) ?? text).replaceAll(privateMembers, ''),
+  );
+  const statements = Object.entries(entries).flatMap(([name, file], i) => [
+    `import * as current${i} from '${name}';`,
+    `import * as released${i} from './released/${file.replace(/\.d\.ts$/, '.js')}';`,
+    // The generic types of Streams are slow to compare, and `naru/streams` is built from the same sources.
+    name === '@naru/streams'
+      ? `export const entry${i}: Record<keyof typeof released${i}, unknown> = current${i};`
+      : `export const entry${i}: typeof released${i} = current${i};`,
+    `export type { ${exportedTypes(join(released, file)).map((type) => `${type} as ${type}_${i}`)} } from '${name}';`,
+  ]);
+  writeFileSync(join(folder, 'check.ts'), statements.join('\n'));
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['check.ts'] }));
+  return run(join(root, 'node_modules/.bin/tsc'), ['-p', '.'], { cwd: folder, timeoutMs: 300_000 });
+}
+
+function copyDeclarations(from: string, to: string, changeClass: (text: string, name: string) => string): void {
+  for (const file of globSync('**/{package.json,*.d.ts}', { cwd: from, exclude: ['**/types-commonjs'] })) {
+    mkdirSync(dirname(join(to, file)), { recursive: true });
+    const content = readFileSync(join(from, file), 'utf8');
+    writeFileSync(
+      join(to, file),
+      content.replaceAll(classes, (text, name = 'Admin') => changeClass(text, name)),
+    );
+  }
+}
+
+/**
+ * A program can pass only real instances of a class with private members, so a parameter of that type must not demand
+ * later members from the released declaration.
+ */
+function withOptionalAdditions(current: string, released: string): string {
+  const isReleased = (name: string): boolean => new RegExp(`^ {4}(?:\\w+ )*${name}\\b`, 'm').test(released);
+  return current.replaceAll(members, (member, name) => (isReleased(name) ? member : `${member}?`));
+}
+
+function exportedTypes(file: string): string[] {
+  const text = readFileSync(file, 'utf8');
+  const [, index] = /^export \* from '(.*)\.js';$/m.exec(text) ?? [];
+  if (index !== undefined) return exportedTypes(join(dirname(file), `${index}.d.ts`));
+  return text.match(/(?<=^export type \{ (?:\w+ as )?)\w+(?= \})|(?<=^export (?:interface|type) )\w+/gm) ?? [];
+}
