@@ -47,7 +47,8 @@ export class MembershipChecker {
     const alteredZxid = tree.znodes.get(configPath(topic))?.mzxid ?? 0;
     const isOlder = before !== undefined && before.zxid < alteredZxid;
     const minInSync = Math.min(replicas.length, this.#minInSync(topic, tree));
-    require(isr.size < minInSync || state.elr.length === 0 || isOlder, 'R9', () =>
+    // The controller leaves the removal of the last follower to the leader.
+    require(isr.size < Math.max(2, minInSync) || state.elr.length === 0 || isOlder, 'R9', () =>
       `${name}: ELR ${ids(state.elr)} beside the ISR ${ids(state.isr)}`);
     require(state.leader < 0 || isr.has(state.leader), 'R9', () =>
       `${name}: the leader ${state.leader} is not in the ISR`);

@@ -212,15 +212,16 @@ describe('controller term', () => {
     await term.createTopic(spec('t', { assignments: [[1, 2, 3]], numPartitions: -1, replicationFactor: -1 }), false);
     const state = cluster.image.topics.get('t')?.partitions[0]?.state;
     if (state === undefined) throw new Error('no state');
-    await cluster.setState('t', 0, { ...state, isr: [member(1)], elr: [member(2)] });
+    await term.alterTopicConfig('t', { set: new Map([['min.insync.replicas', '3']]), remove: [] }, false);
+    await cluster.setState('t', 0, { ...state, isr: [member(1), member(2)], elr: [member(3)] });
     const before = cluster.coordinator.log.length;
-    await term.alterTopicConfig('t', { set: new Map([['min.insync.replicas', '1']]), remove: [] }, false);
+    await term.alterTopicConfig('t', { set: new Map([['min.insync.replicas', '2']]), remove: [] }, false);
     expect(cluster.coordinator.log[before]?.operations.map(({ path }) => path)).toEqual([
       paths.controllerEpoch,
       paths.topicConfig('t'),
       paths.partitionState('t', 0),
     ]);
-    expect(cluster.image.topics.get('t')?.partitions[0]?.state).toMatchObject({ isr: [member(1)], elr: [] });
+    expect(cluster.image.topics.get('t')?.partitions[0]?.state).toMatchObject({ isr: [member(1), member(2)], elr: [] });
   });
 
   it('the config of a deleted topic does not apply to a new topic of the same name', async () => {

@@ -259,13 +259,14 @@ function electLeader(candidate: Candidate, state: PartitionState): Decision | un
 }
 
 /**
- * Whether the member and most of the replicas have waited for `recovery.wait.max.ms`. The missing replica then counts
- * as the one faulty node, so the log of this member is complete (row 79).
+ * Whether the member and most of the replicas, or all but one, have waited for `recovery.wait.max.ms`. The missing
+ * replica then counts as the one faulty host, so the log of this member is complete (row 79).
  */
 function hasWaitEnded({ view, replicas, adding }: Candidate, { brokerId }: Member): boolean {
   const hasWaited = (id: number): boolean => view.image.brokers.get(id)?.hasWaited === true;
   const settled = replicas.filter((id) => !adding.includes(id));
-  return hasWaited(brokerId) && 2 * settled.filter(hasWaited).length > settled.length;
+  const waitedCount = settled.filter(hasWaited).length;
+  return hasWaited(brokerId) && (2 * waitedCount > settled.length || waitedCount === settled.length - 1);
 }
 
 /** The current incarnations of the members whose process has not exited. Their sessions may have expired. */
@@ -351,9 +352,18 @@ function elected(
   return { state: change.elect(before, roles, 'running'), reason };
 }
 
-/** A damaged replica is not eligible, regardless of why it left the ISR. */
-function elrBeside(candidate: Candidate, before: PartitionState, isr: readonly Member[]): readonly Member[] {
-  return nextElr(before, isr, candidate.minIsr).filter((member) => !isDamaged(candidate, member.brokerId));
+/**
+ * A damaged replica is not eligible, regardless of why it left the ISR. The last follower stays eligible even with
+ * `min.insync.replicas=1`, because the leader may be dead too, although its session has not expired yet (row 79). A
+ * leader that is alive empties the ELR at once.
+ */
+function elrBeside(
+  candidate: Candidate,
+  before: PartitionState,
+  isr: readonly Member[],
+  membersMin = Math.max(2, candidate.minIsr),
+): readonly Member[] {
+  return nextElr(before, isr, membersMin).filter((member) => !isDamaged(candidate, member.brokerId));
 }
 
 /** Elects a leader whose log no follower has matched. If the log is damaged, the leader truncates it first. */
@@ -366,7 +376,7 @@ function electedAlone(
   const roles = {
     leader: leader.brokerId,
     isr: [leader],
-    elr: elrBeside(candidate, before, [leader]),
+    elr: elrBeside(candidate, before, [leader], candidate.minIsr),
     controllerEpoch: candidate.view.controllerEpoch,
     recoverTo: logOf(candidate, leader.brokerId).intactEnd?.endOffset,
   };

@@ -107,10 +107,12 @@ describe('eligible leader replicas (KIP-966, row 8)', () => {
     });
   });
 
-  it('are cleared as soon as the ISR has min.insync.replicas members (R9)', async () => {
+  it('are cleared as soon as the ISR has min.insync.replicas members, unless the leader is alone (R9)', async () => {
     const { cluster, members } = await threeInSync();
     await set(cluster, { leader: 1, isr: [members[1] as Member], elr: [members[2] as Member] });
-    expect(decide(cluster, { minIsr: 1 })).toMatchObject({ reason: 'shrunk', after: { elr: [], leaderEpoch: 4 } });
+    expect(decide(cluster, { minIsr: 1 })).toBeUndefined();
+    await set(cluster, { leader: 1, isr: [members[1] as Member, members[3] as Member], elr: [members[2] as Member] });
+    expect(decide(cluster, { minIsr: 2 })).toMatchObject({ reason: 'shrunk', after: { elr: [], leaderEpoch: 4 } });
   });
 
   it('count only as the incarnation that left, as long as another member is alive', async () => {
@@ -411,7 +413,7 @@ function checkInvariants(
   expect(isr.size, 'the ISR is never empty').toBeGreaterThan(0);
   for (const id of isr) expect([1, 2, 3]).toContain(id);
   for (const id of ids(after.elr)) expect(isr.has(id), 'ISR and ELR are disjoint').toBe(false);
-  if (isr.size >= effectiveMinIsr(minIsr, 3)) expect(after.elr).toEqual([]);
+  if (isr.size >= Math.max(2, effectiveMinIsr(minIsr, 3))) expect(after.elr).toEqual([]);
   const hasRestarted = after.isr.some(
     ({ brokerId, brokerEpoch }) => (image.brokers.get(brokerId)?.epoch ?? 0) > brokerEpoch,
   );
