@@ -184,6 +184,13 @@ const catalog = {
     why: 'Records stay on the disk, because their removal lacks evidence.',
     remedy: 'Correct the reported cause, such as a wrong clock. See docs/internals/removal.md.',
   },
+  'clock-wrong': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'the clock of this host agrees with other nodes again',
+    why: 'The broker takes the time from other hosts, and a second wrong clock could delete records early.',
+    remedy: 'Correct the clock, and run chrony or systemd-timesyncd on every host.',
+  },
   'compaction-failed': {
     of: ['broker'],
     severity: 'warning',
@@ -244,8 +251,8 @@ const catalog = {
   'racks-not-spread': {
     of: ['broker'],
     severity: 'warning',
-    why: 'The failure of one rack affects more replicas of these partitions than necessary.',
-    remedy: 'Spread the replicas over the racks with `naru rebalance`.',
+    why: 'The failure of one host or rack affects more replicas of these partitions than necessary.',
+    remedy: 'Spread the replicas over the hosts and racks with `naru rebalance`.',
     alerts: ['NaruRacksNotSpread'],
     command: 'naru rebalance',
   },

@@ -25,6 +25,7 @@ import { inspectBroker } from './observability/conditions/inspections.ts';
 import { registerBrokerState, registerMetrics } from './observability/metrics/index.ts';
 import { RequestMetrics } from './observability/traffic/request-metrics.ts';
 import type { MaintenanceMode } from './operations/maintenance.ts';
+import { CheckedClock } from './replication/checked-clock.ts';
 import type { ReplicaManager } from './replication/replica-manager.ts';
 import { returnConsumers } from './replication/return-consumers.ts';
 import { leaveGracefully } from './requests/admin/controlled-shutdown.ts';
@@ -109,8 +110,10 @@ export async function createBroker(
   const health = new BrokerHealth({ clock, timers, logger, metrics, onNotice });
   parts.started('conditions', () => health.conditions.close());
   const late = {};
-  const disk = watchDisks({ runtime, config, health, parts, late });
-  const watched = { ...runtime, disk: disk.disk };
+  const checked = { ...runtime, clock: new CheckedClock(clock) };
+  const disk = watchDisks({ runtime: checked, config, health, parts, late });
+  const watched = { ...checked, disk: disk.disk };
+  health.conditions.watch('clock-wrong', watched.clock);
   const context: BrokerContext = {
     runtime: watched,
     audit: openAuditLog({ runtime: watched, config, logger, parts }),

@@ -9,11 +9,11 @@ import {
 import * as change from '../../../services/broker/src/metadata/partition-change.ts';
 import type { Member } from '../../../services/broker/src/metadata/partition-state.ts';
 import { awaitsMembers } from '../../../services/broker/src/metadata/partition-state.ts';
+import { timeBounds } from '../../../services/broker/src/replication/core/cleanup-terms.ts';
 import { LeaderState } from '../../../services/broker/src/replication/core/leader-state.ts';
 import { reconcile, truncationPoint } from '../../../services/broker/src/replication/core/log-reconciliation.ts';
 import {
   agreedStart,
-  agreedTerms,
   mayRecordDeletion,
   permittedStart,
 } from '../../../services/broker/src/replication/core/removal-rules.ts';
@@ -257,14 +257,14 @@ function fetch(world: World, id: number): World {
 /** The timestamp of a record is its offset, and the retention is 0. */
 function retain(world: World, id: number): World {
   const { fault, state: before } = world;
-  const termsAt = (at: number) => {
+  const timeAt = (at: number) => {
     const isWrong = typeof fault === 'object' && fault.id === at && fault.copy === undefined;
-    return { wallMs: isWrong ? 1_000 : world.expired, cleanupPolicy: ['delete'], retentionMs: 0, retentionBytes: -1 };
+    return isWrong ? 1_000 : world.expired;
   };
-  const witnesses = ids.filter((other) => other !== id && replicaOf(world, other).isUp).map(termsAt);
-  const { wallMs, retentionMs } = agreedTerms(termsAt(id), witnesses, () => true);
+  const witnesses = ids.filter((other) => other !== id && replicaOf(world, other).isUp).map(timeAt);
+  const nowMs = timeBounds(timeAt(id), witnesses)?.earliestMs ?? 0;
   const own = replicaOf(world, id);
-  const end = retentionMs < 0 ? 0 : Math.min(wallMs, own.highWatermark);
+  const end = Math.min(nowMs, own.highWatermark);
   const isNew = end > (before.deletedBelow ?? 0) && mayRecordDeletion(before, memberOf(id));
   const state = isNew ? change.recordDeletion(before, end) : before;
   return withReplica({ ...world, state }, id, { start: Math.max(own.start, permittedStart(end, state.deletedBelow)) });

@@ -123,10 +123,16 @@ export class LogReader {
 
   /**
    * Returns the end offset of the records that retention deletes, which is never above the high watermark. The age of
-   * each segment is verified against its batches.
+   * each segment is verified against its batches. If they do not show it, the modification time of the file counts,
+   * but only for segments up to `fileTimesEnd`.
    */
-  async expiredEnd(nowMs: number, highWatermark: number, config: LogConfig): Promise<number> {
-    const end = await this.#expiredEnd(nowMs, highWatermark, config);
+  async expiredEnd(
+    nowMs: number,
+    highWatermark: number,
+    config: LogConfig,
+    fileTimesEnd = highWatermark,
+  ): Promise<number> {
+    const end = await this.#expiredEnd(nowMs, highWatermark, config, fileTimesEnd);
     let isConfirmed = true;
     for (const segment of this.#parts.segments.sealed()) {
       if (segment.nextOffset > end) break;
@@ -135,10 +141,10 @@ export class LogReader {
       const file = segment.path(timeIndexSuffix);
       this.#parts.logger?.warn({ file }, 'time index did not match the batches; rebuilt it');
     }
-    return isConfirmed ? end : this.#expiredEnd(nowMs, highWatermark, config);
+    return isConfirmed ? end : this.#expiredEnd(nowMs, highWatermark, config, fileTimesEnd);
   }
 
-  async #expiredEnd(nowMs: number, highWatermark: number, config: LogConfig): Promise<number> {
+  async #expiredEnd(nowMs: number, highWatermark: number, config: LogConfig, fileTimesEnd: number): Promise<number> {
     let end = this.#parts.bounds.logStartOffset;
     let logBytes = this.#parts.segments.sizeBytes;
     for (const segment of this.#parts.segments.snapshot()) {
@@ -149,9 +155,10 @@ export class LogReader {
       const { sizeBytes } = segment;
       const { maxTimestampMs } = content;
       const isTold = showsAge(maxTimestampMs, config, nowMs);
-      const newestMs = isTold ? maxTimestampMs : await writtenMs(segment, nowMs);
+      const usesFileTime = !isTold && segment.nextOffset <= fileTimesEnd;
+      const newestMs = isTold ? maxTimestampMs : usesFileTime ? await writtenMs(segment, nowMs) : nowMs;
       if (!isExpired({ sizeBytes, newestMs }, logBytes, config, nowMs)) break;
-      if (!isTold && maxTimestampMs >= 0) {
+      if (usesFileTime && maxTimestampMs >= 0) {
         const details = { file: segment.path(logSuffix), maxTimestampMs, writtenMs: newestMs };
         this.#parts.logger?.warn(
           details,

@@ -139,10 +139,10 @@ export class SegmentLifecycle {
    * The end of the segments that have exceeded `retention.ms` or `retention.bytes` and lie below the high watermark.
    * Returns 0 if the log has changed in the meantime.
    */
-  async expiredEnd(nowMs: number, highWatermark: number, config: LogConfig): Promise<number> {
+  async expiredEnd(nowMs: number, highWatermark: number, config: LogConfig, fileTimesEnd?: number): Promise<number> {
     if (!this.#isUsable || !config['cleanup.policy'].includes('delete')) return 0;
     const { truncations } = this.#bounds;
-    const end = await this.#options.reader.expiredEnd(nowMs, highWatermark, config);
+    const end = await this.#options.reader.expiredEnd(nowMs, highWatermark, config, fileTimesEnd);
     return this.#isUsable && truncations === this.#bounds.truncations ? end : 0;
   }
 

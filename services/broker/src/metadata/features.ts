@@ -35,6 +35,8 @@ export const supportedFeatures = {
   share_groups: 1,
   /** 1: describes ranges of its logs, so that other replicas can compare theirs. */
   replica_comparison: 1,
+  /** 1: tells other replicas which of its records have expired by the times of its own files. */
+  file_ages: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;

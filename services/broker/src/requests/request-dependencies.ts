@@ -37,6 +37,8 @@ export interface RequestDependencies {
   readonly acls: AclDependencies | undefined;
   readonly describe: DescribeConfigsDependencies;
   readonly health: {
+    /** The unchecked clock, whose error the doctor reports. */
+    readonly hostClock: { wallMs(): number };
     readonly conditions: { report(isWanted: (name: string) => boolean): broker.ReportedCondition[] };
     readonly coordinators: { ask(): Promise<readonly { readonly status: CoordinatorStatus | undefined }[]> };
   };

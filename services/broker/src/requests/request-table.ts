@@ -6,6 +6,7 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
 import { rangeBytesMax, serveRange } from '../replication/range-server.ts';
 import type { CleanupWitnesses } from '../replication/removal/cleanup-witnesses.ts';
+import { describeExpired } from '../replication/removal/expiry.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import { controlledShutdownCall } from './admin/controlled-shutdown.ts';
@@ -83,6 +84,9 @@ export function peerTable(
     interBrokerEntry(authorizer, peerMethods.writeTransactionMarkers, largeCost, writeMarkers),
     interBrokerEntry(authorizer, peerMethods.relay, largeCost, (request) => peers.relay(request)),
     interBrokerEntry(authorizer, peerMethods.describeCleanup, smallCost, async () => witnesses.describe()),
+    interBrokerEntry(authorizer, peerMethods.describeExpired, smallCost, (request) =>
+      describeExpired(replicas.partitionById(request.topicId, request.partition), request),
+    ),
     interBrokerEntry(authorizer, peerMethods.readRange, rangeBytesMax, (request) =>
       serveRange(replicas.partitionById(request.topicId, request.partition), request),
     ),

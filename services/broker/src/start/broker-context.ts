@@ -7,6 +7,8 @@ import type { ClusterMembership } from '../metadata/membership.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { BrokerHealth } from '../observability/broker-conditions.ts';
 import type { RequestMetrics } from '../observability/traffic/request-metrics.ts';
+import type { CheckedClock } from '../replication/checked-clock.ts';
+import type { CleanupWitnesses } from '../replication/removal/cleanup-witnesses.ts';
 import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { AuditLog } from '../security/audit-log.ts';
@@ -16,7 +18,8 @@ import type { RunningParts } from './running-parts.ts';
 
 /** The state that all startup steps share. */
 export interface BrokerContext extends CoordinatorAccess {
-  readonly runtime: Runtime;
+  /** Every part receives the checked clock, unless it asks for `clock.host`. */
+  readonly runtime: Runtime & { readonly clock: CheckedClock };
   readonly config: BrokerConfig;
   readonly dynamic: DynamicConfig;
   readonly logger: Logger;
@@ -30,6 +33,7 @@ export interface BrokerContext extends CoordinatorAccess {
   readonly parts: RunningParts;
   /** Parts that the storage and the HTTP port use, although they are created after them. */
   readonly late: {
+    witnesses?: CleanupWitnesses;
     gate?: RemovalGate;
     replicas?: ReplicaManager;
     membership?: ClusterMembership;

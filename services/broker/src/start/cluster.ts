@@ -16,6 +16,7 @@ import type { LogEnd, LogEnds } from '../metadata/log-ends.ts';
 import { ClusterMembership } from '../metadata/membership.ts';
 import { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { ensureClusterId, ensureTree } from '../metadata/registration.ts';
+import type { OwnHost } from '../replication/removal/cleanup-witnesses.ts';
 import { readBackup } from '../restore/metadata-backup.ts';
 import type { BrokerContext } from './broker-context.ts';
 import { CoordinatorLink } from './coordinator-link.ts';
@@ -81,6 +82,7 @@ export async function withSession<Result>(
 }
 
 export interface Cluster {
+  readonly host: OwnHost;
   readonly publisher: MetadataPublisher;
   readonly membership: ClusterMembership;
   readonly coordinators: Pick<CoordinatorLink, 'addresses'>;
@@ -108,10 +110,15 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
     hostId,
     directoryId: logs.directoryId,
     damaged: logs.damaged,
+    ignoresCase: logs.ignoresCase,
   };
   const link = new CoordinatorLink(context, { sessions, clusterId, identity: registered, logs, publisher });
   const membership = new ClusterMembership({
-    openSession: (signal) => link.open(signal),
+    openSession: async (signal) => {
+      const session = await link.open(signal);
+      await late.witnesses?.sessionOpened();
+      return session;
+    },
     sessionTimeoutMs: config['session.timeout.ms'],
     identity: registered,
     logEnds: () => logEndsOf(logs.logs),
@@ -130,7 +137,7 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
     return link.close();
   });
   parts.started('membership', () => membership.stop());
-  return { publisher, membership, coordinators: link };
+  return { host: { id: hostId, name }, publisher, membership, coordinators: link };
 }
 
 function logEndsOf(logs: Iterable<PartitionLog>): LogEnds {

@@ -38,7 +38,7 @@ export function coordinateGroups(
         : peers.call(brokerId, peerMethods.describeSharePartitions, request, describeTimeoutMs),
     isInternalTopic,
     hasAcls: config.access !== undefined,
-    clock: witnesses.clock,
+    clock: runtime.clock,
     agreedMs: () => witnesses.agreedMs(),
     timers,
     deadlines,

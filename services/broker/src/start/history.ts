@@ -1,4 +1,5 @@
 import { type access, activityMethods, consoleMethods, RpcError } from '@naru/rpc';
+import type { Clock } from '@naru/runtime';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import { CoordinatorSurvey } from '../observability/conditions/coordinator-survey.ts';
 import { ActivitySampler } from '../observability/history/activity-sampler.ts';
@@ -19,6 +20,7 @@ export interface Activity {
   readonly history: ClusterHistory;
   readonly conditions: BrokerContext['health']['conditions'];
   readonly coordinators: CoordinatorSurvey;
+  readonly hostClock: Clock;
   readonly changes: UserChanges;
   /** The console sets `serve` if it has sessions. */
   readonly relay: { serve?: (request: access.RelayHttpRequest) => Promise<access.RelayHttpResponse> };
@@ -36,7 +38,15 @@ export function prepareActivity(
   const changes = new UserChanges(() => clock.wallMs());
   if (audit !== undefined) audit.onChange = changes.audited;
   const coordinators = new CoordinatorSurvey(coordinatorRuntime, () => link.addresses);
-  return { sampler, history: new ClusterHistory(intervalMs), conditions, coordinators, changes, relay: {} };
+  return {
+    sampler,
+    history: new ClusterHistory(intervalMs),
+    conditions,
+    coordinators,
+    hostClock: clock.host,
+    changes,
+    relay: {},
+  };
 }
 
 export function activityTable(

@@ -1,3 +1,4 @@
+import { coordinatorStatus } from '@naru/coordinator-client';
 import type { Rpc } from '@naru/rpc';
 import { Deadlines, TurnEnd } from '@naru/runtime';
 import { logConfigReader } from '../config/log-config-reader.ts';
@@ -41,11 +42,11 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
     () => membership.session,
     (name) => publisher.image.topics.get(name),
   );
-  const witnesses = new CleanupWitnesses({ brokerId, clock, image, peers, defaults: () => dynamic.topicDefaults });
+  const witnesses = findWitnesses(context, cluster, peers);
   const gate = openGate(context, cluster, { logs, isrWriter, peers, witnesses }, turnEnd);
   const replicas = new ReplicaManager({
     brokerId,
-    clock: witnesses.clock,
+    clock,
     timers,
     deadlines,
     turnEnd,
@@ -81,6 +82,32 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   followCluster(context, cluster, replicas);
   membership.subscribe({ onJoined: () => void logs.mover.resume() });
   return { replicas, logs, deadlines, turnEnd, leaders, peers, gate, witnesses };
+}
+
+function findWitnesses(
+  { runtime, coordinatorRuntime, config, dynamic, late }: BrokerContext,
+  { host, publisher, coordinators }: Cluster,
+  peers: PeerChannels,
+): CleanupWitnesses {
+  late.witnesses = new CleanupWitnesses({
+    brokerId: config['broker.id'],
+    host,
+    clock: runtime.clock,
+    image: () => publisher.image,
+    peers,
+    coordinators: {
+      addresses: () => coordinators.addresses,
+      ask: async (address, timeoutMs) => {
+        const { hostId, health } = await coordinatorStatus(coordinatorRuntime, address, {
+          timeoutMs,
+          withConditions: true,
+        });
+        return { hostId, wallMs: health?.timeMs };
+      },
+    },
+    defaults: () => dynamic.topicDefaults,
+  });
+  return late.witnesses;
 }
 
 function openGate(

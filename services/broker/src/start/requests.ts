@@ -97,7 +97,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       authorizer,
       replicas,
       deadlines,
-      clock: replication.witnesses.clock,
+      clock,
       timers: runtime.timers,
       workers: workersOf(runtime),
       scheduler,

@@ -18,7 +18,7 @@ export function openListenerTls(context: BrokerContext): ReadonlyMap<string, Lis
   for (const [listener, settings] of config.listenerTls) {
     const host = addressOf({ endpoints: config.listening.advertised }, listener)?.host || network.hostName;
     try {
-      opened.set(listener, new ListenerTls({ listener, settings, host, clock, logger }));
+      opened.set(listener, new ListenerTls({ listener, settings, host, clock: clock.host, logger }));
     } catch (error) {
       if (!(error instanceof SslError)) throw error;
       problems.add([

@@ -38,7 +38,8 @@ export async function openTokenValidators(context: BrokerContext): Promise<Reado
     if (unverified.length > 0) {
       logger.warn({ listener, claims: unverified }, 'tokens are accepted regardless of these claims');
     }
-    validators.set(listener, new TokenValidator(oauth, known.find, runtime.clock));
+    // Other nodes must not be able to extend or end the life of a token.
+    validators.set(listener, new TokenValidator(oauth, known.find, runtime.clock.host));
   }
   return validators;
 }

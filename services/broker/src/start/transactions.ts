@@ -45,7 +45,7 @@ export function coordinateTransactions(
   const sender = new MarkerSender({ ...shared, writeHere: markers.write });
   const coordinator = new TransactionCoordinator({
     ...shared,
-    clock: witnesses.clock,
+    clock,
     agreedMs: () => witnesses.agreedMs(),
     replicas,
     settings: {

@@ -4,45 +4,6 @@ import { includesMember, noLeader, type PartitionState } from '../../metadata/pa
 // The evidence that each removal of records needs. One faulty node can produce none of it (row 78).
 // `truncation-rule.ts` has the rule for the end of a log, and `mayRepair` has the rule for a damaged log.
 
-/** What decides which records are old. A limit of -1 means no limit. */
-export interface CleanupTerms {
-  readonly wallMs: number;
-  readonly cleanupPolicy: readonly string[];
-  readonly retentionMs: number;
-  readonly retentionBytes: number;
-}
-
-/** Smaller differences between clocks are tolerated. */
-export const skewMsMax = 60_000;
-
-/** The latest time that two clocks have reached. */
-export function agreedTime(ownMs: number, witnesses: readonly CleanupTerms[]): number {
-  return [ownMs, ...witnesses.map(({ wallMs }) => wallMs)].sort((a, b) => b - a)[1] ?? ownMs;
-}
-
-/**
- * Retention and compaction: the terms that this broker and one other broker both permit. `isCommitted` is true for a
- * setting of the topic, which the coordinators have committed. All other settings are defaults of this broker.
- */
-export function agreedTerms(
-  own: CleanupTerms,
-  witnesses: readonly CleanupTerms[],
-  isCommitted: (setting: string) => boolean,
-): CleanupTerms {
-  const limit = (field: 'retentionMs' | 'retentionBytes', setting: string): number => {
-    if (own[field] < 0 || isCommitted(setting)) return own[field];
-    const limits = witnesses.map((witness) => witness[field]).filter((value) => value >= 0);
-    return limits.length === 0 ? -1 : Math.max(own[field], Math.min(...limits));
-  };
-  const isShared = (policy: string): boolean => witnesses.some(({ cleanupPolicy }) => cleanupPolicy.includes(policy));
-  return {
-    wallMs: agreedTime(own.wallMs, witnesses),
-    cleanupPolicy: own.cleanupPolicy.filter((policy) => isCommitted('cleanup.policy') || isShared(policy)),
-    retentionMs: witnesses.length === 0 ? -1 : limit('retentionMs', 'retention.ms'),
-    retentionBytes: limit('retentionBytes', 'retention.bytes'),
-  };
-}
-
 /** A deletion is recorded by a replica whose log is known to hold the records of the partition. */
 export function mayRecordDeletion({ leader, isr, elr }: PartitionState, self: Member): boolean {
   // Full disks can prevent an election until retention has freed space.

@@ -1,114 +1,237 @@
 import { peerMethods, type replication } from '@naru/rpc';
-import type { Clock } from '@naru/runtime';
+import { groupBy } from '@naru/runtime';
 import type { LogConfig } from '../../log/log-config.ts';
 import { supports } from '../../metadata/features.ts';
-import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { agreedTime, type CleanupTerms, skewMsMax } from '../core/removal-rules.ts';
+import { hostsOf, isLocalhost } from '../../metadata/hosts.ts';
+import type { BrokerImage, MetadataImage } from '../../metadata/metadata-image.ts';
+import type { CheckedClock } from '../checked-clock.ts';
+import type { CleanupTerms } from '../core/cleanup-terms.ts';
 import type { PeerChannels } from '../peer-channels.ts';
+
+/** The host of this broker, and the name at which other brokers reach it. */
+export interface OwnHost {
+  readonly id: string;
+  readonly name: string;
+}
 
 export interface CleanupWitnessesOptions {
   readonly brokerId: number;
-  readonly clock: Clock;
+  readonly host: OwnHost;
+  readonly clock: CheckedClock;
   readonly image: () => MetadataImage;
   readonly peers: Pick<PeerChannels, 'call'>;
+  readonly coordinators: {
+    readonly addresses: () => readonly string[];
+    readonly ask: (address: string, timeoutMs: number) => Promise<Statement>;
+  };
   /** The settings that topics inherit on this broker. */
   readonly defaults: () => LogConfig;
 }
 
-/** Enough to outvote one wrong clock although some brokers do not respond. */
+/** The response of a node. Earlier releases omit the host, and those before 0.4.0 also the time. */
+interface Statement {
+  readonly hostId?: string | undefined;
+  readonly wallMs?: number | undefined;
+  /** Only brokers have defaults. */
+  readonly terms?: CleanupTerms;
+}
+
+interface Witness extends Pick<Statement, 'terms'> {
+  readonly hostId: string;
+  /** Its wall time minus the monotonic time of this broker. */
+  readonly offsetMs: number | undefined;
+}
+
+/** Two witnesses outvote one wrong clock. More are asked, because some may not respond. */
+const wantedCount = 2;
 const askedMax = 4;
-const timeoutMs = 1_000;
+export const witnessTimeoutMs = 1_000;
 /** The decisions about many logs share one round of requests. */
 const validMs = 1_000;
+/** Offsets that differ by less are considered unchanged. */
+const jitterMs = 1_000;
 
-export function termsOf(config: LogConfig, wallMs: number): replication.DescribeCleanupResponse {
-  const { 'cleanup.policy': policy, 'retention.ms': retentionMs, 'retention.bytes': retentionBytes } = config;
-  return { wallMs: Math.floor(wallMs), cleanupPolicy: [...policy], retentionMs, retentionBytes };
+export function termsOf(config: LogConfig): CleanupTerms {
+  const { 'cleanup.policy': cleanupPolicy, 'retention.ms': retentionMs, 'retention.bytes': retentionBytes } = config;
+  return { cleanupPolicy, retentionMs, retentionBytes };
 }
 
 /**
- * The clocks and the defaults of other brokers. If none responds, the last responses stay in use, and the monotonic
- * clock advances their times.
+ * Collects the clocks and the defaults of other hosts: from one broker on each, and from the coordinators if these are
+ * too few. Only in a cluster on a single host do its nodes witness each other.
  */
 export class CleanupWitnesses {
+  readonly clock: CheckedClock;
   readonly #options: CleanupWitnessesOptions;
-  /** Each `wallMs` is relative to the monotonic clock. */
-  #responses: readonly CleanupTerms[] = [];
-  /** The time that two other clocks have reached, relative to the monotonic clock. */
-  #floorMs = Number.NEGATIVE_INFINITY;
-  #askedCount = 0;
+  /** The host from which each coordinator has last responded, by address. */
+  readonly #coordinatorHosts = new Map<string, string>();
+  #defaults: readonly CleanupTerms[] = [];
+  /** The coordinators have provided a witness in this session, or have shown that there is none. */
+  #haveCoordinatorsAnswered = false;
+  /** The registrations at the start of the last round. */
+  #askedBrokers: MetadataImage['brokers'] | undefined;
+  #roundsCount = 0;
   #validUntilMs = Number.NEGATIVE_INFINITY;
   #round: Promise<void> | undefined;
 
   constructor(options: CleanupWitnessesOptions) {
     this.#options = options;
+    this.clock = options.clock;
   }
 
-  /** Serves `DescribeCleanup`. */
+  /** Serves `DescribeCleanup`. A corrected time would count the votes of the other hosts twice. */
   describe(): replication.DescribeCleanupResponse {
-    return termsOf(this.#options.defaults(), this.#options.clock.wallMs());
+    const { cleanupPolicy, ...limits } = termsOf(this.#options.defaults());
+    const wallMs = Math.floor(this.clock.host.wallMs());
+    return { hostId: this.#options.host.id, wallMs, cleanupPolicy: [...cleanupPolicy], ...limits };
   }
 
-  /** The clock for stored timestamps. Whatever a slow clock has stamped would expire early on all replicas. */
-  readonly clock: Clock = {
-    monotonicMs: () => this.#options.clock.monotonicMs(),
-    wallMs: () => {
-      const { clock } = this.#options;
-      const ownMs = clock.wallMs();
-      const floorMs = Math.floor(this.#floorMs + clock.monotonicMs());
-      if (ownMs > floorMs - skewMsMax) return ownMs;
-      void this.refresh();
-      return floorMs;
-    },
-  };
+  /** The defaults of the witnesses that responded last. Refreshes them for the next call. */
+  defaults(): readonly CleanupTerms[] {
+    void this.refresh();
+    return this.#defaults;
+  }
 
-  /** The time that this clock and another one have reached. It is 0 until one of the other brokers has responded. */
+  /**
+   * The time by which producers, transactional ids and offsets expire, or 0 if it is unknown. It never passes the clock
+   * of the host, which has stamped the producers that were recovered before the first comparison.
+   */
   agreedMs(): number {
-    const ownMs = this.#options.clock.wallMs();
-    const witnesses = this.current();
-    return witnesses.length === 0 && this.#others.length > 0 ? 0 : Math.min(ownMs, agreedTime(ownMs, witnesses));
+    void this.refresh();
+    const ownMs = this.clock.host.wallMs();
+    const isAlone = (): boolean => this.#options.image().brokers.size === 1 && this.isOneHost;
+    return Math.min(ownMs, this.clock.confirmedMs() ?? (isAlone() ? ownMs : 0));
   }
 
-  /** Timestamps cannot wait for a request, so two clocks are requested as soon as their brokers are known. */
+  /** Silence does not prove this, so most coordinators must have responded from this host. */
+  get isOneHost(): boolean {
+    const { host, image, coordinators } = this.#options;
+    const addresses = coordinators.addresses();
+    const known = addresses.flatMap((address) => this.#coordinatorHosts.get(address) ?? []);
+    const hosts = [...known, ...hostsOf(image().brokers).values()];
+    return 2 * known.length > addresses.length && hosts.every((id) => id === host.id);
+  }
+
+  /** Called before each registration. Timestamps cannot wait for a request, so the first registration does. */
+  async sessionOpened(): Promise<void> {
+    const isFirst = this.#roundsCount === 0;
+    this.#haveCoordinatorsAnswered = false;
+    this.#validUntilMs = Number.NEGATIVE_INFINITY;
+    this.clock.onDoubt = () => void this.refresh();
+    const round = this.refresh();
+    if (isFirst) await round;
+  }
+
+  /** Asks brokers as soon as they register, because they may be gone when their defaults are needed. */
   metadataChanged(): void {
-    if (this.#responses.length >= 2 || this.#others.length < 2) return;
-    if (this.#askedCount < 2) this.#validUntilMs = Number.NEGATIVE_INFINITY;
+    if (this.#defaults.length >= wantedCount || this.#defaults.length >= this.#brokersToAsk().length) return;
+    if (this.#options.image().brokers !== this.#askedBrokers) this.#validUntilMs = Number.NEGATIVE_INFINITY;
     void this.refresh();
-  }
-
-  /** Returns what is known now, and refreshes it for the next call. */
-  current(): readonly CleanupTerms[] {
-    void this.refresh();
-    const nowMs = this.#options.clock.monotonicMs();
-    return this.#responses.map((terms) => ({ ...terms, wallMs: Math.floor(terms.wallMs + nowMs) }));
   }
 
   refresh(): Promise<void> | undefined {
-    if (this.#options.clock.monotonicMs() < this.#validUntilMs) return undefined;
+    if (this.clock.monotonicMs() < this.#validUntilMs) return undefined;
     this.#round ??= this.#ask().finally(() => {
       this.#round = undefined;
+      this.#validUntilMs = this.clock.monotonicMs() + validMs;
+      this.metadataChanged();
     });
     return this.#round;
   }
 
-  get #others(): readonly number[] {
-    const { image, brokerId } = this.#options;
-    return [...image().brokers.keys()].filter((id) => id !== brokerId).slice(0, askedMax);
+  async #ask(): Promise<void> {
+    this.#roundsCount++;
+    this.#askedBrokers = this.#options.image().brokers;
+    const brokers = (await Promise.all(this.#brokersToAsk().map((broker) => this.#askBroker(broker)))).flat();
+    if (this.#independent(brokers).length >= wantedCount || this.#isSettled(brokers)) this.#compareClocks(brokers);
+    else await this.#compareWithCoordinators(brokers);
+    const witnesses = this.#hasMostBrokers ? brokers : this.#independent(brokers);
+    if (witnesses.length > 0) this.#defaults = witnesses.flatMap(({ terms }) => terms ?? []);
   }
 
-  async #ask(): Promise<void> {
-    const { image, peers, clock } = this.#options;
-    const requests = this.#others.map(async (id) => {
-      // Retention must not stop during an upgrade, so an earlier release counts as agreeing.
-      const terms = supports(image().brokers.get(id)?.features, 'peer_assistance')
-        ? await peers.call(id, peerMethods.describeCleanup, {}, timeoutMs).catch(() => undefined)
-        : this.describe();
-      return terms === undefined ? [] : [{ ...terms, wallMs: terms.wallMs - clock.monotonicMs() }];
+  /** While all clocks match the last comparison, the coordinators could tell nothing new. */
+  #isSettled(brokers: readonly Witness[]): boolean {
+    const offsetsMs = [this.clock.hostOffsetMs, ...brokers.flatMap(({ offsetMs }) => offsetMs ?? [])];
+    return this.#haveCoordinatorsAnswered && offsetsMs.every((offsetMs) => this.clock.distanceMs(offsetMs) < jitterMs);
+  }
+
+  async #compareWithCoordinators(brokers: readonly Witness[]): Promise<void> {
+    const { host, coordinators } = this.#options;
+    const responses = (await Promise.all(coordinators.addresses().map((each) => this.#askCoordinator(each)))).flat();
+    // Unless this broker has a loopback address, the brokers that are absent may be on other hosts.
+    const witnesses = [...brokers, ...responses.filter(({ hostId }) => hostId !== host.id || isLocalhost(host.name))];
+    this.#haveCoordinatorsAnswered = this.#compareClocks(witnesses) || this.isOneHost;
+  }
+
+  /** Returns whether there was a witness among the nodes. */
+  #compareClocks(nodes: readonly Witness[]): boolean {
+    const timed = this.#independent(nodes.filter(({ offsetMs }) => offsetMs !== undefined));
+    // Retention must not stop during an upgrade, so nodes that tell no time agree if there are no others.
+    const witnesses = timed.length > 0 ? timed : this.#independent(nodes);
+    this.clock.compare(witnesses.map(({ offsetMs }) => offsetMs ?? this.clock.hostOffsetMs));
+    return witnesses.length > 0;
+  }
+
+  /** One node of each other host. */
+  #independent(nodes: readonly Witness[]): readonly Witness[] {
+    if (this.isOneHost) return nodes;
+    const byHost = new Map(nodes.map((node) => [node.hostId, node]));
+    byHost.delete(this.#options.host.id);
+    return [...byHost.values()];
+  }
+
+  /** Coordinators have no defaults, so brokers that all run on one host have to confirm each other's. */
+  get #hasMostBrokers(): boolean {
+    const { brokers, directories, absences } = this.#options.image();
+    const known = [...directories.keys()].filter((id) => !absences.get(id)?.unregistered);
+    return new Set(hostsOf(brokers).values()).size === 1 && 2 * brokers.size > known.length;
+  }
+
+  /** One broker of each other host, in turns. If there is none, one of each other rack, or else any others. */
+  #brokersToAsk(): readonly BrokerImage[] {
+    const { image, brokerId, host } = this.#options;
+    const { brokers } = image();
+    const others = [...brokers.values()].filter(({ id }) => id !== brokerId);
+    const apartBy = <Place>(placeOf: (broker: BrokerImage) => Place, own: Place): BrokerImage[] =>
+      [...groupBy(others, placeOf)].flatMap(([place, members]) =>
+        place === own ? [] : (members[this.#roundsCount % members.length] as BrokerImage),
+      );
+    const choices = [
+      apartBy(({ id }) => hostsOf(brokers).get(id), host.id),
+      apartBy(({ rack }) => rack, brokers.get(brokerId)?.rack),
+    ];
+    return (choices.find(({ length }) => length > 0) ?? others).slice(0, askedMax);
+  }
+
+  #askBroker({ id, features }: BrokerImage): Promise<Witness[]> {
+    const { peers, image, defaults } = this.#options;
+    return this.#hear(hostsOf(image().brokers).get(id) as string, async () => {
+      if (!supports(features, 'peer_assistance')) return { terms: termsOf(defaults()) };
+      const { hostId, wallMs, ...terms } = await peers.call(id, peerMethods.describeCleanup, {}, witnessTimeoutMs);
+      return { hostId, wallMs, terms };
     });
-    const responses = (await Promise.all(requests)).flat();
-    if (responses.length > 0) this.#responses = responses;
-    if (responses.length > 1) this.#floorMs = agreedTime(Number.NEGATIVE_INFINITY, responses);
-    this.#askedCount = requests.length;
-    this.#validUntilMs = clock.monotonicMs() + validMs;
+  }
+
+  async #askCoordinator(address: string): Promise<Witness[]> {
+    const { coordinators, host, image } = this.#options;
+    const { brokers } = image();
+    const name = address.replace(/^\[|\]?:\d+$/g, '');
+    const namesake = [...brokers.values()].find(({ endpoints }) =>
+      endpoints.some((each) => each.address.host === name),
+    );
+    const assumed = isLocalhost(name) || name === host.name ? host.id : namesake && hostsOf(brokers).get(namesake.id);
+    const heard = await this.#hear(assumed ?? name, () => coordinators.ask(address, witnessTimeoutMs));
+    for (const { hostId } of heard) this.#coordinatorHosts.set(address, hostId);
+    return heard;
+  }
+
+  /** The result is empty without a response, and after a pause of this process, which makes the time look early. */
+  async #hear(assumedHostId: string, request: () => Promise<Statement>): Promise<Witness[]> {
+    const sentMs = this.clock.monotonicMs();
+    const statement = await request().catch(() => undefined);
+    const nowMs = this.clock.monotonicMs();
+    if (statement === undefined || nowMs - sentMs > 10 * witnessTimeoutMs) return [];
+    const { hostId = assumedHostId, wallMs, ...rest } = statement;
+    return [{ ...rest, hostId, offsetMs: wallMs === undefined ? undefined : wallMs - nowMs }];
   }
 }

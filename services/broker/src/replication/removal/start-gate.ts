@@ -3,21 +3,12 @@ import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { CleanupGate, LogName } from '../../log/log-manager-options.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { isAlive, topicById } from '../../metadata/metadata-image.ts';
+import { isAlive } from '../../metadata/metadata-image.ts';
 import { recordDeletion } from '../../metadata/partition-change.ts';
-import {
-  agreedStart,
-  agreedTerms,
-  agreedTime,
-  type CleanupTerms,
-  hasLostStart,
-  mayRecordDeletion,
-  permittedStart,
-  skewMsMax,
-} from '../core/removal-rules.ts';
+import { agreedStart, hasLostStart, mayRecordDeletion, permittedStart } from '../core/removal-rules.ts';
 import type { FollowerLogStarts } from '../follower-log-starts.ts';
 import { writeState } from '../isr-change.ts';
-import { termsOf } from './cleanup-witnesses.ts';
+import { Expiry } from './expiry.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
 
 /** Other replicas record the same deletion at about the same time. */
@@ -27,6 +18,7 @@ const recordAttempts = 3;
 export class StartGate implements CleanupGate {
   readonly #context: GateContext;
   readonly #options: GateOptions;
+  readonly #expiry: Expiry;
   /** The logs whose retention waits for the coordinators. */
   readonly #recording = new Set<PartitionLog>();
   /** The offset of each deletion in progress. */
@@ -39,6 +31,7 @@ export class StartGate implements CleanupGate {
   constructor(context: GateContext) {
     this.#context = context;
     this.#options = context.options;
+    this.#expiry = new Expiry(context);
   }
 
   agreedMs(): number {
@@ -46,12 +39,7 @@ export class StartGate implements CleanupGate {
   }
 
   compactionOf(log: PartitionLog): CompactionPermit | undefined {
-    const { wallMs, cleanupPolicy } = this.#termsOf(log);
-    const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
-    const knowsTime = replicas.length === 1 || this.#options.witnesses.current().length > 0;
-    if (!cleanupPolicy.includes('compact') || (!knowsTime && log.config['min.compaction.lag.ms'] > 0)) return undefined;
-    const areInSync = state !== undefined && replicas.every((id) => state.isr.some(({ brokerId }) => brokerId === id));
-    return { ...this.#context.permit, nowMs: wallMs, isFullyReplicated: knowsTime && areInSync };
+    return this.#expiry.compactionOf(log);
   }
 
   async applyRetention(log: PartitionLog): Promise<void> {
@@ -62,8 +50,8 @@ export class StartGate implements CleanupGate {
       withheld.set(log, { reason: 'retention waits for the coordinators, which must record the deletion' });
       return;
     }
-    const { end, isDisputed } = await this.#expiredEnd(log, highWatermark);
-    if (isDisputed) withheld.set(log, { reason: disputed });
+    const { end, dispute } = await this.#expiry.expiredOf(log);
+    if (dispute !== undefined) withheld.set(log, { reason: dispute });
     else if (withheld.get(log)?.retry === undefined) withheld.delete(log);
     if (end <= log.logStartOffset) return this.#completeRecord(log);
     this.#recording.add(log);
@@ -141,29 +129,6 @@ export class StartGate implements CleanupGate {
     log.reportDamage({ offset: log.logEndOffset, file, position: 0, reason });
   }
 
-  async #expiredEnd(log: PartitionLog, highWatermark: number): Promise<{ end: number; isDisputed: boolean }> {
-    const ownMs = this.#options.runtime.clock.wallMs();
-    const ownEnd = await log.lifecycle.expiredEnd(ownMs, highWatermark, log.config);
-    if (ownEnd <= log.logStartOffset) return { end: 0, isDisputed: false };
-    await this.#options.witnesses.refresh();
-    const { wallMs, cleanupPolicy, retentionMs, retentionBytes } = this.#termsOf(log);
-    if (!cleanupPolicy.includes('delete')) return { end: 0, isDisputed: true };
-    const config = { ...log.config, 'retention.ms': retentionMs, 'retention.bytes': retentionBytes };
-    const end = await log.lifecycle.expiredEnd(wallMs, this.#options.highWatermarkOf(log) ?? 0, config);
-    const areSame = retentionMs === log.config['retention.ms'] && retentionBytes === log.config['retention.bytes'];
-    return { end, isDisputed: end < ownEnd && !(areSame && ownMs - wallMs < skewMsMax) };
-  }
-
-  /** The defaults of a broker apply to the partitions that only it stores. */
-  #termsOf(log: PartitionLog): CleanupTerms {
-    const { runtime, witnesses, image } = this.#options;
-    const topic = topicById(image(), log.topicId);
-    if (topic?.partitions[log.partition]?.replicas.length === 1)
-      return termsOf(log.config, agreedTime(runtime.clock.wallMs(), witnesses.current()));
-    const isCommitted = (setting: string): boolean => topic?.config.has(setting) ?? false;
-    return agreedTerms(termsOf(log.config, runtime.clock.wallMs()), witnesses.current(), isCommitted);
-  }
-
   /** Starts the record after an upgrade or a restore, and keeps it current for the later replicas of a single one. */
   #completeRecord(log: PartitionLog): void {
     const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
@@ -216,6 +181,3 @@ export class StartGate implements CleanupGate {
     });
   }
 }
-
-const disputed =
-  'no other broker confirms that they have expired; check the clock and the retention settings of this broker, and that another broker runs';

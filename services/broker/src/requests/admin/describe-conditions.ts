@@ -21,7 +21,11 @@ export const describeConditionsApi = defineApi(brokerMethods.describeConditions,
 
 /** The response includes the coordinators, which a client often cannot reach. */
 async function describeConditions(
-  { describe: { brokerId }, admin: { clock, publisher }, health: { conditions, coordinators } }: RequestDependencies,
+  {
+    describe: { brokerId },
+    admin: { publisher },
+    health: { conditions, coordinators, hostClock },
+  }: RequestDependencies,
   { movesOnly }: broker.DescribeConditionsRequest,
   access: Access,
 ): Promise<broker.DescribeConditionsResponse> {
@@ -34,5 +38,5 @@ async function describeConditions(
     own = own.map((each) => ({ ...each, text: `${each.name} (the details require Describe on all topics)` }));
   }
   const nodes = [{ kind: 'broker', id: brokerId, conditions: own }, ...others];
-  return { errorCode: errorCodes.NONE, errorMessage: '', nodes, timeMs: Math.round(clock.wallMs()) };
+  return { errorCode: errorCodes.NONE, errorMessage: '', nodes, timeMs: Math.round(hostClock.wallMs()) };
 }

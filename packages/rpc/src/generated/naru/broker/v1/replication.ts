@@ -62,6 +62,20 @@ export interface DescribeCleanupResponse {
   /** -1 means no limit. */
   retentionMs: number;
   retentionBytes: number;
+  /** The broker's host.id. Absent before release 0.5.0. */
+  hostId?: string | undefined;
+}
+
+export interface DescribeExpiredRequest {
+  topicId: string;
+  partition: number;
+  nowMs: number;
+  retentionMs: number;
+}
+
+export interface DescribeExpiredResponse {
+  /** 0 if the broker has no usable replica. */
+  endOffset: number;
 }
 
 export interface ReadRangeRequest {
@@ -398,7 +412,7 @@ export const DescribeCleanupRequest: MessageFns<DescribeCleanupRequest> = {
 };
 
 function createBaseDescribeCleanupResponse(): DescribeCleanupResponse {
-  return { wallMs: 0, cleanupPolicy: [], retentionMs: 0, retentionBytes: 0 };
+  return { wallMs: 0, cleanupPolicy: [], retentionMs: 0, retentionBytes: 0, hostId: undefined };
 }
 
 export const DescribeCleanupResponse: MessageFns<DescribeCleanupResponse> = {
@@ -414,6 +428,9 @@ export const DescribeCleanupResponse: MessageFns<DescribeCleanupResponse> = {
     }
     if (message.retentionBytes !== 0) {
       writer.uint32(32).int64(message.retentionBytes);
+    }
+    if (message.hostId !== undefined) {
+      writer.uint32(42).string(message.hostId);
     }
     return writer;
   },
@@ -461,6 +478,139 @@ export const DescribeCleanupResponse: MessageFns<DescribeCleanupResponse> = {
             }
 
             message.retentionBytes = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.hostId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeExpiredRequest(): DescribeExpiredRequest {
+  return { topicId: "", partition: 0, nowMs: 0, retentionMs: 0 };
+}
+
+export const DescribeExpiredRequest: MessageFns<DescribeExpiredRequest> = {
+  encode(message: DescribeExpiredRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.topicId !== "") {
+      writer.uint32(10).string(message.topicId);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(16).int32(message.partition);
+    }
+    if (message.nowMs !== 0) {
+      writer.uint32(24).int64(message.nowMs);
+    }
+    if (message.retentionMs !== 0) {
+      writer.uint32(32).int64(message.retentionMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeExpiredRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeExpiredRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.topicId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.partition = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.nowMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.retentionMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeExpiredResponse(): DescribeExpiredResponse {
+  return { endOffset: 0 };
+}
+
+export const DescribeExpiredResponse: MessageFns<DescribeExpiredResponse> = {
+  encode(message: DescribeExpiredResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.endOffset !== 0) {
+      writer.uint32(8).int64(message.endOffset);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeExpiredResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeExpiredResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.endOffset = longToNumber(reader.int64());
             continue;
           }
         }
@@ -2130,6 +2280,15 @@ export const PeerDefinition = {
       requestType: DescribeCleanupRequest as typeof DescribeCleanupRequest,
       requestStream: false,
       responseType: DescribeCleanupResponse as typeof DescribeCleanupResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The records of a replica that are older than a retention time. It confirms the age of records without timestamps. */
+    describeExpired: {
+      name: "DescribeExpired",
+      requestType: DescribeExpiredRequest as typeof DescribeExpiredRequest,
+      requestStream: false,
+      responseType: DescribeExpiredResponse as typeof DescribeExpiredResponse,
       responseStream: false,
       options: {},
     },

@@ -1,0 +1,71 @@
+import type { Clock } from '@naru/runtime';
+import { skewMsMax, type TimeBounds, timeBounds } from './core/cleanup-terms.ts';
+
+/**
+ * The clock of a broker: that of its host, corrected if the clocks of the other hosts contradict it. It keeps the
+ * result of the last comparison, and the monotonic clock advances that result.
+ *
+ * An *offset* is a wall time minus the monotonic time. It changes only when a wall clock is set.
+ */
+export class CheckedClock implements Clock {
+  /** The unchecked clock. It must not stamp or expire data. */
+  readonly host: Clock;
+  /** Called when the clock is read while it needs a comparison. */
+  onDoubt = (): void => {};
+  #offsets: TimeBounds | undefined;
+  #comparedOffsetMs = 0;
+
+  constructor(host: Clock) {
+    this.host = host;
+  }
+
+  monotonicMs(): number {
+    return this.host.monotonicMs();
+  }
+
+  /** The time for timestamps. In doubt it is too late, because an early timestamp expires on all replicas. */
+  wallMs(): number {
+    const ownMs = this.host.wallMs();
+    if (this.#offsets === undefined) {
+      this.onDoubt();
+      return ownMs;
+    }
+    const latestMs = Math.floor(this.#offsets.latestMs + this.host.monotonicMs());
+    if (Math.abs(ownMs - latestMs) < skewMsMax) return ownMs;
+    this.onDoubt();
+    // A jump forward may be right: the monotonic clock stands still while a machine is suspended.
+    const hasJumped = Math.abs(this.hostOffsetMs - this.#comparedOffsetMs) >= skewMsMax;
+    return hasJumped ? Math.max(ownMs, latestMs) : latestMs;
+  }
+
+  /** The time for expiry, which has certainly been reached. Undefined until a witness has responded. */
+  confirmedMs(): number | undefined {
+    return this.#offsets && Math.floor(this.#offsets.earliestMs + this.host.monotonicMs());
+  }
+
+  get hostOffsetMs(): number {
+    return this.host.wallMs() - this.host.monotonicMs();
+  }
+
+  /** Compares the clock of this host with one offset from each witness. Without any, the last result stays. */
+  compare(offsetsMs: readonly number[]): void {
+    if (offsetsMs.length === 0) return;
+    this.#comparedOffsetMs = this.hostOffsetMs;
+    this.#offsets = timeBounds(this.#comparedOffsetMs, offsetsMs);
+  }
+
+  /** How far a clock with this offset may be from the true time. It is 0 until a witness has responded. */
+  distanceMs(offsetMs: number): number {
+    const { earliestMs = offsetMs, latestMs = offsetMs } = this.#offsets ?? {};
+    return Math.max(offsetMs - earliestMs, latestMs - offsetMs);
+  }
+
+  /** The text of the condition `clock-wrong`. */
+  trouble(): string | undefined {
+    const errorMs = this.distanceMs(this.hostOffsetMs);
+    if (errorMs < skewMsMax) return undefined;
+    this.onDoubt();
+    const direction = this.hostOffsetMs - (this.#offsets?.earliestMs ?? 0) >= skewMsMax ? 'ahead of' : 'behind';
+    return `the clock of this host is ${Math.round(errorMs / 60_000)} min ${direction} that of other nodes`;
+  }
+}

@@ -1,0 +1,54 @@
+// What the clocks and the defaults of several hosts permit together. One faulty host changes neither result (row 78).
+
+/** Smaller differences between clocks are tolerated. */
+export const skewMsMax = 60_000;
+
+/** The true time is within these bounds, unless most of the clocks are wrong in the same direction. */
+export interface TimeBounds {
+  /** Most clocks have reached this time, so data may expire by it. */
+  readonly earliestMs: number;
+  /** Most clocks have not passed this time, so data that it stamps does not expire early. */
+  readonly latestMs: number;
+}
+
+/** The two medians of one clock from each host. Undefined without a witness. */
+export function timeBounds(ownMs: number, witnessedMs: readonly number[]): TimeBounds | undefined {
+  if (witnessedMs.length === 0) return undefined;
+  const sorted = [ownMs, ...witnessedMs].sort((a, b) => a - b);
+  const middle = (sorted.length - 1) / 2;
+  return { earliestMs: sorted[Math.floor(middle)] as number, latestMs: sorted[Math.ceil(middle)] as number };
+}
+
+/** The settings that decide which records are old. A limit of -1 means no limit. */
+export interface CleanupTerms {
+  readonly cleanupPolicy: readonly string[];
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+}
+
+/**
+ * The terms that this broker and one witness both permit. `isCommitted` is true for a setting of the topic, which the
+ * coordinators have committed. All other settings are defaults of this broker.
+ */
+export function agreedTerms(
+  own: CleanupTerms,
+  witnesses: readonly CleanupTerms[],
+  isCommitted: (setting: string) => boolean,
+): CleanupTerms {
+  const limit = (field: 'retentionMs' | 'retentionBytes', setting: string): number => {
+    if (own[field] < 0 || isCommitted(setting)) return own[field];
+    const limits = witnesses.map((witness) => witness[field]).filter((value) => value >= 0);
+    return limits.length === 0 ? -1 : Math.max(own[field], Math.min(...limits));
+  };
+  const isShared = (policy: string): boolean => witnesses.some(({ cleanupPolicy }) => cleanupPolicy.includes(policy));
+  // A topic with a limit of its own, and without a policy, is meant to be deleted unless a witness objects.
+  const hasOwnLimit = isCommitted('retention.ms') || isCommitted('retention.bytes');
+  const isImplied = (policy: string): boolean => policy === 'delete' && hasOwnLimit && witnesses.length === 0;
+  return {
+    cleanupPolicy: own.cleanupPolicy.filter(
+      (each) => isCommitted('cleanup.policy') || isShared(each) || isImplied(each),
+    ),
+    retentionMs: limit('retentionMs', 'retention.ms'),
+    retentionBytes: limit('retentionBytes', 'retention.bytes'),
+  };
+}

@@ -1,0 +1,127 @@
+import { peerMethods, type replication } from '@naru/rpc';
+import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
+import type { LogConfig } from '../../log/log-config.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import { supports } from '../../metadata/features.ts';
+import { hostsOf } from '../../metadata/hosts.ts';
+import { topicById } from '../../metadata/metadata-image.ts';
+import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
+import { termsOf, witnessTimeoutMs } from './cleanup-witnesses.ts';
+import type { GateContext, GateOptions } from './gate-context.ts';
+
+export interface Expired {
+  /** The records below this offset may be deleted. */
+  readonly end: number;
+  /** Why records stay that this host alone would delete. */
+  readonly dispute?: string | undefined;
+}
+
+const unconfirmedTerms =
+  'no other host confirms that they have expired; check the clock and the retention settings of this broker, and that another broker runs';
+const unconfirmedAge =
+  'they have no usable timestamps, and no replica on another host confirms the age of their file; without one, they stay for another retention.ms';
+
+/** Decides which records are old. The time, the settings and the age of a file each need a second host. */
+export class Expiry {
+  readonly #context: GateContext;
+  readonly #options: GateOptions;
+  /** Records that were committed at a monotonic time, and are therefore at least as old as that. */
+  readonly #observed = new WeakMap<PartitionLog, { end: number; atMs: number; truncationsCount: number }>();
+
+  constructor(context: GateContext) {
+    this.#context = context;
+    this.#options = context.options;
+  }
+
+  compactionOf(log: PartitionLog): CompactionPermit | undefined {
+    const { nowMs, cleanupPolicy } = this.#termsOf(log);
+    const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
+    const knowsTime = nowMs !== undefined;
+    if (!cleanupPolicy.includes('compact') || (!knowsTime && log.config['min.compaction.lag.ms'] > 0)) return undefined;
+    const areInSync = state !== undefined && replicas.every((id) => state.isr.some(({ brokerId }) => brokerId === id));
+    return {
+      ...this.#context.permit,
+      nowMs: nowMs ?? this.#options.witnesses.clock.wallMs(),
+      isFullyReplicated: knowsTime && areInSync,
+    };
+  }
+
+  async expiredOf(log: PartitionLog): Promise<Expired> {
+    const { witnesses, highWatermarkOf } = this.#options;
+    const endAt = (atMs: number, config: LogConfig, fileTimesEnd?: number): Promise<number> =>
+      log.lifecycle.expiredEnd(atMs, highWatermarkOf(log) ?? 0, config, fileTimesEnd);
+    const ownMs = Math.max(witnesses.clock.host.wallMs(), witnesses.clock.wallMs());
+    const ownEnd = await endAt(ownMs, log.config);
+    if (ownEnd <= log.logStartOffset) return { end: 0 };
+
+    await witnesses.refresh();
+    const terms = this.#termsOf(log);
+    const { nowMs = ownMs, cleanupPolicy, retentionBytes } = terms;
+    const retentionMs = terms.nowMs === undefined ? -1 : terms.retentionMs;
+    if (!cleanupPolicy.includes('delete')) return { end: 0, dispute: unconfirmedTerms };
+    const config = { ...log.config, 'retention.ms': retentionMs, 'retention.bytes': retentionBytes };
+    const areSame = retentionMs === log.config['retention.ms'] && retentionBytes === log.config['retention.bytes'];
+    const agreedEnd = await endAt(nowMs, config);
+    const dispute = agreedEnd < ownEnd && !(areSame && ownMs - nowMs < skewMsMax) ? unconfirmedTerms : undefined;
+
+    const endByRecords = await endAt(nowMs, config, 0);
+    if (endByRecords >= agreedEnd) return { end: endByRecords, dispute };
+    const confirmedEnd = Math.max(
+      await this.#witnessedEnd(log, nowMs, retentionMs),
+      this.#observedEnd(log, retentionMs),
+    );
+    const end = await endAt(nowMs, config, confirmedEnd);
+    return { end, dispute: end < agreedEnd ? unconfirmedAge : dispute };
+  }
+
+  /** The defaults of a broker apply to the partitions that only it stores. `nowMs` is undefined without a witness. */
+  #termsOf(log: PartitionLog): CleanupTerms & { readonly nowMs: number | undefined } {
+    const { witnesses, image } = this.#options;
+    const topic = topicById(image(), log.topicId);
+    const isOnlyReplica = topic?.partitions[log.partition]?.replicas.length === 1;
+    const isCommitted = (setting: string): boolean => isOnlyReplica || (topic?.config.has(setting) ?? false);
+    const { clock } = witnesses;
+    const nowMs = clock.confirmedMs() ?? (isOnlyReplica && witnesses.isOneHost ? clock.wallMs() : undefined);
+    return { ...agreedTerms(termsOf(log.config), witnesses.defaults(), isCommitted), nowMs };
+  }
+
+  /** The end of the records that have also expired on a replica of another host, if the partition has one. */
+  async #witnessedEnd(log: PartitionLog, nowMs: number, retentionMs: number): Promise<number> {
+    const { brokerId, image, peers } = this.#options;
+    const { brokers } = image();
+    const others = this.#context.partitionOf(log)?.replicas.filter((id) => id !== brokerId);
+    if (others === undefined) return 0;
+    if (others.length === 0) return log.logEndOffset;
+    const elsewhere = others.filter((id) => hostsOf(brokers).get(id) !== hostsOf(brokers).get(brokerId));
+    const asked = elsewhere.length > 0 && !this.#options.witnesses.isOneHost ? elsewhere : others;
+    const request = { topicId: log.topicId, partition: log.partition, nowMs: Math.floor(nowMs), retentionMs };
+    // An earlier release cannot be asked, but it records the deletion when its own files are old enough.
+    const recordedEnd = this.#context.deletedBelow(log) ?? 0;
+    const ends = asked
+      .filter((id) => supports(brokers.get(id)?.features, 'file_ages'))
+      .map((id) => peers.call(id, peerMethods.describeExpired, request, witnessTimeoutMs).catch(() => undefined));
+    return Math.max(recordedEnd, ...(await Promise.all(ends)).map((response) => response?.endOffset ?? 0));
+  }
+
+  /** Ends the wait for a witness: the records that this process has itself seen for the whole retention time. */
+  #observedEnd(log: PartitionLog, retentionMs: number): number {
+    const nowMs = this.#options.witnesses.clock.monotonicMs();
+    const { truncationsCount } = log;
+    const observed = this.#observed.get(log);
+    const isCurrent = observed?.truncationsCount === truncationsCount && observed.end > log.logStartOffset;
+    if (isCurrent && nowMs - observed.atMs <= retentionMs) return 0;
+    this.#observed.set(log, { end: this.#options.highWatermarkOf(log) ?? 0, atMs: nowMs, truncationsCount });
+    return isCurrent ? observed.end : 0;
+  }
+}
+
+/** Serves `DescribeExpired`. */
+export async function describeExpired(
+  replica: { readonly log: PartitionLog; readonly highWatermark: number } | undefined,
+  { nowMs, retentionMs }: replication.DescribeExpiredRequest,
+): Promise<replication.DescribeExpiredResponse> {
+  if (replica === undefined) return { endOffset: 0 };
+  const { log, highWatermark } = replica;
+  const config = { ...log.config, 'retention.ms': retentionMs, 'retention.bytes': -1 };
+  return { endOffset: await log.lifecycle.expiredEnd(nowMs, highWatermark, config) };
+}
