@@ -16,8 +16,11 @@ export const orders = ['first', 'last'] as const;
 /** Faults of one of two data directories. A failed or unmounted disk returns at a later restart. */
 export const volumeFaults = ['swapped', 'failed', 'unmounted'] as const;
 
-/** A segment has a bad sector, or the wall clock of the host is eight days ahead or behind. */
-export const machineFaults = ['unreadable', 'clock'] as const;
+/**
+ * `unreadable`: a segment has a bad sector. `clock`: the wall clock of the host is eight days ahead or behind.
+ * `whole-host`: a fault of `host-faults.ts` hits all nodes of a host.
+ */
+export const machineFaults = ['unreadable', 'clock', 'whole-host'] as const;
 
 export interface Situation {
   readonly role: (typeof roles)[number];

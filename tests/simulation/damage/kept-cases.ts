@@ -25,6 +25,11 @@ const rows: readonly Row[] = [
   ['broker', 'lagging', 'first', 'flipped-epoch', '*.log'],
   ['host', 'killed', 'last', 'clock', 'ahead'],
   ['host', 'killed', 'last', 'clock', 'behind'],
+  ['host', 'killed', 'first', 'whole-host', 'playbook:ahead:together'],
+  ['host', 'killed', 'first', 'whole-host', 'server:behind:one-late'],
+  ['host', 'stopped', 'first', 'whole-host', 'server:old-file-times:together'],
+  ['host', 'killed', 'first', 'whole-host', 'manual:absent:together'],
+  ['host', 'killed', 'first', 'whole-host', 'server:vanishes:one-late'],
 ];
 
 /** One case for each defence of the fault model. Every sweep begins with these and with the failures in the record. */

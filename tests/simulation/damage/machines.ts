@@ -3,6 +3,7 @@ import { Client } from '@naru/client';
 import { type Coordinator, type CoordinatorConfig, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { createSimulation, type DiskImage, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
 import type { Replica } from '../checkers/truth.ts';
+import { hostOfNode, type Layout, layouts, onHost, rackSetting } from '../layouts.ts';
 import type { RunLog } from '../swarm/run-log.ts';
 import { Violation } from '../swarm/violation.ts';
 import { dataDirectories } from './cases.ts';
@@ -34,6 +35,8 @@ export interface SavedDisks {
   readonly disks: ReadonlyMap<string, DiskImage>;
   readonly elapsedMs: number;
   readonly directories: number;
+  /** The default is one broker on each host. */
+  readonly layout?: Layout;
 }
 
 export interface PartitionName {
@@ -41,7 +44,7 @@ export interface PartitionName {
   readonly partition: number;
 }
 
-/** Three coordinators, three brokers and a client machine. No node may exit unexpectedly. */
+/** Three hosts, each with a coordinator and its brokers, and a client machine. No node may exit unexpectedly. */
 export class Machines {
   readonly sim: Simulation;
   readonly clientNode: SimulatedNode;
@@ -50,6 +53,9 @@ export class Machines {
   readonly runLog: RunLog;
   /** The number of data directories of each broker. */
   readonly directories: number;
+  readonly layout: Layout;
+  /** The names of all coordinators and brokers. */
+  readonly nodes: readonly string[];
   /** The coordinators in the settings of the nodes that start from now on. */
   memberIds: readonly number[] = ids;
   /** Further settings of these brokers. */
@@ -63,10 +69,12 @@ export class Machines {
     this.sim = createSimulation({ seed });
     this.runLog = runLog;
     this.directories = saved?.directories ?? 1;
+    this.layout = saved?.layout ?? layouts.server;
+    this.nodes = [...coordinatorHosts, ...Array.from({ length: this.layout.brokers }, (_, index) => `b${index + 1}`)];
     runLog.clock = () => this.sim.nowMs;
     this.#startMs = saved?.elapsedMs ?? 0;
     this.clientNode = this.sim.addNode('client');
-    for (const host of hosts) {
+    for (const host of this.nodes) {
       const node = this.sim.addNode(host);
       node.crash();
       node.disk.restore(saved?.disks.get(host) ?? new Map());
@@ -79,15 +87,20 @@ export class Machines {
     return this.#nodes.get(host) as SimulatedNode;
   }
 
+  nodesOn(host: number): readonly string[] {
+    return this.nodes.filter((node) => hostOfNode(this.layout, node) === host);
+  }
+
   get client(): Client {
-    const bootstrapServers = brokerHosts.map((host) => `${host}:${clientPort}`);
+    const bootstrapServers = this.nodes.flatMap((node) => (node.startsWith('b') ? `${node}:${clientPort}` : []));
     this.#client ??= new Client({ bootstrapServers, runtime: this.clientNode.runtime, logger: false });
     return this.#client;
   }
 
   save(): SavedDisks {
-    const disks = new Map(hosts.map((host) => [host, this.node(host).disk.image()]));
-    return { disks, directories: this.directories, elapsedMs: Math.ceil(this.#startMs + this.sim.nowMs) };
+    const disks = new Map(this.nodes.map((host) => [host, this.node(host).disk.image()]));
+    const { directories, layout } = this;
+    return { disks, directories, layout, elapsedMs: Math.ceil(this.#startMs + this.sim.nowMs) };
   }
 
   /** Starts any of the given nodes that are down, without waiting for them. */
@@ -116,7 +129,7 @@ export class Machines {
   async stopAll(): Promise<void> {
     const brokers = [...this.brokers.values()].map((broker) => broker.close({ controlled: true }));
     await this.complete('the brokers stop', Promise.all(brokers));
-    this.kill(brokerHosts);
+    this.kill(this.nodes.filter((node) => node.startsWith('b')));
     await this.complete('the coordinators stop', Promise.all([...this.coordinators.values()].map((c) => c.close())));
     this.kill(coordinatorHosts);
   }
@@ -203,10 +216,12 @@ export class Machines {
       'log.dirs': dataDirectories.slice(0, this.directories).join(),
       listeners: `PLAINTEXT://${host}:${clientPort}`,
       'coordinator.connect': this.memberIds.map((each) => `c${each}:${coordinatorPort}`),
+      ...rackSetting(this.layout, host),
       ...brokerSettings,
       ...this.settings,
     });
-    const broker = await createBroker(this.node(host).runtime, config, { logger: this.runLog.loggerOf(host) });
+    const runtime = onHost(this.layout, host, this.node(host).runtime);
+    const broker = await createBroker(runtime, config, { logger: this.runLog.loggerOf(host) });
     this.brokers.set(broker.id, broker);
     return broker;
   }
@@ -225,7 +240,7 @@ export class Machines {
     const id = Number(host.slice(1));
     const config = this.coordinatorConfig(id);
     const logger = this.runLog.loggerOf(host);
-    const coordinator = await createCoordinator(this.node(host).runtime, config, { logger });
+    const coordinator = await createCoordinator(onHost(this.layout, host, this.node(host).runtime), config, { logger });
     this.coordinators.set(id, coordinator);
     return coordinator;
   }

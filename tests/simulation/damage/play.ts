@@ -13,6 +13,7 @@ import {
 } from './cases.ts';
 import { type Backups, changedPaths, type DamageKind, damaged, targetsOn } from './file-damage.ts';
 import { electPreferred, leadQuorum, victimId, writeLastChanges, writePast } from './history.ts';
+import { type HostPast, hostCaseOf, hostCasePaths, playHostFault, prepareHosts } from './host-faults.ts';
 import type { Ledger } from './ledger.ts';
 import { brokerHosts, coordinatorHosts, hosts, Machines, type SavedDisks } from './machines.ts';
 import { createQueue, workAndCrash } from './queue.ts';
@@ -45,6 +46,7 @@ export class DamageCases {
   readonly #pasts = new Map<number, Promise<Past>>();
   readonly #outages = new Map<string, Promise<Outage>>();
   readonly #rollbacks = new Map<string, Promise<Rollbacks>>();
+  readonly #hostPasts = new Map<string, Promise<HostPast>>();
 
   /** Skips and counts the combinations that change nothing or produce the same disk as an earlier combination. */
   async list(situation: Situation): Promise<{ cases: Case[]; skipped: Case[] }> {
@@ -76,6 +78,8 @@ export class DamageCases {
       ['ahead', 'behind'].map((path) => ({ ...situation, order: 'last', damage: 'clock', path })),
       [],
     ];
+    for (const path of situation.directories === 2 ? [] : hostCasePaths)
+      cases.push({ ...situation, order: 'first', damage: 'whole-host', path });
     for (const [path, disks] of targets) {
       const changed = disks();
       const result = [...changed].map(([host, image]) => fingerprint(saved.disks.get(host) as DiskImage, image)).join();
@@ -94,6 +98,7 @@ export class DamageCases {
   }
 
   async play(chosen: Case, runLog = new RunLog()): Promise<CaseReport> {
+    if (chosen.damage === 'whole-host') return this.#playHostFault(chosen, runLog);
     if (chosen.role === 'host') {
       const rollbacks = await this.#rollbacksOf(chosen);
       const machines = new Machines(argumentsOf(chosen), runLog, rollbacks.saved);
@@ -120,6 +125,16 @@ export class DamageCases {
       });
       await verify(machines, ledger, chosen.role);
     });
+  }
+
+  async #playHostFault(chosen: Case, runLog: RunLog): Promise<CaseReport> {
+    const hostCase = hostCaseOf(chosen.path);
+    const key = `${hostCase.layout} ${chosen.outage}`;
+    const preparing = this.#hostPasts.get(key) ?? prepareHosts(hostCase.layout, chosen.outage);
+    this.#hostPasts.set(key, preparing);
+    const past = await preparing;
+    const machines = new Machines(argumentsOf(chosen), runLog, past.saved);
+    return report(chosen, machines, () => playHostFault(machines, past, hostCase));
   }
 
   #thePast({ directories = 1 }: Situation): Promise<Past> {

@@ -1,0 +1,41 @@
+import type { Runtime } from '@naru/runtime';
+
+/** How the nodes of a cluster are distributed over its hosts. Coordinator N runs on host N. */
+export interface Layout {
+  readonly brokers: number;
+  readonly hostOfBroker: (id: number) => number;
+  /** `broker.rack` names the host. */
+  readonly hasRacks?: true;
+  /** The broker and the coordinator of a host are one process, so neither outlives the other. */
+  readonly isOneProcess?: true;
+}
+
+/** The installations that the manual describes. */
+export const layouts = {
+  /** `naru server` on each of three hosts. */
+  server: { brokers: 3, hostOfBroker: (id) => id, isOneProcess: true },
+  /** The Ansible playbook on three large hosts. */
+  playbook: { brokers: 6, hostOfBroker: (id) => ((id - 1) % 3) + 1, hasRacks: true },
+  /** An installation by hand, with consecutive broker ids on each host. */
+  manual: { brokers: 6, hostOfBroker: (id) => Math.ceil(id / 2) },
+  /** One large host has most of the brokers. */
+  uneven: { brokers: 5, hostOfBroker: (id) => Math.max(1, id - 2) },
+} as const satisfies Record<string, Layout>;
+
+export type LayoutName = keyof typeof layouts;
+export const layoutNames = Object.keys(layouts) as readonly LayoutName[];
+
+/** The number of the host of a node such as `b4` or `c1`. */
+export function hostOfNode(layout: Layout, node: string): number {
+  const id = Number(node.slice(1));
+  return node.startsWith('b') ? layout.hostOfBroker(id) : id;
+}
+
+/** The nodes of a host share a kernel. No layout sets `host.id`, so that its default is tested. */
+export function onHost(layout: Layout, node: string, runtime: Runtime): Runtime {
+  return { ...runtime, machineId: `host-${hostOfNode(layout, node)}` };
+}
+
+export function rackSetting(layout: Layout, node: string): Readonly<Record<string, string>> {
+  return layout.hasRacks ? { 'broker.rack': `host-${hostOfNode(layout, node)}` } : {};
+}
