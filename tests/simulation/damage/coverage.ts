@@ -39,8 +39,10 @@ function withoutIds(text: string): string {
   return text.replace(/(?<=\/)(?![a-z]+\.)[\w-]+(?=\.\w+'?$)/, '*');
 }
 
-/** Brokers and coordinators use the same extensions for different formats. */
 function pairOf({ role, path, damage }: Case): string {
+  // The path of a fault that hits a whole host is LAYOUT:FAULT:DELAY.
+  if (damage === 'whole-host') return `host ${path.split(':')[1]}`;
+  // Brokers and coordinators use the same extensions for different formats.
   const owner = role === 'coordinator' || path.includes(':c1') ? 'coordinator' : 'broker';
   return `${owner} ${fileTypeOf(path)} ${damage}`;
 }
