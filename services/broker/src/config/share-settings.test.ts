@@ -3,6 +3,7 @@ import { parseShareReset } from '../groups/share/share-settings.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
 import { shareSettingsReader } from '../requests/admin/group-configs.ts';
 import { resourceConfigError } from '../requests/admin/resource-configs.ts';
+import { toleratedSettings } from '../requests/admin/tolerated-settings.ts';
 import { parseBrokerConfig } from './broker-config.ts';
 
 const broker = parseBrokerConfig({ 'broker.id': 1 });
@@ -16,7 +17,7 @@ test.each(['many', '', '1', '99999999999'])(
   },
 );
 
-test('values that release 0.3.0 stored are loaded within the limits, and cannot be set again', () => {
+test('values that release 0.3.0 stored are loaded within the limits, and only a strict broker rejects them', () => {
   const stored = new Map([
     ['share.record.lock.duration.ms', '1000'],
     ['share.partition.max.record.locks', '50000'],
@@ -27,9 +28,11 @@ test('values that release 0.3.0 stored are loaded within the limits, and cannot 
   const settingsOf = shareSettingsReader(metadata, broker);
   expect(settingsOf('g')).toMatchObject({ lockDurationMs: 15_000, locksMax: 4_000, reset: undefined });
   expect(settingsOf('g')).toBe(settingsOf('g'));
-  for (const entry of stored) {
-    expect(resourceConfigError({ type: 'group', name: 'g' }, new Map([entry]), broker)?.message).toContain(entry[0]);
-  }
+  const group = { type: 'group', name: 'g' };
+  const strict = { ...broker, 'group.share.strict.settings.enable': true };
+  for (const entry of stored) expect(resourceConfigError(group, new Map([entry]), strict)?.message).toContain(entry[0]);
+  expect(resourceConfigError(group, stored, broker)).toBeUndefined();
+  expect([...toleratedSettings(group, stored, broker).keys()]).toEqual([...stored.keys()]);
   metadata.image.resourceConfigs = new Map([['group:g', new Map([['share.renew.acknowledge.enable', 'FALSE']])]]);
   expect(settingsOf('g')).toMatchObject({ lockDurationMs: 30_000, canRenew: false, deadLetterTopic: undefined });
 });

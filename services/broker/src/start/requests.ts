@@ -127,6 +127,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       listenerSettings: config.listenerSettings,
       listenerSettingOf,
       logThreshold,
+      logger: context.logger,
     },
   };
 }

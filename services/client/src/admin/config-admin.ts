@@ -67,6 +67,9 @@ export class ConfigAdmin {
       deadlineMs: limit.deadlineMs(),
       check,
     });
+    // The message of a successful result is a warning.
+    for (const { resource, errorCode, errorMessage } of response.results)
+      if (errorCode === 0 && errorMessage !== '') this.#cluster.logger.warn({ resource: resource?.name }, errorMessage);
     return response.results.map((result) => ({
       resource: toResource(result),
       error: toError(result.errorCode, result.errorMessage),

@@ -1,5 +1,6 @@
 import type { Setting, Settings } from '@naru/config';
 import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
+import type { Logger } from '@naru/observability';
 import type { broker } from '@naru/rpc';
 import type { Clock, Deadlines, Random } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
@@ -176,6 +177,8 @@ export interface DescribeConfigsDependencies {
   readonly listenerSettingOf: (name: string) => Setting | undefined;
   /** Undefined when the log level is fixed. */
   readonly logThreshold?: LogThreshold | undefined;
+  /** Receives the warnings about changes of settings. */
+  readonly logger?: Logger;
 }
 
 export interface DescribeLogDirsDependencies {

@@ -6,6 +6,7 @@ import {
   type RequestOf,
   type ResponseOf,
 } from '@naru/kafka-protocol';
+import type { Logger } from '@naru/observability';
 import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerTerm } from '../../controller/controller-term.ts';
@@ -43,6 +44,7 @@ import {
 } from './describe-configs.ts';
 import { alterLoggers, type LogThreshold } from './logger-configs.ts';
 import { hasOwnConfig, resourceConfigError, resourceKey } from './resource-configs.ts';
+import { toleratedSettings } from './tolerated-settings.ts';
 
 const timeoutMs = 30_000;
 
@@ -52,6 +54,7 @@ export interface BrokerSettings {
   /** Limits for the settings of groups. */
   readonly brokerValues: Readonly<Record<string, unknown>>;
   readonly logThreshold?: LogThreshold | undefined;
+  readonly logger?: Logger;
 }
 
 type Alterations = RequestOf<typeof apis.incrementalAlterConfigs>['resources'];
@@ -99,9 +102,22 @@ export async function alterConfigs(
   const localResults = request.resources.map((change) => own && alterLocally(own, change, request.validateOnly));
   const resources = request.resources.filter((_, index) => localResults[index] === undefined);
   if (resources.length === 0) return { results: localResults as broker.ConfigDescription[] };
-  const { results } = await alterInCluster(deps, { ...request, resources });
+  const response = await alterInCluster(deps, { ...request, resources });
+  const results = response.results.map((result, i) => (own ? withWarning(own, resources[i], result) : result));
   let next = 0;
   return { results: localResults.map((result) => result ?? (results[next++] as broker.ConfigDescription)) };
+}
+
+/** The message of a successful result is a warning. */
+function withWarning(
+  { brokerValues, logger }: BrokerSettings,
+  change: broker.ConfigAlteration | undefined,
+  result: broker.ConfigDescription,
+): broker.ConfigDescription {
+  if (change?.resource === undefined || result.errorCode !== errorCodes.NONE) return result;
+  const warnings = [...toleratedSettings(change.resource, new Map(Object.entries(change.set)), brokerValues).values()];
+  for (const warning of warnings) logger?.warn({ groupId: change.resource.name }, warning);
+  return { ...result, errorMessage: warnings.join(' ') };
 }
 
 /**
@@ -305,7 +321,9 @@ async function alterPlanned<R extends KafkaResource>(
         return { errorCode: errorCodes[change.error], errorMessage: change.message, resourceType, resourceName };
       }
       const { errorCode, errorMessage } = results[next++] ?? { errorCode: -1, errorMessage: kafkaError(-1).message };
-      return { errorCode, errorMessage: orNull(errorMessage), resourceType, resourceName };
+      // Kafka's protocol has no warnings, and a client may take any message for a failure.
+      const message = errorCode === errorCodes.NONE ? null : orNull(errorMessage);
+      return { errorCode, errorMessage: message, resourceType, resourceName };
     }),
   };
 }

@@ -4,6 +4,7 @@ import type { broker } from '@naru/rpc';
 import { configProblem } from '../../controller/core/topic-config-change.ts';
 import { type ConfigOverrides, type MetadataImage, noConfig } from '../../metadata/metadata-image.ts';
 import { groupBoundsError, groupConfigDefinition } from './group-configs.ts';
+import { toleratedSettings } from './tolerated-settings.ts';
 
 type BrokerValues = Readonly<Record<string, unknown>>;
 
@@ -99,7 +100,9 @@ export function resourceConfigError(
 ): ResourceConfigError | undefined {
   const { definition, errorIn } = kinds[type] as ResourceKind;
   if (name === '') return { error: 'INVALID_REQUEST', message: missingNameMessage(type) };
-  const message = configProblem(definition, set) ?? errorIn(set, brokerValues);
+  const tolerated = toleratedSettings({ type, name }, set, brokerValues);
+  const checked = new Map([...set].filter(([setting]) => !tolerated.has(setting)));
+  const message = configProblem(definition, checked) ?? errorIn(checked, brokerValues);
   return message === undefined ? undefined : { error: 'INVALID_CONFIG', message };
 }
 
