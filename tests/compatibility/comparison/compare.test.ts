@@ -30,6 +30,7 @@ test('rewrites accumulate, and do not hide another change in the same text', () 
 });
 
 test('a claim that accepts any change is not narrow', () => {
+  expect(isNarrow({ probe: 'p', key: 'a', accepts: () => true })).toBe(false);
   expect(isNarrow(claim)).toBe(true);
   expect(isNarrow({ ...claim, before: /.*/, after: /.+/ })).toBe(false);
   expect(isNarrow({ probe: 'p', key: /.*/, rewrite: () => 'refused' })).toBe(false);

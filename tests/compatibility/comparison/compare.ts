@@ -10,10 +10,17 @@ export const absent = '(absent)';
 type Pattern = string | RegExp;
 
 /** The observations that show a difference. */
-export type Claim = { readonly probe: string; readonly key: Pattern } & (
+export type Claim = {
+  readonly probe: string;
+  readonly key: Pattern;
+  /** Only a larger run generates the input. */
+  readonly isRare?: boolean;
+} & (
   | { readonly before: Pattern; readonly after: Pattern }
   /** Derives the new text from the old one, so that the rest of the text is still compared. Rewrites accumulate. */
   | { readonly rewrite: (before: string, key: string) => string }
+  /** For a change that neither form can express. It must compare the rest of the two texts. */
+  | { readonly accepts: (before: string, after: string, key: string) => boolean }
 );
 
 export interface Difference {
@@ -53,6 +60,7 @@ function matches(pattern: Pattern, text: string): boolean {
 /** A claim must restrict the inputs or both texts, and must never accept the change of any text into any other. */
 export function isNarrow(claim: Claim): boolean {
   const isOpen = (pattern: Pattern): boolean => matches(pattern, 'Unrelated 1');
+  if ('accepts' in claim) return !claim.accepts('Unrelated 1', 'Unrelated 2', '');
   if ('rewrite' in claim) return !isOpen(claim.key) || claim.rewrite('Unrelated 1', '') === 'Unrelated 1';
   return [claim.key, claim.before, claim.after].filter(isOpen).length <= 1;
 }
@@ -67,6 +75,8 @@ function explanationOf({ key, before, after }: Change, claims: readonly Claim[])
       if (rewritten !== text) rewrites.push(claim);
       if (rewritten === after) return rewrites;
       text = rewritten;
+    } else if ('accepts' in claim) {
+      if (claim.accepts(text, after, key)) return [...rewrites, claim];
     } else if (matches(claim.before, before) && matches(claim.after, after)) return [claim];
   }
   return [];
@@ -77,6 +87,7 @@ export function compare(
   probe: string,
   pairs: readonly Pair[],
   list: readonly Difference[],
+  isLarge = false,
 ): { unexplained: Change[]; unused: string[] } {
   const claimsOf = ({ claims = [] }: Difference): Claim[] => claims.filter((claim) => claim.probe === probe);
   const used = new Set<Claim>();
@@ -92,7 +103,9 @@ export function compare(
     }
   }
   const unused = list.flatMap((entry) =>
-    claimsOf(entry).flatMap((claim) => (used.has(claim) ? [] : `${entry.summary} ${claim.key}`)),
+    claimsOf(entry).flatMap((claim) =>
+      used.has(claim) || (claim.isRare ?? false) !== isLarge ? [] : `${entry.summary} ${claim.key}`,
+    ),
   );
   return { unexplained, unused };
 }

@@ -1,5 +1,6 @@
 /** The reviewed list of everything that a user can observe to differ between releases. See README.md. */
 import type { Difference } from './compare.ts';
+import * as connect from './connect/claims.ts';
 
 export const differences: readonly Difference[] = [
   {
@@ -20,7 +21,8 @@ export const differences: readonly Difference[] = [
   {
     since: '0.4.0',
     kind: 'corrected result',
-    summary: 'The SQL sink widens a column or reports a value that the database would round or shorten.',
+    summary: 'The SQL sink converts a value, widens its column or refuses its record if the database would change it.',
+    claims: connect.checkedValues,
   },
   {
     since: '0.4.0',
@@ -44,6 +46,7 @@ export const differences: readonly Difference[] = [
     kind: 'corrected result',
     summary:
       'Schemas have the default of an added `NOT NULL` column, Protobuf values keep nulls and logical types, and `schema.name.adjustment.mode` takes effect.',
+    claims: connect.protobufSchemas,
   },
   {
     since: '0.4.0',
@@ -59,11 +62,13 @@ export const differences: readonly Difference[] = [
     since: '0.4.0',
     kind: 'corrected result',
     summary: 'A JSON number without a schema is a `Decimal` if a double would change it.',
+    claims: connect.exactJsonNumbers,
   },
   {
     since: '0.4.0',
     kind: 'corrected result',
     summary: 'Serializers refuse values that they would change, such as a `Map` in place of an object.',
+    claims: connect.refusedValues,
   },
   {
     since: '0.4.0',
@@ -74,5 +79,56 @@ export const differences: readonly Difference[] = [
     since: '0.4.0',
     kind: 'corrected result',
     summary: "A schema with metadata or rules has Confluent's GUID in addition to its former one.",
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary:
+      "New and empty columns of the SQL sink have SQL's types and text for durations, bits, zoned times, JSON and the logical types in Protobuf, instead of internal numbers and bytes.",
+    claims: connect.logicalColumns,
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary:
+      'Change capture keeps the time `24:00:00+00`, and refuses a time or an interval that exceeds its type in Connect.',
+    claims: connect.capturedExtremes,
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'Avro records of another version are converted as in Java.',
+    claims: connect.avroResolution,
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'A Protobuf field with a name such as `constructor` stays unset.',
+    claims: connect.inheritedMembers,
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'The well-known types of Protobuf have the field names of their files, such as `string_value`.',
+    claims: connect.wellKnownNames,
+  },
+  {
+    since: '0.4.0',
+    kind: 'addition',
+    summary:
+      'Change capture and the SQL sink accept infinite and distant times, and more pairs of a type and a column.',
+    claims: connect.storableValues,
+  },
+  {
+    since: '0.4.0',
+    kind: 'addition',
+    summary: 'Serdes accept more valid Avro schemas, a `Uint8Array` for bytes, and decimal multiples in JSON Schema.',
+    claims: connect.acceptedValues,
+  },
+  {
+    since: '0.4.0',
+    kind: 'addition',
+    summary: 'The schema of a `varbit` with a limit has the parameter `varying`.',
+    claims: connect.varyingBits,
   },
 ];

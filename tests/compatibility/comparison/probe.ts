@@ -9,9 +9,9 @@ import { type Release, releases } from '../releases.ts';
 import { compare, isBefore, type Observations, type Pair } from './compare.ts';
 import { differences } from './differences.ts';
 
-export const seed: number = Number(process.env.NARU_COMPARISON_SEED ?? 1);
 /** The factor for the number of generated inputs. */
 export const size: number = Number(process.env.NARU_COMPARISON_SIZE ?? 1);
+export const seed: number = Number(process.env.NARU_COMPARISON_SEED ?? size);
 export const comparisonTimeoutMs: number = 600_000 * size;
 
 /** The code of a release or of this checkout. Its command is `bin/naru` below `root`. */
@@ -53,7 +53,7 @@ export async function compareReleases(probe: string, observe: (code: Code) => Pr
 
 /** Does the same for observations that depend on the release, such as those after an upgrade from it. */
 export function expectListed(probe: string, pairs: readonly Pair[]): void {
-  const { unexplained, unused } = compare(probe, pairs, differences);
+  const { unexplained, unused } = compare(probe, pairs, differences, size > 1);
   const directory = process.env.NARU_TEST_LOGS;
   if (directory !== undefined) {
     mkdirSync(directory, { recursive: true });
@@ -65,6 +65,6 @@ export function expectListed(probe: string, pairs: readonly Pair[]): void {
     .map(({ version, key, before, after }) => `${key}\n  ${version}:   ${before}\n  current: ${after}\n`);
   const report = `differences of ${probe} that are not listed, with NARU_COMPARISON_SEED=${seed}:\n${examples.join('')}`;
   expect.soft(unexplained.length, report).toBe(0);
-  // Another seed may not generate the input that an entry is about.
-  if (seed === 1) expect(unused, 'listed differences that were not observed').toEqual([]);
+  // Only the default run and the larger one are known to generate the inputs that the entries are about.
+  if (seed === size && size <= 2) expect.soft(unused, 'listed differences that were not observed').toEqual([]);
 }
