@@ -1,3 +1,4 @@
+import process from 'node:process';
 import type { DeserializeContext, Serde, SerializeContext, Serializer } from '@naru/client';
 import { ConfigError, defineConfig } from '@naru/config';
 import { andThen, LoadCache } from './client/cache.ts';
@@ -11,7 +12,7 @@ import {
   type Writer,
   type WriterRequest,
 } from './codecs/codecs.ts';
-import type { FormatOptions } from './codecs/format.ts';
+import type { CodecOptions, FormatOptions } from './codecs/format.ts';
 import { writeFrame } from './codecs/framing.ts';
 import { serializerSettings } from './codecs/settings.ts';
 import { asSchemaError, SchemaError } from './errors.ts';
@@ -31,6 +32,12 @@ export interface RegistrySerdeOptions extends FormatOptions {
   readonly references?: readonly SchemaReference[] | undefined;
   /** The name of the Protobuf message. Default: the first message. */
   readonly message?: string | undefined;
+  /**
+   * Protobuf: whether a well-known type such as `Value` has the property `string_value` or `stringValue`. The other
+   * name can be read and written too, but is missing from copies and from JSON. Default: the environment variable
+   * `NARU_PROTOBUF_WELL_KNOWN_NAMES`, or `snake_case` with a warning.
+   */
+  readonly wellKnownNames?: 'snake_case' | 'camelCase' | undefined;
   /** The subject for all topics. It replaces the strategies. */
   readonly subject?: string | undefined;
   /** Determines the subject of keys. Default: `TopicNameStrategy`. */
@@ -102,7 +109,7 @@ class FormatSerde<T> implements RegistrySerde<T> {
     if (!(registry instanceof SchemaRegistryClient)) {
       throw new TypeError("the first argument must be a client: new SchemaRegistryClient('http://localhost:8081')");
     }
-    const { schema, references, message, subject, longs, wrapUnions, validate, ...settings } = options;
+    const { schema, references, message, subject, longs, wrapUnions, validate, wellKnownNames, ...settings } = options;
     const config = defineConfig(serializerSettings).parse(settings);
     if (schema && config['auto.register.schemas'] && (config['use.latest.version'] || config['use.schema.id'] >= 0)) {
       throw new ConfigError(
@@ -114,7 +121,7 @@ class FormatSerde<T> implements RegistrySerde<T> {
     const capacity = registry.cacheCapacity;
     this.#registry = registry;
     this.#type = type;
-    this.#codecs = new Codecs(registry, type, { longs, wrapUnions, validate });
+    this.#codecs = new Codecs(registry, type, { longs, wrapUnions, validate, ...namingOf(wellKnownNames) });
     this.#request = { schema: schema === undefined ? undefined : { schema: text, references }, message, subject };
     this.#config = config;
     this.#writers = { key: new LoadCache(capacity), value: new LoadCache(capacity) };
@@ -177,6 +184,14 @@ class FormatSerde<T> implements RegistrySerde<T> {
       });
     });
   }
+}
+
+function namingOf(option: string | undefined): CodecOptions {
+  const names = option ?? process.env.NARU_PROTOBUF_WELL_KNOWN_NAMES;
+  if (!names) return { wellKnownNames: 'undecided' };
+  if (names === 'snake_case' || names === 'camelCase') return { wellKnownNames: names };
+  const setting = option === undefined ? 'NARU_PROTOBUF_WELL_KNOWN_NAMES' : 'wellKnownNames';
+  throw new ConfigError(setting, `${setting} must be snake_case or camelCase, not '${names}'`);
 }
 
 /** A header that was copied from an input record would take precedence over the id in the new bytes. */

@@ -164,6 +164,14 @@ test.each(['string_value', 'stringValue'])('a Value of Protobuf has the field %s
   ]);
 });
 
+test('a changed copy of a Value is written with the field that the program has set', async () => {
+  const format = await proto3('google.protobuf.Value v = 1;');
+  const { v } = Object(roundTrip(format, { v: { string_value: 'a' } }));
+  const changes = [{ string_value: 'b' }, { stringValue: 'c' }, { stringValue: undefined, numberValue: 1 }];
+  expect(changes.map((change) => JSON.parse(format.toJson({ v: { ...v, ...change } })).v)).toEqual(['b', 'c', 1]);
+  expect(() => format.encode({ v: { stringValue: 'a', numberValue: 1 } })).toThrow('only one field');
+});
+
 test('a map of proto2 must have valid UTF-8', async () => {
   const format = await compile('PROTOBUF', 'syntax = "proto2"; package p; message M { map<string, int32> m = 1; }');
   expect(format.decode(Buffer.from('0a030a0161', 'hex'))).toEqual({ m: { a: 0 } });

@@ -5,7 +5,7 @@ import type { SchemaRegistryClient } from '../client/client.ts';
 import { asSchemaError, SchemaError, SchemaRegistryError } from '../errors.ts';
 import type { Schema, SchemaType } from '../schema.ts';
 import type { AvroFormat } from './avro.ts';
-import type { FormatOptions, Source } from './format.ts';
+import type { CodecOptions, Source } from './format.ts';
 import { type Frame, readFrame, writeFrame } from './framing.ts';
 import type { JsonFormat } from './json-schema.ts';
 import type { ProtobufFormat } from './protobuf.ts';
@@ -28,7 +28,7 @@ const modules = {
 export async function compileFormat<T extends SchemaType>(
   type: T,
   source: Source,
-  options: FormatOptions = {},
+  options: CodecOptions = {},
   label = 'the schema',
 ): Promise<Formats[T]> {
   const { compile } = await modules[type]();
@@ -90,10 +90,10 @@ export type SerializerConfig = Partial<ConfigValues<typeof serializerSettings>>;
 export class Codecs<T extends SchemaType> {
   readonly #client: SchemaRegistryClient;
   readonly #type: T;
-  readonly #options: FormatOptions;
+  readonly #options: CodecOptions;
   readonly #readers: LoadCache<number | string, Reader<T>>;
 
-  constructor(client: SchemaRegistryClient, type: T, options: FormatOptions = {}) {
+  constructor(client: SchemaRegistryClient, type: T, options: CodecOptions = {}) {
     this.#client = client;
     this.#type = type;
     this.#options = options;

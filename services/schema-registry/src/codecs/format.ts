@@ -36,3 +36,8 @@ export interface FormatOptions {
    */
   readonly valuesMax?: number | undefined;
 }
+
+export interface CodecOptions extends FormatOptions {
+  /** See `RegistrySerdeOptions`. `undecided` is `snake_case` with a warning. */
+  readonly wellKnownNames?: 'snake_case' | 'camelCase' | 'undecided';
+}

@@ -2,19 +2,16 @@
 // properties, and drop unknown fields and unknown values of enums.
 import protobuf from 'protobufjs';
 import type { JsonObject } from '../formats/json-text.ts';
-import { fieldOf, isFloat, isInteger, isRecord, isText, kindOf, longOf } from './values.ts';
-
-/** Returns the name of a field in its file. protobufjs spells some fields of the well-known types in camel case. */
-export function nameInFile({ name, protoName, declaringField }: protobuf.Field): string {
-  return declaringField ? name : (protoName ?? name);
-}
+import type { CodecOptions } from './format.ts';
+import { givenValue, nameInFile } from './protobuf-names.ts';
+import { isFloat, isInteger, isRecord, isText, kindOf, longOf } from './values.ts';
 
 function fail({ fullName }: protobuf.ReflectionObject, problem: string): never {
   throw new Error(`${fullName.slice(1)} ${problem}`);
 }
 
 /** Throws if the message cannot hold the value exactly. */
-export function messageOf(type: protobuf.Type, given: unknown, depth = 0): protobuf.Message {
+export function messageOf(type: protobuf.Type, given: unknown, options: CodecOptions, depth = 0): protobuf.Message {
   const value =
     given instanceof Date && type.fullName === '.google.protobuf.Timestamp' ? timestampOf(type, given) : given;
   const fields = type.fieldsArray;
@@ -22,19 +19,18 @@ export function messageOf(type: protobuf.Type, given: unknown, depth = 0): proto
   if (depth > protobuf.util.recursionLimit) fail(type, 'is circular or nested too deeply');
   for (const name of Object.keys(value)) {
     if (Object.hasOwn(type.fields, name)) continue;
-    const field = fields.find((one) => nameInFile(one) === name) ?? fail(type, `has no field '${name}'`);
-    if (!Object.is(value[field.name] ?? value[name], value[name])) fail(type, `has both '${name}' and '${field.name}'`);
+    if (!fields.some((one) => nameInFile(one) === name)) fail(type, `has no field '${name}'`);
   }
   const message = type.create() as protobuf.Message & Record<string, unknown>;
   for (const field of fields) {
     const { name } = field;
-    const part = fieldOf(value, name) ?? fieldOf(value, nameInFile(field));
+    const part = givenValue(value, field, options);
     if (part == null) {
       if (field.required) fail(type, `requires the field '${name}'`);
-    } else if (field.map) message[name] = mapOf(field, part, depth);
-    else if (!field.repeated) message[name] = elementOf(field, part, depth);
+    } else if (field.map) message[name] = mapOf(field, part, options, depth);
+    else if (!field.repeated) message[name] = elementOf(field, part, options, depth);
     else if (Array.isArray(part))
-      for (const item of part) (message[name] as unknown[]).push(elementOf(field, item, depth));
+      for (const item of part) (message[name] as unknown[]).push(elementOf(field, item, options, depth));
     else fail(type, `requires an array in the field '${name}'`);
   }
   for (const { name, oneof } of type.oneofsArray) {
@@ -52,14 +48,14 @@ function timestampOf(type: protobuf.Type, date: Date): JsonObject {
   return { seconds, nanos: (date.getTime() - seconds * 1_000) * 1_000_000 };
 }
 
-function mapOf(field: protobuf.Field, value: unknown, depth: number): JsonObject {
+function mapOf(field: protobuf.Field, value: unknown, options: CodecOptions, depth: number): JsonObject {
   const { keyType } = field as unknown as protobuf.MapField;
   if (!isRecord(value)) fail(field, `is ${kindOf(value)}, but it must be a plain object`);
   const map: Record<string, unknown> = Object.create(null);
   for (const given of Object.keys(value)) {
     const key = keyOf(keyType, given);
     if (key === undefined || key in map) fail(field, `requires distinct keys of the type ${keyType}`);
-    map[key] = elementOf(field, value[given], depth);
+    map[key] = elementOf(field, value[given], options, depth);
   }
   return map;
 }
@@ -72,9 +68,9 @@ function keyOf(type: string, key: string): string | undefined {
 
 const Long = protobuf.util.Long as unknown as { fromValue(value: unknown, isUnsigned: boolean): unknown };
 
-function elementOf(field: protobuf.Field, value: unknown, depth: number): unknown {
+function elementOf(field: protobuf.Field, value: unknown, options: CodecOptions, depth: number): unknown {
   const { resolvedType, type } = field;
-  if (resolvedType instanceof protobuf.Type) return messageOf(resolvedType, value, depth + 1);
+  if (resolvedType instanceof protobuf.Type) return messageOf(resolvedType, value, options, depth + 1);
   if (!resolvedType) {
     if (isScalar(type, value)) return field.long ? Long.fromValue(value, isUnsigned(type)) : value;
   } else if (typeof value === 'string') {

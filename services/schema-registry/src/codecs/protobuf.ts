@@ -2,8 +2,9 @@ import protobuf from 'protobufjs';
 import protojson from 'protobufjs/ext/protojson.js';
 import type { JsonObject } from '../formats/json-text.ts';
 import { allMessages, messagesOf, type ProtobufFile, parseProtobuf } from '../formats/protobuf-file.ts';
-import type { Format, FormatOptions, Source } from './format.ts';
-import { isUnsigned, messageOf, nameInFile } from './protobuf-message.ts';
+import type { CodecOptions, Format, Source } from './format.ts';
+import { isUnsigned, messageOf } from './protobuf-message.ts';
+import { addAlias, propertyOf } from './protobuf-names.ts';
 import { longOf } from './values.ts';
 
 /**
@@ -17,7 +18,7 @@ export interface ProtobufFormat extends Format {
   readonly depth: number;
 }
 
-export function compile({ text, dependencies, message = [0] }: Source, options: FormatOptions): ProtobufFormat {
+export function compile({ text, dependencies, message = [0] }: Source, options: CodecOptions): ProtobufFormat {
   const file = parseProtobuf(text, dependencies);
   verifyTextInMaps(file.root);
   const type = typeof message === 'string' ? messageNamed(file, message) : messageAt(file, message);
@@ -26,12 +27,12 @@ export function compile({ text, dependencies, message = [0] }: Source, options: 
     name: type.fullName.slice(1),
     indexes: indexesOf(file, type),
     depth: depthOf(file.declared),
-    encode: (value) => type.encode(messageOf(type, value)).finish(),
+    encode: (value) => type.encode(messageOf(type, value, options)).finish(),
     decode(payload) {
       if (options.valuesMax !== undefined) countFields(type, protobuf.Reader.create(payload), options.valuesMax);
       return plainMessage(type, type.decode(payload), options);
     },
-    toJson: (value) => protojson.toJsonString(type, messageOf(type, value)),
+    toJson: (value) => protojson.toJsonString(type, messageOf(type, value, options)),
   };
 }
 
@@ -92,10 +93,10 @@ function indexesOf(file: ProtobufFile, type: protobuf.Type): number[] {
   return [...indexesOf(file, type.parent), messagesOf(type.parent.nestedArray).indexOf(type)];
 }
 
-function plainMessage(type: protobuf.Type, message: object, options: FormatOptions): JsonObject {
+function plainMessage(type: protobuf.Type, message: object, options: CodecOptions): JsonObject {
   const result: Record<string, unknown> = {};
   for (const field of type.fieldsArray) {
-    const name = nameInFile(field);
+    const name = propertyOf(field, options);
     const value = (message as JsonObject)[field.name];
     if (field.map) {
       const isLong = (field as unknown as protobuf.MapField).keyType.endsWith('64');
@@ -111,17 +112,9 @@ function plainMessage(type: protobuf.Type, message: object, options: FormatOptio
     ) {
       result[name] = plainValue(field, value ?? field.defaultValue, options);
     }
-    if (name !== field.name && name in result) addAlias(result, field.name, name);
+    addAlias(result, field, options);
   }
   return result;
-}
-
-/** Programs for releases up to 0.3.0 use `stringValue` for `string_value`, and so does `ProtobufFormat.type`. */
-function addAlias(message: Record<string, unknown>, alias: string, name: string): void {
-  Object.defineProperty(message, alias, {
-    get: () => message[name],
-    set: (value) => Reflect.set(message, name, value),
-  });
 }
 
 /** protobufjs represents a 64-bit key of a map by its eight bytes, and an omitted key by '0'. */
@@ -130,7 +123,7 @@ function longKey(field: protobuf.Field, key: string): string {
   return key.length === 8 ? String(protobuf.util.longFromHash(key, isUnsigned(keyType))) : key;
 }
 
-function plainValue({ resolvedType, type }: protobuf.Field, value: unknown, options: FormatOptions): unknown {
+function plainValue({ resolvedType, type }: protobuf.Field, value: unknown, options: CodecOptions): unknown {
   if (resolvedType instanceof protobuf.Type) return plainMessage(resolvedType, value as object, options);
   if (resolvedType) return resolvedType.valuesById[value as number] ?? value;
   if (type === 'bytes') return Buffer.isBuffer(value) ? value : Buffer.from(value as Uint8Array);
