@@ -137,6 +137,8 @@ function connectorsOf(format: string, all: readonly History[], server: PostgresS
     'delete.enabled': 'true',
     'truncate.enabled': 'true',
     'schema.evolution': 'basic',
+    // A task that was killed has not seen the source gain a zone.
+    'auto.evolve.time.zone': 'true',
     'errors.restart.max': 0,
   }));
   return [source, ...sinks];

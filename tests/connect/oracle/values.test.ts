@@ -19,7 +19,9 @@ import {
 } from './values-route.ts';
 
 const timeout = 1_800_000;
-const evolving = { 'auto.create': 'true', 'auto.evolve': 'true' };
+/** By default, the sink rounds times. */
+const strict = { 'lossy.conversions': 'fail' };
+const evolving = { ...strict, 'auto.create': 'true', 'auto.evolve': 'true' };
 const exactPolling = { 'time.precision.mode': 'adaptive', 'bigint.unsigned.handling.mode': 'precise' };
 const exactCapture = {
   'interval.handling.mode': 'string',
@@ -139,7 +141,7 @@ describe.for(postgresVersions)('PostgreSQL %i', (version) => {
     const targets = plan.target === 'other' ? sampled(othersOf(all, turn), turn) : types.map(({ type }) => type);
     if (plan.target !== 'new') await create(server(), to, targets);
     const records = await route[plan.source](server(), from, plan.read);
-    await route.write(server(), to, await converted(route, records, turn), plan.write);
+    await route.write(server(), to, await converted(route, records, turn), { ...strict, ...plan.write });
     expectExact(await postgresVerdicts(server(), types, from, to), route, plan.equalMin);
   });
 });
@@ -218,7 +220,7 @@ describe('other databases', () => {
       );
       const records = await route.capture(postgres(), from, { 'interval.handling.mode': 'string' });
       await route.write(server(), 'p', await converted(route, records, turn), evolving);
-      await route.write(postgres(), to, await route.poll(server(), 'p', exactPolling));
+      await route.write(postgres(), to, await route.poll(server(), 'p', exactPolling), strict);
       expectExact(await postgresVerdicts(postgres(), chosen, from, to), route, 0.75);
     });
 
@@ -241,7 +243,7 @@ describe('other databases', () => {
         await route.write(server(), 'n', records, plan.write);
         records = await route.poll(server(), 'n', plan.read);
       }
-      await route.write(server(), to, records, plan.target === 'new' ? {} : plan.write);
+      await route.write(server(), to, records, { ...strict, ...(plan.target !== 'new' && plan.write) });
       expectExact(await mysqlVerdicts(server(), types, to, targets), route, plan.target === 'other' ? 0.4 : 0.8);
     });
   });

@@ -78,6 +78,8 @@ export interface TableColumn {
   readonly unpad?: string | undefined;
   /** Wraps a parameter that the database would misread. */
   readonly cast?: ((mark: string) => string) | undefined;
+  /** Wraps the parameter of a time, so that it has the fraction of a second that the column would store. */
+  readonly round?: ((mark: string) => string) | undefined;
   /** Wraps each side of a comparison in which the collation would equate different texts. */
   readonly exact?: ((sql: string) => string) | undefined;
 }
@@ -137,6 +139,8 @@ export interface Dialect {
   /** Turns off the checks of foreign keys for the session. */
   readonly ignoreForeignKeys: string;
   readonly hasNegativeZero: boolean;
+  /** Whether a column keeps values of other types than its own. */
+  readonly hasDynamicTypes?: boolean;
   readonly begin: string;
   /** The clause that locks the selected rows. */
   readonly forUpdate: string;

@@ -68,6 +68,7 @@ export function tableColumn(row: readonly unknown[], flavor: Flavor): TableColum
         ? modify(`${declared} COLLATE ${flavor.exactCollation}`)
         : undefined,
     cast: type.kind === 'bits' ? (mark) => `CAST(CONV(${mark}, 2, 10) AS UNSIGNED)` : undefined,
+    round: (mark) => `CAST(${mark} AS ${type.kind === 'time' ? 'TIME' : 'DATETIME'}(${type.scale}))`,
     // A CHAR has no trailing spaces.
     exact:
       type.kind === 'string' && collation !== flavor.exactCollation

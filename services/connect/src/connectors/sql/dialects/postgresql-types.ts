@@ -49,6 +49,7 @@ export function tableColumn(row: readonly string[], moneyScale: number): TableCo
     ...{ name, declared, type, isKey, isRequired },
     generation: isComputed ? 'expression' : isIdentity ? 'identity' : undefined,
     widen: isCustom ? undefined : widen,
+    round: (mark) => `${mark}::${declared}`,
     // The text of money depends on the locale.
     cast: base === 'money' ? (mark) => `${mark}::numeric${brackets}::money${brackets}` : undefined,
   };

@@ -43,6 +43,7 @@ const dialect: Dialect = {
   parameter: () => '?',
   typeName: ({ kind }) => typeNames[kind],
   hasNegativeZero: false,
+  hasDynamicTypes: true,
   values: 'VALUES',
   ignoreForeignKeys: 'PRAGMA foreign_keys = OFF',
   onConflict,

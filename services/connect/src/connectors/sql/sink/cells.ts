@@ -20,11 +20,14 @@ export interface Cell {
   /** `Tables` sets the column, and the parameter for it. */
   column: TableColumn | undefined;
   value: unknown;
+  /** Whether the column rounds the parameter, which is a time. */
+  isRounded: boolean;
 }
 
 type Encode = (value: unknown, zone: TimeZone) => unknown;
 
 export interface Encoding {
+  readonly schema: Schema;
   readonly kind: Kind;
   /** The type of a new column. */
   readonly type: ValueType;
@@ -79,7 +82,7 @@ export const encodingOf: (schema: Schema) => Encoding = bySchema((schema): Encod
     scale: schema.name === logicalTypes.decimal ? scaleOf(schema) : undefined,
     items: items === undefined || isNested(items.kind) ? undefined : items.type.kind,
   };
-  return { kind, type, items, encode: encoders[kind](schema) };
+  return { schema, kind, type, items, encode: encoders[kind](schema) };
 });
 
 const [string, boolean, integer, double, bytes, array, struct] = (
@@ -101,5 +104,5 @@ export function inferred(value: unknown): Encoding | undefined {
 
 export function cellOf(name: string, given: unknown, schema: Schema | undefined, isUnchanged = false): Cell {
   const encoding = schema ? encodingOf(schema) : inferred(given);
-  return { name, encoding, given, isUnchanged, column: undefined, value: null };
+  return { name, encoding, given, isUnchanged, column: undefined, value: null, isRounded: false };
 }

@@ -3,7 +3,7 @@ import { TimeZone } from '../../../data/time-zone.ts';
 import { type Kind, logical, nanosecondsOf } from '../../../data/types.ts';
 import { parseInterval } from '../../postgres/text.ts';
 import type { ColumnType } from '../database.ts';
-import { type Fit, Misfit, notA } from './misfit.ts';
+import { type Fit, finerFraction, Misfit, notA } from './misfit.ts';
 
 /** The zone of all sessions. */
 const utc = new TimeZone();
@@ -21,7 +21,7 @@ function fractionDigits(text: string): number {
 function withFraction(text: string, { scale = digitsMax }: ColumnType, kind: Kind): unknown {
   const digits = fractionDigits(text);
   if (digits <= scale) return text;
-  return new Misfit('has a finer fraction of a second', text, digits <= digitsMax ? { kind } : undefined);
+  return new Misfit(finerFraction, text, digits <= digitsMax ? { kind } : undefined);
 }
 
 /** Text in other formats than those of ISO 8601 is left to the database. */

@@ -9,7 +9,7 @@ import type { ColumnType } from '../database.ts';
 import { inferred } from './cells.ts';
 import { fitAffinity, fitBits, fitDecimal, fitFloat, fitInteger, fitYear } from './fit-numbers.ts';
 import { fitInterval, fitMoment, fitTime } from './fit-times.ts';
-import { type Fit, Misfit, notA, textOf } from './misfit.ts';
+import { type Fit, finerFraction, Misfit, notA, textOf } from './misfit.ts';
 
 const fitString: Fit = (given, encoding, { length, byteLength }, { zone }) => {
   const value = encoding.encode(given, zone);
@@ -98,7 +98,7 @@ const fitArray: Fit = (given, encoding, column, scope) => {
     if (Array.isArray(item) && column.kind !== 'json') return item.map((one) => fitItem(one, itemEncoding.items));
     const value = fits[column.kind](item, itemEncoding, column, scope);
     if (!(value instanceof Misfit)) return value;
-    misfit ??= value;
+    if (misfit === undefined || (misfit.problem === finerFraction && value.problem !== finerFraction)) misfit = value;
     return value.value;
   };
   if (typeof given === 'string' && (column.kind === 'other' || column.kind === 'bytes')) return given;

@@ -48,7 +48,21 @@ export const settings = {
   },
   'auto.create': { type: 'boolean', default: false, doc: 'Whether missing tables are created.' },
   'auto.evolve': { type: 'boolean', default: false, doc: 'Whether columns are added and widened.' },
-  'lossy.conversions': { ...lossSetting['lossy.conversions'], default: 'fail' },
+  'auto.evolve.time.zone': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether `auto.evolve` turns `timestamp` into `timestamptz` even if the task has not seen the source gain a zone.',
+  },
+  'lossy.conversions': {
+    type: 'string',
+    oneOf: lossSetting['lossy.conversions'].oneOf,
+    doc: `${lossSetting['lossy.conversions'].doc} By default, \`warn\` for the fraction of a second, and otherwise \`fail\`.`,
+  },
+  'column.format': {
+    type: 'string',
+    oneOf: ['0.3.0', '0.4.0'],
+    doc: "`0.3.0` writes that release's format to a column whose values show neither format or both. `0.4.0` never writes it.",
+  },
   'foreign.key.checks': {
     type: 'boolean',
     default: true,

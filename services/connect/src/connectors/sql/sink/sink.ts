@@ -14,6 +14,7 @@ import { TimeZone } from '../../../data/time-zone.ts';
 import { connectTimeoutMs } from '../../postgres/client.ts';
 import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
 import { type Database, ForeignKeyError, NullError, OtherKeyError } from '../database.ts';
+import { ColumnFormats } from './column-formats.ts';
 import { OffsetsTable } from './offsets.ts';
 import { mismatchOf, type Row, rowMapper } from './rows.ts';
 import { type Config, settings, unified, validate } from './settings.ts';
@@ -64,8 +65,9 @@ class SqlSinkTask implements SinkTask {
   constructor(context: SinkContext<Config>) {
     this.#context = context;
     const { config, log } = context;
-    const [onLoss, warn] = [lossHandler(config['lossy.conversions'], log), lossHandler('warn', log)];
-    this.#scope = { config, log, zone: new TimeZone(config['db.timezone']), onLoss, warn };
+    const [onLoss, warn] = [lossHandler(config['lossy.conversions'] ?? 'fail', log), lossHandler('warn', log)];
+    const [zone, formats] = [new TimeZone(config['db.timezone']), new ColumnFormats(config, warn)];
+    this.#scope = { config, log, zone, onLoss, warn, formats, refusedChanges: new Set(), localColumns: new Set() };
     this.#rowOf = rowMapper(config, warn);
   }
 
@@ -146,7 +148,7 @@ class SqlSinkTask implements SinkTask {
     for (const record of records) {
       try {
         const row = this.#rowOf(record);
-        if (row === undefined || !(await tables.fit(row))) continue;
+        if (row === undefined || !(await tables.fit(row, rows))) continue;
         if (row.action === 'truncate') await this.#checkOrder(record.origin.topic);
         rows.push(row);
       } catch (error) {

@@ -77,6 +77,8 @@ async function writeRun({ dialect, run, select }: Database, rows: readonly Row[]
   const mark = ({ column, value }: Cell): string => (column?.cast ? column.cast(bind(value)) : bind(value));
   const equal = (cell: Cell): string => `${dialect.quote(cell.name)} = ${mark(cell)}`;
   const same = (cell: Cell): string => {
+    const round = cell.isRounded && cell.column?.round;
+    if (round) return `${dialect.quote(cell.name)} = ${round(mark(cell))}`;
     const exact = isExact && cell.column?.exact;
     return exact ? `${equal(cell)} AND ${exact(dialect.quote(cell.name))} = ${exact(mark(cell))}` : equal(cell);
   };

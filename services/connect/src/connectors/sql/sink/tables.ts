@@ -1,11 +1,13 @@
 import type { ClientLogger } from '@naru/client';
-import { ConnectError, DataError } from '../../../api/errors.ts';
+import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
 import type { LossHandler } from '../../../data/loss.ts';
 import type { TimeZone } from '../../../data/time-zone.ts';
 import { type Database, findColumn, quoteTable, type TableColumn } from '../database.ts';
 import type { Cell } from './cells.ts';
+import type { ColumnFormats } from './column-formats.ts';
+import { earlierFormat, inMicroseconds } from './earlier-formats.ts';
 import { fit } from './fit.ts';
-import { Misfit, type Scope } from './misfit.ts';
+import { finerFraction, Misfit, type Scope } from './misfit.ts';
 import { mismatchOf, type Row } from './rows.ts';
 import type { Config } from './settings.ts';
 
@@ -17,7 +19,15 @@ export interface SinkScope {
   readonly onLoss: LossHandler;
   /** Logs a recurring message at each power of ten. */
   readonly warn: (message: string) => void;
+  readonly formats: ColumnFormats;
+  /** The optional statements that the database has refused. */
+  readonly refusedChanges: Set<string>;
+  /** The columns that have received times without a zone from change events. */
+  readonly localColumns: Set<string>;
 }
+
+/** A value that has a single format in this type has one in every type, so its column need not be looked up. */
+const anyText = { kind: 'string' } as const;
 
 /** Creates and widens tables. An instance serves one batch, so that it notices the changes that others make. */
 export class Tables {
@@ -26,6 +36,8 @@ export class Tables {
   readonly #database: Database;
   readonly #scope: SinkScope;
   readonly #columns = new Map<string, readonly TableColumn[]>();
+  /** The statements without which a time is only rounded, or stored in UTC. */
+  readonly #optionalChanges = new Set<string>();
 
   constructor(database: Database, scope: SinkScope) {
     this.#database = database;
@@ -35,10 +47,11 @@ export class Tables {
   /**
    * Changes the table until it can hold the row, and gives the cells their columns and parameters. Returns false for a
    * delete from a table that is yet to be created. It must run outside of a transaction, which MySQL would commit.
+   * `pending` has the earlier rows of the batch.
    */
-  async fit(row: Row): Promise<boolean> {
+  async fit(row: Row, pending: readonly Row[]): Promise<boolean> {
     const { dialect } = this.#database;
-    const { config, log } = this.#scope;
+    const { config, formats } = this.#scope;
     const all = [...row.keys, ...row.cells];
     if (config['quote.sql.identifiers'] === 'never') {
       row.table = { schema: row.table.schema && dialect.fold(row.table.schema), name: dialect.fold(row.table.name) };
@@ -49,11 +62,19 @@ export class Tables {
     if (columns.length === 0 && !config['auto.create'])
       throw new ConnectError(`the table ${table} does not exist: create it, or set auto.create=true`);
     if (columns.length === 0 && (row.action === 'delete' || row.action === 'truncate')) return false;
+    for (const { name, encoding, given } of all) {
+      if (given === null || !encoding || !earlierFormat(encoding, anyText, dialect)) continue;
+      const column = findColumn(columns, name);
+      const format = column && earlierFormat(encoding, column.type, dialect);
+      if (!format || formats.isEarlier(table, column, format) !== undefined) continue;
+      const hasCurrentType = dialect
+        .typeName(encoding.type, false)
+        .toLowerCase()
+        .startsWith(column.declared.toLowerCase());
+      await formats.examine(this.#database, { table, column, columns, format, hasCurrentType, pending });
+    }
     for (let sql = this.#place(table, columns, row, all); sql !== undefined; ) {
-      const failure = await this.#database.run(sql).then(
-        () => log.info({ sql }, 'changed a table'),
-        (error: Error) => Object.assign(error, { message: `${error.message}, in ${sql}` }),
-      );
+      const failure = await this.#change(sql);
       if (columns.length > 0 && failure === undefined) this.changes++;
       // The statement fails harmlessly if another task has just made the same change.
       columns = await this.#describe(table, row);
@@ -77,6 +98,22 @@ export class Tables {
     row.hasPartialKey =
       row.keys.every(({ column }) => column?.isKey) && columns.filter(({ isKey }) => isKey).length > row.keys.length;
     return true;
+  }
+
+  /** Runs a statement that changes a table, and returns its error. */
+  async #change(sql: string): Promise<Error | undefined> {
+    const { log, warn, refusedChanges } = this.#scope;
+    try {
+      await this.#database.run(sql);
+      return void log.info({ sql }, 'changed a table');
+    } catch (cause) {
+      const error = Object.assign(cause as Error, { message: `${(cause as Error).message}, in ${sql}` });
+      if (this.#optionalChanges.has(sql) && !(error instanceof RetriableError)) {
+        refusedChanges.add(sql);
+        warn(`a column keeps its type: ${error.message}`);
+      }
+      return error;
+    }
   }
 
   async #describe(table: string, row: Row): Promise<readonly TableColumn[]> {
@@ -113,28 +150,45 @@ export class Tables {
     return change && `ALTER TABLE ${table} ${change}`;
   }
 
-  /** Whether a zoned time meets a column that could have a zone, and for which the settings name none. */
-  #losesZone({ encoding }: Cell, { type }: TableColumn): boolean {
-    if (type.kind !== 'timestamp' || (encoding?.type.items ?? encoding?.type.kind) !== 'instant') return false;
+  /** Returns the clause unless the database has refused it, in which case the sink continues without it. */
+  #optional(table: string, clause: string | undefined): string | undefined {
+    const sql = `ALTER TABLE ${table} ${clause}`;
+    this.#optionalChanges.add(sql);
+    return this.#scope.refusedChanges.has(sql) ? undefined : clause;
+  }
+
+  /**
+   * A column without a zone holds zoned times in UTC without loss, so it keeps its type. It only follows a source whose
+   * own column gains a zone. Returns the clause for that.
+   */
+  #checkZone(table: string, { encoding }: Cell, { name, declared, widen }: TableColumn): string | undefined {
+    const { config, localColumns, warn } = this.#scope;
+    const kind = encoding?.type.items ?? encoding?.type.kind;
+    if (kind === 'timestamp' && config['auto.evolve']) localColumns.add(table + name);
+    if (kind !== 'instant' || config['db.timezone'] !== undefined) return undefined;
     const { typeName } = this.#database.dialect;
-    const hasZonedType = typeName({ kind: 'instant' }, false) !== typeName({ kind: 'timestamp' }, false);
-    return hasZonedType && this.#scope.config['db.timezone'] === undefined;
+    if (typeName({ kind }, false) === typeName({ kind: 'timestamp' }, false)) return undefined;
+    const follows = config['auto.evolve'] && (config['auto.evolve.time.zone'] || localColumns.has(table + name));
+    const clause = follows ? this.#optional(table, widen?.({ kind })) : undefined;
+    const fix = 'set db.timezone, or give the column a zone';
+    if (!clause) warn(`the column ${name} (${declared}) of ${table} has no zone, and receives UTC: ${fix}`);
+    return clause;
   }
 
   /** Sets the parameter of a cell, or returns the clause that widens its column. */
   #bind(table: string, cell: Cell, column: TableColumn, scope: Scope): string | undefined {
     if (cell.given === null || cell.isUnchanged) return undefined;
-    const { config, onLoss } = this.#scope;
+    const { config, onLoss, warn, formats } = this.#scope;
     const place = (): string => `the column ${column.name} (${column.declared}) of ${table}`;
     // The two zeros are equal in SQL, so this is not a reason to stop.
     if (Object.is(cell.given, -0) && !this.#database.dialect.hasNegativeZero)
-      this.#scope.warn(`${place()} has no negative zero, and receives 0`);
-    if (scope.isEvent && this.#losesZone(cell, column)) {
-      if (config['auto.evolve'] && column.widen) return column.widen({ kind: 'instant' });
-      this.#scope.warn(`${place()} has no zone, and receives UTC: set auto.evolve=true or db.timezone`);
-    }
+      warn(`${place()} has no negative zero, and receives 0`);
+    const zoning = scope.isEvent && column.type.kind === 'timestamp' && this.#checkZone(table, cell, column);
+    if (zoning) return zoning;
+    const format = earlierFormat(cell.encoding!, column.type, this.#database.dialect);
+    const fitting = format && formats.isEarlier(table, column, format) ? format.fit : fit;
     try {
-      cell.value = fit(cell.given, cell.encoding!, column.type, scope);
+      cell.value = fitting(cell.given, cell.encoding!, column.type, scope);
     } catch (error) {
       throw error instanceof DataError ? new DataError(`${place()} cannot be written: ${error.message}`) : error;
     }
@@ -142,11 +196,15 @@ export class Tables {
       return column.unpad && config['auto.evolve'] && String(cell.value).endsWith(' ') ? column.unpad : undefined;
     const { problem, value, wider } = cell.value;
     const clause = wider && column.widen?.(wider);
-    if (clause && config['auto.evolve']) return clause;
-    onLoss(
-      `the value for ${place()} ${problem}: ${clause ? 'set auto.evolve=true' : 'change the column or the value'}`,
-    );
-    cell.value = value;
+    const mode = config['lossy.conversions'];
+    const mayRound = problem === finerFraction && mode !== 'fail';
+    if (clause && config['auto.evolve'] && (!mayRound || this.#optional(table, clause))) return clause;
+    const fix = clause && !config['auto.evolve'] ? 'set auto.evolve=true' : 'change the column or the value';
+    const roundsByDefault = mayRound && mode === undefined;
+    if (roundsByDefault) warn(`the value for ${place()} ${problem}, and is rounded: ${fix}, or set lossy.conversions`);
+    else onLoss(`the value for ${place()} ${problem}: ${fix}`);
+    cell.value = roundsByDefault ? inMicroseconds(value, cell.encoding!) : value;
+    cell.isRounded = mayRound;
     return undefined;
   }
 }

@@ -1,0 +1,89 @@
+import { RetriableError } from '../../../api/errors.ts';
+import { type Database, quoteTable, type TableColumn } from '../database.ts';
+import { type EarlierFormat, storedBytes } from './earlier-formats.ts';
+import type { Row } from './rows.ts';
+import type { Config } from './settings.ts';
+
+/** The number of values that are read at each end of a table. */
+const sampleSize = 500;
+/** Only the start of a value is matched, which bounds the time of a pattern. */
+const prefixLength = 200;
+
+/** A column that could have either format. */
+export interface Question {
+  readonly table: string;
+  readonly column: TableColumn;
+  readonly columns: readonly TableColumn[];
+  readonly format: EarlierFormat;
+  /** Whether the sink would now create the column with this type. */
+  readonly hasCurrentType: boolean;
+  /** The earlier rows of the batch, which are not yet in their tables. */
+  readonly pending: readonly Row[];
+}
+
+/** Finds out from the stored values which columns have the format of 0.3.0. A task reads each column once. */
+export class ColumnFormats {
+  readonly #setting: Config['column.format'];
+  readonly #warn: (message: string) => void;
+  readonly #answers = new Map<string, boolean>();
+  readonly #interrupted = new Set<string>();
+
+  constructor(config: Config, warn: (message: string) => void) {
+    this.#setting = config['column.format'];
+    this.#warn = warn;
+  }
+
+  /** Returns undefined for a column that has not been examined. */
+  isEarlier(table: string, column: TableColumn, format: EarlierFormat): boolean | undefined {
+    return this.#setting !== '0.4.0' && this.#answers.get(keyOf(table, column, format));
+  }
+
+  async examine(database: Database, question: Question): Promise<void> {
+    const { table, column, format, hasCurrentType, pending } = question;
+    const key = keyOf(table, column, format);
+    let doubt = format.needsEvidence || hasCurrentType ? undefined : 'has no value that shows its format';
+    const stored = await sample(database, question).catch((error: Error) => {
+      // Neither a missing privilege nor a query that always times out may stop a sink that can write.
+      if (error instanceof RetriableError && !this.#interrupted.has(key)) {
+        this.#interrupted.add(key);
+        throw error;
+      }
+      doubt = `cannot be read (${error.message})`;
+      return [];
+    });
+    // A lost connection fails here, so that it decides nothing.
+    await database.select('SELECT 1');
+    const unwritten = pending
+      .filter((row) => quoteTable(database.dialect, row.table) === table)
+      .flatMap(({ keys, cells }) => [...keys, ...cells].find(({ name }) => name === column.name)?.value ?? []);
+    const texts = [...stored, ...unwritten].map((value) =>
+      value instanceof Uint8Array ? storedBytes : String(value).slice(0, prefixLength),
+    );
+    const hasCurrent = texts.some((text) => format.current.test(text));
+    const hasEarlier = texts.some((text) => format.earlier.test(text) && !format.current.test(text));
+    if (hasEarlier !== hasCurrent) return void this.#answers.set(key, hasEarlier);
+    this.#answers.set(key, this.#setting === '0.3.0' && (hasEarlier || !format.needsEvidence));
+    if (hasEarlier) doubt = 'has values in the formats of both 0.3.0 and 0.4.0';
+    if (doubt !== undefined && this.#setting === undefined)
+      this.#warn(
+        `the column ${column.name} (${column.declared}) of ${table} ${doubt}, and receives the format of 0.4.0: ` +
+          'set column.format to 0.3.0 or 0.4.0',
+      );
+  }
+}
+
+function keyOf(table: string, { name, declared }: TableColumn, { earlier }: EarlierFormat): string {
+  return `${table}\0${name}\0${declared}\0${earlier.source}`;
+}
+
+/** The oldest and the newest rows are usually at the two ends of the primary key, or else of the column itself. */
+async function sample({ dialect, select }: Database, { table, column, columns }: Question): Promise<unknown[]> {
+  const name = dialect.quote(column.name);
+  const key = columns.find(({ isKey }) => isKey);
+  // PostgreSQL cannot sort its type `json`.
+  const order = key ? dialect.quote(key.name) : `CAST(${name} AS CHAR(40))`;
+  const read = (direction: string): Promise<unknown[][]> =>
+    select(`SELECT ${name} FROM ${table} WHERE ${name} IS NOT NULL ORDER BY ${order} ${direction} LIMIT ${sampleSize}`);
+  const first = await read('ASC');
+  return [...first, ...(first.length < sampleSize ? [] : await read('DESC'))].flat();
+}
