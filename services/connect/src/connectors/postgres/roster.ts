@@ -6,6 +6,7 @@ import type { Capture } from './capture.ts';
 import { fullName } from './catalog.ts';
 import { disturbedBy, layoutOf, whyOutdated, whyRowsRemain } from './layout.ts';
 import type { Relation } from './pgoutput.ts';
+import { inheritanceOf, type Predecessor } from './schema-format.ts';
 import { type Config, takesSnapshots } from './settings.ts';
 import type { Survey, SurveyedTable } from './survey.ts';
 import { TableState } from './table-state.ts';
@@ -20,6 +21,7 @@ const escapedTopic = (config: Config, table: string): string =>
 export class Roster {
   /** Identifies the last snapshot of all tables. The progress of a table belongs to one epoch. */
   readonly epoch: number;
+  readonly predecessor: Predecessor;
   readonly #capture: Capture;
   readonly #states = new Map<string, TableState>();
   readonly #changed = new Set<TableState>();
@@ -28,7 +30,8 @@ export class Roster {
   /** The tables that have each topic, or that would have it under Debezium's rule. */
   readonly #claims = new Map<string, Set<string>>();
 
-  constructor(capture: Capture, epoch: number) {
+  constructor(capture: Capture, epoch: number, predecessor: Predecessor) {
+    this.predecessor = predecessor;
     this.#capture = capture;
     this.epoch = epoch;
   }
@@ -49,6 +52,11 @@ export class Roster {
       const known = this.#find(fullName(definition));
       if (known === undefined && snapshots === 'new') continue;
       const state = known ?? this.#add(definition);
+      if (known === undefined && this.predecessor !== 'none') {
+        const names = columns.map(({ name }) => name);
+        const inherited = this.predecessor === '0.3.0' ? inheritanceOf(this.#capture.config, names) : undefined;
+        state.remember({ inherited });
+      }
       const isDue = snapshots !== 'none' && known?.storedEpoch !== this.epoch && takesSnapshots(this.#capture.config);
       if (isDue || known === undefined) {
         state.remember({ id: definition.id, layout: layoutOf(this.#capture, table), lsn: survey.lsn });
@@ -162,7 +170,7 @@ export class Roster {
     if (owner) throw new ConnectError(`${owner.name} and ${name} would share the topic ${topic}: exclude one of them`);
     if (topic !== plain) log.warn({ table: name, topic }, `several tables would share ${plain}; the name is escaped`);
     const state = new TableState(this.#capture, name, this.epoch, this.#changed);
-    state.remember({ topic });
+    state.remember({ topic, inherited: null });
     this.#states.set(name, state);
     return state;
   }

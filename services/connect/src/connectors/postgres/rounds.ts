@@ -2,13 +2,14 @@ import type { SourceItem } from '../../api/connector.ts';
 import { type Capture, isRefusal } from './capture.ts';
 import { extendPublication } from './publication.ts';
 import type { Roster } from './roster.ts';
-import { openSnapshot } from './snapshot.ts';
+import { openSnapshot, type Snapshot } from './snapshot.ts';
 import type { ChangeStream } from './stream.ts';
 import { type Survey, takeSurvey } from './survey.ts';
 import type { TableState } from './table-state.ts';
 
 /** No changes are read while a survey or a snapshot waits for a lock or for a running transaction. */
 const waitMs = { survey: 200, snapshot: 2_000, snapshotMax: 64_000 };
+const tooManyConnections = '53300';
 /** Changes are read for at least this many times the duration of a survey, which grows with the catalog. */
 const surveyFactor = 10;
 
@@ -68,7 +69,7 @@ export class Rounds {
     const isInitial = pending.some(({ snapshot }) => snapshot === 'initial');
     const states = pending.filter((state) => state.snapshot === 'initial' || this.#isReadable(state));
     if (states.length === 0 || clock.monotonicMs() < this.#nextSnapshotMs) return false;
-    const opening = openSnapshot(this.#capture, this.#roster, isInitial ? 0 : this.#snapshotWaitMs);
+    const opening = isInitial ? this.#openInitial() : openSnapshot(this.#capture, this.#roster, this.#snapshotWaitMs);
     const what = `the snapshot of ${states.map(({ name }) => name).join(', ')}`;
     const snapshot = await (isInitial ? opening : opening.catch((error) => this.#postpone(what, error)));
     this.#snapshotWaitMs = snapshot ? waitMs.snapshot : Math.min(2 * this.#snapshotWaitMs, waitMs.snapshotMax);
@@ -82,6 +83,18 @@ export class Rounds {
     yield* this.#store();
     if (!states.some(({ isPending }) => isPending)) log.info({ tables: states.length }, 'the snapshot is complete');
     return hasProgress;
+  }
+
+  /** Opening a snapshot needs a WAL sender for a moment. If the server has no other, the stream gives up its own. */
+  async #openInitial(): Promise<Snapshot> {
+    try {
+      return await openSnapshot(this.#capture, this.#roster, 0);
+    } catch (error) {
+      const { cause = error } = error as Error;
+      if (!isRefusal(cause) || cause.code !== tooManyConnections) throw error;
+      await this.#stream.disconnect();
+      return openSnapshot(this.#capture, this.#roster, 0);
+    }
   }
 
   #isReadable({ name, surveyed }: TableState): boolean {

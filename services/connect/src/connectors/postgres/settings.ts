@@ -125,6 +125,11 @@ export const settings = {
   },
   'schema.name.adjustment.mode': adjustmentSetting,
   'field.name.adjustment.mode': { ...adjustmentSetting, doc: 'The same for the names of fields.' },
+  'schema.format': {
+    type: 'string',
+    oneOf: ['0.3.0', '0.4.0'],
+    doc: 'The release whose schemas records have. By default, only a table that 0.3.0 captured last keeps those of 0.3.0.',
+  },
   format: {
     type: 'string',
     default: 'debezium',

@@ -6,6 +6,7 @@ import { formatLsn } from './pgoutput.ts';
 import { createPublication, extendPublication, readPublication } from './publication.ts';
 import { Roster } from './roster.ts';
 import { Rounds } from './rounds.ts';
+import { isOffsetOfEarlierRelease, type Predecessor } from './schema-format.ts';
 import { settings, unsupported } from './settings.ts';
 import { checkServer, ensureSlot, gapAfter, idleSlot, watchSlot } from './slot.ts';
 import { ChangeStream, type Position, partitionOf } from './stream.ts';
@@ -45,18 +46,26 @@ async function* readAll(capture: Capture): AsyncGenerator<SourceItem[]> {
   const stored = positionOf(offset);
   const isInSnapshot = offset?.__epoch !== undefined && offset.snapshot === true;
   if (mode === 'initial_only' && stored && !isInSnapshot) return;
+  const predecessor = await predecessorOf(capture, offset);
   const found = await takeSurvey(capture);
   const start =
     mode === 'initial_only' ? (stored ?? { lsn: found.lsn, changes: 0 }) : await prepare(capture, stored, found);
   const survey = await takeSurvey(capture);
   const continues = start === stored && mode !== 'always';
   const epoch = continues && offset?.__epoch;
-  const roster = new Roster(capture, Number(epoch || clock.wallMs()));
+  const roster = new Roster(capture, Number(epoch || clock.wallMs()), predecessor);
   if (!continues || isInSnapshot) roster.load(survey, 'all');
-  else if (epoch) roster.load(survey, 'new');
+  else if (epoch && predecessor !== '0.3.0') roster.load(survey, 'new');
   // The offset of Debezium, an earlier version or an operator stands for the tables that were already published.
   else roster.load(found, 'none');
   yield* new Rounds(capture, roster, new ChangeStream(capture, roster, start)).run(survey);
+}
+
+async function predecessorOf(capture: Capture, offset: SourceFields | undefined): Promise<Predecessor> {
+  if (isOffsetOfEarlierRelease(offset)) return '0.3.0';
+  if (offset !== undefined || capture.config['snapshot.mode'] === 'initial_only') return 'none';
+  // A slot without an offset remains after a reset, and after a snapshot that 0.3.0 did not complete.
+  return (await idleSlot(capture)) === undefined ? 'none' : 'unknown';
 }
 
 /** Also reads Debezium's offsets, in which `lsn` is the last change and `lsn_commit` is the last commit. */

@@ -30,10 +30,11 @@ export class ChangeStream {
   readonly #capture: Capture;
   readonly #roster: Roster;
   readonly #partition: SourceFields;
-  readonly #batches = this.#receive();
   readonly #relations = new Map<number, Relation>();
   /** Null for a table that is not captured. */
   readonly #tables = new Map<number, CapturedTable | null>();
+  #batches = this.#receive();
+  #client: pg.Client | undefined;
   #messages: Message[] = [];
   #position: Position;
   #transaction: Origin | undefined;
@@ -41,13 +42,17 @@ export class ChangeStream {
   #isInSnapshot = false;
   #confirmedLsn = 0;
   #sendStatus: (() => void) | undefined;
+  /** The offset shows that 0.3.0 came before until the offsets of the tables do, which a crash could leave out. */
+  #inherits: boolean;
 
   constructor(capture: Capture, roster: Roster, start: Position) {
     this.#capture = capture;
     this.#roster = roster;
     this.#partition = partitionOf(capture);
     this.#position = start;
+    this.#inherits = roster.predecessor === '0.3.0';
     capture.offsets.onCommitted(({ offset }) => {
+      if (offset.__memory !== undefined) this.#inherits = false;
       if (offset.lsn === undefined || offset.snapshot) return;
       this.#confirmedLsn = Number(offset.lsn);
       this.#sendStatus?.();
@@ -90,9 +95,27 @@ export class ChangeStream {
     }
   }
 
+  /** Frees the server's WAL sender. The next `read` continues from the position, as after a restart. */
+  async disconnect(): Promise<void> {
+    const client = this.#client;
+    if (client === undefined) return;
+    this.#client = undefined;
+    this.#sendStatus = undefined;
+    this.#transaction = undefined;
+    this.#messages = [];
+    this.#batches = this.#receive();
+    client.connection.stream.destroy();
+    await idleSlot(this.#capture);
+  }
+
   /** Debezium and earlier versions of Naru take a new snapshot if they find the field `snapshot`. */
   #offset(): SourcePosition {
-    const offset = { lsn: this.#position.lsn, changes: this.#position.changes, __epoch: this.#roster.epoch };
+    const offset = {
+      lsn: this.#position.lsn,
+      changes: this.#position.changes,
+      __epoch: this.#roster.epoch,
+      ...(this.#inherits && { __inherits: true }),
+    };
     return { partition: this.#partition, offset: this.#isInSnapshot ? { ...offset, snapshot: true } : offset };
   }
 
@@ -140,10 +163,11 @@ export class ChangeStream {
     const { config, clock } = capture;
     await idleSlot(capture);
     const client = await capture.connect({ replication: 'database' });
+    this.#client = client;
     const connection = client.connection as typeof client.connection & { sendCopyFromChunk(bytes: Buffer): void };
     const sendStatus = (): void => connection.sendCopyFromChunk(statusUpdate(this.#confirmedLsn, clock.wallMs()));
     const repeat = (): void => {
-      if (capture.signal.aborted) return;
+      if (capture.signal.aborted || this.#client !== client) return;
       this.#sendStatus = sendStatus;
       sendStatus();
       clock.after(Math.min(statusIntervalMs, capture.heartbeatMs), repeat);

@@ -3,6 +3,7 @@ import type { SourceFields, SourcePosition } from '../../api/record.ts';
 import type { Capture } from './capture.ts';
 import type { Layout } from './layout.ts';
 import type { RelationColumn } from './pgoutput.ts';
+import type { Inheritance } from './schema-format.ts';
 import type { SurveyedTable } from './survey.ts';
 
 /**
@@ -23,6 +24,8 @@ interface Memory {
   readonly truncateXid?: string;
   /** The columns of the last schema of values. */
   readonly fields?: readonly (readonly [name: string, isRequired: boolean])[];
+  /** Null if 0.3.0 has never captured the table, and undefined if that is not known. */
+  readonly inherited?: Inheritance | null | undefined;
 }
 
 /** An operator can change the stored text through the REST API. */

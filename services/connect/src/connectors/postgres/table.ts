@@ -12,6 +12,8 @@ import { envelope, envelopeSchema, type Origin, sourceOf } from './envelope.ts';
 import { identityOf, positionOf, primaryKey, recordKey, type Versions } from './keys.ts';
 import type { Change, Relation, Tuple } from './pgoutput.ts';
 import { RowReader } from './reread.ts';
+import { configFor, earlierKeyField, inheritanceOf } from './schema-format.ts';
+import type { Config } from './settings.ts';
 import type { TableState } from './table-state.ts';
 import { type CatalogType, type ColumnType, columnType } from './types.ts';
 
@@ -45,6 +47,7 @@ export class CapturedTable {
   readonly versions: Versions;
   readonly #capture: Capture;
   readonly #relation: Relation;
+  readonly #namespace: string;
   readonly #key: readonly Column[];
   readonly #isKeyKnown: boolean;
   readonly #isKeyDeferrable: boolean;
@@ -56,8 +59,11 @@ export class CapturedTable {
   #valueSchema: Schema | undefined;
 
   constructor(capture: Capture, state: TableState, versions: Versions, types: readonly CatalogType[]) {
-    const { config } = capture;
     const { relation, current } = versions;
+    const release = capture.config['schema.format'];
+    const chosen = release === '0.3.0' ? inheritanceOf(capture.config, state.memory.inherited?.columns ?? []) : null;
+    const inherited = release === undefined ? state.memory.inherited : chosen;
+    const config = configFor(capture.config, inherited);
     const primary = primaryKey(versions);
     const key = recordKey(relation, primary, config);
     const unique = relation.identity === 'f' ? (primary ?? []) : identityOf(relation);
@@ -78,7 +84,10 @@ export class CapturedTable {
     this.versions = versions;
     this.#capture = capture;
     this.#relation = relation;
-    this.#key = (key ?? []).map((index) => columns[index] as Column);
+    this.#namespace = adjustedNamespace(state.memory.topic, config['schema.name.adjustment.mode']);
+    this.#key = (key ?? [])
+      .map((index) => columns[index] as Column)
+      .map((column) => (inherited ? { ...column, schema: earlierKeyField(column.schema) } : column));
     this.#isKeyKnown = key !== undefined;
     this.#isKeyDeferrable = current?.isKeyDeferrable === true && String(key) === String(primary);
     this.#reader = new RowReader(capture, versions, state, unique);
@@ -87,11 +96,42 @@ export class CapturedTable {
       .filter(({ name }) => capture.isIncluded(relation, name))
       .map((column) => {
         const now = catalog.get(column.index);
-        const value = now?.type === relation.columns[column.index]?.type ? defaultOf(column, now?.initial) : undefined;
+        const hasDefault =
+          now?.type === relation.columns[column.index]?.type && !inherited?.columns.includes(column.name);
+        const value = hasDefault ? defaultOf(column, now?.initial) : undefined;
         const canRequire = previous === undefined || (previous.get(column.name) ?? value !== undefined);
         return { ...column, default: value, isRequired: column.isRequired && canRequire };
       });
     this.#defineSchemas();
+    if (release === undefined && inherited !== null) this.#warnOfFormat(config, types);
+  }
+
+  /** Warns if the choice between the schemas of 0.3.0 and the current ones matters for this table. */
+  #warnOfFormat(applied: Config, types: readonly CatalogType[]): void {
+    const { config, moneyScale, warnOnce } = this.#capture;
+    const { name: table, memory } = this.state;
+    const columns = memory.inherited ? this.#columns : this.#key;
+    const effects = {
+      'schema.name.adjustment.mode':
+        adjustedNamespace(memory.topic, config['schema.name.adjustment.mode']) !== memory.topic,
+      'field.name.adjustment.mode': columns.some(
+        ({ name }) => adjustedName(name, config['field.name.adjustment.mode']) !== name,
+      ),
+      'money.fraction.digits':
+        (config['money.fraction.digits'] ?? moneyScale) !== moneyScale &&
+        columns.some(({ index }) => types[index]?.name === 'money'),
+    };
+    const effective = (Object.keys(effects) as (keyof typeof effects)[]).filter((name) => effects[name]);
+    for (const name of effective.filter((one) => applied[one] !== config[one]))
+      warnOnce(
+        `${name} is not applied to ${table}, so that its keys keep the partitions that 0.3.0 gave them: ` +
+          'set schema.format=0.3.0 to confirm this, or 0.4.0 to apply it',
+      );
+    if (!memory.inherited && columns.some(({ schema }) => effective.length > 0 || schema.parameters?.varying))
+      warnOnce(
+        `the keys of ${table} have another schema than in 0.3.0, so records of that release may be in other ` +
+          'partitions: set schema.format=0.4.0 to confirm this, or 0.3.0 to return to those partitions',
+      );
   }
 
   /**
@@ -226,8 +266,8 @@ export class CapturedTable {
 
   /** An optional field has no default, because converters would write that in the place of null. */
   #defineSchemas(): void {
-    const { format, 'schema.name.adjustment.mode': mode } = this.#capture.config;
-    const prefix = adjustedNamespace(this.state.memory.topic, mode);
+    const { format } = this.#capture.config;
+    const prefix = this.#namespace;
     const struct = (suffix: string, columns: readonly Column[]): Schema => ({
       type: 'struct',
       name: `${prefix}.${suffix}`,
