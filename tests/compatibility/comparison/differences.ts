@@ -131,4 +131,68 @@ export const differences: readonly Difference[] = [
     summary: 'The schema of a `varbit` with a limit has the parameter `varying`.',
     claims: connect.varyingBits,
   },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'The SQL sink rounds a time with too many fractional digits and warns, unless it widens the column.',
+    claims: connect.roundedTimes,
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'The SQL sink does not alter a `timestamp` column for zoned times, unless it sees the source gain a zone.',
+    claims: connect.keptTimestampColumns,
+  },
+  { since: '0.5.0', kind: 'corrected result', summary: 'A column that 0.3.0 filled keeps its format.' },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'A table that 0.3.0 captured keeps its schemas, so its keys keep their partitions.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary: 'A changed copy of a well-known type of Protobuf can be written with either name of a field.',
+    claims: connect.wellKnownEdits,
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'The initial snapshot of change capture again succeeds with a single free WAL sender.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary: 'Brokers and coordinators have a `host.id`, which the descriptions of the cluster include.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary:
+      '`/v1/can-restart?scope=host` answers for all nodes of a host, and the condition `clock-wrong` reports a wrong clock.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'New topics and rebalances spread replicas over hosts. `racks-not-spread` and `naru doctor` report replicas, or a majority of coordinators, that share one of several hosts.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'Records expire by the median clock of the hosts, and `LogAppendTime` is corrected for a clock that is over a minute ahead.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      "Records without timestamps expire when a second replica's file is old too, or after another `retention.ms`.",
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'With `min.insync.replicas=1`, the eligible leader replicas briefly include the last follower, and a partition with two replicas elects a leader after `recovery.wait.max.ms`.',
+  },
 ];
