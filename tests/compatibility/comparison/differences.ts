@@ -1,5 +1,5 @@
 /** The reviewed list of everything that a user can observe to differ between releases. See README.md. */
-import type { Difference } from './compare.ts';
+import { absent, type Difference } from './compare.ts';
 import * as connect from './connect/claims.ts';
 
 export const differences: readonly Difference[] = [
@@ -132,6 +132,42 @@ export const differences: readonly Difference[] = [
     claims: connect.varyingBits,
   },
   {
+    since: '0.4.0',
+    kind: 'addition',
+    summary: 'Share groups can be created, and have their own commands.',
+    claims: [{ probe: 'commands', key: /status of share-groups .*/, before: '1', after: '0' }],
+  },
+  {
+    since: '0.4.0',
+    kind: 'addition',
+    summary: 'Responses of the schema registry have the fields of Confluent 8.',
+    claims: [
+      { probe: 'http', key: /registry .*\.schemaType/, before: absent, after: '"AVRO"' },
+      { probe: 'http', key: /registry .*\.(ts|deleted)/, before: absent, after: /present|true|false/ },
+      { probe: 'http', key: /registry \S+ GET \/schemas\/ids\/.*\.(subject|version)/, before: absent, after: /.+/ },
+    ],
+  },
+  {
+    since: '0.4.0',
+    kind: 'addition',
+    summary: "Responses of the console's API have more fields, such as `isInternal`, `aclTopic` and `obstacles`.",
+    claims: [{ probe: 'http', key: /console .*\.(isInternal|aclTopic|obstacles)/, before: absent, after: /.+/ }],
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'In the console, the lag of a group without committed offsets is null instead of 0.',
+    claims: [{ probe: 'http', key: /console \S+ GET \/groups\S* -> \$\.groups\[1\]\.lag/, before: '0', after: 'null' }],
+  },
+  {
+    since: '0.4.0',
+    kind: 'corrected result',
+    summary: 'The console counts the storage topics of Connect and the registry as internal topics.',
+    claims: [
+      { probe: 'http', key: /console \S+ GET \/topics\?search=connect\S* -> \$\.total/, before: '3', after: '0' },
+    ],
+  },
+  {
     since: '0.5.0',
     kind: 'corrected result',
     summary: 'The SQL sink rounds a time with too many fractional digits and warns, unless it widens the column.',
@@ -194,5 +230,20 @@ export const differences: readonly Difference[] = [
     kind: 'corrected result',
     summary:
       'With `min.insync.replicas=1`, the eligible leader replicas briefly include the last follower, and a partition with two replicas elects a leader after `recovery.wait.max.ms`.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary: 'A setting of a share group that 0.3.0 accepted is stored again, with a warning if it cannot apply.',
+    claims: [
+      /share\.(session\.timeout|heartbeat\.interval|record\.lock\.duration)\.ms=(1|1000|15001|60001)/,
+      /share\.(delivery\.count\.limit|partition\.max\.record\.locks)=(11|4001|40000|50000)/,
+      /share\.auto\.offset\.reset=by_duration:P1Y|errors\.deadletterqueue\.topic\.name=(__jobs|a\/b)/,
+    ].map(({ source }) => ({
+      probe: 'commands',
+      key: new RegExp(`status of configs .* (${source})`),
+      before: '1',
+      after: '0',
+    })),
   },
 ];
