@@ -48,6 +48,8 @@ const askedMax = 4;
 export const witnessTimeoutMs = 1_000;
 /** The decisions about many logs share one round of requests. */
 const validMs = 1_000;
+/** A broker that reaches no witness in these rounds starts with its own clock, and keeps asking. */
+const firstRoundsMax = 3;
 /** Offsets that differ by less are considered unchanged. */
 const jitterMs = 1_000;
 
@@ -66,10 +68,11 @@ export class CleanupWitnesses {
   /** The host from which each coordinator has last responded, by address. */
   readonly #coordinatorHosts = new Map<string, string>();
   #defaults: readonly CleanupTerms[] = [];
-  /** The coordinators have provided a witness in this session, or have shown that there is none. */
-  #haveCoordinatorsAnswered = false;
-  /** The registrations at the start of the last round. */
-  #askedBrokers: MetadataImage['brokers'] | undefined;
+  /** The addresses of the coordinators when they last provided a witness, or showed that there is none. */
+  #answeredAt: string | undefined;
+  #hadSession = false;
+  /** How many brokers the last round has asked, and the registrations from which it chose them. */
+  #asked: { readonly count: number; readonly among: MetadataImage['brokers'] } | undefined;
   #roundsCount = 0;
   #validUntilMs = Number.NEGATIVE_INFINITY;
   #round: Promise<void> | undefined;
@@ -114,19 +117,24 @@ export class CleanupWitnesses {
 
   /** Called before each registration. Timestamps cannot wait for a request, so the first registration does. */
   async sessionOpened(): Promise<void> {
-    const isFirst = this.#roundsCount === 0;
-    this.#haveCoordinatorsAnswered = false;
-    this.#validUntilMs = Number.NEGATIVE_INFINITY;
+    this.#answeredAt = undefined;
     this.clock.onDoubt = () => void this.refresh();
-    const round = this.refresh();
-    if (isFirst) await round;
+    if (this.#hadSession) return void this.#refreshNow();
+    this.#hadSession = true;
+    for (let round = 0; round < firstRoundsMax && this.#answeredAt === undefined; round++) await this.#refreshNow();
   }
 
   /** Asks brokers as soon as they register, because they may be gone when their defaults are needed. */
   metadataChanged(): void {
-    if (this.#defaults.length >= wantedCount || this.#defaults.length >= this.#brokersToAsk().length) return;
-    if (this.#options.image().brokers !== this.#askedBrokers) this.#validUntilMs = Number.NEGATIVE_INFINITY;
-    void this.refresh();
+    const { brokers } = this.#options.image();
+    if (this.#defaults.length >= wantedCount) return;
+    if (brokers !== this.#asked?.among) void this.#refreshNow();
+    else if (this.#defaults.length < this.#asked.count) void this.refresh();
+  }
+
+  #refreshNow(): Promise<void> | undefined {
+    this.#validUntilMs = Number.NEGATIVE_INFINITY;
+    return this.refresh();
   }
 
   refresh(): Promise<void> | undefined {
@@ -141,8 +149,9 @@ export class CleanupWitnesses {
 
   async #ask(): Promise<void> {
     this.#roundsCount++;
-    this.#askedBrokers = this.#options.image().brokers;
-    const brokers = (await Promise.all(this.#brokersToAsk().map((broker) => this.#askBroker(broker)))).flat();
+    const asked = this.#brokersToAsk();
+    this.#asked = { count: asked.length, among: this.#options.image().brokers };
+    const brokers = (await Promise.all(asked.map((broker) => this.#askBroker(broker)))).flat();
     if (this.#independent(brokers).length >= wantedCount || this.#isSettled(brokers)) this.#compareClocks(brokers);
     else await this.#compareWithCoordinators(brokers);
     const witnesses = this.#hasMostBrokers ? brokers : this.#independent(brokers);
@@ -152,15 +161,17 @@ export class CleanupWitnesses {
   /** While all clocks match the last comparison, the coordinators could tell nothing new. */
   #isSettled(brokers: readonly Witness[]): boolean {
     const offsetsMs = [this.clock.hostOffsetMs, ...brokers.flatMap(({ offsetMs }) => offsetMs ?? [])];
-    return this.#haveCoordinatorsAnswered && offsetsMs.every((offsetMs) => this.clock.distanceMs(offsetMs) < jitterMs);
+    const haveAnswered = this.#answeredAt === this.#options.coordinators.addresses().join();
+    return haveAnswered && offsetsMs.every((offsetMs) => this.clock.distanceMs(offsetMs) < jitterMs);
   }
 
   async #compareWithCoordinators(brokers: readonly Witness[]): Promise<void> {
     const { host, coordinators } = this.#options;
-    const responses = (await Promise.all(coordinators.addresses().map((each) => this.#askCoordinator(each)))).flat();
+    const addresses = coordinators.addresses();
+    const responses = (await Promise.all(addresses.map((each) => this.#askCoordinator(each)))).flat();
     // Unless this broker has a loopback address, the brokers that are absent may be on other hosts.
     const witnesses = [...brokers, ...responses.filter(({ hostId }) => hostId !== host.id || isLocalhost(host.name))];
-    this.#haveCoordinatorsAnswered = this.#compareClocks(witnesses) || this.isOneHost;
+    this.#answeredAt = this.#compareClocks(witnesses) || this.isOneHost ? addresses.join() : undefined;
   }
 
   /** Returns whether there was a witness among the nodes. */
