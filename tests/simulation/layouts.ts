@@ -6,14 +6,12 @@ export interface Layout {
   readonly hostOfBroker: (id: number) => number;
   /** `broker.rack` names the host. */
   readonly hasRacks?: true;
-  /** The broker and the coordinator of a host are one process, so neither outlives the other. */
-  readonly isOneProcess?: true;
 }
 
 /** The installations that the manual describes. */
 export const layouts = {
-  /** `naru server` on each of three hosts. */
-  server: { brokers: 3, hostOfBroker: (id) => id, isOneProcess: true },
+  /** `naru server` on each of three hosts. A fault of the host stands for a fault of that process. */
+  server: { brokers: 3, hostOfBroker: (id) => id },
   /** The Ansible playbook on three large hosts. */
   playbook: { brokers: 6, hostOfBroker: (id) => ((id - 1) % 3) + 1, hasRacks: true },
   /** An installation by hand, with consecutive broker ids on each host. */

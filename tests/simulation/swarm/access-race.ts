@@ -33,6 +33,7 @@ export class AccessRace {
   readonly #world: World;
   readonly #client: Client;
   readonly #random: SeededRandom;
+  readonly #timestampMs: number;
   /** How the permission was revoked. Set from the acknowledgement until the permission is restored. */
   #removal: (typeof removals)[number] | undefined;
   #grants = 0;
@@ -47,6 +48,7 @@ export class AccessRace {
   constructor(world: World, client: Client) {
     this.#world = world;
     this.#client = client;
+    this.#timestampMs = world.node('writer').runtime.clock.wallMs();
     this.#random = world.sim.random.fork('access');
   }
 
@@ -173,7 +175,7 @@ export class AccessRace {
 
   #produce(channel: RpcChannel): Promise<{ readonly written?: number }> {
     const builder = new BatchBuilder();
-    builder.append(null, Buffer.from('value'), 1_000);
+    builder.append(null, Buffer.from('value'), this.#timestampMs);
     const records = { topic: guardedTopic, topicId: '', partition: 0, records: builder.close() };
     const stream = channel.open(brokerMethods.produce);
     return new Promise((resolve, reject) => {

@@ -14,11 +14,11 @@ import {
   running,
   type Scene,
 } from './scene.ts';
-import type { AmbushKind, FaultKind, OperationKind, QueueKind } from './schedule.ts';
+import type { AmbushKind, FaultKind, HostKind, OperationKind, QueueKind } from './schedule.ts';
 import { damageSmallFile } from './small-files.ts';
 import { coordinatorPort, idOf, type World } from './world.ts';
 
-function cut(
+export function cut(
   { world, after, durationMs, report }: Scene,
   pairs: readonly (readonly [string, string])[],
   oneWay: boolean,
@@ -46,7 +46,7 @@ function twoHosts({ world, random }: Scene): readonly [string, string] {
 }
 
 /** Kills the hosts and restarts them when the fault ends. */
-function down(scene: Scene, hosts: readonly string[], how: Death): boolean {
+export function down(scene: Scene, hosts: readonly string[], how: Death): boolean {
   const { world, after, durationMs, report } = scene;
   if (hosts.length === 0) return false;
   for (const host of hosts) world.kill(host, how);
@@ -68,7 +68,7 @@ export function bounce(scene: Scene, [host]: readonly string[]): boolean {
   return true;
 }
 
-function death(scene: Scene): Death {
+export function death(scene: Scene): Death {
   const { world, random } = scene;
   if (!world.parameters.topics.every((topic) => topic.flushBeforeAck)) return 'crash';
   return pick<Death>(['crash', 'crash', 'power', 'power-lost', 'power-silent'], random);
@@ -82,7 +82,7 @@ function leaders(world: World): readonly string[] {
   );
 }
 
-function pause(scene: Scene, hosts: readonly string[]): boolean {
+export function pause(scene: Scene, hosts: readonly string[]): boolean {
   const { world, after, durationMs, report } = scene;
   const [host] = hosts;
   if (host === undefined) return false;
@@ -135,7 +135,9 @@ const calls: readonly (DiskCall | undefined)[] = [
   'batch',
 ];
 
-export const actions: Readonly<Record<Exclude<FaultKind, AmbushKind | OperationKind | QueueKind>, Action>> = {
+type PlainKind = Exclude<FaultKind, AmbushKind | HostKind | OperationKind | QueueKind>;
+
+export const actions: Readonly<Record<PlainKind, Action>> = {
   clog: (scene) => {
     const [a, b] = twoHosts(scene);
     scene.world.sim.network.clog(a, b, scene.durationMs, { oneWay: scene.random.chance(0.5) });
@@ -291,7 +293,7 @@ export const actions: Readonly<Record<Exclude<FaultKind, AmbushKind | OperationK
   'failing-sync': ({ world, random, members, report }) => {
     const host = pick(world.serverHosts, random);
     if (host.startsWith('c')) {
-      // A minority of the coordinators may lose acknowledged entries. It is always c1, the same one for the whole run.
+      // A minority of the coordinators may lose acknowledged entries. It is c1 for the whole run.
       if (host !== 'c1' || !members.mayForget(host)) return false;
       world.forgetful.add(host);
     }

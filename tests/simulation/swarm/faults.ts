@@ -4,6 +4,7 @@ import { ambushes } from './ambushes.ts';
 import { actions } from './fault-actions.ts';
 import { FaultAtlas } from './fault-atlas.ts';
 import type { GroupMembers } from './group-members.ts';
+import { hostFaults } from './host-faults.ts';
 import { operations } from './operations.ts';
 import { pick } from './parameters.ts';
 import type { Placement } from './placement.ts';
@@ -17,7 +18,7 @@ import type { World } from './world.ts';
 /** The interval between the disk copies from which older files are restored. */
 const backupMs = 3_000;
 
-const allActions = { ...actions, ...ambushes, ...operations, ...queueFaults };
+const allActions = { ...actions, ...ambushes, ...operations, ...queueFaults, ...hostFaults };
 
 /** Injects the faults of a schedule. */
 export class FaultScript {

@@ -1,7 +1,9 @@
 import { type Delay, SeededRandom } from '@naru/runtime/simulated';
+import { type LayoutName, layoutNames, layouts } from '../layouts.ts';
 import { drawQueue, type QueueParameters, queueSeedsBase, queueSettings } from '../queues/parameters.ts';
 import {
   ambushWeathers,
+  drawHostFaults,
   drawQueueFaults,
   drawSchedule,
   type Fault,
@@ -80,6 +82,8 @@ export interface Parameters {
   readonly seed: number;
   readonly coordinators: number;
   readonly brokers: number;
+  /** Without a layout, every node has a machine of its own. */
+  readonly layout?: LayoutName;
   readonly topics: readonly TopicParameters[];
   readonly producers: readonly ProducerParameters[];
   /** Consumers without a group. */
@@ -116,7 +120,26 @@ export interface Parameters {
 export type RunsWithTransactions = 'all' | 'some';
 
 export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'): Parameters {
-  return seed > queueSeedsBase ? withQueue(drawCluster(seed, 'some')) : drawCluster(seed, runs);
+  const cluster = seed > queueSeedsBase ? withQueue(drawCluster(seed, 'some')) : drawCluster(seed, runs);
+  return runs === 'all' && layoutSeeds.has(seed % 32) ? withLayout(cluster) : cluster;
+}
+
+/** Installs the cluster on three hosts. Retention checks are frequent, so that they meet the wrong clocks. */
+function withLayout(cluster: Parameters): Parameters {
+  const random = new SeededRandom(`layout ${cluster.seed}`);
+  const layout = pick(layoutNames, random);
+  const faults = [...cluster.faults, ...drawHostFaults(random, cluster.faults.length, cluster.faultsMs)];
+  const atMostThree = (topic: TopicParameters): TopicParameters =>
+    topic.replicas > 3 ? { ...topic, replicas: 3, minInSync: Math.min(2, topic.minInSync) } : topic;
+  return {
+    ...cluster,
+    layout,
+    coordinators: 3,
+    brokers: layouts[layout].brokers,
+    topics: cluster.topics.map(atMostThree),
+    brokerSettings: { ...cluster.brokerSettings, 'log.retention.check.interval.ms': between(1_000, 3_000, random) },
+    faults: faults.sort((a, b) => a.atMs - b.atMs),
+  };
 }
 
 /** Adds a share group. The run is half as long and its other workloads are light, so that it costs less. */
@@ -217,6 +240,9 @@ const operationSeeds: ReadonlySet<number> = new Set([16, 31, 38, 42, 44, 45, 46,
 
 /** Chosen in the same way, among the runs of `all`. */
 const scrubbingSeeds: ReadonlySet<number> = new Set([5, 6, 8, 9, 11, 12, 13, 15]);
+
+/** Chosen in the same way, among the runs of `all`. */
+const layoutSeeds: ReadonlySet<number> = new Set([5, 6, 9, 11, 12, 13, 20, 22, 24, 27, 29]);
 
 /** Without the scrubber, a follower rarely finds damage while it is in the ISR, because it does not read its log. */
 function scrubbingSettings(random: SeededRandom): Readonly<Record<string, number>> {

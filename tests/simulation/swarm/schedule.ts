@@ -90,6 +90,10 @@ export const queueKinds = [
 ] as const;
 export type QueueKind = (typeof queueKinds)[number];
 
+/** Faults of all nodes of one host (`host-faults.ts`), in the runs that have a layout. */
+export const hostKinds = ['host-down', 'host-isolated', 'host-paused', 'host-clock'] as const;
+export type HostKind = (typeof hostKinds)[number];
+
 /** In some runs, one of these faults is injected alone after the recovery and never ends (`lasting-fault.ts`). */
 export const lastingKinds = ['lasting-cut-of-leader', 'lasting-cut-of-quorum-leader', 'lasting-full-disk'] as const;
 export type LastingKind = (typeof lastingKinds)[number];
@@ -112,6 +116,7 @@ export type FaultKind =
   | (typeof fileKinds)[number]
   | OperationKind
   | QueueKind
+  | HostKind
   | AmbushKind;
 
 export interface Fault {
@@ -257,6 +262,17 @@ export function drawQueueFaults(random: SeededRandom, firstId: number, durationM
       kind,
       atMs: random.nextInt(durationMs),
       durationMs: 1 + random.nextInt(1_500),
+    }));
+}
+
+export function drawHostFaults(random: SeededRandom, firstId: number, durationMs: number): readonly Fault[] {
+  return [...hostKinds, ...hostKinds]
+    .filter(() => random.chance(0.6))
+    .map((kind, index) => ({
+      id: firstId + index,
+      kind,
+      atMs: random.nextInt(durationMs),
+      durationMs: 1 + random.nextInt(kind === 'host-clock' ? 8_000 : 3_000),
     }));
 }
 

@@ -4,6 +4,7 @@ import { type Runtime, withDescriptorBudget } from '@naru/runtime';
 import { createSimulation, type Delay, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
 import { Control } from '../checkers/control.ts';
 import { copiesTopic } from '../checkers/copies.ts';
+import { hostOfNode, type Layout, layouts, onHost, rackSetting } from '../layouts.ts';
 import { Ballots } from './ballots.ts';
 import { CrashPoints, type Death } from './crash-points.ts';
 import { Identities } from './identities.ts';
@@ -64,6 +65,7 @@ export class World {
   readonly ballots = new Ballots();
   /** Undefined in a run whose brokers do not authenticate clients. */
   readonly identities: Identities | undefined;
+  readonly #layout: Layout | undefined;
   readonly #runLog: RunLog;
   readonly #observers: ProcessObserver[] = [];
   readonly #nodes = new Map<string, SimulatedNode>();
@@ -80,6 +82,7 @@ export class World {
   constructor(parameters: Parameters, runLog: RunLog) {
     this.parameters = parameters;
     this.identities = parameters.hasAccess ? new Identities() : undefined;
+    this.#layout = parameters.layout && layouts[parameters.layout];
     this.#runLog = runLog;
     this.sim = createSimulation({
       seed: parameters.seed,
@@ -149,6 +152,14 @@ export class World {
 
   get serverHosts(): readonly string[] {
     return [...this.coordinatorIds.map((id) => `c${id}`), ...this.brokerIds.map((id) => `b${id}`)];
+  }
+
+  /** The deployed nodes that share a machine with this node, including itself. */
+  nodesBeside(node: string): readonly string[] {
+    const layout = this.#layout;
+    return this.serverHosts.filter((other) =>
+      layout ? hostOfNode(layout, other) === hostOfNode(layout, node) : other === node,
+    );
   }
 
   get bootstrapServers(): readonly string[] {
@@ -224,6 +235,11 @@ export class World {
     for (const observer of this.#observers) observer.brokerEnded(id, broker);
   }
 
+  #runtimeOf(node: string): Runtime {
+    const { runtime } = this.node(node);
+    return this.#layout === undefined ? runtime : onHost(this.#layout, node, runtime);
+  }
+
   #open(host: string): void {
     const node = this.node(host);
     const { runtime } = node;
@@ -260,10 +276,11 @@ export class World {
         'broker.rack': `rack-${id}`,
         'replica.selector.class': 'org.apache.kafka.common.replica.RackAwareReplicaSelector',
       }),
+      ...(this.#layout && rackSetting(this.#layout, host)),
       ...this.parameters.brokerSettings,
       ...this.identities?.settingsOf(host),
     });
-    const guarded = this.crashPoints.guard(host, this.node(host).runtime);
+    const guarded = this.crashPoints.guard(host, this.#runtimeOf(host));
     const { descriptorsMax } = this.parameters;
     const disk = descriptorsMax === undefined ? guarded.disk : withDescriptorBudget(guarded, descriptorsMax).disk;
     const runtime = this.observeWire(id, { ...guarded, disk });
@@ -289,7 +306,7 @@ export class World {
   async #openCoordinator(host: string, isCurrent: () => boolean): Promise<Coordinator | undefined> {
     const id = idOf(host);
     const config = this.coordinatorConfig(id);
-    const guarded = this.crashPoints.guard(host, this.node(host).runtime);
+    const guarded = this.crashPoints.guard(host, this.#runtimeOf(host));
     const runtime = this.parameters.weather === 'duels' ? this.ballots.guard(id, guarded) : guarded;
     const coordinator = await createCoordinator(runtime, config, { logger: this.#runLog.loggerOf(host) });
     if (!isCurrent()) return undefined;

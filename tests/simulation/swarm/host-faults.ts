@@ -1,0 +1,39 @@
+import { cut, death, down, pause } from './fault-actions.ts';
+import { pick } from './parameters.ts';
+import { type Action, running, type Scene } from './scene.ts';
+import type { HostKind } from './schedule.ts';
+
+/** Longer than the default retention. */
+const clockErrorMs = 8 * 86_400_000;
+
+function anyHost({ world, random }: Scene): readonly string[] {
+  return world.nodesBeside(pick(world.serverHosts, random));
+}
+
+/** Faults that hit all nodes of one host at once. */
+export const hostFaults: Readonly<Record<HostKind, Action>> = {
+  'host-down': (scene) => down(scene, anyHost(scene), death(scene)),
+  'host-isolated': (scene) => {
+    const inside = anyHost(scene);
+    const outside = scene.world.sim.nodes.flatMap(({ name }) => (inside.includes(name) ? [] : name));
+    const pairs = inside.flatMap((a) => outside.map((b) => [a, b] as const));
+    return cut(scene, pairs, false);
+  },
+  'host-paused': (scene) => {
+    const nodes = running(scene.world, anyHost(scene));
+    for (const node of nodes) pause(scene, [node]);
+    return nodes.length > 0;
+  },
+  // Only one host may be faulty, so this is always the one whose broker other faults damage.
+  'host-clock': ({ world, random, atlas, durationMs, report }) => {
+    const nodes = world.nodesBeside(atlas.host);
+    const setClocks = (errorMs: number): void => {
+      for (const node of nodes) world.node(node).setWallOffset(errorMs);
+    };
+    const errorMs = pick([clockErrorMs, -clockErrorMs], random);
+    setClocks(errorMs);
+    world.sim.at(durationMs, () => setClocks(0));
+    report(`${nodes.join(' ')} by ${errorMs} ms`);
+    return true;
+  },
+};
