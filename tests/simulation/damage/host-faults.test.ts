@@ -1,4 +1,5 @@
-// One case of `npm run sim:damage -- --damage whole-host` for each rule about hosts.
+// One case of `npm run sim:damage -- --damage whole-host` for each mutant of the rules about hosts. `kept-cases.ts`
+// has other cases.
 import { expect, test } from 'vitest';
 import { DamageCases } from './play.ts';
 
@@ -6,8 +7,7 @@ const cases = new DamageCases();
 
 test.each([
   ['killed', 'uneven:ahead:two-late'],
-  ['killed', 'server:behind:one-late'],
-  ['stopped', 'server:old-file-times:together'],
+  ['stopped', 'server:old-file-times:one-late'],
   ['killed', 'server:vanishes:one-late'],
 ] as const)(
   'writes continue, nothing is lost, and records expire: %s, %s',
