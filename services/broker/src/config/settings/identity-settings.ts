@@ -11,7 +11,7 @@ export const identitySettings = {
   },
   'broker.rack': {
     type: 'string',
-    doc: 'Rack (or availability zone) of this broker. The replicas of a partition are spread across racks. With the form `zone/host`, they are spread across zones and hosts.',
+    doc: 'Rack (or availability zone) of this broker. The replicas of a partition are spread across hosts first, and then across racks. With the form `zone/rack`, they are also spread across zones.',
   },
   listeners: {
     type: 'list',

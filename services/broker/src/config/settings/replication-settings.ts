@@ -20,7 +20,7 @@ export const replicationSettings = {
     type: 'int',
     default: 30_000,
     min: -1,
-    doc: 'How long a restarted broker waits for a second log to compare, in milliseconds. When most replicas of a partition have waited this long, one eligible replica is enough for an election. -1 means no limit.',
+    doc: 'How long a restarted broker waits for a second log to compare, in milliseconds. When most replicas of a partition, or one of two, have waited this long, one eligible replica is enough for an election. -1 means no limit.',
   },
   'replica.fetch.max.bytes': {
     type: 'int',
