@@ -63,7 +63,18 @@ export const lockName = '.lock';
 
 /** A lock that is held until `release` is called or the process exits. */
 export interface DiskLock {
+  /** Absent if the disk has no fixed size. */
+  readonly reserve?: ReserveFile | undefined;
   release(): Promise<void>;
+}
+
+/** A file that only occupies space, and outlives the process. No call throws. See `SpaceReserve`. */
+export interface ReserveFile {
+  readonly sizeBytes: number;
+  /** The file grows only as far as the disk has space. */
+  resize(bytes: number): void;
+  /** Like `Disk.freeBytes`, but synchronous. Undefined if the measurement fails. */
+  freeBytesNow(): number | undefined;
 }
 
 export interface DiskStat {

@@ -1,5 +1,6 @@
 export * from './assert.ts';
 export * from './backoff.ts';
+export * from './batch-queue.ts';
 export * from './buffer-pool.ts';
 export * from './clock.ts';
 export * from './descriptors/connection-share.ts';
@@ -16,6 +17,7 @@ export * from './network.ts';
 export * from './random.ts';
 export * from './runtime.ts';
 export * from './scheduling/index.ts';
+export * from './space-reserve.ts';
 export * from './store.ts';
 export * from './tls.ts';
 export { tlsCauseOf, toTlsError } from './tls-error.ts';

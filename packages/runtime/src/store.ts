@@ -31,7 +31,12 @@ export type StoreOperation =
   | { readonly kind: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly kind: 'delete'; readonly key: string };
 
-export type StoreErrorCode = 'locked' | 'corrupt' | 'io' | 'closed';
+/** The size of the keys and values. */
+export function bytesOfOperations(operations: readonly StoreOperation[]): number {
+  return operations.reduce((sum, each) => sum + each.key.length + (each.kind === 'put' ? each.value.length : 0), 0);
+}
+
+export type StoreErrorCode = 'locked' | 'corrupt' | 'full' | 'io' | 'closed';
 
 /** An operational error of a store. The message is one line and names the path. */
 export class StoreError extends Error {

@@ -12,10 +12,7 @@ import type { Clock, Disk, StoreFactory } from '@naru/runtime';
 import type { ReplicatedLog, UnreachablePeer } from './quorum/state-machine.ts';
 import type { VoterCheck } from './voter-check.ts';
 
-/**
- * Enough space for a few snapshots and log files. A coordinator stops when the disk is full, because it cannot store a
- * vote.
- */
+/** Enough space for a few snapshots and log files. */
 const lowBytes = 67_108_864;
 /** Milliseconds after which an unfinished sync means that the disk hangs. */
 const syncMsMax = 3_000;
@@ -69,7 +66,7 @@ export class CoordinatorHealth {
       trouble: () => {
         disk.freeBytes(directory).then(update, () => {});
         if (freeBytes >= lowBytes) return undefined;
-        return `the disk is nearly full: ${directory} has ${freeBytes} bytes free; a coordinator that cannot write stops`;
+        return `the disk is nearly full: ${directory} has ${freeBytes} bytes free; on a full disk, the coordinator works only while its reserve lasts`;
       },
       over: () => `the disk has free space again: ${directory} has ${freeBytes} bytes free`,
     });

@@ -10,10 +10,11 @@ import {
 } from '@naru/observability';
 import { version } from '@naru/observability/version';
 import { createRpcWith, type RpcServer, type coordinator as wire, withReflection } from '@naru/rpc';
-import { type Address, type DiskLock, formatAddress, hostIdOf, type Runtime } from '@naru/runtime';
+import { type Address, formatAddress, hostIdOf, type Runtime } from '@naru/runtime';
 import { CoordinatorHealth } from './coordinator-conditions.ts';
 import { type CoordinatorConfig, initialMembers, recoveryWaitMsDefault } from './coordinator-config.ts';
 import { registerDiskMetrics, registerMetrics } from './coordinator-metrics.ts';
+import { holdReserve } from './disk-reserve.ts';
 import { openChangePolicy } from './http-changes.ts';
 import { type ClientServices, coordinatorService, relayService, statusOf } from './listeners/coordinator-service.ts';
 import { ReadBarrier } from './listeners/read-barrier.ts';
@@ -80,14 +81,11 @@ export async function createCoordinator(
   { logger = silentLogger, logThreshold, metrics = new Metrics(), onNotice = () => {} }: CoordinatorOptions = {},
 ): Promise<Coordinator> {
   const security = openSecurity(machine, config, logger);
-  const lock = await lockDataDirectory(machine, config['data.dir']);
+  const directory = await openDataDirectory(machine, config['data.dir']);
   const { clock, timers } = machine;
   const health = new CoordinatorHealth({ clock, timers, logger, metrics, onNotice });
-  const runtime: Runtime = { ...machine, stores: health.timed(machine.stores) };
-  const opened: { close(): Promise<void> }[] = [
-    { close: () => lock.release() },
-    { close: async () => health.conditions.close() },
-  ];
+  const runtime: Runtime = { ...directory.runtime, stores: health.timed(directory.runtime.stores) };
+  const opened: { close(): Promise<void> }[] = [directory, { close: async () => health.conditions.close() }];
   const close = async (): Promise<void> => {
     for (const part of opened.splice(0).reverse()) await part.close();
   };
@@ -205,9 +203,11 @@ function isReady(status: QuorumStatus | undefined): boolean {
 }
 
 /** A second process with the same directory would vote and write concurrently with this one. */
-async function lockDataDirectory(runtime: Runtime, directory: string): Promise<DiskLock> {
+async function openDataDirectory(runtime: Runtime, directory: string): Promise<ReturnType<typeof holdReserve>> {
   await runtime.disk.makeDirectory(directory);
-  return runtime.disk.lock(directory);
+  const lock = await runtime.disk.lock(directory);
+  const reserve = holdReserve(runtime, directory, lock.reserve);
+  return { runtime: reserve.runtime, close: () => reserve.close().then(() => lock.release()) };
 }
 
 interface Secured {

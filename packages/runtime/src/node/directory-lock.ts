@@ -1,14 +1,10 @@
-import { randomBytes } from 'node:crypto';
-import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DiskError, type DiskLock, lockName } from '../disk.ts';
 import { toDiskError } from './disk-error.ts';
+import { NodeReserveFile } from './reserve-file.ts';
 
-/**
- * LevelDB writes a few small files when it opens. A file of this size holds the space for them, so that a node can
- * start on a full disk.
- */
-const reserveBytes = 65_536;
+const reserveName = 'reserve';
 
 /**
  * Uses LevelDB's lock, an `fcntl` lock on `.lock/LOCK`, because Node has no file locks. A file with a process ID could
@@ -19,13 +15,16 @@ export async function lockDirectory(directory: string): Promise<DiskLock> {
   const path = join(directory, lockName);
   try {
     await mkdir(path).catch(ignoreExisting);
+    const reserve = new NodeReserveFile(join(path, reserveName));
+    const { sizeBytes } = reserve;
     const lock = await openStore(path).catch(async (error) => {
       if (isLocked(error)) throw error;
       await emptyStore(path);
+      reserve.releaseForLock();
       return openStore(path);
     });
-    await reserveSpace(join(path, 'reserve'));
-    return lock;
+    reserve.resize(sizeBytes);
+    return { ...lock, reserve };
   } catch (error) {
     if (!isLocked(error)) throw toDiskError((error as Error).cause ?? error, 'lock', directory);
     throw new DiskError('locked', directory, `cannot lock ${directory}: another process uses it`, { cause: error });
@@ -40,21 +39,14 @@ async function openStore(path: string): Promise<DiskLock> {
   return { release: () => store.close() };
 }
 
-/** On a full disk, the file occupies whatever space remains. */
-async function reserveSpace(path: string): Promise<void> {
-  if ((await stat(path).catch(() => undefined))?.size === reserveBytes) return;
-  // Random bytes, because a compressing file system needs no space for zeros.
-  await writeFile(path, randomBytes(reserveBytes)).catch(() => {});
-}
-
 /**
- * Deletes the files of the store and the reserve, except for LOCK. The store never contains data, so a node must be
+ * Deletes the files of the store, except for LOCK and the reserve. The store never contains data, so a node must be
  * able to start even if a power loss left the store unreadable or the disk is full. LevelDB acquires the lock before it
  * reads anything, so an error about the content means that no other process held the lock.
  */
 async function emptyStore(path: string): Promise<void> {
   for (const name of await readdir(path)) {
-    if (name !== 'LOCK') await rm(join(path, name), { recursive: true, force: true });
+    if (name !== 'LOCK' && name !== reserveName) await rm(join(path, name), { recursive: true, force: true });
   }
 }
 

@@ -19,6 +19,7 @@ import { lockDirectory } from './directory-lock.ts';
 import { toDiskError } from './disk-error.ts';
 import { NodeDiskFile, smallFileBytesMax } from './disk-file.ts';
 import { locate } from './disk-location.ts';
+import { spaceOf } from './reserve-file.ts';
 
 const openDescriptor = promisify(openCallback);
 // Plain descriptors cost much less than the file handles of `node:fs/promises`, which matters for many small files.
@@ -173,16 +174,8 @@ export const nodeDisk: Disk = {
   rename: (from, to) => attempt('rename', from, () => rename(from, to)),
   remove: (path) => attempt('remove', path, () => rm(path, { recursive: true, force: true })),
   syncDirectory,
-  freeBytes: (path) =>
-    attempt('stat', path, async () => {
-      const { bavail, bsize } = await statfs(path);
-      return bavail * bsize;
-    }),
-  totalBytes: (path) =>
-    attempt('stat', path, async () => {
-      const { blocks, bsize } = await statfs(path);
-      return blocks * bsize;
-    }),
+  freeBytes: (path) => attempt('stat', path, async () => spaceOf(await statfs(path)).freeBytes),
+  totalBytes: (path) => attempt('stat', path, async () => spaceOf(await statfs(path)).totalBytes),
   lock: lockDirectory,
   locate: (path) => attempt('locate', path, () => locate(path)),
   threadsCount: Number(process.env.UV_THREADPOOL_SIZE) || 4,

@@ -5,6 +5,7 @@ import type { PowerLossMode } from './file-content.ts';
 import { FileTree } from './file-tree.ts';
 import { namesOf, parentOf } from './paths.ts';
 import type { Delay, SeededRandom } from './seeded-random.ts';
+import type { SimulatedSpace } from './space.ts';
 import { SimulatedVolume } from './volume.ts';
 
 export interface DiskTimes {
@@ -91,7 +92,16 @@ export class SimulatedDisk {
     this.#readFaults.length = 0;
   }
 
-  /** Writes that extend files fail after `bytes` more bytes. `Infinity` frees the disk again. */
+  /**
+   * Puts the disk on a file system of a fixed size, before its process starts. Stores then need space as well, and the
+   * process can hold a reserve.
+   */
+  share(space: SimulatedSpace): void {
+    this.tree.space = space;
+    space.disks.add(this);
+  }
+
+  /** Writes that extend files fail after `bytes` more bytes, and no reserve helps. `Infinity` frees the disk again. */
   fillUpAfter(bytes: number): void {
     this.tree.setFreeBytes(bytes);
   }
@@ -121,7 +131,9 @@ export class SimulatedDisk {
 
   /** Replaces the disk with an empty one. No process may run on the machine. */
   replace(): void {
+    const { space } = this.tree;
     this.tree = this.#newTree();
+    this.tree.space = space;
   }
 
   /** A copy of everything on the disk, including what is not synced yet. */

@@ -3,9 +3,13 @@ import { Directory, type DirectoryEntry, type Entry, RenameFate } from './direct
 import { FileContent, type PowerLossMode } from './file-content.ts';
 import { nameOf, namesOf, parentOf } from './paths.ts';
 import type { SeededRandom } from './seeded-random.ts';
+import type { SimulatedSpace } from './space.ts';
 
 /** The file system of one disk. All changes are immediate; callers simulate their duration. */
 export class FileTree {
+  space: SimulatedSpace | undefined;
+  /** The bytes that stores and reserves occupy in `space`, by path. */
+  readonly allocations = new Map<string, number>();
   readonly #root: DirectoryEntry = { kind: 'directory', names: new Directory(), store: undefined };
   readonly #wallMs: () => number;
   #usedBytes = 0;
@@ -20,12 +24,24 @@ export class FileTree {
     this.#capacityBytes = this.#usedBytes + bytes;
   }
 
+  get usedBytes(): number {
+    let bytes = this.#usedBytes;
+    for (const allocated of this.allocations.values()) bytes += allocated;
+    return bytes;
+  }
+
   get freeBytes(): number {
-    return Math.max(0, this.#capacityBytes - this.#usedBytes);
+    return Math.max(0, Math.min(this.#capacityBytes - this.#usedBytes, this.space?.freeBytes ?? this.#capacityBytes));
   }
 
   get totalBytes(): number {
-    return this.#capacityBytes;
+    return this.space?.totalBytes ?? this.#capacityBytes;
+  }
+
+  /** A new name may need another block for its directory. */
+  checkSpaceForName(path: string): void {
+    if (this.space?.freeBytes !== 0 || this.find(path) !== undefined) return;
+    throw new DiskError('full', path, `cannot create ${path}: no space left on the device`);
   }
 
   /** Undefined if the path does not exist or leads through a file. */
@@ -100,6 +116,7 @@ export class FileTree {
         throw new DiskError('already-exists', from, `cannot rename ${from}: ${to} is not empty`);
       }
     }
+    if (replaced?.kind === 'file' && replaced !== entry) this.#usedBytes -= replaced.content.cached.length;
     const fate = new RenameFate();
     this.directoryAt(parentOf(to)).names.set(nameOf(to), entry, fate);
     this.directoryAt(parentOf(from)).names.delete(nameOf(from), fate);
@@ -115,7 +132,7 @@ export class FileTree {
 
   /** Writes as much as fits, then fails, like the kernel. */
   write(path: string, content: FileContent, position: number, bytes: Uint8Array): void {
-    const excess = position + bytes.length - content.cached.length - (this.#capacityBytes - this.#usedBytes);
+    const excess = position + bytes.length - content.cached.length - this.freeBytes;
     const fitting = excess > 0 ? bytes.subarray(0, Math.max(0, bytes.length - excess)) : bytes;
     if (fitting.length > 0) {
       this.#usedBytes += Math.max(0, position + fitting.length - content.cached.length);

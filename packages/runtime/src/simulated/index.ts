@@ -6,3 +6,4 @@ export { type Direction, networkDelayDefault, SimulatedNetwork } from './network
 export { type PowerLoss, SimulatedNode } from './node.ts';
 export { type Delay, SeededRandom } from './seeded-random.ts';
 export { createSimulation, Simulation, type SimulationOptions, SimulationTimeout } from './simulation.ts';
+export { SimulatedSpace } from './space.ts';

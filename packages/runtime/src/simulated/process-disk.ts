@@ -11,6 +11,7 @@ import { inputOutputError, type SimulatedDisk } from './disk.ts';
 import { FileContent } from './file-content.ts';
 import { nameOf, namesOf, parentOf } from './paths.ts';
 import type { SimulatedProcess } from './process.ts';
+import { simulatedReserve } from './space.ts';
 
 const hungPollMs = 100;
 
@@ -53,11 +54,13 @@ export class ProcessDisk implements Disk {
     if (entry?.kind === 'directory') throw new DiskError('io', path, `cannot open ${path}: it is a directory`);
     if (entry) return this.#file(path, entry.content);
     if (!options?.create) throw this.#notFound('open', path);
+    this.#disk.tree.checkSpaceForName(path);
     return this.#file(path, this.#process.alive ? this.#disk.tree.createFile(path) : new FileContent(0));
   }
 
   async makeDirectory(path: string): Promise<void> {
     this.#checkDescriptor('create', path);
+    this.#disk.tree.checkSpaceForName(path);
     if (this.#process.alive) this.#disk.tree.makeDirectory(path);
     await this.#process.wait(this.#disk.syncMs());
     while (this.#disk.hasFault(path, 'hung')) await this.#process.wait(hungPollMs);
@@ -159,7 +162,11 @@ export class ProcessDisk implements Disk {
       }
       this.#locks.add(lockKey);
       if (this.#process.alive) this.#disk.tree.makeDirectory(`${lockKey}/${lockName}`);
+      const { tree } = this.#disk;
       return {
+        reserve:
+          tree.space &&
+          simulatedReserve(tree, `/${namesOf(directory).join('/')}/${lockName}`, () => this.#process.alive),
         release: async () => {
           this.#locks.delete(lockKey);
         },

@@ -1,5 +1,5 @@
 import { BatchQueue } from '../batch-queue.ts';
-import { type Store, StoreError, type StoreFactory, type StoreOperation } from '../store.ts';
+import { bytesOfOperations, type Store, StoreError, type StoreFactory, type StoreOperation } from '../store.ts';
 import type { SimulatedDisk } from './disk.ts';
 import type { SimulatedProcess } from './process.ts';
 import { StoreContent } from './store-content.ts';
@@ -22,11 +22,23 @@ export class ProcessStores implements StoreFactory {
     const content = directory.store;
     if (this.#open.has(content))
       throw new StoreError('locked', `cannot open the store ${path}: another process uses it`);
+    if (this.#disk.tree.space !== undefined) {
+      // LevelDB copies its log into a table before it deletes the log.
+      const bytes = content.entries().reduce((sum, [key, value]) => sum + key.length + value.length, 0);
+      allocate(this.#disk, path, bytes);
+      this.#disk.tree.allocations.set(path, bytes);
+    }
     this.#open.add(content);
     await this.#process.wait(this.#disk.syncMs());
     this.#disk.tree.syncNamesTo(path);
     return new SimulatedStore(path, content, this.#disk, this.#process, () => this.#open.delete(content));
   }
+}
+
+function allocate({ tree }: SimulatedDisk, path: string, bytes: number): void {
+  if (bytes > tree.freeBytes)
+    throw new StoreError('full', `cannot write the store ${path}: no space left on the device`);
+  tree.allocations.set(path, (tree.allocations.get(path) ?? 0) + bytes);
 }
 
 class SimulatedStore implements Store {
@@ -91,7 +103,10 @@ class SimulatedStore implements Store {
    * acknowledged.
    */
   async #write(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
-    if (this.#process.alive) this.#content.apply(operations);
+    if (this.#process.alive) {
+      if (this.#disk.tree.space !== undefined) allocate(this.#disk, this.#path, bytesOfOperations(operations));
+      this.#content.apply(operations);
+    }
     await this.#process.wait(sync ? this.#disk.syncMs() : this.#disk.operationMs());
     if (!sync) return;
     if (this.#disk.takeSyncFault(this.#path)) {
