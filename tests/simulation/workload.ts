@@ -69,7 +69,7 @@ export class SequentialProducer {
     const stream = this.#stream ?? (await this.#connect());
     if (stream === undefined) return undefined;
     const builder = new BatchBuilder();
-    builder.append(null, Buffer.from(value), 1_700_000_000_000);
+    builder.append(null, Buffer.from(value), Math.floor(this.#cluster.client.runtime.clock.wallMs()));
     const correlationId = this.#nextId++;
     const answered = new Promise<wire.ProduceResponse | undefined>((resolve) => {
       this.#waiting = resolve;

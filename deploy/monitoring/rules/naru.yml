@@ -77,8 +77,8 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: Replicas of a partition share a rack, although another rack is available
-          description: The failure of one rack can make these partitions unavailable. Run naru rebalance.
+          summary: Replicas of a partition share a host or rack, although another is available
+          description: The failure of one host or rack can make these partitions unavailable. Run naru rebalance.
           runbook: docs/operations/alerts.md#naruracksnotspread
 
       - alert: NaruMovesStuck
@@ -176,9 +176,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} {{ $labels.directory }} has {{ $value | humanizePercentage }} of its space left"
           description: >-
-            The broker rejects writes when less than 1 MiB is free. Lower retention.ms or retention.bytes of large
+            The broker rejects records when the disk is full. Lower retention.ms or retention.bytes of large
             topics, reassign partitions to other brokers, or enlarge the disk.
           runbook: docs/operations/alerts.md#narudiskfillsup
+
+      - alert: NaruTopicFillsDisk
+        # The three topics that grow fastest on the brokers whose disk is nearly full or will be full within four hours.
+        expr: >-
+          topk by (cluster, namespace) (3,
+            max by (cluster, namespace, topic) (
+              sum by (cluster, namespace, instance, topic) (delta(kafka_log_log_size[30m])) > 1e6
+              and on (cluster, namespace, instance) naru_condition{condition="disk-filling"} == 1
+            )
+          )
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.topic }} has grown by {{ $value | humanize }}B in 30 minutes on a broker that runs out of space"
+          description: >-
+            Lower retention.ms or retention.bytes of this topic, or limit its producers with a quota. naru doctor names
+            the disk.
+          runbook: docs/operations/alerts.md#narutopicfillsdisk
 
       - alert: NaruDiskSlow
         expr: naru_disk_sync_seconds{quantile="0.95"} > 0.25

@@ -167,6 +167,20 @@ tests:
           - { labels: '{alertname="NaruLogDirectoryOffline",directory="/c"}', value: 1 }
           - { labels: '{alertname="NaruDiskFillsUp",directory="/a"}', value: 1 }
 
+  - name: Only a topic that grows on a filling disk is named
+    interval: 1m
+    input_series:
+      - { series: 'naru_condition{instance="broker-1",condition="disk-filling"}', values: "1x40" }
+      - { series: 'naru_condition{instance="broker-2",condition="disk-filling"}', values: "0x40" }
+      - { series: 'kafka_log_log_size{instance="broker-1",topic="clicks",partition="0"}', values: "0+1000000x40" }
+      - { series: 'kafka_log_log_size{instance="broker-1",topic="archive",partition="0"}', values: "900000000x40" }
+      - { series: 'kafka_log_log_size{instance="broker-2",topic="orders",partition="0"}', values: "0+5000000x40" }
+    promql_expr_test:
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - { labels: '{alertname="NaruTopicFillsDisk",topic="clicks"}', value: 1 }
+
   - name: Partitions in one rack, a move that falls behind, and the coordinator of a combined node
     interval: 15s
     input_series:

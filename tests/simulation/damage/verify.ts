@@ -1,4 +1,5 @@
 import { batchesOf, decodeRecords, readMarker, validateBatch } from '@naru/record';
+import { checkProgress } from '../checkers/progress.ts';
 import { segmentPaths } from '../checkers/stored-log.ts';
 import { batchesIn } from '../checkers/truth.ts';
 import { require } from '../swarm/violation.ts';
@@ -37,6 +38,7 @@ export async function verify(machines: Machines, ledger: Ledger, role: Case['rol
   await checkReplicas(machines, ledger);
   await checkCoordinators(machines);
   checkMetadata(machines, ledger);
+  await checkProgress({ sim: machines.sim, brokers: () => machines.brokers.values() });
 }
 
 /**

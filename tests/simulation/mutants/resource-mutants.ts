@@ -4,6 +4,7 @@ const descriptors = 'packages/runtime/src/descriptors/';
 const broker = 'services/broker/src/';
 const guard = 'row 74';
 const ofFiles = { guard, test: `${descriptors}budgeted-disk.test.ts` };
+const ofSpace = { guard, test: 'tests/simulation/space/full-disks.test.ts' };
 const ofCluster = { guard, test: 'tests/simulation/requests/resource-limits.test.ts' };
 const ofLogs = { guard, test: `${broker}log/shortage.test.ts` };
 
@@ -61,9 +62,37 @@ export const resourceMutants: readonly Mutant[] = [
   {
     name: 'truncate-on-a-full-disk',
     file: `${broker}log/shortage.ts`,
-    line: 'if ((await disk.freeBytes(directory)) >= freeBytesMin) return;',
+    line: 'if ((await recoveryBytes(disk, directory)) >= freeBytesMin) return;',
     wrong: 'return;',
     ...ofLogs,
+  },
+  {
+    name: 'accept-records-below-the-minimum',
+    file: `${broker}replication/partition.ts`,
+    line: 'assertSpaceForRecords(this.log, records.length);',
+    wrong: '',
+    ...ofSpace,
+  },
+  {
+    name: 'give-the-whole-reserve-to-commits',
+    file: `${broker}log/directories/space-budget.ts`,
+    line: 'Math.floor(this.#wantedReserveBytes / 2)',
+    wrong: '0',
+    ...ofSpace,
+  },
+  {
+    name: 'leave-a-loan-to-other-programs',
+    file: 'packages/runtime/src/space-reserve.ts',
+    line: 'this.#file.resize(this.heldBytes);',
+    wrong: '',
+    ...ofSpace,
+  },
+  {
+    name: 'coordinate-without-a-reserve',
+    file: 'services/coordinator/src/disk-reserve.ts',
+    line: 'if (!isClosed) reserve.adjust(wanted, freeBytes);',
+    wrong: '',
+    ...ofSpace,
   },
   {
     name: 'keep-all-log-lines',

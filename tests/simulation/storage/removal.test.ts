@@ -187,7 +187,7 @@ test('a follower behind an unrecorded log start quarantines its records, as soon
   cluster.sim.network.cut('b1', 'b2');
   await cluster.restartBroker(2);
   const { sizeBytes } = cluster.logOf(2, 't') ?? {};
-  disk.fillUpAfter(1_500_000);
+  disk.fillUpAfter(10);
   cluster.sim.network.heal('b1', 'b2');
   expect(await cluster.untilCondition(2, 'removal-withheld')).toMatch(/t-0.*quarantine.*free/);
   disk.fillUpAfter(Number.POSITIVE_INFINITY);

@@ -9,6 +9,7 @@ import { Progress } from '../checkers/group-progress.ts';
 import { checkGroupsAreTheirLogs } from '../checkers/groups.ts';
 import { checkIndexes, type Stamps } from '../checkers/log-index.ts';
 import { MembershipChecker } from '../checkers/membership.ts';
+import { checkProgress } from '../checkers/progress.ts';
 import { ReplicaChecker } from '../checkers/replica.ts';
 import { compareReplicas } from '../checkers/replicas-equal.ts';
 import type { ShareCounts } from '../checkers/shares.ts';
@@ -219,6 +220,7 @@ class Run {
     await this.#recover();
     await this.#queue?.drain();
     await this.#readEverything();
+    await checkProgress({ sim, brokers: () => this.world.brokers.values() });
     this.#isOver = true;
     await this.#compare();
     await sim.complete(this.#workload.close());

@@ -1,4 +1,5 @@
 import { type Disk, isDiskError, isDiskShortage } from '@naru/runtime';
+import { budgetOf } from './directories/space-budget.ts';
 import { StorageError } from './log-errors.ts';
 
 /** Space for the checkpoints and markers that a truncation or a quarantine writes. */
@@ -39,8 +40,22 @@ export async function ignoreFullDisk(work: Promise<void>): Promise<void> {
   }
 }
 
-/** Throws if the disk is nearly full. Call this before a change that cannot be retried after it has failed halfway. */
+/** The space that recovery can use, which includes the reserve. */
+export async function recoveryBytes(disk: Disk, directory: string): Promise<number> {
+  return (await disk.freeBytes(directory)) + (budgetOf(disk, directory)?.reserveBytes ?? 0);
+}
+
+/** Throws if the reserve is used up. Call this before a change that cannot be retried after it has failed halfway. */
 export async function assertFreeSpace(disk: Disk, directory: string): Promise<void> {
-  if ((await disk.freeBytes(directory)) >= freeBytesMin) return;
+  if ((await recoveryBytes(disk, directory)) >= freeBytesMin) return;
   throw new StorageError('full', `the disk is full: no space left in ${directory}`);
+}
+
+/** Throws if a leader must reject new records. */
+export function assertSpaceForRecords(
+  { disk, directory, topic }: { readonly disk: Disk; readonly directory: string; readonly topic: string },
+  bytes: number,
+): void {
+  if (budgetOf(disk, directory)?.admitsRecords(topic, bytes) ?? true) return;
+  throw new StorageError('full', `the disk is full: no space left in ${directory} until records expire or are deleted`);
 }

@@ -3,6 +3,7 @@ import { createSimulation } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
 import { slowDiskBytesPerMs } from '../log/directories/directory-guard.ts';
 import { type CallKind, DiskMonitor, tickMs } from '../log/directories/disk-monitor.ts';
+import { SpaceBudget } from '../log/directories/space-budget.ts';
 import type { Impairments } from '../metadata/impairments.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
 import { ImpairmentMonitor } from './impairment-monitor.ts';
@@ -18,7 +19,11 @@ function monitored() {
   const node = simulation.addNode('b1');
   const space = async () => 2 ** 30;
   const syncDirectory = async (): Promise<void> => void world.diskProbes++;
-  const disk = new DiskMonitor({ freeBytes: space, totalBytes: space, syncDirectory }, '/data');
+  const disk = new DiskMonitor(
+    { freeBytes: space, totalBytes: space, syncDirectory },
+    '/data',
+    new SpaceBudget({ isInternalTopic: () => false }),
+  );
   const tick = () => {
     disk.tick();
     node.runtime.timers.after(tickMs, tick);

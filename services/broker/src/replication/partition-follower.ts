@@ -45,6 +45,7 @@ export class PartitionFollower {
   /** Appends the response of the leader `followed` to a fetch from `fetchOffset`. */
   replicate(followed: FollowedLeader, fetchOffset: number, response: LeaderResponse): ReplicateOutcome {
     if (!this.#isCurrent(followed) || this.#log.logEndOffset !== fetchOffset) return 'ignored';
+    let outcome: ReplicateOutcome = 'appended';
     try {
       this.#log.followerAppender.followRemovals(response.removedBelow ?? 0);
       for (const records of response.records) {
@@ -63,8 +64,10 @@ export class PartitionFollower {
         }
       }
     } catch (error) {
-      if (error instanceof StorageError) return 'storage-failed';
-      throw error;
+      if (!(error instanceof StorageError)) throw error;
+      if (error.code !== 'full') return 'storage-failed';
+      // A full follower must still learn which records it may delete.
+      outcome = 'storage-failed';
     } finally {
       if (this.#log.logEndOffset > fetchOffset) this.#replica.appendedAsFollower();
     }
@@ -73,7 +76,7 @@ export class PartitionFollower {
     if (response.logStartOffset > this.#log.logStartOffset) this.#deleteBefore(followed, response.logStartOffset);
     else if (response.logStartOffset < this.#log.logStartOffset)
       this.#options.gate.start.compare(this.#log, followed.leader, response.logStartOffset);
-    return 'appended';
+    return outcome;
   }
 
   /**

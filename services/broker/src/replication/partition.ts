@@ -4,6 +4,7 @@ import { StorageError } from '../log/log-errors.ts';
 import type { EndOffset, FetchedBatches, LeaderAppend, ReadResult } from '../log/log-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { MarkerRequest, ProducerVerdict } from '../log/producers/producer-state.ts';
+import { assertSpaceForRecords } from '../log/shortage.ts';
 import type { VerificationGuard } from '../log/transactions/verifications.ts';
 import type { Member } from '../metadata/partition-state.ts';
 import type { TopicTraffic } from '../observability/traffic/topic-traffic.ts';
@@ -147,6 +148,7 @@ export class Partition {
 
   #appendNew(records: Uint8Array): AppendOutcome {
     try {
+      assertSpaceForRecords(this.log, records.length);
       const appended = this.#appendToLog(records);
       this.traffic.messagesIn.add(appended.lastOffset + 1 - appended.baseOffset);
       this.traffic.bytesIn.add(records.length);

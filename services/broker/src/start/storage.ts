@@ -1,11 +1,13 @@
 import type { SessionOptions } from '@naru/coordinator-client';
 import { normalizedDirectory } from '../config/data-directories.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
+import { isInternalTopic } from '../controller/core/topic-name.ts';
 import type { CleanerSettings } from '../log/compaction/cleaner.ts';
-import { DataDisks } from '../log/directories/data-disks.ts';
+import { DataDisks, type StallLimits } from '../log/directories/data-disks.ts';
 import { isWithin } from '../log/directories/directory-guard.ts';
+import { SpaceUpkeep } from '../log/directories/space-upkeep.ts';
 import { LogManager } from '../log/log-manager.ts';
-import type { SeveralDirectories } from '../log/log-manager-options.ts';
+import type { LogName, SeveralDirectories } from '../log/log-manager-options.ts';
 import { keyOf } from '../log/log-registry.ts';
 import { otherCopiesCount } from '../metadata/log-status.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
@@ -31,7 +33,7 @@ export function watchDisks({
       config['replica.handover.timeout.ms'],
       health.phase === 'stopping' ? 0 : config['log.dir.failure.timeout.ms'],
     );
-  const disks = new DataDisks(runtime, config.dataDirectories, {
+  const limits: StallLimits = {
     directoryMs: timeoutMs,
     readMs: 2 * config['replica.handover.timeout.ms'],
     hasOtherCopy: (path) => {
@@ -41,7 +43,9 @@ export function watchDisks({
       const image = late.publisher?.image ?? emptyImage;
       return hosted !== undefined && otherCopiesCount(image, hosted.identity, config['broker.id']) > 0;
     },
-  });
+  };
+  const space = { minFreeBytes: config['log.dir.min.free.bytes'], isInternalTopic };
+  const disks = new DataDisks(runtime, config.dataDirectories, limits, space);
   parts.started('disks', () => disks.close());
   return disks;
 }
@@ -55,6 +59,9 @@ export async function openStorage(
   const { runtime, logger, config, dynamic, health, parts, late } = context;
   health.phase = 'recovery';
   health.begin('start-slow', `recovering the logs in ${config['log.dirs']}`);
+  const highWatermarkOf = ({ topicId, partition }: LogName): number | undefined =>
+    late.replicas?.highWatermarkOf(topicId, partition);
+  const retentionIntervalMs = config['log.retention.check.interval.ms'];
   const logs = await LogManager.open({
     runtime,
     logger,
@@ -71,18 +78,26 @@ export async function openStorage(
     tailBytesMax: config['log.memory.bytes'],
     journalBytes: config['log.journal.bytes'],
     checkpointIntervalMs: config['log.flush.offset.checkpoint.interval.ms'],
-    retentionIntervalMs: config['log.retention.check.interval.ms'],
+    retentionIntervalMs,
     get producerIdExpirationMs() {
       return dynamic.get('producer.id.expiration.ms');
     },
     ...(config['log.cleaner.enable'] && { cleaner: cleanerSettings(dynamic) }),
-    highWatermarkOf: ({ topicId, partition }) => late.replicas?.highWatermarkOf(topicId, partition),
+    highWatermarkOf,
     gate: () => late.gate?.start,
     onFailure: (_, error) => failStorage(context, error),
     onDamage: ({ topicId, partition }) => late.replicas?.logDamaged(topicId, partition),
   });
   const scrubber = startScrubber(context, logs);
+  const isAnyDiskImpaired = (): boolean =>
+    [...(late.publisher?.image ?? emptyImage).brokers.values()].some(
+      ({ impairments }) => impairments?.disk ?? impairments?.directories,
+    );
+  const upkeep = disks.all.map(
+    (disk) => new SpaceUpkeep(disk, logs, { highWatermarkOf, retentionIntervalMs, isAnyDiskImpaired }),
+  );
   parts.started('logs', async (shutdown) => {
+    await Promise.all(upkeep.map((each) => each.stop()));
     await scrubber.stop();
     await (shutdown === undefined ? logs.abandon() : logs.close(shutdown.brokerEpoch));
   });

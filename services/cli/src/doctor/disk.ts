@@ -61,7 +61,7 @@ function nearlyFull(names: string, directory: string, state: string): Finding {
   return {
     severity: 'warning',
     what: `the disk of ${names} is nearly full: ${directory} has ${state}`,
-    why: 'on a full disk, a broker rejects records and a coordinator exits.',
+    why: 'on a full disk, a broker rejects records, and a coordinator works only while its reserve lasts.',
     remedy: 'lower retention.ms or retention.bytes of large topics, or enlarge the disk.',
   };
 }
@@ -71,6 +71,6 @@ function slowSyncs(names: string, directory: string, syncMs: number): Finding {
     severity: 'warning',
     what: `syncs on the disk of ${names} are slow: ${syncMs.toFixed(0)} ms for 4 KiB in ${directory}`,
     why: 'every acknowledgement with acks=all, and every change in the coordinators, waits for a sync.',
-    remedy: 'use a local SSD that no other program writes to; see Disks in docs/operations/recovery.md.',
+    remedy: 'use a local SSD that no other program writes to; see docs/operations/disks.md.',
   };
 }

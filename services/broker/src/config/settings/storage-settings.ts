@@ -24,6 +24,11 @@ export const storageSettings = {
     min: 1,
     doc: 'How long one of several data directories may hang before it goes offline, in milliseconds. Values below replica.handover.timeout.ms are raised to it.',
   },
+  'log.dir.min.free.bytes': {
+    type: 'long',
+    min: 0,
+    doc: 'With less free space on the disk of a data directory, the broker rejects records, and keeps the rest for offsets and metadata. The default is a sixteenth of the disk, but at least 1 MiB and at most 8 MiB.',
+  },
   'replica.alter.log.dirs.io.max.bytes.per.second': {
     type: 'long',
     default: 64 * mebibyte,

@@ -2,6 +2,7 @@ import { Distribution } from '@naru/observability';
 import { type Disk, type Runtime, type Timer, untilNextTick } from '@naru/runtime';
 import { DirectoryGuard, isWithin } from './directory-guard.ts';
 import { type DiskMonitor, tickMs } from './disk-monitor.ts';
+import type { BudgetedDisk, SpaceRules } from './space-budget.ts';
 
 export interface StallLimits {
   /** How long a directory may hang before it goes offline. */
@@ -23,10 +24,10 @@ export class DataDisks {
   readonly #directories: readonly DirectoryGuard[];
   #timer: Timer | undefined;
 
-  constructor({ disk, clock, timers }: Runtime, paths: readonly string[], limits: StallLimits) {
+  constructor({ disk, clock, timers }: Runtime, paths: readonly string[], limits: StallLimits, space: SpaceRules) {
     const isOneOfSeveral = paths.length > 1;
     this.#directories = paths.map(
-      (path) => new DirectoryGuard({ disk, clock, syncMs: this.syncMs, isOneOfSeveral }, path),
+      (path) => new DirectoryGuard({ disk, clock, syncMs: this.syncMs, isOneOfSeveral, space }, path),
     );
     this.guards = isOneOfSeveral ? this.#directories : [];
     this.all = this.#directories.map(({ monitor }) => monitor);
@@ -73,10 +74,11 @@ export class DataDisks {
     }
   }
 
-  #routed(other: Disk): Disk {
+  #routed(other: Disk): BudgetedDisk {
     const at = (path: string): Disk => this.guards.find((guard) => isWithin(path, guard.path)) ?? other;
     const locate = other.locate?.bind(other);
     return {
+      budgetAt: (path) => this.of(path)?.budget,
       open: (path, options) => at(path).open(path, options),
       openNow: (path, options) => at(path).openNow(path, options),
       makeDirectory: (path) => at(path).makeDirectory(path),

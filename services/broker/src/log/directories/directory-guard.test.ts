@@ -6,7 +6,16 @@ import { tickMs } from './disk-monitor.ts';
 
 function guarded(disk: Partial<Disk>) {
   const clock = { monotonicMs: () => 0 } as Clock;
-  return new DirectoryGuard({ disk: disk as Disk, clock, syncMs: new Distribution(), isOneOfSeveral: true }, '/a');
+  return new DirectoryGuard(
+    {
+      disk: disk as Disk,
+      clock,
+      syncMs: new Distribution(),
+      isOneOfSeveral: true,
+      space: { isInternalTopic: () => false },
+    },
+    '/a',
+  );
 }
 
 test('a hung disk leaves a thread to other directories, and its queued calls never run after the failure', async () => {

@@ -12,6 +12,7 @@ import {
 import { hasDirectoryId } from '../files/directory-identity.ts';
 import { UnreadableError } from '../log-errors.ts';
 import { type CallKind, type DiskCall, DiskMonitor, tickMs } from './disk-monitor.ts';
+import { type BudgetedDisk, SpaceBudget, type SpaceRules } from './space-budget.ts';
 
 /**
  * A sync gets additional time for its data at this rate, 20 MB/s. With `flush.before.ack=false`, one sync may have to
@@ -30,18 +31,20 @@ export interface DirectoryGuardOptions {
   /** Receives the durations of the syncs of files. */
   readonly syncMs: Distribution;
   readonly isOneOfSeveral: boolean;
+  readonly space: SpaceRules;
 }
 
 /**
- * The disk of one data directory. It reports every call to the directory's monitor. If there are several directories,
- * it also confines a fault to this one:
+ * The disk of one data directory. It reports every call to the directory's monitor, and passes every write through
+ * its budget. If there are several directories, it also confines a fault to this one:
  * - After `fail`, every call is rejected, including calls in progress, so that nothing waits for a hung disk.
  * - Calls never occupy all threads of the pool that the directories share.
  * - Nothing is created in a mount point whose file system has disappeared or was exchanged.
  */
-export class DirectoryGuard implements Disk {
+export class DirectoryGuard implements BudgetedDisk {
   readonly path: string;
   readonly monitor: DiskMonitor;
+  readonly budget: SpaceBudget;
   readonly #options: DirectoryGuardOptions;
   readonly #disk: Disk;
   readonly #waiting = new Set<() => void>();
@@ -54,7 +57,8 @@ export class DirectoryGuard implements Disk {
   constructor(options: DirectoryGuardOptions, path: string) {
     const threadsCount = (options.isOneOfSeveral && options.disk.threadsCount) || Number.POSITIVE_INFINITY;
     this.path = path;
-    this.monitor = new DiskMonitor(this, path);
+    this.budget = new SpaceBudget(options.space);
+    this.monitor = new DiskMonitor(this, path, this.budget);
     this.#options = options;
     this.#disk = options.disk;
     this.#freeThreads = Math.max(1, Math.floor(0.75 * threadsCount));
@@ -96,14 +100,18 @@ export class DirectoryGuard implements Disk {
     });
   }
 
+  budgetAt(): SpaceBudget {
+    return this.budget;
+  }
+
   async open(path: string, options?: { readonly create?: boolean }): Promise<DiskFile> {
-    return new GuardedFile(this, await this.run(() => this.#disk.open(path, options)));
+    return new GuardedFile(this, await this.run(() => this.budget.cover(() => this.#disk.open(path, options))));
   }
 
   openNow(path: string, options?: { readonly create?: boolean }): DiskFile {
     return new GuardedFile(
       this,
-      this.runNow(() => this.#disk.openNow(path, options)),
+      this.runNow(() => this.budget.coverNow(() => this.#disk.openNow(path, options))),
     );
   }
 
@@ -149,7 +157,13 @@ export class DirectoryGuard implements Disk {
 
   async lock(directory: string): Promise<DiskLock> {
     const lock = await this.run(() => this.#disk.lock(directory));
-    return { release: () => this.release(() => lock.release()) };
+    this.budget.hold(lock.reserve);
+    return {
+      release: () => {
+        this.budget.hold(undefined);
+        return this.release(() => lock.release());
+      },
+    };
   }
 
   assertOnline(): void {
@@ -220,7 +234,7 @@ export class DirectoryGuard implements Disk {
   /** Changes inside a partition directory need no check, because that directory disappears with the file system. */
   async #change(path: string, work: () => Promise<void>, kind: CallKind = 'other', allowedMs = 0): Promise<void> {
     if (this.#directoryId !== undefined && path.lastIndexOf('/') <= this.path.length) await this.#checkMount();
-    return this.run(work, kind, allowedMs);
+    return this.run(() => this.budget.cover(work), kind, allowedMs);
   }
 
   async #checkMount(): Promise<void> {
@@ -269,11 +283,11 @@ class GuardedFile implements DiskFile {
   }
 
   append(chunks: readonly Uint8Array[]): void {
-    this.#guard.runNow(() => this.#file.append(chunks));
+    this.#guard.runNow(() => this.#guard.budget.append(this.#file, chunks));
   }
 
   writeAt(position: number, bytes: Uint8Array): void {
-    this.#guard.runNow(() => this.#file.writeAt(position, bytes));
+    this.#guard.runNow(() => this.#guard.budget.coverNow(() => this.#file.writeAt(position, bytes)));
     this.#overwrittenBytes += bytes.length;
   }
 

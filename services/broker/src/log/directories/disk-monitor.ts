@@ -1,8 +1,7 @@
 import { type Disk, type DiskError, isDiskError } from '@naru/runtime';
+import type { SpaceBudget } from './space-budget.ts';
 
 export const tickMs = 250;
-/** With fewer free bytes than this, a disk counts as full: the next large batch would not fit. */
-const fullBytes = 1_048_576;
 /**
  * How long the disk stays marked as full after a write failed for lack of space. A disk quota can be exhausted while
  * the file system has free space.
@@ -33,18 +32,28 @@ export class DiskMonitor {
   readonly calls = new Set<DiskCall>();
   /** The sync that has ended most recently. */
   lastSync = { durationMs: 0, overdueMs: 0 };
-  /** As of the last tick; `Infinity` before the first one. */
-  freeBytes = Number.POSITIVE_INFINITY;
-  totalBytes = Number.POSITIVE_INFINITY;
+  readonly budget: SpaceBudget;
+  onTick: (() => void) | undefined;
   /** How long the disk has been full. */
   fullMs = 0;
   readonly #disk: Pick<Disk, 'freeBytes' | 'totalBytes' | 'syncDirectory'>;
   #isMeasuringSpace = false;
+  /** The result of the previous tick. The budget also measures between ticks. */
+  #measuredBytes = Number.POSITIVE_INFINITY;
   #sinceRefusalMs = Number.POSITIVE_INFINITY;
 
-  constructor(disk: Pick<Disk, 'freeBytes' | 'totalBytes' | 'syncDirectory'>, directory: string) {
+  constructor(disk: Pick<Disk, 'freeBytes' | 'totalBytes' | 'syncDirectory'>, directory: string, budget: SpaceBudget) {
     this.#disk = disk;
     this.directory = directory;
+    this.budget = budget;
+  }
+
+  get freeBytes(): number {
+    return this.budget.freeBytes;
+  }
+
+  get totalBytes(): number {
+    return this.budget.totalBytes;
   }
 
   /** Only the oldest call of each kind ages, so a long queue that moves is not a stall. */
@@ -56,6 +65,7 @@ export class DiskMonitor {
     this.#sinceRefusalMs += tickMs;
     this.fullMs = this.isFull ? this.fullMs + tickMs : 0;
     if (!this.#isMeasuringSpace) void this.#measureSpace();
+    this.onTick?.();
   }
 
   oldest(kind?: CallKind): DiskCall | undefined {
@@ -77,7 +87,7 @@ export class DiskMonitor {
   }
 
   get isFull(): boolean {
-    return this.freeBytes < fullBytes || this.#sinceRefusalMs < refusedMs;
+    return this.freeBytes < this.budget.minFreeBytes || this.#sinceRefusalMs < refusedMs;
   }
 
   /** The reason why the disk is not writable, or undefined if it is writable. */
@@ -104,11 +114,15 @@ export class DiskMonitor {
   async #measureSpace(): Promise<void> {
     this.#isMeasuringSpace = true;
     const freeBytes = await this.#disk.freeBytes(this.directory).catch(() => this.freeBytes);
+    const { minFreeBytes } = this.budget;
     // Space was freed, which removes the cause of the earlier write failures.
-    if (this.freeBytes < fullBytes && freeBytes >= fullBytes) this.#sinceRefusalMs = Number.POSITIVE_INFINITY;
-    const hasChanged = freeBytes !== this.freeBytes;
-    this.freeBytes = freeBytes;
-    if (hasChanged) this.totalBytes = await this.#disk.totalBytes(this.directory).catch(() => this.totalBytes);
+    if (this.#measuredBytes < minFreeBytes && freeBytes >= minFreeBytes)
+      this.#sinceRefusalMs = Number.POSITIVE_INFINITY;
+    let { totalBytes } = this;
+    if (freeBytes !== this.#measuredBytes)
+      totalBytes = await this.#disk.totalBytes(this.directory).catch(() => totalBytes);
+    this.#measuredBytes = freeBytes;
+    this.budget.measured(freeBytes, totalBytes);
     this.#isMeasuringSpace = false;
   }
 }

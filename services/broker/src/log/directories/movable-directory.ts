@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { type Disk, DiskError, type DiskFile, type DiskLock, type DiskStat } from '@naru/runtime';
 import { isWithin } from './directory-guard.ts';
+import { type BudgetedDisk, budgetOf, type SpaceBudget } from './space-budget.ts';
 
 /** The current location of a path of a log, which may have moved since it was opened. */
 export function currentPath(disk: Disk, path: string): string {
@@ -12,7 +13,7 @@ export function currentPath(disk: Disk, path: string): string {
  * can redirect all paths and open files to a copy. The log and its replica therefore keep their state during a move,
  * and a leader remains the leader.
  */
-export class MovableDirectory implements Disk {
+export class MovableDirectory implements BudgetedDisk {
   /** Called after the file with this name has changed from `position` onwards, or was created or removed. */
   onChange: ((name: string, position: number) => void) | undefined;
   readonly files = new Set<MovableFile>();
@@ -133,6 +134,10 @@ export class MovableDirectory implements Disk {
 
   syncDirectory(path: string): Promise<void> {
     return this.run(() => this.#disk.syncDirectory(this.resolve(path)));
+  }
+
+  budgetAt(): SpaceBudget | undefined {
+    return budgetOf(this.#disk, this.#path);
   }
 
   freeBytes(): Promise<number> {

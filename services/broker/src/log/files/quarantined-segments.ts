@@ -1,12 +1,22 @@
 import { type Disk, DiskError, isDiskError, type Random } from '@naru/runtime';
 import { StorageError } from '../log-errors.ts';
+import { scanBatches } from '../segment/batch-scan.ts';
+import { logSuffix, segmentName } from '../segment/segment.ts';
+import { recoveryBytes } from '../shortage.ts';
 import { strayName, writeTopicId } from './partition-directory.ts';
 
 const chunkBytes = 1_048_576;
 
+/** The end of a segment file, which becomes a segment of its own. */
+interface Part {
+  readonly path: string;
+  readonly position: number;
+  readonly baseOffset: number;
+}
+
 /**
- * Durably copies the segments that hold the records from `offset` onwards into a new `…-stray` directory next to the
- * log, and returns its path. The files are copied verbatim, so that the bytes after a corrupt batch are kept as well.
+ * Durably copies the log, from the batch that contains `offset` onwards, into a new `…-stray` directory next to it, and
+ * returns its path. The bytes are copied verbatim, so that those after a corrupt batch are kept as well.
  * Nothing may be appended during the call. On failure, removes the partial copy and throws `StorageError`.
  */
 export async function quarantineSegments(
@@ -16,15 +26,13 @@ export async function quarantineSegments(
 ): Promise<string> {
   const target = strayPathOf(directory, random);
   try {
-    const names = (await disk.list(directory)).filter((name) => /^\d{20}\.log$/.test(name));
-    const first = names.findLastIndex((name) => Number.parseInt(name, 10) <= offset);
-    const copied = names.slice(Math.max(0, first));
+    const parts = await partsFrom(disk, directory, offset);
     let bytes = 0;
-    for (const name of copied) bytes += (await disk.stat(`${directory}/${name}`))?.size ?? 0;
-    if (!(await hasRoomFor(disk, directory, bytes)))
+    for (const { path, position } of parts) bytes += ((await disk.stat(path))?.size ?? 0) - position;
+    if (bytes > (await recoveryBytes(disk, directory)))
       throw new DiskError('full', target, `${bytes} bytes would fill the disk`);
     await disk.makeDirectory(target);
-    for (const name of copied) await copy(disk, `${directory}/${name}`, `${target}/${name}`);
+    for (const part of parts) await copy(disk, part, `${target}/${segmentName(part.baseOffset)}${logSuffix}`);
     // This also syncs the directory.
     await writeTopicId(disk, target, topicId);
     return target;
@@ -49,12 +57,35 @@ export async function hasRoomFor(disk: Disk, directory: string, bytes: number): 
   return (await disk.freeBytes(parent)) >= bytes + reserveBytes;
 }
 
-async function copy(disk: Disk, from: string, to: string): Promise<void> {
-  const source = await disk.open(from);
+async function partsFrom(disk: Disk, directory: string, offset: number): Promise<Part[]> {
+  const segments = (await disk.list(directory))
+    .filter((name) => /^\d{20}\.log$/.test(name))
+    .map((name) => ({ path: `${directory}/${name}`, position: 0, baseOffset: Number.parseInt(name, 10) }));
+  const index = segments.findLastIndex(({ baseOffset }) => baseOffset <= offset);
+  const first = segments[index];
+  if (first === undefined) return segments;
+  const file = await disk.open(first.path);
+  try {
+    const start = { position: 0, offset: first.baseOffset, mayHaveGaps: true };
+    const { position, nextOffset } = await scanBatches(file, start, ({ lastOffset }) =>
+      lastOffset >= offset ? 'the quarantine starts here' : undefined,
+    );
+    const later = segments.slice(index + 1);
+    if (position === file.size) return later;
+    // Invalid bytes after the last batch have the offset of the next segment, whose name is taken.
+    const isTaken = later.some(({ baseOffset }) => baseOffset === nextOffset);
+    return [{ path: first.path, position, baseOffset: isTaken ? first.baseOffset : nextOffset }, ...later];
+  } finally {
+    await file.close();
+  }
+}
+
+async function copy(disk: Disk, from: Part, to: string): Promise<void> {
+  const source = await disk.open(from.path);
   try {
     const target = await disk.open(to, { create: true });
     try {
-      for (let position = 0; position < source.size; position += chunkBytes) {
+      for (let position = from.position; position < source.size; position += chunkBytes) {
         target.append([await source.read(position, chunkBytes)]);
       }
       await target.sync();

@@ -1,6 +1,7 @@
 import type { Logger } from '@naru/observability';
 import { batchLayout, readInt64 } from '@naru/record';
-import { assert, type Disk, LazyMap, type Timer, type Timers } from '@naru/runtime';
+import { assert, type Disk, LazyMap, type Timers } from '@naru/runtime';
+import { budgetOf } from '../directories/space-budget.ts';
 import { type LogConfig, relativeOffsetMax, segmentAgeMaxMs } from '../log-config.ts';
 import type { CompactionMark } from './compaction-mark.ts';
 import { Segment } from './segment.ts';
@@ -22,8 +23,8 @@ export class SegmentList {
   readonly #segments: Segment[];
   /** Whether file names in the directory have changed since the directory was last synced. */
   #isDirectoryDirty = true;
-  /** Deleted segments whose files are kept for readers, with the timer that removes them. */
-  readonly #removals = new LazyMap<Segment, Timer>();
+  /** Deleted segments whose files are kept for readers, with the function that cancels their removal. */
+  readonly #removals = new LazyMap<Segment, () => void>();
 
   constructor(options: SegmentListOptions, segments: readonly Segment[]) {
     this.#options = options;
@@ -149,8 +150,8 @@ export class SegmentList {
   }
 
   async close(): Promise<void> {
-    for (const [segment, timer] of this.#removals) {
-      timer.cancel();
+    for (const [segment, cancel] of this.#removals) {
+      cancel();
       await segment.close();
     }
     this.#removals.clear();
@@ -164,14 +165,22 @@ export class SegmentList {
   }
 
   #removeFilesLater(segment: Segment, delayMs: number): void {
-    const { timers, logger, directory } = this.#options;
-    const timer = timers.after(delayMs, () => {
+    const { disk, timers, logger, directory } = this.#options;
+    const delayed = budgetOf(disk, directory)?.delayedRemovals;
+    const cancel = (): void => {
+      timer.cancel();
+      delayed?.delete(remove);
+    };
+    const remove = (): void => {
+      cancel();
       this.#removals.delete(segment);
       segment
         .removeDeleted()
         .catch((error) => logger.warn({ err: error, directory }, 'could not delete segment files'));
-    });
-    this.#removals.set(segment, timer);
+    };
+    const timer = timers.after(delayMs, remove);
+    delayed?.add(remove);
+    this.#removals.set(segment, cancel);
   }
 
   /** Unsynced segments are at the end of the list, because a sealed and synced segment does not change. */

@@ -5,12 +5,12 @@ import type { Activity } from '../../start/history.ts';
 import type { MeasuredParts } from '../metrics/index.ts';
 import { lastOf } from './condition-text.ts';
 import { type Copy, CopyTrends } from './copy-trends.ts';
+import { DiskGrowth, type DiskUse } from './disk-growth.ts';
 import { laggingGroups } from './group-lag.ts';
 import { blockedMoves, crowdedRacks, offlineBrokers, underReplicated } from './placement.ts';
 import { inspectShares } from './share-conditions.ts';
 
-/** The thresholds of the alerts NaruDiskFillsUp and NaruBrokerBusy. */
-const freeShareMin = 0.15;
+/** The threshold of the alert NaruBrokerBusy. */
 const idleShareMin = 0.1;
 const overloadMs = 60_000;
 
@@ -33,20 +33,29 @@ export function inspectBroker(context: BrokerContext, parts: MeasuredParts & { r
     trouble: () => laggingGroups(groups.coordinator, activity.history, cluster.publisher.image),
   });
   conditions.inspect('disk-slow', slowSyncs(disk.syncMs, context.runtime.clock));
-  conditions.inspect('disk-filling', {
-    trouble: () => {
-      const filling = disk.online.filter(
-        ({ freeBytes, totalBytes }) => Number.isFinite(totalBytes) && freeBytes < freeShareMin * totalBytes,
-      );
-      const texts = filling.map(
-        (each) => `${each.directory} has ${Math.floor((100 * each.freeBytes) / each.totalBytes)} % free`,
-      );
-      return texts.length === 0 ? undefined : `a disk is nearly full: ${texts.join(', ')}`;
-    },
-  });
+  inspectSpace(context, parts);
   inspectMetrics(context, parts);
   inspectCopies(context, parts);
   inspectShares(context, parts.shares);
+}
+
+function inspectSpace(
+  { health: { conditions }, runtime: { clock } }: BrokerContext,
+  { disk, logs }: MeasuredParts,
+): void {
+  const growth = new DiskGrowth();
+  const uses = (): DiskUse[] =>
+    disk.online.map(({ directory, freeBytes, totalBytes }) => ({
+      directory,
+      freeBytes,
+      totalBytes,
+      logs: () => logs.directories.at(directory)?.logs ?? [],
+    }));
+  growth.sample(uses(), clock.monotonicMs());
+  conditions.inspect('disk-filling', {
+    sample: () => growth.sample(uses(), clock.monotonicMs()),
+    trouble: () => growth.trouble(uses(), clock.monotonicMs()),
+  });
 }
 
 function inspectMetrics(

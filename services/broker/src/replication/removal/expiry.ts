@@ -48,8 +48,13 @@ export class Expiry {
 
   async expiredOf(log: PartitionLog): Promise<Expired> {
     const { witnesses, highWatermarkOf } = this.#options;
-    const endAt = (atMs: number, config: LogConfig, fileTimesEnd?: number): Promise<number> =>
-      log.lifecycle.expiredEnd(atMs, highWatermarkOf(log) ?? 0, config, fileTimesEnd);
+    const endAt = async (atMs: number, config: LogConfig, fileTimesEnd?: number): Promise<number> => {
+      const highWatermark = highWatermarkOf(log) ?? 0;
+      // A segment usually expires as a whole. But full followers can commit its last records only after they have
+      // deleted the earlier ones, so its committed part does not wait while the ISR is too small.
+      const upTo = this.#isUnderMinIsr(log) ? log.logEndOffset : highWatermark;
+      return Math.min(highWatermark, await log.lifecycle.expiredEnd(atMs, upTo, config, fileTimesEnd));
+    };
     const ownMs = Math.max(witnesses.clock.host.wallMs(), witnesses.clock.wallMs());
     const ownEnd = await endAt(ownMs, log.config);
     if (ownEnd <= log.logStartOffset) return { end: 0 };
@@ -72,6 +77,11 @@ export class Expiry {
     );
     const end = await endAt(nowMs, config, confirmedEnd);
     return { end, dispute: end < agreedEnd ? unconfirmedAge : dispute };
+  }
+
+  #isUnderMinIsr(log: PartitionLog): boolean {
+    const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
+    return (state?.isr.length ?? 0) < Math.min(replicas.length, log.config['min.insync.replicas']);
   }
 
   /** The defaults of a broker apply to the partitions that only it stores. `nowMs` is undefined without a witness. */

@@ -102,12 +102,11 @@ async function deleteFrom(
       codeOf['out-of-range'],
       `${offset} is not a valid offset; use -1 for the high watermark.`,
     );
-  if (offset > partition.highWatermark || requested.beforeOffset === highWatermark) {
-    // A new leader's high watermark may be lower than the one that clients have seen.
-    if (!partition.state.knowsLatestOffset) return refused(requested, codeOf['offset-not-available']);
-    if (offset > partition.highWatermark) {
-      return refused(requested, codeOf['out-of-range'], `The partition ends at offset ${partition.highWatermark}.`);
-    }
+  // A new leader's high watermark may be lower than the one that clients have seen.
+  const { knowsLatestOffset } = partition.state;
+  if (offset > partition.highWatermark) {
+    if (!knowsLatestOffset) return refused(requested, codeOf['offset-not-available']);
+    return refused(requested, codeOf['out-of-range'], `The partition ends at offset ${partition.highWatermark}.`);
   }
   try {
     const isRecorded = await within(
@@ -120,6 +119,9 @@ async function deleteFrom(
     if (!(error instanceof StorageError)) throw error;
     return refused(requested, codeOf['storage-failed'], error.message);
   }
+  // The retry deletes the rest. Full followers need the first part deleted before they can confirm the high watermark.
+  if (requested.beforeOffset === highWatermark && !knowsLatestOffset)
+    return refused(requested, codeOf['offset-not-available']);
   const outcome = await new LowWatermarkWait(deps, partition, offset).within(timeoutMs);
   if (outcome !== 'reached') return refused(requested, codeOf[outcome]);
   return { ...refused(requested, errorCodes.NONE), lowWatermark: lowWatermarkOf(partition, deps.publisher.image) };
