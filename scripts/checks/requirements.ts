@@ -23,6 +23,7 @@ export async function requirements(record: CheckRecord): Promise<Requirement[]> 
   const vacuity = vacuityOf(
     seeds.map(({ id }) => id),
     record.passedIn(activitySuite('all')),
+    'all',
   );
   const damage = await damageChecks(new DamageCases(), parseArguments([]).situations, record);
   const sweeps: Readonly<Record<string, Omit<Requirement, 'stage'>>> = {

@@ -29,10 +29,14 @@ export const codeAreas: readonly Area[] = [
     tests: ['simulation/replication/*', 'simulation/storage/{removal,repair}', 'processes/rolling-upgrade'],
     stages: ['kept-seeds', 'exhaustive'],
   },
-  { paths: [`${broker}/replication/removal/**`], stages: ['damage'] },
+  {
+    paths: [`${broker}/replication/{removal/**,checked-clock.ts,core/cleanup-terms.ts}`],
+    tests: ['simulation/space/*', 'processes/shared-hosts'],
+    stages: ['damage'],
+  },
   {
     paths: [`${broker}/log/**`],
-    tests: ['simulation/storage/*', 'compatibility/{data-format-1,formats/*}', 'processes/{disks,lost-files}'],
+    tests: ['simulation/{storage,space}/*', 'compatibility/{data-format-1,formats/*}', 'processes/{disks,lost-files}'],
     stages: ['kept-seeds', 'exhaustive', 'damage'],
   },
   {
@@ -42,7 +46,11 @@ export const codeAreas: readonly Area[] = [
   },
   {
     paths: ['packages/{raft,coordinator-client}/src/**', 'services/coordinator/src/**', `${broker}/restore/**`],
-    tests: ['simulation/coordinators/*', 'processes/{coordinator-*,rolling-upgrade}', 'compatibility/formats/*'],
+    tests: [
+      'simulation/{coordinators,space}/*',
+      'processes/{coordinator-*,rolling-upgrade}',
+      'compatibility/formats/*',
+    ],
     stages: ['kept-seeds', 'damage'],
   },
   {

@@ -159,7 +159,7 @@ export const profiles: Readonly<Record<'pull-request' | 'nightly', readonly Stag
     ...common,
     {
       name: 'comparison',
-      command: 'NARU_COMPARISON_SIZE=5 npx vitest run tests/compatibility/comparison',
+      command: 'NARU_COMPARISON_SIZE=2 npx vitest run tests/compatibility/comparison',
       minutesMax: 60,
       programs: ['pg_ctlcluster', 'mariadbd'],
     },

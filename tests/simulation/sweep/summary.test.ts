@@ -5,6 +5,7 @@ import {
   ambushKinds,
   faultKinds,
   fileKinds,
+  hostKinds,
   lastingKinds,
   lateKinds,
   latestKinds,
@@ -41,6 +42,7 @@ const full: RunReport = {
       ...lateKinds,
       ...latestKinds,
       ...fileKinds,
+      ...hostKinds,
       ...lastingKinds,
       ...ambushKinds,
       ...operationKinds,
@@ -53,7 +55,10 @@ function sweepOf(count: number, of: (seed: number) => Partial<RunReport> = () =>
   const reports = Array.from({ length: count }, (_, index) => ({ ...full, seed: index + 1, ...of(index + 1) }));
   const summary = new Summary();
   for (const report of reports) summary.add(report);
-  return { vacuity: vacuityOf(summary.seeds, new Set(reports.flatMap(activityOf))), lines: summary.lines(10_000) };
+  return {
+    vacuity: vacuityOf(summary.seeds, new Set(reports.flatMap(activityOf)), 'all'),
+    lines: summary.lines(10_000),
+  };
 }
 
 describe('a sweep that proves too little fails', () => {

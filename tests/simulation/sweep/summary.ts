@@ -1,11 +1,13 @@
 import { shareCounts } from '../checkers/shares.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
+import type { RunsWithTransactions } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import {
   addedKinds,
   ambushKinds,
   faultKinds,
   fileKinds,
+  hostKinds,
   lastingKinds,
   lateKinds,
   latestKinds,
@@ -56,7 +58,11 @@ export function activityOf(report: RunReport): string[] {
 }
 
 /** Returns the reason why a sweep exercised too little of the system, or undefined if it exercised enough. */
-export function vacuityOf(seeds: readonly number[], activity: ReadonlySet<unknown>): string | undefined {
+export function vacuityOf(
+  seeds: readonly number[],
+  activity: ReadonlySet<unknown>,
+  runs: RunsWithTransactions,
+): string | undefined {
   const vacuous = seeds.filter((seed) => activity.has(`vacuous ${seed}`));
   const tolerated = seeds.length < sweepMin ? Math.max(0, seeds.length - 1) : vacuousShareMax * seeds.length;
   if (vacuous.length > tolerated)
@@ -69,6 +75,7 @@ export function vacuityOf(seeds: readonly number[], activity: ReadonlySet<unknow
     ...(queueRuns < sweepMin ? [] : [...outcomesOfJobs, ...queueKinds]),
     ...(otherRuns < sweepMin ? [] : mustHappen),
     ...(otherRuns < allFaultsMin ? [] : [...mustHappenToo, ...allFaults]),
+    ...(otherRuns < allFaultsMin || runs === 'some' ? [] : hostKinds),
     ...(otherRuns < allAmbushesMin ? [] : [...ambushKinds, ...operationKinds]),
   ].filter((what) => !activity.has(what));
   return missing.length === 0 ? undefined : `missing in ${seeds.length} runs: ${missing.join(', ')}`;

@@ -42,7 +42,8 @@ export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolea
   for (const line of summary.lines(performance.now() - startedMs)) console.log(line);
   // The kept seeds and a shard lack some kinds of runs. `npm run checks` judges all shards together.
   const isSample = options.from !== 'kept' && options.shard[1] === 1;
-  const vacuity = isSample ? vacuityOf([...queue.resumed.map(({ id }) => id), ...summary.seeds], activity) : undefined;
+  const seeds = [...queue.resumed.map(({ id }) => id), ...summary.seeds];
+  const vacuity = isSample ? vacuityOf(seeds, activity, options.transactions) : undefined;
   if (vacuity === undefined) return queue.close('seeds');
   console.log(`VACUOUS ${vacuity}`);
   return queue.close('seeds', [{ name: 'coverage of the sweep', outcome: 'failed', detail: vacuity }]);
