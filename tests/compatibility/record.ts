@@ -19,6 +19,7 @@ import { currentRoutes } from './routes.ts';
 const workerSettings = `exactly.once.source.support=enabled
 offset.flush.interval.ms=3600000
 session.timeout.ms=6000
+consumer.session.timeout.ms=6000
 scheduled.rebalance.max.delay.ms=0
 `;
 /** These contain paths or process ids of the machine, or only reserve space. */

@@ -79,8 +79,8 @@ async function jobs() {
     if (`${value}` === 'new') throw new UnrecoverableError('also invalid');
   });
   await eventually(() => progressOf('workers'), { startOffset: 601n, lag: 0n, dead: 2, awaitingDeadLetter: 0 });
-  // A lock is not stored, so the interrupted delivery does not count.
-  assert.deepEqual(attempts.sort(), ['300:2', '5:1', 'new:1']);
+  // The write that counts the interrupted delivery of job 5 had reached two of three replicas at the crash.
+  assert.match(attempts.sort().join(' '), /^300:2 5:[12] new:1$/);
   const describe = (letter) => `${letter.value}: ${header(letter, 'dead-letter.message')}`;
   await expectTopic('jobs-dead', describe, ['7: invalid', 'new: also invalid']);
 }
@@ -232,7 +232,7 @@ async function streams() {
     .stream('clicks', text)
     .groupBy(({ value }) => value, text)
     .windowedBy(windows.tumbling({ size: '8s', grace: 0 }))
-    .count()
+    .count({ logging: { 'retention.ms': -1 } })
     .suppress({ until: 'window-closes' })
     .toStream()
     .map(({ key: { key, window }, value }) => ({ key, value: `${window.start}: ${value}` }))
