@@ -25,8 +25,6 @@ const removals: readonly (readonly [call: RegExp, places: readonly string[]])[] 
       // Files without records.
       'log/files/',
       'log/log-start-mark.ts',
-      'log/producers/producer-state-store.ts',
-      'log/transactions/aborted-transactions.ts',
     ],
   ],
 ];

@@ -13,6 +13,7 @@ export const damageKinds = [
   'flipped-epoch',
   'older',
   'oldest',
+  'foreign',
 ] as const;
 export type DamageKind = (typeof damageKinds)[number];
 
@@ -79,6 +80,8 @@ export function damaged(image: DiskImage, target: Target, kind: DamageKind, back
       for (const each of image.keys()) if (isWithin(each, path)) result.delete(each);
       if (kind === 'deleted') continue;
       for (const [each, old] of backups[kind]) if (isWithin(each, path)) result.set(each, old);
+    } else if (kind === 'foreign') {
+      result.set(path, namesakeOf(image, path) ?? entry);
     } else if ('bytes' in entry) {
       result.set(path, { ...entry, bytes: damagedBytes(entry.bytes, kind) });
     } else if (kind === 'emptied' || kind === 'cut') {
@@ -91,11 +94,22 @@ export function damaged(image: DiskImage, target: Target, kind: DamageKind, back
   return result;
 }
 
+/** The next file with the same name and other content, which belongs to another log or data directory. */
+function namesakeOf(image: DiskImage, path: string): ImageEntry | undefined {
+  const name = path.slice(directoryOf(path).length);
+  const paths = [...image.keys()].filter((each) => each.endsWith(name));
+  const entries = [...paths.slice(paths.indexOf(path)), ...paths].map((each) => image.get(each));
+  return entries.find((entry) => entry?.kind === 'file' && !isSame(entry, image.get(path)));
+}
+
 function isWithin(path: string, root: string): boolean {
   return path.startsWith(root) && (path.length === root.length || path[root.length] === '/');
 }
 
-function damagedBytes(bytes: Uint8Array, kind: Exclude<DamageKind, 'deleted' | 'older' | 'oldest'>): Uint8Array {
+function damagedBytes(
+  bytes: Uint8Array,
+  kind: Exclude<DamageKind, 'deleted' | 'older' | 'oldest' | 'foreign'>,
+): Uint8Array {
   switch (kind) {
     case 'emptied':
       return bytes.subarray(0, 0);

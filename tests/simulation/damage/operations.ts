@@ -1,5 +1,6 @@
 import type { Admin } from '@naru/client';
 import { addCoordinator, QuorumClient, restoreCoordinator } from '@naru/coordinator';
+import { BatchBuilder } from '@naru/record';
 import type { brokerMethods, groupMethods, rebalancerMethods, shareMethods, transactionMethods } from '@naru/rpc';
 import { initProducer, lead, moveReplica, transactionalProducer } from './history.ts';
 import type { Ledger } from './ledger.ts';
@@ -109,6 +110,29 @@ const history: Record<string, Operation | Api> = {
     await reassign(stage, ids);
   },
   ...apiOperations,
+  // The snapshot and the indexes of this topic fit the offsets of the next one, which has none of its own.
+  rolled: async ({ machines, writes, run }) => {
+    await writes.createTopic('again', [[1, 2, 3]], { ...segments, 'segment.ms': '1' });
+    const { transaction } = await run(writes.begin(transactionalProducer(machines), 'paid'));
+    await run(transaction.abort());
+  },
+  unrolled: (stage) => createAgain(stage, 'again'),
+  // The records that only broker 1 has are replaced by others of the same size, and no checkpoint follows.
+  diverged: async ({ machines, writes, run }) => {
+    await writes.configure('reused', 'segment.ms', '1000000000');
+    await lead(machines, [events], 1);
+    for (const value of ['gone', 'lost']) {
+      const builder = new BatchBuilder({});
+      builder.append(Buffer.from('diverged'), Buffer.from(value), machines.clientNode.runtime.clock.wallMs());
+      machines.replica(1, events)?.append(builder.close(), false);
+    }
+    machines.kill(['b1']);
+    await run(writes.send({ diverged: 'kept' }));
+  },
+  converged: async ({ machines }) => {
+    machines.start(hosts);
+    await machines.until('broker 1 is back', () => machines.areInSync());
+  },
   // No election and no new segment follows, so nothing else distinguishes the files of these two topics.
   predecessor: async ({ writes, run }) => {
     await writes.createTopic('young', [[1, 2, 3]]);

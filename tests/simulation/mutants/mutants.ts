@@ -4,6 +4,7 @@ import { directoryMutants } from './directory-mutants.ts';
 import { electionMutants } from './election-mutants.ts';
 import { faultyNodeMutants } from './faulty-node-mutants.ts';
 import { handoverMutants } from './handover-mutants.ts';
+import { identityMutants } from './identity-mutants.ts';
 import { journalMutants } from './journal-mutants.ts';
 import { lostFileMutants } from './lost-file-mutants.ts';
 import type { Mutant } from './mutant.ts';
@@ -402,6 +403,7 @@ export const mutants: readonly Mutant[] = [
   ...scrubMutants,
   ...directoryMutants,
   ...journalMutants,
+  ...identityMutants,
   ...faultyNodeMutants,
   ...resourceMutants,
   ...electionMutants,

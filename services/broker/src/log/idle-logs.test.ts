@@ -91,6 +91,7 @@ test('a clean shutdown writes no file for a small log, whose producers the next 
   );
   await world.complete(log.assignEpoch(0, 0));
   log.appendAsLeader(producerBatch({ producerId: 7, epoch: 0, sequence: 0, count: 1 }), 0, 0);
+  await world.complete(log.flush());
   calls.length = 0;
   await world.complete(manager.close(1));
   expect(calls).toEqual([]);

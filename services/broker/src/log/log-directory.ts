@@ -47,6 +47,8 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   /** From the clean shutdown marker of the last broker process; undefined after a crash. */
   readonly cleanShutdown: { readonly brokerEpoch: number } | undefined;
   readonly ignoresCase: boolean;
+  /** Whether the last broker process kept `FileProofs`. */
+  readonly hadProofs: boolean;
   readonly logs = new Set<PartitionLog>();
   readonly expected: ExpectedLogs;
   readonly journal: Journal;
@@ -93,14 +95,16 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     this.directoryId = opened.directoryId;
     this.ignoresCase = opened.ignoresCase;
     this.cleanShutdown = opened.clean;
+    this.hadProofs = opened.manifest.found?.hasProofs === true;
     this.#lock = opened.lock;
     this.#start = opened.manifest.start;
     this.expected = new ExpectedLogs(opened.manifest);
     this.journal = new Journal(options);
-    this.#recoveryPointFile = new OffsetCheckpoint(options.disk, `${options.path}/${recoveryPointFile}`);
-    this.#highWatermarkFile = new OffsetCheckpoint(options.disk, `${options.path}/${highWatermarkFile}`);
-    this.#logStartFile = new OffsetCheckpoint(options.disk, `${options.path}/${logStartFile}`);
-    this.#cleanerFile = new OffsetCheckpoint(options.disk, `${options.path}/${cleanerFile}`);
+    const idOf = (name: string): string | undefined => this.expected.entryOf(name)?.topicId;
+    this.#recoveryPointFile = new OffsetCheckpoint(options.disk, `${options.path}/${recoveryPointFile}`, idOf);
+    this.#highWatermarkFile = new OffsetCheckpoint(options.disk, `${options.path}/${highWatermarkFile}`, idOf);
+    this.#logStartFile = new OffsetCheckpoint(options.disk, `${options.path}/${logStartFile}`, idOf);
+    this.#cleanerFile = new OffsetCheckpoint(options.disk, `${options.path}/${cleanerFile}`, idOf);
   }
 
   /**
@@ -371,6 +375,10 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
       }
       if (checkpointed.checksum === 'wrong') {
         this.#options.logger.warn({ file: file.path }, 'ignored a checkpoint file with a wrong checksum');
+      }
+      if (checkpointed.foreign !== undefined) {
+        const fields = { file: file.path, partitions: checkpointed.foreign };
+        this.#options.logger.warn(fields, 'ignored the checkpointed offsets of other topics with the same names');
       }
       return checkpointed;
     } catch (error) {

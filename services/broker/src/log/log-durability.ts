@@ -20,7 +20,7 @@ export class LogDurability {
    * The records count as durable only after all of these steps.
    */
   async sync(): Promise<void> {
-    const { bounds, health, compactionMark, segments, leaderEpochs, aborted, producers } = this.#parts;
+    const { bounds, health, compactionMark, segments, leaderEpochs, aborted, producers, proofs } = this.#parts;
     health.assertReadable();
     const target = bounds.logEndOffset;
     const { active } = segments;
@@ -29,6 +29,8 @@ export class LogDurability {
       lease = this.#journal.beforeSync();
       if (compactionMark.isDirty) await compactionMark.persist();
       await segments.sync();
+      // Records do not depend on the proof of their segment, which the next sync of the directory makes durable.
+      if (proofs.isDirty) await ignoreShortage(proofs.persist());
     } catch (error) {
       throw this.#parts.fail(error);
     }
@@ -67,6 +69,8 @@ export class LogDurability {
       compactionMark.fitTo(segments.snapshot(), bounds.logEndOffset);
       await ignoreFullDisk(this.#parts.leaderEpochs.restoreChecksum());
     }
+    const { proofs } = this.#parts;
+    if (proofs.isDirty) await ignoreShortage(proofs.persist().then(() => segments.namesChanged()));
     await aborted.open();
     // On a full disk the records do not count as flushed until a later sync has written the leader epochs.
     await ignoreShortage(this.sync());

@@ -69,7 +69,7 @@ export async function loadLogs(
   }
   await forEachConcurrently(pending, async (wanted) => {
     const files = listings.get(partitionDirectoryName(wanted.topic, wanted.partition));
-    await registry.open(directory, wanted, { isNew: false, files });
+    await registry.open(directory, wanted, { isNew: false, files, adoptsFiles: !directory.hadProofs });
   });
   await directory.journal.start();
   await ignoreShortage(directory.correctLogStarts());

@@ -149,7 +149,7 @@ describe('the clean shutdown marker', () => {
     log.appendAsLeader(batch(5), 0, 0);
     await world.complete(checkpoint);
     const text = Buffer.from(world.node.disk.contentOf(`${dataDirectory}/recovery-point-offset-checkpoint`)).toString();
-    expect(text).toMatch(`0\n2\ntopic 0 ${log.flushedOffset}\n. 0 `);
+    expect(text).toMatch(`0\n3\ntopic 0 ${log.flushedOffset}\n. 1 `);
   });
 });
 

@@ -1,3 +1,4 @@
+import type { FileProofs } from './files/file-proofs.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
 import type { LogBounds } from './log-bounds.ts';
 import type { LogHealth } from './log-health.ts';
@@ -17,6 +18,7 @@ export interface LogParts {
   readonly leaderEpochs: LeaderEpochs;
   readonly producers: ProducerStateStore;
   readonly aborted: AbortedTransactions;
+  readonly proofs: FileProofs;
   readonly compactionMark: CompactionMark;
   readonly logStartMark: LogStartMark;
   /** Must precede every change of a segment's existing bytes. See `JournalLink.endLease`. */

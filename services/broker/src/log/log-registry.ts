@@ -56,7 +56,11 @@ export class LogRegistry {
   async open(
     dataDirectory: LogDirectory,
     wanted: NewLog,
-    options: { readonly isNew: boolean; readonly files?: readonly string[] | undefined },
+    options: {
+      readonly isNew: boolean;
+      readonly files?: readonly string[] | undefined;
+      readonly adoptsFiles?: boolean;
+    },
   ): Promise<PartitionLog> {
     const { runtime, logger, onFailure, onDamage, several } = this.#options;
     const { topic, partition } = wanted;
@@ -84,6 +88,7 @@ export class LogRegistry {
         listed: (entry?.topicId ?? wanted.topicId) === wanted.topicId ? entry : undefined,
         committedOffset: dataDirectory.committedOffsetOf(topic, partition),
         wasCleanShutdown: dataDirectory.cleanShutdown !== undefined && !options.files?.includes(incomingMarkFile),
+        adoptsFiles: options.adoptsFiles,
         tailBudget: this.#tailBudget,
         checkpoints: several === undefined ? dataDirectory : this.#checkpoints,
         journalOf: this.#journalOf,

@@ -1,5 +1,7 @@
+import { batchLayout, readInt32 } from '@naru/record';
 import { assert, type Disk, type DiskError, type Timers } from '@naru/runtime';
 import { currentPath } from './directories/movable-directory.ts';
+import type { FileProofs } from './files/file-proofs.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
 import { FollowerAppender } from './follower-appender.ts';
 import { GroupCommit } from './group-commit.ts';
@@ -92,6 +94,7 @@ export class PartitionLog {
   readonly #health: LogHealth;
   /** Reflects all batches below the log end offset, whether or not they are committed. */
   readonly #producers: ProducerStateStore;
+  readonly #proofs: FileProofs;
   readonly #bounds: LogBounds;
   readonly #reader: LogReader;
   readonly #durability: LogDurability;
@@ -115,15 +118,10 @@ export class PartitionLog {
     const health = new LogHealth(options, recovered.damage);
     this.#health = health;
     this.#producers = recovered.producers;
-    this.#aborted = new AbortedTransactions({
-      disk,
-      logger,
-      directory,
-      abortMark: recovered.abortMark,
-      producers: recovered.producers,
-      segments: this.#segments,
-      health,
-    });
+    const { abortMark, producers, proofs } = recovered;
+    this.#proofs = proofs;
+    const files = { disk, directory, proofs, segments: this.#segments };
+    this.#aborted = new AbortedTransactions({ ...files, logger, abortMark, producers, health });
     const { logStartOffset, logEndOffset } = recovered;
     this.#bounds = { logStartOffset, logEndOffset, flushedOffset: 0, syncedOffset: 0, truncations: 0 };
     this.#tail = new LogTail(options.tailBudget);
@@ -135,7 +133,8 @@ export class PartitionLog {
       health,
       leaderEpochs: this.leaderEpochs,
       aborted: this.#aborted,
-      producers: this.#producers,
+      producers,
+      proofs,
       compactionMark: recovered.compactionMark,
       logStartMark: recovered.logStartMark,
       endLease: () => this.#journal.endLease(),
@@ -444,6 +443,7 @@ export class PartitionLog {
       throw this.#health.appendFailed(error);
     }
     const { active } = this.#segments;
+    if (active.isEmpty) this.#proofs.noteStart(active, readInt32(records, batchLayout.crc));
     active.addBatches(records);
     assert(active.nextOffset === nextOffset, `the segment ends at ${active.nextOffset}, not ${nextOffset} (L1)`);
     this.#bounds.logEndOffset = nextOffset;

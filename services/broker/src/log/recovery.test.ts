@@ -541,8 +541,8 @@ test("checkpoint files have Kafka's text format", async () => {
   const { world } = await flushedWorld('format', 2);
   await world.complete(world.manager.checkpoint());
   const text = (path: string) => Buffer.from(world.node.disk.contentOf(path)).toString();
-  // The last line is not for a topic: it has the CRC-32C of the lines of entries before it.
-  const withChecksum = '0\n2\ntopic 0 6\n. 0 3783125654\n';
+  // The last lines are not for a topic: they have the CRC-32C of the topic id, and that of the preceding entries.
+  const withChecksum = '0\n3\ntopic 0 6\n. 1 226754936\n. 0 3754097861\n';
   expect(text(`${dataDirectory}/recovery-point-offset-checkpoint`)).toBe(withChecksum);
   expect(text(`${dataDirectory}/replication-offset-checkpoint`)).toBe(withChecksum);
   expect(text(world.path('leader-epoch-checkpoint'))).toBe('0\n1\n0 0\n');

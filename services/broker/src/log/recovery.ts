@@ -10,6 +10,7 @@ import {
   removeDamageMark,
   writeDamageMark,
 } from './files/damage-mark.ts';
+import { FileProofs, type FileProofsOptions } from './files/file-proofs.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
 import { isLeaseMark } from './journal/journal-lease.ts';
 import { LeaderEpochs, leaderEpochFile } from './leader-epochs.ts';
@@ -25,12 +26,12 @@ import { type FlawFacts, judgeFlaw } from './recovery-verdict.ts';
 import { type BadBatch, hasValidBatchAfter } from './segment/batch-scan.ts';
 import { CompactionMark } from './segment/compaction-mark.ts';
 import { GapCheck } from './segment/gap-check.ts';
-import { findOlderVersion, findWrongEnd } from './segment/sealed-check.ts';
+import { findForeignStart, findOlderVersion, findWrongEnd } from './segment/sealed-check.ts';
 import { type BatchVisitor, baseOffsetOf, indexSuffix, logSuffix, Segment, segmentName } from './segment/segment.ts';
 import { belongsToSwap, finishSwaps } from './segment/segment-swap.ts';
 import { AbortMark } from './transactions/abort-mark.ts';
 
-export interface RecoveryOptions {
+export interface RecoveryOptions extends FileProofsOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -65,6 +66,7 @@ export interface RecoveredLog {
   readonly segments: Segment[];
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerStateStore;
+  readonly proofs: FileProofs;
   readonly compactionMark: CompactionMark;
   readonly logStartMark: LogStartMark;
   readonly abortMark: AbortMark;
@@ -98,17 +100,20 @@ export interface RecoveredLog {
  */
 export async function recoverLog(options: RecoveryOptions, files?: readonly string[]): Promise<RecoveredLog> {
   const { disk, directory, clock } = options;
-  const producers = new ProducerStateStore(options);
   // One listing serves all steps, so that none of them looks for a file that does not exist.
   const names = files ?? (await disk.list(directory));
+  const proofs = await FileProofs.load(options, names);
+  const producers = new ProducerStateStore(options, proofs);
   await producers.load(names);
-  const recovered = await recoverSegments(options, producers, names);
+  const recovered = await recoverSegments({ ...options, proofs }, producers, names);
+  proofs.epochs = recovered.epochs;
+  await proofs.fitTo(recovered.segments);
   const damageInBatches = await producers.open(recovered.segments, recovered.logEndOffset, clock);
   const damage = recovered.damage ?? damageInBatches;
   restoreAbortMark(options.listed, recovered, producers);
   if (damage !== undefined) await writeDamageMark(disk, directory, damage);
   else if (names.includes(damageMarkFile) || names.some(belongsToSwap)) await removeDamageMark(disk, directory);
-  return { ...recovered, producers, damage };
+  return { ...recovered, producers, proofs, damage };
 }
 
 /**
@@ -128,10 +133,10 @@ function restoreAbortMark(
 }
 
 async function recoverSegments(
-  options: RecoveryOptions,
+  options: RecoveryOptions & Pick<RecoveredLog, 'proofs'>,
   producers: ProducerStateStore,
   namesAtStart: readonly string[],
-): Promise<Omit<RecoveredLog, 'producers'>> {
+): Promise<Omit<RecoveredLog, 'producers' | 'proofs'>> {
   const { disk, directory, logger, listed, committedOffset = 0 } = options;
   const damageMark = namesAtStart.includes(damageMarkFile) ? await readDamageMark(disk, directory) : 'none';
   const isSwapDamaged = await finishSwaps(disk, directory, namesAtStart, logger);
@@ -204,6 +209,7 @@ async function markedStartOf(
 interface RecoveryInput extends RecoveryOptions {
   /** Receives every batch that recovery reads, so that few batches must be read again. */
   readonly producers: ProducerStateStore;
+  readonly proofs: FileProofs;
   /** Receives every unsynced ABORT marker. */
   readonly abortMark: AbortMark;
   /**
@@ -223,7 +229,7 @@ interface RecoveryInput extends RecoveryOptions {
 
 type RecoveredSegments = Omit<
   RecoveredLog,
-  'producers' | 'compactionMark' | 'logStartMark' | 'abortMark' | 'leaseMarks'
+  'producers' | 'proofs' | 'compactionMark' | 'logStartMark' | 'abortMark' | 'leaseMarks'
 >;
 
 class Recovery {
@@ -264,6 +270,9 @@ class Recovery {
       if (this.#mustScan(i)) await this.#scan(i);
       else this.#setSyncedDamage(segment, await findWrongEnd(segment));
       if (this.#damage === undefined) this.#setSyncedDamage(segment, await findOlderVersion(segment));
+      // This outweighs any other flaw of the segment, because none of its batches may count as intact.
+      const foreign = await findForeignStart(segment, this.#options.proofs).catch(falseIfUnreadable);
+      if (foreign) this.#setSyncedDamage(segment, foreign);
       logEndOffset = segment.nextOffset;
     }
     const { isLogStartMarked } = this.#options;

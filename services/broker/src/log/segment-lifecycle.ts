@@ -132,7 +132,7 @@ export class SegmentLifecycle {
         if (!isShortage(error)) throw this.#parts.fail(error);
       }
     }
-    await this.#exclusive(() => this.#cleanup.deleteBefore(offset, this.#options.config()['file.delete.delay.ms']));
+    await this.#remove(() => this.#cleanup.deleteBefore(offset, this.#options.config()['file.delete.delay.ms']));
   }
 
   /**
@@ -162,7 +162,7 @@ export class SegmentLifecycle {
     truncationsCount: number,
     removals: Removals,
   ): Promise<boolean> {
-    return this.#exclusive(async () => {
+    return this.#remove(async () => {
       const hasChanged = this.#bounds.truncations !== truncationsCount || old.some((segment) => segment.isGone);
       if (this.#health.state.kind !== 'open' || hasChanged) return false;
       return this.#cleanup.replace(old, cleaned, removals, this.#options.config()['file.delete.delay.ms']);
@@ -190,13 +190,20 @@ export class SegmentLifecycle {
     assert(!this.#isTruncating, 'one truncation at a time');
     this.#isTruncating = true;
     try {
-      await this.#exclusive(() =>
-        assertFreeSpace(this.#options.disk, posix.dirname(this.#options.directory)).then(work),
-      );
+      await this.#remove(() => assertFreeSpace(this.#options.disk, posix.dirname(this.#options.directory)).then(work));
       this.#parts.compactionMark.fitTo(this.#segments.snapshot(), this.#bounds.logEndOffset);
     } finally {
       this.#isTruncating = false;
     }
+  }
+
+  /** Runs a change that removes or empties segments, and then withdraws their proofs. */
+  #remove<T>(work: () => Promise<T>): Promise<T> {
+    return this.#exclusive(async () => {
+      const result = await work();
+      await this.#parts.proofs.fitTo(this.#segments.snapshot());
+      return result;
+    });
   }
 
   /** Runs one change of the segments at a time, and none during a sync. */

@@ -64,7 +64,7 @@ describe('L9', () => {
     expect(log.segmentsCount).toBeLessThan(segmentsBefore / 2);
     expect([log.logStartOffset, log.logEndOffset]).toEqual([0, 201]);
     const path = `${dataDirectory}/cleaner-offset-checkpoint`;
-    expect(Buffer.from(world.node.disk.contentOf(path)).toString()).toMatch('0\n2\ntopic 0 201\n. 0 ');
+    expect(Buffer.from(world.node.disk.contentOf(path)).toString()).toMatch('0\n3\ntopic 0 201\n. 1 ');
   });
 
   test('row 48: nothing at or above the high watermark is cleaned, nor the active segment', async () => {

@@ -46,6 +46,9 @@ export async function readIfExists(disk: Disk, path: string): Promise<Uint8Array
 /**
  * Kafka's format has no field for a checksum. The last line therefore has this invalid topic name, partition 0, and the
  * CRC-32C of all other entry lines as its offset. Other readers of the format see an unknown partition.
+ *
+ * The format has no topic ids either. A line with this name and partition N > 0 has the CRC-32C of the topic id of
+ * entry N, so that the offsets of a deleted topic do not apply to its successor (row 98).
  */
 const checksumTopic = '.';
 
@@ -54,6 +57,8 @@ export interface Checkpointed {
   readonly offsets: Map<string, number>;
   /** `none`: a release without checksums wrote the file. `wrong`: the file is corrupt. */
   readonly checksum: 'right' | 'none' | 'wrong';
+  /** The entries that were left out of `offsets`, because they were written for another topic id. */
+  readonly foreign?: readonly string[];
 }
 
 /**
@@ -63,11 +68,13 @@ export interface Checkpointed {
 export class OffsetCheckpoint {
   readonly #disk: Disk;
   readonly path: string;
+  readonly #topicIdOf: (name: string) => string | undefined;
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
 
-  constructor(disk: Disk, path: string) {
+  constructor(disk: Disk, path: string, topicIdOf: (name: string) => string | undefined = () => undefined) {
     this.#disk = disk;
+    this.#topicIdOf = topicIdOf;
     this.path = path;
   }
 
@@ -87,7 +94,27 @@ export class OffsetCheckpoint {
       // A checksum line that is not the last line was copied by a release that does not write checksums.
       if (topic !== checksumTopic) offsets.set(`${topic}-${partition}`, value);
     }
-    return { offsets, checksum: last === undefined ? 'none' : isRight ? 'right' : 'wrong' };
+    if (!isRight) return { offsets, checksum: last === undefined ? 'none' : 'wrong' };
+    const foreign = entries.flatMap(([topic, line, stored]) => {
+      const name = topic === checksumTopic ? entries[Number(line) - 1]?.slice(0, 2).join('-') : undefined;
+      return name === undefined || (this.#ownerOf(name) ?? Number(stored)) === Number(stored) ? [] : name;
+    });
+    for (const name of foreign) offsets.delete(name);
+    return { offsets, checksum: 'right', ...(foreign.length > 0 && { foreign }) };
+  }
+
+  #ownerOf(name: string): number | undefined {
+    const topicId = this.#topicIdOf(name);
+    return topicId === undefined ? undefined : crc32c(Buffer.from(topicId));
+  }
+
+  /** An offset of 0 has no effect on any log. */
+  #withOwners(entries: Entries): Entries {
+    const owners = entries.flatMap(([topic, partition, offset], i) => {
+      const owner = offset === 0 ? undefined : this.#ownerOf(`${topic}-${partition}`);
+      return owner === undefined ? [] : [[checksumTopic, i + 1, owner]];
+    });
+    return [...entries, ...owners];
   }
 
   /**
@@ -95,7 +122,8 @@ export class OffsetCheckpoint {
    */
   write(collect: () => readonly (readonly [topic: string, partition: number, offset: number])[]): Promise<void> {
     if (this.#running === undefined) {
-      this.#running = this.#disk.replaceFile(this.path, formatCheckpoint(withChecksum(collect()))).finally(() => {
+      const content = formatCheckpoint(withChecksum(this.#withOwners(collect())));
+      this.#running = this.#disk.replaceFile(this.path, content).finally(() => {
         this.#running = undefined;
       });
       return this.#running;

@@ -21,6 +21,8 @@ interface Content {
   readonly version: 1;
   readonly owner: DirectoryIdentity;
   readonly start: number;
+  /** See `FileProofs`. A release that keeps no proofs omits this field when it writes the manifest. */
+  readonly hasProofs?: boolean | undefined;
   readonly logs: readonly (readonly [name: string, entry: ManifestEntry])[];
 }
 
@@ -33,7 +35,7 @@ interface Content {
  */
 export class LogManifest {
   /** The content of the file when the directory was opened, or undefined if the file was missing or corrupt. */
-  readonly found: Pick<Content, 'owner' | 'start'> | undefined;
+  readonly found: Pick<Content, 'owner' | 'start' | 'hasProofs'> | undefined;
   /** The number of times that the directory has been opened, including this time. */
   readonly start: number;
   readonly #entries: Map<string, ManifestEntry>;
@@ -42,7 +44,7 @@ export class LogManifest {
   #isDirty = true;
 
   private constructor(disk: Disk, path: string, content: Content | undefined) {
-    this.found = content && { owner: content.owner, start: content.start };
+    this.found = content && { owner: content.owner, start: content.start, hasProofs: content.hasProofs };
     this.start = (content?.start ?? 0) + 1;
     this.#entries = new Map(content?.logs);
     this.#writes = new GroupCommit(() => this.#write(disk, path));
@@ -99,7 +101,7 @@ export class LogManifest {
     const owner = this.#owner;
     if (!this.#isDirty || owner === undefined) return;
     this.#isDirty = false;
-    const content: Content = { version: 1, owner, start: this.start, logs: [...this.#entries] };
+    const content: Content = { version: 1, owner, start: this.start, hasProofs: true, logs: [...this.#entries] };
     try {
       await disk.replaceFile(path, encodeCheckedJson(content));
     } catch (error) {

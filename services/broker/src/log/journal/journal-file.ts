@@ -1,4 +1,4 @@
-import type { Disk, DiskFile, Random } from '@naru/runtime';
+import { assert, type Disk, type DiskFile, type Random } from '@naru/runtime';
 import { journalDirectoryName, partitionMetadataFile } from '../files/partition-directory.ts';
 import { blockBytes, type FrameBuilder, generationBytes } from './journal-format.ts';
 
@@ -91,6 +91,7 @@ export class JournalFile {
   }
 
   write(frame: FrameBuilder): void {
+    assert(this.hasRoomFor(frame), 'a frame fits into its file');
     const file = this.#file;
     const end = this.#usedBytes + frame.sizeBytes;
     const size = end <= file.size ? end : Math.min(this.#capacityBytes, end + Math.min(growthBytesMax, file.size));

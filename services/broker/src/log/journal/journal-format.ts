@@ -1,4 +1,4 @@
-import { crc32c, readInt64, writeInt64 } from '@naru/record';
+import { batchLayout, crc32c, readInt64, writeInt64 } from '@naru/record';
 
 /**
  * Frames start and end at multiples of this size. A write therefore never touches a page that an earlier sync has made
@@ -13,7 +13,15 @@ export const generationBytes = 8;
 const frameLayout = { checksum: 0, usedBytes: 4, generation: 8, syncedBytes: 16, entries: 24 } as const;
 const entryLayout = { leaseId: 0, baseOffset: 16, position: 24, length: 32, bytes: 36 } as const;
 
-/** States that a segment has these bytes at this position. An entry without bytes revokes the lease. */
+/** The part of a batch header that identifies the batch: its leader epoch, its magic byte and its CRC. */
+export const anchorAt = batchLayout.partitionLeaderEpoch;
+export const anchorBytes = batchLayout.attributes - anchorAt;
+
+/**
+ * States that a segment has these bytes at this position. An entry without bytes revokes the lease. An entry of
+ * `anchorBytes` is an *anchor*: it identifies the batch that the next entry follows, and is checked instead of written.
+ * Release 0.4.0 ignores anchors.
+ */
 export interface JournalEntry {
   readonly leaseId: Buffer;
   /** Identifies the segment. */
@@ -21,6 +29,8 @@ export interface JournalEntry {
   readonly position: number;
   readonly bytes: Uint8Array;
 }
+
+export type Anchor = Pick<JournalEntry, 'position' | 'bytes'>;
 
 export interface Frame {
   readonly sizeBytes: number;
@@ -42,8 +52,9 @@ export class FrameBuilder {
     return padded(this.#usedBytes);
   }
 
+  /** Includes the room for an anchor. */
   hasRoomFor(bytes: Uint8Array): boolean {
-    return this.#usedBytes + entryLayout.bytes + bytes.length <= frameBytesMax;
+    return this.#usedBytes + 2 * entryLayout.bytes + anchorBytes + bytes.length <= frameBytesMax;
   }
 
   add({ leaseId, baseOffset, position, bytes }: JournalEntry): void {

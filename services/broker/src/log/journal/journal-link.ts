@@ -1,7 +1,9 @@
+import { batchSizeAt } from '@naru/record';
 import { type Disk, isDiskShortage } from '@naru/runtime';
 import type { GroupCommit } from '../group-commit.ts';
 import type { LogParts } from '../log-parts.ts';
 import type { Journal } from './journal.ts';
+import { anchorAt, anchorBytes } from './journal-format.ts';
 import { JournalLease, leaseMarkOf } from './journal-lease.ts';
 
 export interface JournalLinkOptions {
@@ -25,6 +27,8 @@ export class JournalLink {
   #uncommittedBytes = 0;
   /** Predicts the size of the next commit, whose first appends may be small. */
   #lastCommitBytes = 0;
+  /** Identifies the last batch that was appended. A truncation makes it obsolete. */
+  #anchor: { position: number; truncations: number; readonly bytes: Uint8Array } | undefined;
 
   constructor(parts: LogParts, options: JournalLinkOptions, marks: readonly string[]) {
     this.#parts = parts;
@@ -34,13 +38,25 @@ export class JournalLink {
 
   /** Called after every append. `willCommit` is false if acknowledgements do not wait for the disk. */
   appended(records: Uint8Array, willCommit: boolean): void {
+    const position = this.#parts.segments.active.sizeBytes - records.length;
+    this.#copy(records, position, willCommit);
+    let last = 0;
+    for (let at = 0; at < records.length; at += batchSizeAt(records, at) as number) last = at;
+    this.#anchor ??= { position: 0, truncations: 0, bytes: new Uint8Array(anchorBytes) };
+    this.#anchor.position = position + last + anchorAt;
+    this.#anchor.truncations = this.#parts.bounds.truncations;
+    for (let i = 0; i < anchorBytes; i++) this.#anchor.bytes[i] = records[last + anchorAt + i] as number;
+  }
+
+  #copy(records: Uint8Array, position: number, willCommit: boolean): void {
     if (this.#held === undefined) return;
     const { journal, lease } = this.#held;
-    const { baseOffset, sizeBytes } = this.#parts.segments.active;
+    const { segments, bounds } = this.#parts;
+    const isAnchored = position === 0 || this.#anchor?.truncations === bounds.truncations;
     this.#uncommittedBytes += records.length;
     const isLarge = Math.max(this.#uncommittedBytes, this.#lastCommitBytes) >= journal.bypass.thresholdBytes;
-    if (isLarge || !willCommit || !journal.isAvailable) lease.bypassed();
-    else journal.add(lease, baseOffset, sizeBytes - records.length, records);
+    if (isLarge || !isAnchored || !willCommit || !journal.isAvailable) lease.bypassed();
+    else journal.add(lease, segments.active.baseOffset, position, records, position === 0 ? undefined : this.#anchor);
   }
 
   /** See `PartitionLog.commit`. */

@@ -1,9 +1,19 @@
 import type { Logger } from '@naru/observability';
 import { batchHeaderBytes, readInt64 } from '@naru/record';
 import { type Disk, type DiskFile, isDiskError, joinBytes, releaseBytes } from '@naru/runtime';
+import { UnreadableError } from '../log-errors.ts';
+import { scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix, segmentName } from '../segment/segment.ts';
 import { journalPathsIn } from './journal-file.ts';
-import { blockBytes, decodeFrame, frameBytesMax, generationOf, type JournalEntry } from './journal-format.ts';
+import {
+  type Anchor,
+  anchorBytes,
+  blockBytes,
+  decodeFrame,
+  frameBytesMax,
+  generationOf,
+  type JournalEntry,
+} from './journal-format.ts';
 import { isLeaseMark, leaseMarkOf } from './journal-lease.ts';
 
 /** The part of a file that is in memory at a time. Its entries for one segment share a write. */
@@ -55,6 +65,9 @@ export async function replayJournal(
   } finally {
     await Promise.all(all.map((each) => each.close()));
   }
+  for (const { foreignPath: file } of all) {
+    if (file !== undefined) logger.error({ file }, 'the journal does not continue this segment; its log is outdated');
+  }
   const bytes = all.reduce((sum, each) => sum + each.writtenBytes, 0);
   logger.info({ path: dataDirectory, logs: all.length, bytes }, 'replayed the journal');
 }
@@ -97,55 +110,90 @@ async function readJournal(
   }
 }
 
+/** Adjacent entries of one segment. */
+interface Run {
+  readonly baseOffset: number;
+  readonly position: number;
+  /** Undefined at the start of a segment, and in a journal of release 0.4.0. */
+  readonly anchor: Anchor | undefined;
+  readonly chunks: Uint8Array[];
+  end: number;
+}
+
 /** Joins the adjacent entries of one log, and writes them to its segments. */
 class SegmentWriter {
   writtenBytes = 0;
+  /** A segment that has other batches than those that its entries follow. It ends the replay of this log. */
+  foreignPath: string | undefined;
   readonly #disk: Disk;
   readonly #target: ReplayTarget;
   readonly #files = new Map<number, DiskFile>();
-  #chunks: Uint8Array[] = [];
-  #baseOffset = -1;
-  #end = 0;
+  readonly #runs: Run[] = [];
+  #anchor: Anchor | undefined;
 
   constructor(disk: Disk, target: ReplayTarget) {
     this.#disk = disk;
     this.#target = target;
   }
 
-  add({ baseOffset, position, bytes }: JournalEntry): void {
+  add(entry: JournalEntry): void {
+    const { baseOffset, position, bytes } = entry;
+    const anchor = this.#anchor;
+    this.#anchor = bytes.length === anchorBytes ? entry : undefined;
     if (bytes.length < batchHeaderBytes || readInt64(bytes, 0) < this.#target.recoveryPoint) return;
-    if (baseOffset !== this.#baseOffset || position !== this.#end) this.#write();
-    this.#chunks.push(bytes);
-    this.#baseOffset = baseOffset;
-    this.#end = position + bytes.length;
+    let run = this.#runs.at(-1);
+    if (run?.baseOffset !== baseOffset || run.end !== position) {
+      run = { baseOffset, position, anchor, chunks: [], end: position };
+      this.#runs.push(run);
+    }
+    run.chunks.push(bytes);
+    run.end += bytes.length;
   }
 
-  /** A write that finds no free descriptor stays in memory. An empty read waits until the file has one. */
   async drain(): Promise<void> {
-    if (this.#chunks.length === 0) return;
-    this.#write();
-    await this.#files.get(this.#baseOffset)?.read(0, 0);
+    for (const run of this.#runs.splice(0)) {
+      if (this.foreignPath !== undefined) return;
+      await this.#write(run).catch((error: unknown) => {
+        // Retention has deleted the segment, or it was too new to have a durable record. Recovery detects other losses.
+        if (!isDiskError(error, 'not-found')) throw error;
+      });
+    }
   }
 
-  #write(): void {
-    if (this.#chunks.length === 0) return;
-    const bytes = joinBytes(this.#chunks);
-    this.#chunks = [];
-    const path = `${this.#target.directory}/${segmentName(this.#baseOffset)}${logSuffix}`;
+  async #write(run: Run): Promise<void> {
+    const path = `${this.#target.directory}/${segmentName(run.baseOffset)}${logSuffix}`;
+    const file = this.#files.get(run.baseOffset) ?? this.#disk.openNow(path);
+    this.#files.set(run.baseOffset, file);
+    if (await hasOtherHistory(file, run)) {
+      this.foreignPath = path;
+      return;
+    }
+    const bytes = joinBytes(run.chunks);
     try {
-      const file = this.#files.get(this.#baseOffset) ?? this.#disk.openNow(path);
-      this.#files.set(this.#baseOffset, file);
-      file.writeAt(this.#end - bytes.length, bytes);
+      file.writeAt(run.position, bytes);
       this.writtenBytes += bytes.length;
-    } catch (error) {
-      // Retention has deleted the segment, or it was too new to have a durable record. Recovery detects any other loss.
-      if (!isDiskError(error, 'not-found')) throw error;
     } finally {
       releaseBytes(bytes);
     }
+    // A write that finds no free descriptor stays in memory. An empty read waits until the file has one.
+    await file.read(0, 0);
   }
 
   async close(): Promise<void> {
     for (const file of this.#files.values()) await file.close();
   }
+}
+
+/**
+ * Whether the run would complete other batches to a well-formed log (row 98). Invalid bytes before the run are a hole,
+ * which other entries fill or recovery reports.
+ */
+async function hasOtherHistory(file: DiskFile, { anchor, baseOffset, position }: Run): Promise<boolean> {
+  if (anchor === undefined || file.size < position) return false;
+  const found = await file.read(anchor.position, anchorBytes).catch((error: unknown) => {
+    if (!(error instanceof UnreadableError)) throw error;
+  });
+  if (found === undefined || Buffer.compare(found, anchor.bytes) === 0) return false;
+  const before = { position: 0, offset: baseOffset, end: position, mayHaveGaps: true };
+  return (await scanBatches(file, before, () => undefined)).bad === undefined;
 }

@@ -1,7 +1,7 @@
-import { type Clock, sleep, type Timers } from '@naru/runtime';
+import { assert, type Clock, sleep, type Timers } from '@naru/runtime';
 import { GroupCommit } from '../group-commit.ts';
 import { BypassRule } from './bypass-rule.ts';
-import { FrameBuilder, leaseIdBytes } from './journal-format.ts';
+import { type Anchor, FrameBuilder, leaseIdBytes } from './journal-format.ts';
 import type { JournalLease } from './journal-lease.ts';
 import { JournalSpace, type JournalSpaceOptions } from './journal-space.ts';
 
@@ -85,8 +85,10 @@ export class Journal {
   }
 
   /** Copies an append that is smaller than the threshold of `bypass`. */
-  add(lease: JournalLease, baseOffset: number, position: number, bytes: Uint8Array): void {
+  add(lease: JournalLease, baseOffset: number, position: number, bytes: Uint8Array, anchor?: Anchor): void {
+    assert(lease.state !== 'ended' || bytes.length === 0, 'only its revocation follows the end of a lease');
     if (!this.#frame.hasRoomFor(bytes)) this.#writeFrame();
+    if (anchor) this.#frame.add({ leaseId: lease.id, baseOffset, position: anchor.position, bytes: anchor.bytes });
     this.#frame.add({ leaseId: lease.id, baseOffset, position, bytes });
     this.#joined.add(lease);
     lease.unsyncedBytes += bytes.length;
@@ -141,6 +143,7 @@ export class Journal {
   }
 
   #round(): Promise<void> {
+    assert(this.#targets.size === 0, 'one round runs at a time');
     this.#writeFrame();
     for (const lease of this.#joined) if (lease.coversLog) this.#targets.set(lease, lease.endOffset);
     // A long-lived collection that is cleared would allocate its new table in the old generation of the heap.

@@ -1,7 +1,7 @@
 import type { Logger } from '@naru/observability';
 import type { BatchHeader } from '@naru/record';
 import type { Clock, Disk } from '@naru/runtime';
-import { readIfExists } from '../files/checkpoint-file.ts';
+import type { FileProofs } from '../files/file-proofs.ts';
 import type { AbortedTransaction, EndOffset, LogDamage } from '../log-types.ts';
 import { type BadBatch, scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
@@ -30,6 +30,7 @@ export interface ProducerStateStoreOptions {
 export class ProducerStateStore {
   readonly state = new ProducerState();
   readonly #options: ProducerStateStoreOptions;
+  readonly #proofs: FileProofs;
   /** Offsets of the snapshot files, ascending. */
   #offsets: number[] = [];
   /** During recovery, the state reflects all batches below this offset. */
@@ -37,7 +38,8 @@ export class ProducerStateStore {
   /** Snapshots that were taken but not written yet. */
   #pending: { readonly offset: number; readonly content: Uint8Array }[] = [];
 
-  constructor(options: ProducerStateStoreOptions) {
+  constructor(options: ProducerStateStoreOptions, proofs: FileProofs) {
+    this.#proofs = proofs;
     this.#options = options;
   }
 
@@ -65,8 +67,9 @@ export class ProducerStateStore {
    * has read every batch up to the end.
    */
   async open(segments: readonly Segment[], logEndOffset: number, clock: Clock): Promise<LogDamage | undefined> {
+    const loaded = this.#offsets.at(-1) ?? 0;
     await this.removeAbove(logEndOffset);
-    if (this.#position === logEndOffset) return undefined;
+    if (this.#position === logEndOffset && this.#proofs.fitsEpochs(nameOf(loaded), loaded)) return undefined;
     return this.rebuild(segments, logEndOffset, clock);
   }
 
@@ -81,7 +84,7 @@ export class ProducerStateStore {
   /** Writes the snapshots that were taken. Throws `DiskError`. */
   async persist(): Promise<void> {
     for (let next = this.#pending[0]; next !== undefined; next = this.#pending[0]) {
-      await this.#options.disk.replaceFile(this.#path(next.offset), next.content);
+      await this.#proofs.write(nameOf(next.offset), next.offset, next.content);
       this.#offsets.push(next.offset);
       this.#pending.shift();
     }
@@ -91,7 +94,7 @@ export class ProducerStateStore {
   async removeAbove(offset: number): Promise<void> {
     this.#pending = this.#pending.filter((snapshot) => snapshot.offset <= offset);
     const removed = this.#offsets.filter((each) => each > offset);
-    for (const each of removed) await this.#options.disk.remove(this.#path(each));
+    for (const each of removed) await this.#proofs.remove(nameOf(each));
     if (removed.length > 0) await this.#options.disk.syncDirectory(this.#options.directory);
     this.#offsets = this.#offsets.filter((each) => each <= offset);
   }
@@ -109,7 +112,7 @@ export class ProducerStateStore {
   async removeBelow(offset: number): Promise<void> {
     const kept = this.#offsets.filter((each, i) => each >= offset || i === this.#offsets.length - 1);
     for (const each of this.#offsets) {
-      if (!kept.includes(each)) await this.#options.disk.remove(this.#path(each));
+      if (!kept.includes(each)) await this.#proofs.remove(nameOf(each));
     }
     this.#offsets = kept;
   }
@@ -121,7 +124,7 @@ export class ProducerStateStore {
   async removeBetween(after: number, before: number): Promise<void> {
     const newest = this.#offsets.at(-1);
     const removed = this.#offsets.filter((each) => each > after && each < before && each !== newest);
-    for (const each of removed) await this.#options.disk.remove(this.#path(each));
+    for (const each of removed) await this.#proofs.remove(nameOf(each));
     this.#offsets = this.#offsets.filter((each) => !removed.includes(each));
   }
 
@@ -136,7 +139,7 @@ export class ProducerStateStore {
       await ignoreFullDisk(this.persist());
       if ((this.#offsets.at(-1) ?? -1) < offset) return false;
     }
-    for (const each of this.#offsets) if (each < offset) await this.#options.disk.remove(this.#path(each));
+    for (const each of this.#offsets) if (each < offset) await this.#proofs.remove(nameOf(each));
     this.#offsets = this.#offsets.filter((each) => each >= offset);
     await this.#options.disk.syncDirectory(this.#options.directory);
     return true;
@@ -184,24 +187,24 @@ export class ProducerStateStore {
   async #loadNewest(state: ProducerState, upTo = Number.POSITIVE_INFINITY): Promise<number> {
     for (const offset of this.#offsets.toReversed()) {
       if (offset > upTo) continue;
-      const path = this.#path(offset);
-      const bytes = await readIfExists(this.#options.disk, path);
+      const bytes = await this.#proofs.read(nameOf(offset), offset);
       const entries = bytes === undefined ? undefined : decodeProducerSnapshot(bytes);
       if (bytes !== undefined && entries !== undefined) {
         state.load(entries, unreplicatedIn(bytes));
         return offset;
       }
-      this.#options.logger.warn({ path }, 'ignored an unreadable producer snapshot');
-      await this.#options.disk.remove(path);
+      const path = `${this.#options.directory}/${nameOf(offset)}`;
+      this.#options.logger.warn({ path }, 'ignored a producer snapshot that is unreadable or belongs to another log');
+      await this.#proofs.remove(nameOf(offset));
       this.#offsets = this.#offsets.filter((each) => each !== offset);
     }
     state.clear();
     return 0;
   }
+}
 
-  #path(offset: number): string {
-    return `${this.#options.directory}/${segmentName(offset)}${producerSnapshotSuffix}`;
-  }
+function nameOf(offset: number): string {
+  return segmentName(offset) + producerSnapshotSuffix;
 }
 
 /** Visits the batches of a segment that are in the range. Returns the corrupt batch at which it stopped. */

@@ -1,4 +1,11 @@
-import { type BatchHeader, batchHeaderBytes, batchSizeAt, readBatchHeader, validateBatch } from '@naru/record';
+import {
+  attributeBits,
+  type BatchHeader,
+  batchHeaderBytes,
+  batchSizeAt,
+  readBatchHeader,
+  validateBatch,
+} from '@naru/record';
 import type { DiskFile } from '@naru/runtime';
 import { UnreadableError } from '../log-errors.ts';
 import { ReadBuffer } from './read-buffer.ts';
@@ -111,6 +118,11 @@ export async function scanBatches(
 export function discontinuity(baseOffset: number, expected: number, mayHaveGaps: boolean): string | undefined {
   if (baseOffset === expected || (mayHaveGaps && baseOffset > expected)) return undefined;
   return `the batch has offset ${baseOffset} instead of ${expected}`;
+}
+
+/** Whether compaction has left a batch as its producer wrote it, so that all replicas that have it have these bytes. */
+export function isOriginal({ recordsCount, lastOffsetDelta, attributes }: BatchHeader): boolean {
+  return recordsCount === lastOffsetDelta + 1 && (attributes & attributeBits.deleteHorizon) === 0;
 }
 
 const anyStoredBatch = { maxBatchBytes: storedBatchBytesMax, source: 'log' } as const;

@@ -1,8 +1,9 @@
 import type { DiskFile } from '@naru/runtime';
+import type { FileProofs } from '../files/file-proofs.ts';
 import { ignoreFullDisk } from '../shortage.ts';
-import { type BadBatch, type ScanResult, scanBatches } from './batch-scan.ts';
+import { type BadBatch, isOriginal, type ScanResult, scanBatches } from './batch-scan.ts';
 import { offsetIndexEntryBytes } from './offset-index.ts';
-import { indexSuffix, logSuffix, type Segment } from './segment.ts';
+import { headerAt, indexSuffix, logSuffix, type Segment } from './segment.ts';
 
 /**
  * Checks that a closed segment that recovery does not scan ends where the next segment starts. If it does not, the file
@@ -49,6 +50,26 @@ export async function findOlderVersion(segment: Segment): Promise<BadBatch | und
   if (count <= cleaned.recordsCount) return undefined;
   const reason = `the segment is an older version: it has ${count} records, but compaction left ${cleaned.recordsCount}`;
   return { offset: segment.baseOffset, position: 0, reason };
+}
+
+/** Checks that a segment starts with the batch that this log wrote to it (row 98). Throws `DiskError`. */
+export async function findForeignStart(segment: Segment, proofs: FileProofs): Promise<BadBatch | undefined> {
+  const { baseOffset: offset, mayHaveGaps, isEmpty, sizeBytes } = segment;
+  if (isEmpty) return undefined;
+  return withFile(segment, logSuffix, async (file) => {
+    const first = await headerAt(file, 0);
+    // Compaction and salvage replace batches.
+    if (first?.baseOffset !== offset || first.recordsCount === 0 || (mayHaveGaps && !isOriginal(first)))
+      return undefined;
+    if (proofs.isStartOf(segment, first.crc)) return undefined;
+    // A corrupt batch says nothing about its origin, and is reported when it is read.
+    const end = Math.min(first.sizeBytes, sizeBytes);
+    const { position } = await scanBatches(file, { position: 0, offset, end, mayHaveGaps }, () => undefined);
+    if (position === 0) return undefined;
+    proofs.noteStart(segment, first.crc);
+    const reason = 'the segment belongs to another log, or to an earlier history of this log';
+    return proofs.isStartOf(segment, first.crc) ? undefined : { offset, position: 0, reason };
+  });
 }
 
 /** Returns undefined when the index is missing or cannot be the index of this segment. */

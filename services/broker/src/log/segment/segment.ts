@@ -12,7 +12,7 @@ import { assert, type Disk, DiskError, type DiskFile } from '@naru/runtime';
 import { currentPath } from '../directories/movable-directory.ts';
 import { readIfExists } from '../files/checkpoint-file.ts';
 import { ignoreFullDisk } from '../shortage.ts';
-import { type BadBatch, discontinuity, scanBatches } from './batch-scan.ts';
+import { type BadBatch, scanBatches } from './batch-scan.ts';
 import type { CompactionMark } from './compaction-mark.ts';
 import { OffsetIndex } from './offset-index.ts';
 import { SegmentContent } from './segment-content.ts';
@@ -320,15 +320,8 @@ export class Segment {
     const loaded = this.#indexFiles === 'none' ? undefined : await this.#readIndexFiles();
     if (loaded === undefined) return false;
     const file = await this.file();
-    const last = loaded.offsets.last;
-    const position = last?.position ?? 0;
-    const start = await headerAt(file, position);
-    const agrees =
-      last === undefined
-        ? start === undefined || discontinuity(start.baseOffset, this.baseOffset, this.mayHaveGaps) === undefined
-        : start?.lastOffset === last.offset;
-    if (!agrees) return false;
-    const offset = start?.baseOffset ?? this.baseOffset;
+    const position = loaded.offsets.last?.position ?? 0;
+    const offset = (position > 0 ? (await headerAt(file, position))?.baseOffset : undefined) ?? this.baseOffset;
     const scan = await scanBatches(file, { position, offset, mayHaveGaps: this.mayHaveGaps }, (header, _, batch) => {
       loaded.noteTimestamp(header);
       return visit(header, batch);
@@ -427,7 +420,29 @@ export class Segment {
     if (offsetBytes === undefined || timeBytes === undefined) return undefined;
     const offsets = OffsetIndex.decode(this.baseOffset, offsetBytes, this.#sizeBytes);
     const times = TimeIndex.decode(this.baseOffset, timeBytes);
-    return offsets && times && new SegmentContent(this.baseOffset, { offsets, times });
+    const content = offsets && times && new SegmentContent(this.baseOffset, { offsets, times });
+    return content && (await this.#isDescribedBy(content)) ? content : undefined;
+  }
+
+  /** The last entry of each index must describe a batch of this file, which rules out the indexes of another log. */
+  async #isDescribedBy({ offsets, maxTimestampMs, maxTimestampOffset }: SegmentContent): Promise<boolean> {
+    const file = await this.file();
+    if (offsets.last !== undefined) {
+      const indexed = await headerAt(file, offsets.last.position);
+      if (indexed?.lastOffset !== offsets.last.offset) return false;
+      if (indexed.recordsCount > 0 && indexed.maxTimestampMs > maxTimestampMs) return false;
+    }
+    if (maxTimestampOffset < 0) return true;
+    const position = offsets.positionFor(maxTimestampOffset);
+    // One read usually covers the batches between two entries.
+    const near = await file.read(position, Math.min(this.place.indexIntervalBytes, rewriteBytes) + batchHeaderBytes);
+    for (let at = 0; ; ) {
+      const header = headerIn(near.subarray(at)) ?? (await headerAt(file, position + at));
+      if (header === undefined || header.sizeBytes < batchHeaderBytes) return false;
+      if (header.lastOffset >= maxTimestampOffset)
+        return header.lastOffset === maxTimestampOffset && header.maxTimestampMs === maxTimestampMs;
+      at += header.sizeBytes;
+    }
   }
 
   async #scan(end: number, visit: BatchVisitor): Promise<{ content: SegmentContent; bad: BadBatch | undefined }> {
@@ -444,7 +459,10 @@ export class Segment {
 
 /** Reads the batch header at `position`; undefined when there is no valid one. */
 export async function headerAt(file: DiskFile, position: number): Promise<BatchHeader | undefined> {
-  const bytes = await file.read(position, batchHeaderBytes);
+  return headerIn(await file.read(position, batchHeaderBytes));
+}
+
+export function headerIn(bytes: Uint8Array): BatchHeader | undefined {
   if (bytes.length < batchHeaderBytes) return undefined;
   try {
     return readBatchHeader(bytes);

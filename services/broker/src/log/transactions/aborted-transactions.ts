@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { type Disk, LazyMap, LazySet } from '@naru/runtime';
-import { readIfExists } from '../files/checkpoint-file.ts';
+import type { FileProofs } from '../files/file-proofs.ts';
 import { StorageError } from '../log-errors.ts';
 import type { LogHealth } from '../log-health.ts';
 import type { AbortedTransaction, EndOffset } from '../log-types.ts';
@@ -18,6 +18,7 @@ export interface AbortedTransactionsOptions {
   readonly abortMark: AbortMark;
   readonly segments: SegmentList;
   readonly producers: ProducerStateStore;
+  readonly proofs: FileProofs;
   readonly health: LogHealth;
 }
 
@@ -114,7 +115,7 @@ export class AbortedTransactions {
       const entries = this.#bySegment.get(segment)?.entries;
       if (entries !== undefined && !segment.isGone) {
         const content = encodeTransactionIndex(entries, segment.nextOffset);
-        await this.#options.disk.replaceFile(segment.path(transactionIndexSuffix), content);
+        await this.#options.proofs.write(nameOf(segment.baseOffset), segment.nextOffset, content);
         this.#files.add(segment.baseOffset);
       }
       this.#unwritten.delete(segment);
@@ -155,9 +156,9 @@ export class AbortedTransactions {
   }
 
   async #load(segment: Segment): Promise<void> {
-    const { disk, logger, segments, producers, health } = this.#options;
+    const { proofs, logger, segments, producers, health } = this.#options;
     const path = segment.path(transactionIndexSuffix);
-    const bytes = await readIfExists(disk, path);
+    const bytes = await proofs.read(nameOf(segment.baseOffset), segment.nextOffset);
     const stored = bytes && decodeTransactionIndex(bytes, segment.nextOffset);
     // An index from before a cleaning lists transactions whose marker was removed. These entries would hide committed
     // records.
@@ -238,13 +239,17 @@ export class AbortedTransactions {
   async #removeFiles(isRemoved: (baseOffset: number) => boolean): Promise<void> {
     const removed = [...this.#files].filter(isRemoved);
     if (removed.length === 0) return;
-    const { disk, directory } = this.#options;
+    const { disk, directory, proofs } = this.#options;
     for (const base of removed) {
-      await disk.remove(`${directory}/${segmentName(base)}${transactionIndexSuffix}`);
+      await proofs.remove(nameOf(base));
       this.#files.delete(base);
     }
     await disk.syncDirectory(directory);
   }
+}
+
+function nameOf(baseOffset: number): string {
+  return segmentName(baseOffset) + transactionIndexSuffix;
 }
 
 /** Index of the first transaction whose marker is at or above `offset`. */

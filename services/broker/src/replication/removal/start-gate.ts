@@ -1,4 +1,3 @@
-import { assert } from '@naru/runtime';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { CleanupGate, LogName } from '../../log/log-manager-options.ts';
@@ -66,7 +65,8 @@ export class StartGate implements CleanupGate {
   async deleteBefore(log: PartitionLog, offset: number, reason: 'retention' | 'a request'): Promise<boolean> {
     const context = this.#context;
     const { truncationsCount } = log;
-    assert(offset <= log.logEndOffset, 'a deletion is recorded only for records that exist');
+    // A truncation has overtaken the decision.
+    if (offset > log.logEndOffset) return false;
     const recording = this.#record(log, offset);
     const needsRecord = context.areRemovalsRecorded && context.partitionOf(log)?.replicas.length !== 1;
     const isRecorded = !needsRecord || (await recording);

@@ -1,0 +1,116 @@
+// Row 98: a well-formed file of another log, or of an earlier history, is not combined with this log.
+
+import { expect, test } from 'vitest';
+import type { PartitionLog } from './partition-log.ts';
+import { JournalWorld } from './testing/journal-world.ts';
+import { batch, readAll } from './testing/log-world.ts';
+import { permit } from './testing/permit.ts';
+import { marker, transactionalBatch } from './testing/transactional-log.ts';
+
+/** Closes the logs, applies `damage`, and opens them again. */
+async function restarted(
+  world: JournalWorld,
+  { topicId }: PartitionLog,
+  damage = (): void => {},
+): Promise<PartitionLog> {
+  await world.complete(world.manager.close(1));
+  world.node.crash();
+  damage();
+  return (await world.start()).get(topicId, 0) as PartitionLog;
+}
+
+/** Writes two topics with the same name, and gives the second one the files of the first that have these suffixes. */
+async function withOldFiles(suffixes: readonly string[], old: Uint8Array[], current: Uint8Array[]) {
+  const world = new JournalWorld();
+  await world.start();
+  const first = await world.leasedLog();
+  for (const records of old) await world.write(first, records);
+  await restarted(world, first);
+  const restores = suffixes.map((suffix) => world.backUp(suffix));
+  await world.complete(world.manager.delete(permit, first.topicId, 0));
+  const second = await world.leasedLog('topic', 'B'.repeat(22));
+  for (const records of current) await world.write(second, records);
+  const log = await restarted(world, second, () => {
+    for (const restore of restores) restore();
+  });
+  return { world, log };
+}
+
+const plain = (count: number, fromMs = 1_000): Uint8Array[] =>
+  Array.from({ length: count }, (_, i) => batch(1, { timestampMs: fromMs + i }));
+const begin = (producerId: number): Uint8Array => transactionalBatch({ producerId });
+const abort = (producerId: number): Uint8Array => marker(producerId, 'abort');
+
+test.each([[['.snapshot']], [['.snapshot', '.proof']]])('%j of a deleted topic hides no transaction', async (files) => {
+  const { log } = await withOldFiles(files, plain(6), [begin(7), ...plain(5)]);
+  expect(log.damage).toBeUndefined();
+  expect(log.committed.lastStableOffset(log.logEndOffset)).toBe(1);
+});
+
+test('the transaction index of a deleted topic is rebuilt', async () => {
+  const { world, log } = await withOldFiles(['.txnindex'], [begin(7), abort(7)], [begin(8), abort(8)]);
+  expect(await world.complete(log.committed.read(0, 10_000, 3))).toMatchObject({ aborted: [{ producerId: 8 }] });
+});
+
+test('the time index of a deleted topic is rebuilt', async () => {
+  const { world, log } = await withOldFiles(['.timeindex'], plain(20, 2_000), plain(20, 5_000));
+  expect(await world.complete(log.offsetForTimestamp(5_002))).toMatchObject({ offset: 3 });
+});
+
+test('the checkpoints of a deleted topic do not apply', async () => {
+  const { world, log } = await withOldFiles(['-offset-checkpoint'], plain(9), plain(2));
+  expect(log.damage).toBeUndefined();
+  expect(world.manager.highWatermarkAtStart(log)).toBe(0);
+});
+
+test('the segment of a deleted topic is damage until it is removed', async () => {
+  const { world, log } = await withOldFiles(['.log'], plain(3), plain(3));
+  const again = await restarted(world, log);
+  expect(again.damage).toMatchObject({ offset: 0, reason: expect.stringContaining('another log') });
+  await world.complete(again.lifecycle.truncateTo(permit, 0));
+  await world.complete(again.assignEpoch(2, 0));
+  await world.write(again);
+  expect((await restarted(world, again)).damage).toBeUndefined();
+});
+
+test('a snapshot from before a truncation is ignored, even with its proof', async () => {
+  const world = new JournalWorld();
+  await world.start();
+  let log = await world.leasedLog();
+  for (const records of plain(5)) await world.write(log, records);
+  log = await restarted(world, log);
+  const restores = [world.backUp('.snapshot'), world.backUp('.proof')];
+  await world.complete(log.lifecycle.truncateTo(permit, 1));
+  await world.complete(log.assignEpoch(2, 1));
+  for (const records of [begin(7), ...plain(6)]) await world.write(log, records);
+  log = await world.afterPowerLoss(log, () => {
+    for (const restore of restores) restore();
+  });
+  expect(log.committed.lastStableOffset(log.logEndOffset)).toBe(1);
+});
+
+test('the journal does not continue a segment from before a truncation', async () => {
+  const world = new JournalWorld();
+  await world.start();
+  const log = await world.leasedLog();
+  for (const records of plain(3)) await world.write(log, records);
+  const [restore, outdated] = [world.backUp('.log'), await readAll(world, log)];
+  await world.complete(log.lifecycle.truncateTo(permit, 1));
+  await world.complete(log.assignEpoch(2, 1));
+  await world.write(log, Buffer.concat(plain(3)));
+  for (const records of plain(3)) await world.write(log, records);
+  expect(await readAll(world, await world.afterPowerLoss(log, restore))).toEqual(outdated);
+});
+
+test('the snapshot of a release without proofs is adopted, and outlives its records', async () => {
+  const world = new JournalWorld();
+  await world.start();
+  let log = await world.leasedLog();
+  for (const records of [begin(7), abort(7)]) await world.write(log, records);
+  await world.complete(log.lifecycle.deleteRecordsBefore(permit, 3));
+  log = await restarted(world, log, () => {
+    const { disk } = world.node;
+    disk.restore(new Map([...disk.image()].filter(([path]) => !/(proof|log-manifest)$/.test(path))));
+  });
+  expect((await world.afterPowerLoss(log)).producers.knows(7)).toBe(true);
+});
