@@ -1,6 +1,7 @@
-// Row 78: a removal names its object by id, and missing evidence permits nothing.
+// Rows 78, 100: a removal names its object by id, and missing evidence permits nothing.
 
 import { openSession } from '@naru/coordinator-client';
+import { apis, errorCodes } from '@naru/kafka-protocol';
 import { describe, expect, test } from 'vitest';
 import { permit } from '../../../services/broker/src/log/testing/permit.ts';
 import { leaderId, startGroup, streamMember } from '../../../services/broker/src/shares/testing/share-world.ts';
@@ -78,4 +79,53 @@ test.each([
     operator.admin((admin) => admin.incrementalAlterConfigs([{ resource, ...settings }]).orThrow());
   await alter({ set: { 'retention.ms': '1000', 'segment.ms': '60000' } });
   await expect(alter(change)).rejects.toThrow('would erase');
+});
+
+describe('DeleteTopics', () => {
+  const timeoutMs = 5_000;
+
+  test('a repeated deletion by id spares the successor of the topic', async () => {
+    await wire.start();
+    const { cluster, topic } = wire;
+    const topicId = wire.idOf(topic);
+    const [first, second] = [await wire.connect(1), await wire.connect(1)];
+    const deletion = { topics: [{ name: null, topicId }], timeoutMs };
+    first.send(apis.deleteTopics, 6, deletion);
+    await cluster.sim.runFor(0.3);
+    const topics = [{ name: topic, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }];
+    second.send(apis.createTopics, 5, { topics, timeoutMs });
+    await cluster.sim.runFor(0.3);
+    const repeated = await wire.call(apis.deleteTopics, 6, deletion);
+    expect(repeated.topics).toMatchObject([{ topicId, errorCode: errorCodes.UNKNOWN_TOPIC_ID }]);
+    await cluster.sim.runFor(500);
+    expect(['', topicId]).not.toContain(wire.idOf(topic));
+  });
+
+  test.each([
+    ['the id of another topic', [{ name: wire.topic, topicId: 'BBBBBBBBBBBBBBBBBBBBBA' }]],
+    ['a repeated name', [{ name: wire.topic }, { name: wire.topic }]],
+    ['neither a name nor an id', [{ name: null }]],
+  ])('%s deletes nothing', async (_, topics) => {
+    await wire.start();
+    const response = await wire.call(apis.deleteTopics, 6, { topics, timeoutMs });
+    expect(response.topics).toMatchObject([{ errorCode: errorCodes.INVALID_REQUEST }]);
+    expect(wire.idOf(wire.topic)).not.toBe('');
+  });
+
+  test('a refusal has the id of the request', async () => {
+    await wire.start({ 'delete.topic.enable': false });
+    const topicId = wire.idOf(wire.topic);
+    const response = await wire.call(apis.deleteTopics, 6, { topics: [{ name: null, topicId }], timeoutMs });
+    expect(response.topics).toMatchObject([{ topicId, errorCode: errorCodes.TOPIC_DELETION_DISABLED }]);
+  });
+});
+
+test('names that differ only in case are refused only if a data directory ignores case', async () => {
+  const operator = await Operator.start(1, {}, 1);
+  const { cluster } = operator;
+  for (const name of ['orders', 'ORDERS']) await operator.create(name, [[1]]);
+  cluster.crashBroker(3);
+  cluster.node('b3').disk.writeAtRest('/data/META.PROPERTIES', new Uint8Array());
+  await cluster.restartBroker(3);
+  await expect(operator.create('Orders', [[1]])).rejects.toThrow(/collides.*broker 3/);
 });

@@ -170,9 +170,10 @@ export class ControllerTerm {
 
   /**
    * Resolves when the znodes of the topic are deleted. If the request with this `requestId` has already deleted a topic
-   * of this name, the retry succeeds and deletes nothing, even if the topic has been recreated.
+   * of this name, the retry succeeds and deletes nothing, even if the topic has been recreated. With `expectedId`, no
+   * other topic of this name is deleted (row 100).
    */
-  deleteTopic(name: string, requestId?: string): Promise<TopicDone | Refusal> {
+  deleteTopic(name: string, requestId?: string, expectedId?: string): Promise<TopicDone | Refusal> {
     return this.#enqueue(async () => {
       const earlier = requestId === undefined ? undefined : deletedBy(this.#image, name, requestId);
       if (earlier !== undefined) return { ok: true, topicId: earlier, replicas: [] };
@@ -182,6 +183,8 @@ export class ControllerTerm {
       const internal = internalTopicRefusal(name);
       if (internal !== undefined) return internal;
       const topic = this.#image.topics.get(name);
+      if (expectedId !== undefined && topic?.id !== expectedId)
+        return refuse('UNKNOWN_TOPIC_ID', `No topic has the id ${expectedId}.`);
       if (topic === undefined) return refuse('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${name}' does not exist.`);
       await this.#change(() => {
         const current = this.#image.topics.get(name);

@@ -15,7 +15,7 @@ import { type ClusterView, decidePartition } from './leader-election.ts';
 import { type ControllerGuard, controllerCheck } from './planner.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { configProblem } from './topic-config-change.ts';
-import { collidingTopic, internalTopicRefusal, topicNameProblem } from './topic-name.ts';
+import { caseCollision, collidingTopic, internalTopicRefusal, topicNameProblem } from './topic-name.ts';
 import { addedReplicas, partitionsPerTopicMax, replicasOf } from './topic-replicas.ts';
 import type { PartitionsSpec, TopicRules, TopicSpec } from './topic-spec.ts';
 
@@ -61,7 +61,7 @@ export function planCreateTopic(view: ClusterView, spec: TopicSpec, rules: Topic
     return { ok: true, topicId: spec.topicId, replicas, multis: [] };
   }
   if (existing !== undefined) return refuse('TOPIC_ALREADY_EXISTS', `Topic '${spec.name}' already exists.`);
-  const collision = collidingTopic(spec.name, image.topics.keys());
+  const collision = collidingTopic(spec.name, image.topics.keys()) ?? caseCollision(spec.name, image);
   if (collision !== undefined) {
     return refuse('INVALID_TOPIC_EXCEPTION', `Topic '${spec.name}' collides with existing topic: ${collision}`);
   }

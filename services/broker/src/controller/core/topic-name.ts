@@ -1,3 +1,4 @@
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { type Refusal, refuse } from './refusal.ts';
 
 /** Kafka's limit: the name of the partition's directory is the topic name with a suffix, and has at most 255 bytes. */
@@ -27,6 +28,14 @@ export function collidingTopic(name: string, existing: Iterable<string>): string
     if (other.length === name.length && other !== name && similar.test(other)) return other;
   }
   return undefined;
+}
+
+/** Names the topic that would share its directories with this one on a file system that ignores case (row 100). */
+export function caseCollision(name: string, { brokers, topics }: MetadataImage): string | undefined {
+  const broker = [...brokers.values()].find(({ ignoresCase }) => ignoresCase);
+  const folded = name.toLowerCase();
+  const other = broker && [...topics.keys()].find((each) => each !== name && each.toLowerCase() === folded);
+  return other && `${other} (a data directory of broker ${broker?.id} does not distinguish upper and lower case)`;
 }
 
 /** Stores the committed offsets and the state of consumer groups. */

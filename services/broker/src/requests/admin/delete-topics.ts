@@ -1,7 +1,9 @@
 import { apis, errorCodes, zeroUuid } from '@naru/kafka-protocol';
 import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
+import { groupBy } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { Access } from '../authorization/access.ts';
 import { eachItem } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
@@ -44,29 +46,55 @@ export const deleteTopicsApi = defineApi(brokerMethods.deleteTopics, {
   atController: deleteTopicsCall,
   audit: (_, { topics }) => topics.map(({ name, errorCode }) => ({ topic: name, errorCode })),
 }).withKafka(apis.deleteTopics, [0, 6], async ({ topics, topicNames, timeoutMs }, { call, deps, version, caller }) => {
-  const { image } = deps.admin.publisher;
-  const requested =
-    version >= 6
-      ? topics.map(({ name, topicId }) => ({ name: name ?? image.topicNames.get(topicId), topicId }))
-      : topicNames.map((name) => ({ name, topicId: '' }));
-  const names = requested.flatMap(({ name }) => name ?? []);
-  const access = new Access(deps.authorizer, caller);
-  const deleted = await call({ names, timeoutMs }, version >= 5);
+  const requested = version >= 6 ? topics : topicNames.map((name) => ({ name, topicId: zeroUuid }));
+  const targets = resolveTargets(requested, deps.admin.publisher.image);
+  const valid = targets.flatMap(({ name, id, problem }) => (name === null || problem ? [] : { name, id }));
+  const expected = { topics: valid.flatMap(({ name, id }) => (id === undefined ? [] : { name, id })) };
+  const deleted = await call({ names: valid.map(({ name }) => name), expected, timeoutMs }, version >= 5);
   const results = new Map(deleted.topics.map((result) => [result.name, result]));
+  const access = new Access(deps.authorizer, caller);
   return {
-    topics: requested.map(({ name, topicId }) => {
-      const result = name === undefined ? undefined : results.get(name);
-      if (name === undefined || result === undefined) {
-        return { name: null, topicId, errorCode: errorCodes.UNKNOWN_TOPIC_ID };
-      }
-      const { errorCode, errorMessage } = result;
+    topics: targets.map(({ name, id, problem }) => {
+      const topicId = id ?? zeroUuid;
       // A client that knows only the id does not learn the name of a topic that it may not describe.
-      const isHidden = errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED && topicId !== '' && topicId !== zeroUuid;
-      if (isHidden && !access.allows('describe', 'topic', name)) return { name: null, topicId, errorCode };
-      return { name, topicId: wireTopicId(result.topicId), errorCode, errorMessage: orNull(errorMessage) };
+      if (name !== null && id !== undefined && !access.allows('describe', 'topic', name)) {
+        const errorCode = (problem ? undefined : results.get(name)?.errorCode) ?? errorCodes.TOPIC_AUTHORIZATION_FAILED;
+        return { name: null, topicId, errorCode };
+      }
+      if (problem) return { name, topicId, errorCode: errorCodes.INVALID_REQUEST, errorMessage: problem };
+      const result = name === null ? undefined : results.get(name);
+      if (result === undefined || result.errorCode === errorCodes.UNKNOWN_TOPIC_ID)
+        return { name: null, topicId, errorCode: errorCodes.UNKNOWN_TOPIC_ID };
+      const { errorCode, errorMessage } = result;
+      return { name, topicId: id ?? wireTopicId(result.topicId), errorCode, errorMessage: orNull(errorMessage) };
     }),
   };
 });
+
+interface Target {
+  /** Null for an unknown id. */
+  readonly name: string | null;
+  /** The id in the request. */
+  readonly id: string | undefined;
+  readonly problem?: string;
+}
+
+/** An entry must identify one topic beyond doubt. Repeated entries get one result, as in Kafka. */
+function resolveTargets(
+  requested: readonly { readonly name: string | null; readonly topicId: string }[],
+  { topicNames }: MetadataImage,
+): Target[] {
+  const targets = requested.map(({ name, topicId }): Target => {
+    const id = topicId === zeroUuid || topicId === '' ? undefined : topicId;
+    if (id === undefined) return name === null ? { name, id, problem: 'Specify a topic name or id.' } : { name, id };
+    const known = topicNames.get(id) ?? null;
+    return name === null || name === known ? { name: known, id } : { name, id, problem: 'The topic has another id.' };
+  });
+  return [...groupBy(targets, ({ name, id }) => name ?? `/${id}`).values()].flatMap((same) => {
+    const distinct = [...new Map(same.map((target) => [target.id, target])).values()];
+    return same.length === 1 ? same : distinct.map((target) => ({ ...target, problem: 'The topic is listed twice.' }));
+  });
+}
 
 /**
  * Deletes topics. Responds when the deletion is committed and this broker's metadata shows it. Brokers that are down
@@ -113,11 +141,15 @@ export async function deleteTopicsAtController(
   controller: Controller,
   request: broker.DeleteTopicsRequest,
 ): Promise<broker.DeleteTopicsResponse> {
+  const ids = new Map(request.expected?.topics.map(({ name, id }) => [name, id]));
   const remove = async (name: string, index: number): Promise<broker.TopicResult> => {
     if (index >= topicsPerRequestMax) {
       return topicError(name, 'INVALID_REQUEST', `A request can delete at most ${topicsPerRequestMax} topics.`);
     }
-    return topicResult(name, await asController(controller, (term) => term.deleteTopic(name, request.requestId)));
+    return topicResult(
+      name,
+      await asController(controller, (term) => term.deleteTopic(name, request.requestId, ids.get(name))),
+    );
   };
   return { topics: await Promise.all(request.names.map(remove)) };
 }
