@@ -4,7 +4,7 @@ import { startCluster, type TestCluster } from '@naru/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ServerProcess } from '../connect/harness/server-process.ts';
 import { freePort } from '../harness/ports.ts';
-import { launcher } from '../harness/processes.ts';
+import { launcher, runTool } from '../harness/processes.ts';
 import { call, record, startRegistry } from './harness.ts';
 
 const patiently = { timeout: 120_000, interval: 20 };
@@ -122,6 +122,29 @@ test('compaction neither frees a deleted id nor hides a deletion from a paused i
   expect(await call(fresh.url, 'POST /subjects/later/versions', record('Later'))).toMatchObject({ id: 3 });
   paused.signal('SIGCONT');
   await expect.poll(() => call(paused.url, 'GET /subjects?deleted=true'), patiently).toEqual(['kept', 'later']);
+});
+
+test('a policy that deletes schemas is reported, and their ids are not used again', { timeout: 300_000 }, async () => {
+  const topic = 'expiring';
+  const setPolicy = (policy: string) =>
+    runTool('kafka-configs.sh', [
+      ...['--bootstrap-server', cluster.bootstrapServers, '--alter', '--topic', topic],
+      ...['--add-config', `cleanup.policy=${policy}`],
+    ]);
+  {
+    await using registry = await startRegistry(cluster.bootstrapServers, { 'kafkastore.topic': topic });
+    expect(await call(registry.url, 'POST /subjects/a/versions', record('A'))).toMatchObject({ id: 1 });
+    expect((await setPolicy('delete')).stderr).toMatch('that state will be lost');
+    const readiness = async () => (await fetch(`${registry.url}/readyz`)).text();
+    await expect.poll(readiness, { ...patiently, interval: 300 }).toMatch('store-expires');
+  }
+  await client
+    .admin()
+    .deleteRecords([{ topic, partition: 0, beforeOffset: -1 }])
+    .orThrow();
+  expect((await setPolicy('compact')).stderr).toBe('');
+  await using registry = await startRegistry(cluster.bootstrapServers, { 'kafkastore.topic': topic });
+  expect((await call(registry.url, 'POST /subjects/b/versions', record('B'))).id).toBeGreaterThan(1);
 });
 
 test('without its topic, an instance serves what it knows and claims nothing else', { timeout: 300_000 }, async () => {

@@ -170,6 +170,13 @@ const catalog = {
     why: 'A segment is corrupt, but too few other replicas are in sync to repair it. The replica stays in service.',
     remedy: 'Start the brokers of the other replicas, or see docs/operations/scrubbing.md.',
   },
+  'replicas-differ': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'no replica is known to differ from another',
+    why: 'Two replicas have different records at the same offsets, and no third replica shows which is right.',
+    remedy: 'Start the brokers of the other replicas, or see docs/operations/scrubbing.md.',
+  },
   'truncation-refused': {
     of: ['broker'],
     severity: 'error',
@@ -378,6 +385,12 @@ const catalog = {
     remedy: 'Correct the cause, and send the records of the dead letter queue again.',
     alerts: ['NaruConnectSkipsRecords'],
     isRequested: true,
+  },
+  'store-expires': {
+    of: ['schema-registry', 'connect'],
+    severity: 'warning',
+    why: 'Retention deletes the state that the service keeps in a topic.',
+    remedy: 'Set cleanup.policy=compact on that topic.',
   },
   'store-unavailable': {
     of: ['schema-registry'],

@@ -1,4 +1,5 @@
 export * from './arguments.ts';
+export { PolicyWatch } from './policy-watch.ts';
 export { measureProcess, type ProcessLoad } from './process-metrics.ts';
 export * from './run-service.ts';
 export * from './writable-directory.ts';

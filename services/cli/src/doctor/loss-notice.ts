@@ -27,6 +27,22 @@ export async function announceDeletion(
   process.stderr.write((await Promise.all(notices)).join(''));
 }
 
+/** The brokers refuse this change for their own topics, but cannot know which topics hold the state of a service. */
+export async function announceExpiry(
+  admin: Admin,
+  name: string,
+  { set, remove }: { readonly set: Readonly<Record<string, unknown>>; readonly remove: readonly string[] },
+): Promise<void> {
+  const key = 'cleanup.policy';
+  if (!remove.includes(key) && !String(set[key]).includes('delete')) return;
+  const [described] = await admin.describeConfigs([{ type: 'topic', name }], { timeoutMs }).catch(() => []);
+  if (described?.entries.find((entry) => entry.name === key)?.value !== 'compact') return;
+  process.stderr.write(
+    `Warning: without ${key}=compact, retention deletes even the latest records of ${name}. ` +
+      'If the schema registry, Connect or a Streams application keeps its state there, that state will be lost.\n',
+  );
+}
+
 /** Only the broker of a damaged log can count its lost records, and it reports them in a condition. */
 export async function announceUncleanElection(admin: Admin): Promise<void> {
   const ask = brokerAsker(createNodeRuntime(), admin);

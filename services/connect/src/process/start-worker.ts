@@ -3,7 +3,7 @@ import { Client, RetriableError } from '@naru/client';
 import { type Listener, RestServer } from '@naru/http';
 import type { Logger } from '@naru/observability';
 import { type Address, formatAddress, type Runtime, sleep } from '@naru/runtime';
-import type { NodeEdges, RunningNode } from '@naru/service-process';
+import { type NodeEdges, PolicyWatch, type RunningNode } from '@naru/service-process';
 import { distributedBacking } from '../herder/distributed.ts';
 import { Herder } from '../herder/herder.ts';
 import type { HerderBasics } from '../herder/parts.ts';
@@ -80,17 +80,22 @@ export async function startWorker(
   rest.add([{ method: 'GET', path: '/livez', isPublic: true, handle: () => ({ body: 'ok\n' }) }]);
   ready = await started;
   registerHerderMetrics(metrics, ready);
-  const conditions = serveConditions(rest, ready, metrics, { ...runtime, logger });
+  const policy = new PolicyWatch(client.admin(), groupId === undefined ? [] : storageTopics(settings), timers, logger);
+  const conditions = serveConditions(rest, ready, metrics, { ...runtime, logger }, policy);
   const { herder } = ready;
   return {
     clientAddress: address,
     onFailure: (callback) => void state.changes.until(() => false, failure.signal).catch(callback),
     close: async () => {
-      conditions.close();
+      for (const part of [conditions, policy]) part.close();
       await Promise.all([rest.close(), herder.close()]);
       await Promise.all([worker.close(), client.close({ timeoutMs: leaveTimeoutMs })]);
     },
   };
+}
+
+function storageTopics(settings: WorkerSettings): string[] {
+  return (['config', 'offset', 'status'] as const).flatMap((kind) => settings[`${kind}.storage.topic`] ?? []);
 }
 
 function advertised(

@@ -7,6 +7,7 @@ import {
   type Metrics,
   recentIncrease,
 } from '@naru/observability';
+import type { PolicyWatch } from '@naru/service-process';
 import { isFailing, statusKeys, taskId } from '../storage/status-state.ts';
 import type { Started } from './dispatch.ts';
 
@@ -18,6 +19,7 @@ export function serveConditions(
   { herder, views }: Started,
   metrics: Metrics,
   options: ConditionsOptions,
+  policy: PolicyWatch,
 ): Pick<Conditions, 'close'> {
   const { clock } = options;
   const conditions = new Conditions(conditionTableOf('connect'), options);
@@ -35,6 +37,7 @@ export function serveConditions(
   conditions.inspect('worker-not-joined', lasting(isOutside, rebalanceMsMax, clock, 'a worker cannot join its group'));
   const skipped = metrics.reader('naru_connect_task_records_skipped_total');
   conditions.inspect('records-skipped', recentIncrease(skipped, clock, 'a connector has skipped records'));
+  conditions.inspect('store-expires', { trouble: () => policy.problem });
   const handle: Route['handle'] = () => {
     const ready = herder.round !== undefined;
     return jsonResponse({ ready, conditions: conditions.report() }, ready ? 200 : 503);

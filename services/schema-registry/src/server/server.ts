@@ -50,7 +50,7 @@ export async function startServer(
   const readiness = (): Readiness => ({
     hasStarted,
     isReady: hasStarted,
-    conditions: reader.outage ? [reader.outage] : [],
+    conditions: reader.conditions,
   });
   rest.add(healthRoutes(readiness).map((route) => ({ ...route, isPublic: true })));
   rest.add(registryRoutes(context, { reader, writer, started }));

@@ -1,6 +1,7 @@
 import type { Client, Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
 import type { Condition, Logger, Meter, Metrics } from '@naru/observability';
 import type { Runtime, Timer } from '@naru/runtime';
+import { PolicyWatch } from '@naru/service-process';
 import { fail } from './errors.ts';
 import type { RegistryConfig } from './settings.ts';
 import { State } from './state.ts';
@@ -33,6 +34,8 @@ export class StoreReader {
   #polledAtMs = 0;
   #reading: Promise<unknown> = Promise.resolve();
   #timer: Timer | undefined;
+  #policy: PolicyWatch | undefined;
+  #expiresSinceMs: number | undefined;
   #isClosed = false;
 
   constructor(context: StoreContext) {
@@ -51,11 +54,31 @@ export class StoreReader {
     );
   }
 
+  get conditions(): Condition[] {
+    const conditions = this.outage ? [this.outage] : [];
+    const text = this.#policy?.problem;
+    if (text === undefined) this.#expiresSinceMs = undefined;
+    else {
+      this.#expiresSinceMs ??= this.#context.runtime.clock.wallMs();
+      conditions.push({ name: 'store-expires', severity: 'warning', text, sinceMs: this.#expiresSinceMs });
+    }
+    return conditions;
+  }
+
   /** Reads the whole topic, and follows it from then on. */
   async start(deleteRetentionMs: number, signal: AbortSignal): Promise<void> {
     this.#consumer.assign([this.#partition]);
     this.#consumer.seekToBeginning();
+    const { client, runtime, logger } = this.#context;
+    const start = Number(await this.#consumer.position(this.#partition, { signal }));
     await this.#readToEnd(signal);
+    if (start > this.state.lastId) {
+      // Every id that the registry has assigned took at least one record.
+      this.state.lastId = start;
+      logger.warn({ ...this.#partition, start }, 'the topic of the schemas has lost its beginning; skipping those ids');
+    }
+    if (!this.#isClosed)
+      this.#policy = new PolicyWatch(client.admin(), [this.#partition.topic], runtime.timers, logger);
     this.#reloadAfterMs = Math.max(deleteRetentionMs / 2, 2 * refreshIntervalMs);
     this.#scheduleRefresh();
   }
@@ -91,6 +114,7 @@ export class StoreReader {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.#policy?.close();
   }
 
   /** After a long pause or outage, compaction may have removed tombstones that this instance has not seen. */
