@@ -54,8 +54,8 @@ const cites = (text: string, row: number): boolean =>
 const withoutCode = [14, 19, 95];
 
 describe('docs/reference/failure-catalogue.md', () => {
-  test('has rows 1 to 98 in order', () => {
-    expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 98 }, (_, i) => i + 1));
+  test('has rows 1 to 100 in order', () => {
+    expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 100 }, (_, i) => i + 1));
   });
 
   test.each(rows)('row $row has a source, a rule, code and a guard', ({ fields }) => {

@@ -25,15 +25,15 @@ const rows: readonly Row[] = [
   ['broker', 'lagging', 'first', 'flipped-epoch', '*.log'],
   ['broker', 'killed', 'first', 'foreign', '/data/events-0/00000000000000000000.log'],
   ['broker', 'killed', 'first', 'foreign', '/data/__consumer_offsets-0/00000000000000000000.log'],
+  ['broker', 'alone', 'first', 'foreign', '*.log'],
+  ['broker', 'lagging', 'last', 'foreign', '/data/events-0/00000000000000000000.log'],
   ['host', 'killed', 'last', 'older', 'diverged:b1:*.log'],
   ['host', 'killed', 'last', 'older', 'rolled:b1:*.snapshot'],
   ['host', 'killed', 'last', 'clock', 'ahead'],
   ['host', 'killed', 'last', 'clock', 'behind'],
   ['host', 'killed', 'first', 'whole-host', 'playbook:ahead:together'],
   ['host', 'killed', 'first', 'whole-host', 'server:behind:one-late'],
-  ['host', 'stopped', 'first', 'whole-host', 'server:old-file-times:together'],
   ['host', 'killed', 'first', 'whole-host', 'manual:absent:together'],
-  ['host', 'killed', 'first', 'whole-host', 'server:vanishes:one-late'],
 ];
 
 /** One case for each defence of the fault model. Every sweep begins with these and with the failures in the record. */

@@ -38,4 +38,41 @@ export const identityMutants: readonly Mutant[] = [
       '',
     ],
   ]),
+  ...mutantsOf('row 99', 'tests/simulation/storage/differing-replicas.test.ts', [
+    [
+      'rejoin-without-a-comparison',
+      'replication/hosted-partition.ts',
+      'if (comparison !== undefined) {',
+      'if (false) {',
+    ],
+    ['scrub-without-a-comparison', 'log/scrub/scrubber.ts', 'visit: digests.add,', ''],
+    [
+      'give-way-to-one-replica',
+      'replication/core/range-comparison.ts',
+      "if (otherCount > ownCount) return 'outvoted';",
+      "if (otherCount > 0) return 'outvoted';",
+    ],
+  ]),
+  ...mutantsOf('row 100', 'tests/simulation/storage/destruction.test.ts', [
+    [
+      'delete-a-topic-by-its-name',
+      'controller/controller-term.ts',
+      'if (expectedId !== undefined && topic?.id !== expectedId)',
+      'if (false)',
+    ],
+    [
+      'skip-jobs-below-any-log-start',
+      'replication/removal/start-gate.ts',
+      'const { logStartOffset } = log;',
+      'return log.logStartOffset;',
+    ],
+  ]),
+  ...mutantsOf('row 100', 'tests/simulation/exhaustive/exhaustive.test.ts', [
+    [
+      'delete-without-a-record',
+      'replication/core/removal-rules.ts',
+      'return Math.min(wanted, deletedBelow ?? 0);',
+      'return Math.min(wanted, deletedBelow ?? wanted);',
+    ],
+  ]),
 ];

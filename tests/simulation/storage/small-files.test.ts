@@ -157,9 +157,13 @@ describe('row 64: a wrong number in a small file deletes nothing', () => {
 /** Converts a data directory to the format of release 0.1.0, without markers and checksums. */
 function toFormat1(disk: SimulatedDisk): void {
   for (const path of disk.files().keys()) {
-    if (/(\.(logstart|topicid|directoryid|epochcrc)|\/log-manifest)$/.test(path)) disk.loseFile(path);
+    if (/(\.(logstart|topicid|directoryid|epochcrc|proof)|\/log-manifest)$/.test(path)) disk.loseFile(path);
     if (!path.endsWith('-offset-checkpoint')) continue;
-    const lines = Buffer.from(disk.contentOf(path)).toString().split('\n').slice(2, -2);
+    const lines = Buffer.from(disk.contentOf(path))
+      .toString()
+      .split('\n')
+      .slice(2, -1)
+      .filter((line) => !line.startsWith('. '));
     disk.writeAtRest(path, Buffer.from(['0', lines.length, ...lines, ''].join('\n')));
   }
 }

@@ -99,7 +99,9 @@ test('the journal does not continue a segment from before a truncation', async (
   await world.complete(log.assignEpoch(2, 1));
   await world.write(log, Buffer.concat(plain(3)));
   for (const records of plain(3)) await world.write(log, records);
-  expect(await readAll(world, await world.afterPowerLoss(log, restore))).toEqual(outdated);
+  const recovered = await world.afterPowerLoss(await world.afterPowerLoss(log, restore));
+  expect(recovered.damage).toMatchObject({ offset: 4, reason: expect.stringContaining('the journal') });
+  expect(await readAll(world, recovered)).toEqual(outdated);
 });
 
 test('the snapshot of a release without proofs is adopted, and outlives its records', async () => {

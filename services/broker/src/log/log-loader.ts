@@ -1,5 +1,6 @@
 import type { Disk } from '@naru/runtime';
 import { forEachConcurrently } from './concurrently.ts';
+import { damageMarkFile, writeDamageMark } from './files/damage-mark.ts';
 import {
   classifyName,
   incomingMarkFile,
@@ -48,6 +49,10 @@ export async function loadLogs(
       directory: `${directory.path}/${name}`,
       files,
       recoveryPoint: directory.recoveryPointOf(topic, partition),
+      onOtherHistory: async (segment: string) => {
+        await markOtherHistory(disk, `${directory.path}/${name}`, segment);
+        listings.set(name, [...files, damageMarkFile]);
+      },
     };
   });
   if (directory.cleanShutdown === undefined)
@@ -74,6 +79,12 @@ export async function loadLogs(
   await directory.journal.start();
   await ignoreShortage(directory.correctLogStarts());
   await directory.expected.compare(directory.logs, [...unidentified, ...directory.namesWithRecords]);
+}
+
+/** Such a log may look more recent than the others. Recovery keeps damage that lies beyond the end of a log. */
+function markOtherHistory(disk: Disk, directory: string, segment: string): Promise<void> {
+  const reason = `${segment} has other batches than those that the journal continues`;
+  return writeDamageMark(disk, directory, { offset: Number.MAX_SAFE_INTEGER, file: directory, position: 0, reason });
 }
 
 /** After an interrupted deletion the checkpoints may still name the partition, which would make it look lost. */

@@ -191,6 +191,8 @@ export class HostedPartition {
     if (!partition.isLeader || partition.leaderEpoch !== state.leaderEpoch) {
       this.#options.events.stopFetching(partition);
       if (partition.leaderEpoch >= state.leaderEpoch) return;
+      // An election does not wait for other brokers. A leader that is outvoted resigns.
+      void this.#options.gate.comparison.afterRestart(partition.log, state.leaderEpoch);
       const isStillWanted = (): boolean =>
         this.#target.kind === 'leader' && this.#target.self === self && this.status === 'intact';
       await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
@@ -203,6 +205,12 @@ export class HostedPartition {
 
   #follow(partition: Partition, followed: FollowedLeader): void {
     if (partition.leaderEpoch > followed.leaderEpoch) return;
+    const comparison = this.#options.gate.comparison.afterRestart(partition.log, followed.leaderEpoch);
+    if (comparison !== undefined) {
+      this.#wait(partition);
+      void comparison.then(() => this.#partition && this.#advance());
+      return;
+    }
     const current = partition.state.following;
     if (current?.leaderEpoch === followed.leaderEpoch && current.leader === followed.leader) return;
     this.#options.events.stopFetching(partition);

@@ -2,11 +2,13 @@ import { type broker, peerMethods } from '@naru/rpc';
 import type { Controller } from '../controller/controller.ts';
 import type { ControllerCall } from '../controller/forwarder.ts';
 import type { ShareProgress } from '../groups/coordinator/share-progress.ts';
+import { digestReadBytes } from '../log/scrub/batch-digest.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
 import { rangeBytesMax, serveRange } from '../replication/range-server.ts';
 import type { CleanupWitnesses } from '../replication/removal/cleanup-witnesses.ts';
 import { describeExpired } from '../replication/removal/expiry.ts';
+import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import { controlledShutdownCall } from './admin/controlled-shutdown.ts';
@@ -75,7 +77,12 @@ export function shareProgressTable(progress: ShareProgress, authorizer: Authoriz
 export function peerTable(
   publisher: MetadataPublisher,
   { joinTransaction, writeMarkers }: TransactionPeer,
-  { peers, witnesses, replicas }: { peers: PeerChannels; witnesses: CleanupWitnesses; replicas: ReplicaManager },
+  {
+    peers,
+    witnesses,
+    replicas,
+    gate,
+  }: { peers: PeerChannels; witnesses: CleanupWitnesses; replicas: ReplicaManager; gate: RemovalGate },
   authorizer: Authorizer,
 ): readonly UnaryEntry[] {
   return [
@@ -86,6 +93,9 @@ export function peerTable(
     interBrokerEntry(authorizer, peerMethods.describeCleanup, smallCost, async () => witnesses.describe()),
     interBrokerEntry(authorizer, peerMethods.describeExpired, smallCost, (request) =>
       describeExpired(replicas.partitionById(request.topicId, request.partition), request),
+    ),
+    interBrokerEntry(authorizer, peerMethods.describeRange, digestReadBytes, (request) =>
+      gate.comparison.describe(request),
     ),
     interBrokerEntry(authorizer, peerMethods.readRange, rangeBytesMax, (request) =>
       serveRange(replicas.partitionById(request.topicId, request.partition), request),

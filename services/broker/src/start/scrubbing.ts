@@ -25,6 +25,7 @@ export function startScrubber(context: BrokerContext, logs: LogManager): Scrubbe
         return dynamic.get('log.scrub.io.max.bytes.per.second');
       },
     },
+    compare: async (log, digest) => late.gate?.comparison.scrubbed(log, digest),
     // The metadata of a broker without a session may be out of date.
     canBeRepaired: (log) => {
       const image = (late.membership?.self && late.publisher?.image) ?? emptyImage;
@@ -34,6 +35,9 @@ export function startScrubber(context: BrokerContext, logs: LogManager): Scrubbe
     },
   });
   health.conditions.watch('repair-postponed', { trouble: () => postponedRepairs(scrubber) });
+  health.conditions.watch('replicas-differ', {
+    trouble: () => differingReplicas(late.gate?.comparison.disputes ?? []),
+  });
   registerScrubMetrics(metrics, scrubber);
   return scrubber;
 }
@@ -44,6 +48,11 @@ function postponedRepairs({ postponed: [first, ...more] }: Scrubber): string | u
   const others = more.length === 0 ? '' : `, and so are segments of ${more.length} more partitions`;
   const fix = 'the repair starts when enough other replicas are in sync; a single replica needs a backup';
   return `${file} is corrupt at offset ${offset} (${reason})${others}; ${fix}`;
+}
+
+function differingReplicas([first, ...more]: readonly string[]): string | undefined {
+  const others = more.length === 0 ? '' : `, and so do ${more.length} more partitions`;
+  return first && `${first}${others}; a third replica must show which log is right`;
 }
 
 function registerScrubMetrics(metrics: Metrics, scrubber: Scrubber): void {

@@ -24,6 +24,8 @@ export interface ReplayTarget {
   readonly directory: string;
   readonly files: readonly string[];
   readonly recoveryPoint: number;
+  /** Called if a segment has other batches than those that its entries follow. That ends the replay of this log. */
+  readonly onOtherHistory: (file: string) => Promise<void>;
 }
 
 /**
@@ -64,9 +66,6 @@ export async function replayJournal(
     }
   } finally {
     await Promise.all(all.map((each) => each.close()));
-  }
-  for (const { foreignPath: file } of all) {
-    if (file !== undefined) logger.error({ file }, 'the journal does not continue this segment; its log is outdated');
   }
   const bytes = all.reduce((sum, each) => sum + each.writtenBytes, 0);
   logger.info({ path: dataDirectory, logs: all.length, bytes }, 'replayed the journal');
@@ -123,13 +122,12 @@ interface Run {
 /** Joins the adjacent entries of one log, and writes them to its segments. */
 class SegmentWriter {
   writtenBytes = 0;
-  /** A segment that has other batches than those that its entries follow. It ends the replay of this log. */
-  foreignPath: string | undefined;
   readonly #disk: Disk;
   readonly #target: ReplayTarget;
   readonly #files = new Map<number, DiskFile>();
   readonly #runs: Run[] = [];
   #anchor: Anchor | undefined;
+  #hasEnded = false;
 
   constructor(disk: Disk, target: ReplayTarget) {
     this.#disk = disk;
@@ -152,7 +150,7 @@ class SegmentWriter {
 
   async drain(): Promise<void> {
     for (const run of this.#runs.splice(0)) {
-      if (this.foreignPath !== undefined) return;
+      if (this.#hasEnded) return;
       await this.#write(run).catch((error: unknown) => {
         // Retention has deleted the segment, or it was too new to have a durable record. Recovery detects other losses.
         if (!isDiskError(error, 'not-found')) throw error;
@@ -165,8 +163,8 @@ class SegmentWriter {
     const file = this.#files.get(run.baseOffset) ?? this.#disk.openNow(path);
     this.#files.set(run.baseOffset, file);
     if (await hasOtherHistory(file, run)) {
-      this.foreignPath = path;
-      return;
+      this.#hasEnded = true;
+      return this.#target.onOtherHistory(path);
     }
     const bytes = joinBytes(run.chunks);
     try {

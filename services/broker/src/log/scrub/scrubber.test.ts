@@ -19,6 +19,7 @@ function scrub(world: LogWorld, changes: object = {}) {
     directory: dataDirectory,
     settings: control,
     logs: () => world.manager.logs,
+    compare: async () => {},
     canBeRepaired: () => control.canBeRepaired,
   });
   const nextPass = (): Promise<unknown> => {

@@ -4,6 +4,7 @@ import type { LogDamage } from '../log-types.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { ReadBuffer } from '../segment/read-buffer.ts';
 import type { Segment } from '../segment/segment.ts';
+import { type CompareDigest, DigestQueue } from './digest-queue.ts';
 import { nameOf, ScrubPosition } from './scrub-position.ts';
 import { checkSegment } from './segment-check.ts';
 import { watchSegment } from './segment-watch.ts';
@@ -43,6 +44,8 @@ export interface ScrubberOptions {
   readonly logs: () => Iterable<PartitionLog>;
   /** Whether the partition remains available while this replica is fetched again. */
   readonly canBeRepaired: (log: PartitionLog) => boolean;
+  /** Compares valid batches with those of the other replicas (row 99). */
+  readonly compare: CompareDigest;
 }
 
 export interface ScrubCounts {
@@ -129,6 +132,7 @@ export class Scrubber {
 
   /** Segments that are added meanwhile wait for the next pass: a log may grow faster than it is scrubbed. */
   async #scrubLog(log: PartitionLog): Promise<void> {
+    const digests = new DigestQueue(log, this.#options.compare);
     for (const segment of this.#position.remainingSegments(log)) {
       this.#position.moveTo(log, segment);
       if (this.#nowMs - this.#savedAtMs >= checkpointIntervalMs) {
@@ -136,19 +140,23 @@ export class Scrubber {
         this.#savedAtMs = this.#nowMs;
       }
       await this.#throttle(fileCostBytes);
-      const finding = await this.#check(log, segment);
+      const finding = await this.#check(log, segment, digests);
       if (finding !== undefined) return this.#found(log, finding);
     }
+    digests.cut();
+    await digests.drain();
   }
 
-  async #check(log: PartitionLog, segment: Segment): Promise<Finding | undefined> {
+  async #check(log: PartitionLog, segment: Segment, digests: DigestQueue): Promise<Finding | undefined> {
     const isCurrent = watchSegment(log, segment);
     if (!isCurrent()) return undefined;
     try {
       const damage = await checkSegment(segment, {
         buffer: this.#buffer,
         epochOf: (offset) => log.leaderEpochs.epochOf(offset),
+        visit: digests.add,
         pace: async (bytes, batches) => {
+          await digests.drain();
           this.counts.readBytes += bytes;
           await this.#throttle(Math.max(bytes, batches * batchCostBytes));
           if (!isCurrent()) throw new SegmentChanged();

@@ -1,9 +1,18 @@
-import { batchHeaderBytes, batchLayout, batchSizeAt, crc32c, currentMagic, readInt32, readInt64 } from '@naru/record';
+import {
+  type BatchHeader,
+  batchHeaderBytes,
+  batchLayout,
+  batchSizeAt,
+  crc32c,
+  currentMagic,
+  readInt32,
+  readInt64,
+} from '@naru/record';
 import { type DiskFile, isDiskError } from '@naru/runtime';
 import type { LogDamage } from '../log-types.ts';
 import { OffsetCheck } from '../segment/offset-check.ts';
 import type { ReadBuffer } from '../segment/read-buffer.ts';
-import { logSuffix, type Segment } from '../segment/segment.ts';
+import { headerIn, logSuffix, type Segment } from '../segment/segment.ts';
 
 /** The size of one read. It limits the memory of a check, and the work done in one turn of the event loop. */
 const chunkBytes = 256 * 1024;
@@ -12,6 +21,8 @@ export interface SegmentCheckOptions {
   readonly buffer: ReadBuffer;
   /** Returns the leader epoch of an offset, or -1 if it is unknown. */
   readonly epochOf: (offset: number) => number;
+  /** Receives the header of every valid batch. */
+  readonly visit?: (header: BatchHeader) => void;
   /**
    * Awaited after every read, with the work done since the previous call. Throttles the check, or throws to abort it.
    */
@@ -111,6 +122,9 @@ class SegmentCheck {
     const epoch = readInt32(header, batchLayout.partitionLeaderEpoch);
     const knownEpoch = this.#options.epochOf(baseOffset);
     if (knownEpoch >= 0 && epoch !== knownEpoch) return `the batch has leader epoch ${epoch} instead of ${knownEpoch}`;
+    const parsed = headerIn(header);
+    if (parsed === undefined) return 'invalid batch header';
+    this.#options.visit?.(parsed);
     this.#position = end;
     this.#offset = nextOffset;
     return undefined;

@@ -3,6 +3,7 @@ import { reasonToRemove } from '../core/removal-rules.ts';
 import { EndGate } from './end-gate.ts';
 import { GateContext, type GateOptions, type WithheldRemoval } from './gate-context.ts';
 import { RepairGate } from './repair-gate.ts';
+import { ReplicaComparison } from './replica-comparison.ts';
 import { StartGate } from './start-gate.ts';
 
 /**
@@ -13,12 +14,14 @@ export class RemovalGate {
   readonly start: StartGate;
   readonly end: EndGate;
   readonly repair: RepairGate;
+  readonly comparison: ReplicaComparison;
   readonly #context: GateContext;
 
   constructor(options: GateOptions) {
     this.#context = new GateContext(options);
     this.start = new StartGate(this.#context);
     this.end = new EndGate(this.#context);
+    this.comparison = new ReplicaComparison(this.#context);
     this.repair = new RepairGate(this.#context);
   }
 

@@ -29,6 +29,7 @@ export const permissiveGate = {
     confirmedStart: (log, _) => log.logStartOffset,
   },
   removePredecessors: async (_) => {},
+  comparison: { afterRestart: (..._) => undefined },
   repair: { inspect: (_) => {} },
 } as RemovalGate;
 

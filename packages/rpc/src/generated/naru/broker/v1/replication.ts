@@ -95,6 +95,28 @@ export interface ReadRangeResponse {
   records: Uint8Array;
 }
 
+export interface DescribeRangeRequest {
+  topicId: string;
+  partition: number;
+  offset: number;
+  endOffset: number;
+  /** The offsets whose leader epochs are wanted, in ascending order. */
+  probes: number[];
+  /** The caller and a third replica agree against this broker, which then makes its own comparison of the range. */
+  isChallenge: boolean;
+}
+
+export interface DescribeRangeResponse {
+  /** A checksum of the batches in the range. Absent if the log lacks some of them, or if compaction has changed them. */
+  digest?:
+    | number
+    | undefined;
+  /** One for each probe, and -1 outside the log. Empty if the broker has no intact log. */
+  epochs: number[];
+  /** The epochs of the offsets that compaction has removed can differ between replicas. */
+  isCompacted: boolean;
+}
+
 export interface AwaitMetadataRequest {
   zxid: number;
   timeoutMs: number;
@@ -769,6 +791,203 @@ export const ReadRangeResponse: MessageFns<ReadRangeResponse> = {
             }
 
             message.records = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeRangeRequest(): DescribeRangeRequest {
+  return { topicId: "", partition: 0, offset: 0, endOffset: 0, probes: [], isChallenge: false };
+}
+
+export const DescribeRangeRequest: MessageFns<DescribeRangeRequest> = {
+  encode(message: DescribeRangeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.topicId !== "") {
+      writer.uint32(10).string(message.topicId);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(16).int32(message.partition);
+    }
+    if (message.offset !== 0) {
+      writer.uint32(24).int64(message.offset);
+    }
+    if (message.endOffset !== 0) {
+      writer.uint32(32).int64(message.endOffset);
+    }
+    if (message.probes.length !== 0) {
+      writer.uint32(42).fork();
+      for (const v of message.probes) {
+        writer.int64(v);
+      }
+      writer.join();
+    }
+    if (message.isChallenge !== false) {
+      writer.uint32(48).bool(message.isChallenge);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeRangeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeRangeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.topicId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.partition = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.offset = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.endOffset = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag === 40) {
+              message.probes.push(longToNumber(reader.int64()));
+
+              continue;
+            }
+
+            if (tag === 42) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.probes.push(longToNumber(reader.int64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.isChallenge = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeRangeResponse(): DescribeRangeResponse {
+  return { digest: undefined, epochs: [], isCompacted: false };
+}
+
+export const DescribeRangeResponse: MessageFns<DescribeRangeResponse> = {
+  encode(message: DescribeRangeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.digest !== undefined) {
+      writer.uint32(8).int32(message.digest);
+    }
+    if (message.epochs.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.epochs) {
+        writer.int32(v);
+      }
+      writer.join();
+    }
+    if (message.isCompacted !== false) {
+      writer.uint32(24).bool(message.isCompacted);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeRangeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeRangeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.digest = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.epochs.push(reader.int32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.epochs.push(reader.int32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isCompacted = reader.bool();
             continue;
           }
         }
@@ -2298,6 +2517,15 @@ export const PeerDefinition = {
       requestType: ReadRangeRequest as typeof ReadRangeRequest,
       requestStream: false,
       responseType: ReadRangeResponse as typeof ReadRangeResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** A replica compares a part of its log with this broker's replica. */
+    describeRange: {
+      name: "DescribeRange",
+      requestType: DescribeRangeRequest as typeof DescribeRangeRequest,
+      requestStream: false,
+      responseType: DescribeRangeResponse as typeof DescribeRangeResponse,
       responseStream: false,
       options: {},
     },

@@ -1,0 +1,45 @@
+/** A part of a log that replicas compare. `probes` are ascending offsets, of which one is the last of the range. */
+export interface ComparedRange {
+  readonly offset: number;
+  readonly endOffset: number;
+  readonly probes: readonly number[];
+}
+
+/** What one replica has in a `ComparedRange`. */
+export interface RangeDescription {
+  readonly digest?: number | undefined;
+  /** The leader epoch at each probe, or -1. */
+  readonly epochs: readonly number[];
+  readonly isCompacted: boolean;
+}
+
+/** Two replicas with the same `evidence` agree with each other. */
+export type Testimony = 'same' | 'unknown' | { readonly evidence: string };
+
+/**
+ * Two logs that have the same epoch at an offset must be identical up to that offset (L5), whatever their roles are. A
+ * difference before that offset is therefore a fault. A later one is a divergence, which truncation resolves.
+ */
+export function compareRange(range: ComparedRange, own: RangeDescription, other: RangeDescription): Testimony {
+  const known = range.probes
+    .map((offset, i) => ({ offset, ours: own.epochs[i] ?? -1, theirs: other.epochs[i] ?? -1 }))
+    .filter(({ ours, theirs }) => ours >= 0 && theirs >= 0);
+  const sharedEnd = (known.findLast(({ ours, theirs }) => ours === theirs)?.offset ?? -1) + 1;
+  const wrong = known.find(({ offset, ours, theirs }) => offset < sharedEnd && ours !== theirs);
+  if (wrong !== undefined && !own.isCompacted && !other.isCompacted)
+    return { evidence: `leader epoch ${wrong.theirs} at offset ${wrong.offset}` };
+  if (sharedEnd < range.endOffset || own.digest === undefined || other.digest === undefined) return 'unknown';
+  if (other.digest === own.digest) return 'same';
+  return { evidence: `other records between offsets ${range.offset} and ${range.endOffset} (digest ${other.digest})` };
+}
+
+export type Standing = 'sound' | 'disputed' | 'outvoted';
+
+/** A replica counts itself, so a single other replica never outvotes it (row 99). */
+export function standingOf(testimonies: readonly Testimony[]): Standing {
+  const ownCount = 1 + testimonies.filter((each) => each === 'same').length;
+  const against = testimonies.flatMap((each) => (typeof each === 'object' ? each.evidence : []));
+  const otherCount = Math.max(0, ...against.map((evidence) => against.filter((each) => each === evidence).length));
+  if (otherCount > ownCount) return 'outvoted';
+  return otherCount === ownCount ? 'disputed' : 'sound';
+}
