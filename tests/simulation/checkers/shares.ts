@@ -1,6 +1,7 @@
 import type { ConsumerRecord } from '@naru/client';
 import { errorCodes } from '@naru/kafka-protocol';
 import { decodeRecords } from '@naru/record';
+import type { CheckedClock } from '../../../services/broker/src/replication/checked-clock.ts';
 import { lettersTopic, type QueueParameters } from '../queues/parameters.ts';
 import { type Ack, ackTypes, type Exchange, type Place, type SessionObserver } from '../queues/share-wire.ts';
 import { require } from '../swarm/violation.ts';
@@ -117,7 +118,10 @@ export class ShareChecker {
 
   #now({ broker }: Session): (place: Place) => Moment {
     const { sim, brokers } = this.#world;
-    const times = { ms: sim.nowMs, wallMs: this.#world.node(`b${broker}`).runtime.clock.wallMs() };
+    // The leader corrects the clock of its host if that is far off.
+    const checked = brokers.get(broker)?.groups.clock as CheckedClock | undefined;
+    const clock = checked?.steady ?? this.#world.node(`b${broker}`).runtime.clock;
+    const times = { ms: sim.nowMs, wallMs: clock.wallMs() };
     const led = [...(brokers.get(broker)?.replicas.hosted ?? [])].flatMap(({ partition }) =>
       partition?.isLeader ? { topicId: partition.topicId, index: partition.index, epoch: partition.leaderEpoch } : [],
     );

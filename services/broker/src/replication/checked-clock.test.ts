@@ -32,3 +32,15 @@ test('until the next comparison, a jump stamps nothing early and expires nothing
   host.errorMs = hourMs;
   expect([clock.wallMs(), clock.confirmedMs()]).toEqual([trueMs + hourMs, trueMs]);
 });
+
+test('delays follow the clock only when a majority has moved', () => {
+  const { host, clock } = clockAt(0, 0, 0);
+  for (const errorMs of [hourMs, -hourMs]) {
+    clock.compare([trueMs + errorMs]);
+    expect(clock.steady.wallMs()).toBe(trueMs);
+  }
+  host.errorMs = hourMs;
+  expect(clock.steady.wallMs()).toBe(trueMs);
+  clock.compare([trueMs + hourMs]);
+  expect(clock.steady.wallMs()).toBe(trueMs + hourMs);
+});

@@ -14,6 +14,8 @@ export class CheckedClock implements Clock {
   onDoubt = (): void => {};
   #offsets: TimeBounds | undefined;
   #comparedOffsetMs = 0;
+  /** The result of the last comparison that left no doubt. */
+  #certainOffsetMs: number | undefined;
 
   constructor(host: Clock) {
     this.host = host;
@@ -43,15 +45,29 @@ export class CheckedClock implements Clock {
     return this.#offsets && Math.floor(this.#offsets.earliestMs + this.host.monotonicMs());
   }
 
+  /** The clock for delays, which a late time would prolong. It follows neither a jump nor a single witness. */
+  readonly steady: Clock = {
+    monotonicMs: () => this.host.monotonicMs(),
+    wallMs: () => {
+      const ownMs = this.host.wallMs();
+      const offsetMs = this.#certainOffsetMs ?? this.#offsets?.earliestMs;
+      const checkedMs = offsetMs === undefined ? ownMs : Math.floor(offsetMs + this.host.monotonicMs());
+      return Math.abs(ownMs - checkedMs) < skewMsMax ? ownMs : checkedMs;
+    },
+  };
+
   get hostOffsetMs(): number {
     return this.host.wallMs() - this.host.monotonicMs();
   }
 
   /** Compares the clock of this host with one offset from each witness. Without any, the last result stays. */
   compare(offsetsMs: readonly number[]): void {
-    if (offsetsMs.length === 0) return;
-    this.#comparedOffsetMs = this.hostOffsetMs;
-    this.#offsets = timeBounds(this.#comparedOffsetMs, offsetsMs);
+    const ownMs = this.hostOffsetMs;
+    const offsets = timeBounds(ownMs, offsetsMs);
+    if (offsets === undefined) return;
+    this.#comparedOffsetMs = ownMs;
+    this.#offsets = offsets;
+    if (offsets.latestMs - offsets.earliestMs < skewMsMax) this.#certainOffsetMs = offsets.earliestMs;
   }
 
   /** How far a clock with this offset may be from the true time. It is 0 until a witness has responded. */

@@ -16,7 +16,7 @@ export function leadShares(context: BrokerContext, parts: Omit<TransactionParts,
   const { publisher } = parts.cluster;
   const { settings, shareProgress } = parts.groups.coordinator;
   const shares = new ShareLeader({
-    clock: runtime.clock,
+    clock: runtime.clock.steady,
     timers: runtime.timers,
     turnEnd,
     deadlines,
