@@ -1,4 +1,5 @@
 import type { Runtime } from '@naru/runtime';
+import { SimulatedSpace } from '@naru/runtime/simulated';
 
 /** How the nodes of a cluster are distributed over its hosts. Coordinator N runs on host N. */
 export interface Layout {
@@ -36,4 +37,21 @@ export function onHost(layout: Layout, node: string, runtime: Runtime): Runtime 
 
 export function rackSetting(layout: Layout, node: string): Readonly<Record<string, string>> {
   return layout.hasRacks ? { 'broker.rack': `host-${hostOfNode(layout, node)}` } : {};
+}
+
+/** The file system of each host, which all its nodes share. */
+export class HostSpaces {
+  readonly #layout: Layout;
+  readonly #spaces = new Map<number, SimulatedSpace>();
+
+  constructor(layout: Layout) {
+    this.#layout = layout;
+  }
+
+  of(node: string): SimulatedSpace {
+    const host = hostOfNode(this.#layout, node);
+    const space = this.#spaces.get(host) ?? new SimulatedSpace(2 ** 30);
+    this.#spaces.set(host, space);
+    return space;
+  }
 }

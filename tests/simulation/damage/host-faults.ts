@@ -1,4 +1,5 @@
 import type { DiskImage } from '@naru/runtime/simulated';
+import { checkProgress } from '../checkers/progress.ts';
 import { hostOfNode, type LayoutName, layoutNames, layouts } from '../layouts.ts';
 import { RunLog } from '../swarm/run-log.ts';
 import type { Situation } from './cases.ts';
@@ -22,6 +23,8 @@ interface HostFault {
   /** Changes the disk of each node. */
   readonly disk?: (now: DiskImage, older: DiskImage) => DiskImage;
   readonly isAbsent?: true;
+  /** Another program takes all free space, until the late brokers start. */
+  readonly isFull?: true;
   /** The smallest replication factor that survives the fault. */
   readonly replicasMin: number;
 }
@@ -39,6 +42,7 @@ const faults = {
   'old-file-times': { disk: withOldFileTimes, replicasMin: 2 },
   emptied: { disk: () => new Map(), replicasMin: 3 },
   older: { disk: (_, older) => older, replicasMin: 3 },
+  full: { isFull: true, isSudden: true, replicasMin: 1 },
   absent: { isAbsent: true, replicasMin: 2 },
   vanishes: { isAbsent: true, isSudden: true, replicasMin: 2 },
 } as const satisfies Record<string, HostFault>;
@@ -107,11 +111,13 @@ export async function playHostFault(machines: Machines, past: HostPast, { fault,
     machines.kill([...late, ...(fault.isAbsent ? victims : [])]);
   }
   setClocks(victims, fault.clockErrorMs);
+  if (fault.isFull) machines.spaces.of('c1').fill();
   machines.start(present.filter((node) => !late.includes(node)));
   if (!fault.isSudden) await sim.runFor((fault.isAbsent ? recoveryWaitMs : 0) + 3 * retentionCheckMs);
   await workload.writeWherePossible('early');
   await sim.runFor(2 * retentionCheckMs);
 
+  machines.spaces.of('c1').foreignBytes = 0;
   machines.start(present);
   await workload.electPreferred(present);
   await workload.write('during');
@@ -123,6 +129,8 @@ export async function playHostFault(machines: Machines, past: HostPast, { fault,
   // A record that a fast clock has stamped may stay for as much longer as that clock was ahead.
   setClocks(present, 2 * eightDaysMs);
   await workload.untilExpired();
+  // The other faults may leave partitions with too few replicas without a leader.
+  if (replicasMin === 1) await checkProgress({ sim, brokers: () => machines.brokers.values() });
 }
 
 function withOldFileTimes(image: DiskImage): DiskImage {

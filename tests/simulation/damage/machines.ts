@@ -3,7 +3,7 @@ import { Client } from '@naru/client';
 import { type Coordinator, type CoordinatorConfig, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { createSimulation, type DiskImage, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
 import type { Replica } from '../checkers/truth.ts';
-import { hostOfNode, type Layout, layouts, onHost, rackSetting } from '../layouts.ts';
+import { HostSpaces, hostOfNode, type Layout, layouts, onHost, rackSetting } from '../layouts.ts';
 import type { RunLog } from '../swarm/run-log.ts';
 import { Violation } from '../swarm/violation.ts';
 import { dataDirectories } from './cases.ts';
@@ -54,6 +54,7 @@ export class Machines {
   /** The number of data directories of each broker. */
   readonly directories: number;
   readonly layout: Layout;
+  readonly spaces: HostSpaces;
   /** The names of all coordinators and brokers. */
   readonly nodes: readonly string[];
   /** The coordinators in the settings of the nodes that start from now on. */
@@ -70,6 +71,7 @@ export class Machines {
     this.runLog = runLog;
     this.directories = saved?.directories ?? 1;
     this.layout = saved?.layout ?? layouts.server;
+    this.spaces = new HostSpaces(this.layout);
     this.nodes = [...coordinatorHosts, ...Array.from({ length: this.layout.brokers }, (_, index) => `b${index + 1}`)];
     runLog.clock = () => this.sim.nowMs;
     this.#startMs = saved?.elapsedMs ?? 0;
@@ -78,6 +80,7 @@ export class Machines {
       const node = this.sim.addNode(host);
       node.crash();
       node.disk.restore(saved?.disks.get(host) ?? new Map());
+      node.disk.share(this.spaces.of(host));
       this.#nodes.set(host, node);
     }
     for (const node of this.sim.nodes) node.setWallOffset(this.#startMs);

@@ -24,6 +24,17 @@ export const hostFaults: Readonly<Record<HostKind, Action>> = {
     for (const node of nodes) pause(scene, [node]);
     return nodes.length > 0;
   },
+  'host-full': ({ world, random, durationMs, report }) => {
+    const node = pick(world.serverHosts, random);
+    const space = world.spaces?.of(node);
+    if (space === undefined) return false;
+    space.fill();
+    world.sim.at(durationMs, () => {
+      space.foreignBytes = 0;
+    });
+    report(world.nodesBeside(node).join(' '));
+    return true;
+  },
   // Only one host may be faulty, so this is always the one whose broker other faults damage.
   'host-clock': ({ world, random, atlas, durationMs, report }) => {
     const nodes = world.nodesBeside(atlas.host);

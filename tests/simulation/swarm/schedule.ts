@@ -91,7 +91,7 @@ export const queueKinds = [
 export type QueueKind = (typeof queueKinds)[number];
 
 /** Faults of all nodes of one host (`host-faults.ts`), in the runs that have a layout. */
-export const hostKinds = ['host-down', 'host-isolated', 'host-paused', 'host-clock'] as const;
+export const hostKinds = ['host-down', 'host-isolated', 'host-paused', 'host-full', 'host-clock'] as const;
 export type HostKind = (typeof hostKinds)[number];
 
 /** In some runs, one of these faults is injected alone after the recovery and never ends (`lasting-fault.ts`). */

@@ -4,7 +4,7 @@ import { type Runtime, withDescriptorBudget } from '@naru/runtime';
 import { createSimulation, type Delay, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
 import { Control } from '../checkers/control.ts';
 import { copiesTopic } from '../checkers/copies.ts';
-import { hostOfNode, type Layout, layouts, onHost, rackSetting } from '../layouts.ts';
+import { HostSpaces, hostOfNode, type Layout, layouts, onHost, rackSetting } from '../layouts.ts';
 import { Ballots } from './ballots.ts';
 import { CrashPoints, type Death } from './crash-points.ts';
 import { Identities } from './identities.ts';
@@ -65,6 +65,8 @@ export class World {
   readonly ballots = new Ballots();
   /** Undefined in a run whose brokers do not authenticate clients. */
   readonly identities: Identities | undefined;
+  /** Undefined without a layout, where disks have no limit. */
+  readonly spaces: HostSpaces | undefined;
   readonly #layout: Layout | undefined;
   readonly #runLog: RunLog;
   readonly #observers: ProcessObserver[] = [];
@@ -83,6 +85,7 @@ export class World {
     this.parameters = parameters;
     this.identities = parameters.hasAccess ? new Identities() : undefined;
     this.#layout = parameters.layout && layouts[parameters.layout];
+    this.spaces = this.#layout && new HostSpaces(this.#layout);
     this.#runLog = runLog;
     this.sim = createSimulation({
       seed: parameters.seed,
@@ -242,6 +245,7 @@ export class World {
 
   #open(host: string): void {
     const node = this.node(host);
+    if (this.spaces !== undefined) node.disk.share(this.spaces.of(host));
     const { runtime } = node;
     const isCurrent = (): boolean => node.alive && node.runtime === runtime;
     const failed = (error: unknown): void => {
