@@ -3,6 +3,7 @@ import { descriptorFaults } from './faults/descriptors.ts';
 import { diskFaults } from './faults/disks.ts';
 import type { Fault } from './faults/fault.ts';
 import { groupFaults } from './faults/groups.ts';
+import { hostFaults } from './faults/hosts.ts';
 import { memberFaults } from './faults/members.ts';
 import { networkFaults } from './faults/networks.ts';
 import { operationFaults } from './faults/operations.ts';
@@ -31,7 +32,7 @@ export const faults: readonly Fault[] = [
   ...operationFaults,
 ];
 
-/** The faults of each workload. `steady` has all faults of `faults`. */
+/** The faults of each workload. `steady` has all faults of `faults` and `hostFaults`. */
 const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string[]>> = {
   many: [
     'kill-leader',
@@ -43,8 +44,9 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'power-loss-everything',
     'power-loss-repeated',
     'power-loss-total',
+    'playbook-power-cut-all',
   ],
-  control: ['power-loss-total'],
+  control: ['power-loss-total', 'playbook-power-cut-all'],
   large: ['kill-leader', 'kill-all-brokers', 'cut-leader', 'stall-all', 'power-loss-all-brokers', 'full-disk-leader'],
   packed: ['kill-leader', 'cut-flapping', 'power-loss-everything'],
   cached: ['kill-leader', 'kill-everything', 'bounce-leader', 'pause-leader', 'cut-leader', 'rolling-restart'],
@@ -106,13 +108,13 @@ function cell(workload: Workload, fault: Fault): Cell {
 }
 
 function faultNamed(name: string): Fault {
-  const fault = [...faults, ...groupFaults].find((one) => one.name === name);
+  const fault = [...faults, ...groupFaults, ...hostFaults].find((one) => one.name === name);
   if (fault === undefined) throw new Error(`no fault '${name}'`);
   return fault;
 }
 
 export const cells: readonly Cell[] = [
-  ...faults.map((fault) => cell(workloads.steady, fault)),
+  ...[...faults, ...hostFaults].map((fault) => cell(workloads.steady, fault)),
   ...Object.entries(faultsOf).flatMap(([workload, names]) =>
     names.map((name) => cell(workloads[workload as WorkloadName], faultNamed(name))),
   ),
@@ -136,6 +138,9 @@ export const smokeCells: readonly string[] = [
   'steady/kill-leader',
   'many/power-loss-total',
   'control/power-loss-total',
+  'steady/playbook-full-power-cut',
+  'steady/servers-power-cut-all',
+  'control/playbook-power-cut-all',
   'steady/grow-and-shrink',
   'steady/cut-leader',
   'steady/unmount-directory',

@@ -44,7 +44,12 @@ export function checkLogs(replicas: readonly ReplicaLog[]): Violation[] {
  * themselves and does not rely on the brokers. Not checked with acks=1. The names of the partitions' directories start
  * with `topic`.
  */
-export function checkAckedOnDisks(history: History, replicas: readonly ReplicaLog[], topic: string): Violation[] {
+export function checkAckedOnDisks(
+  history: History,
+  replicas: readonly ReplicaLog[],
+  topic: string,
+  replicationFactor = holdersMin,
+): Violation[] {
   const violations = new Violations();
   if (history.acks !== 'all') return violations.list;
   const byPartition = Map.groupBy(replicas.map(recordsByOffset), ({ partition }) => partition);
@@ -52,7 +57,7 @@ export function checkAckedOnDisks(history: History, replicas: readonly ReplicaLo
     if (send.outcome !== 'acked') continue;
     const copies = byPartition.get(`${topic}-${send.partition}`) ?? [];
     const holders = copies.filter(({ at }) => at.get(send.offset) === recordKey(send)).map(({ broker }) => broker);
-    if (holders.length >= holdersMin) continue;
+    if (holders.length >= Math.min(holdersMin, replicationFactor)) continue;
     const what = `record ${recordKey(send)}, acknowledged at ${send.offset} of ${topic}-${send.partition}, is on`;
     if (holders.length === 0) violations.add('R11', `${what} no disk`);
     else violations.add('R10', `${what} the disk of ${holders} alone`);

@@ -9,13 +9,15 @@ import { type ChaosNetwork, client, type Endpoint, observer } from '../network/n
 import type { ProxiedPort } from '../network/proxies.ts';
 import { Agent } from './agent.ts';
 import { ClusterView } from './cluster-view.ts';
+import { hostOf, type Layout, nodesOf, playbookLayout } from './layouts.ts';
 import { delay } from './monotonic.ts';
 
 export const brokerCount = 3;
 export const coordinatorCount = 3;
 export const sessionTimeoutMs = 2_000;
 
-const ports = { client: 9092, internal: 9093, coordinatorClient: 2181, coordinatorPeer: 2888 };
+/** `naru server` derives the peer port from the client port. */
+const ports = { client: 9092, internal: 9093, coordinatorClient: 2181, coordinatorPeer: 3181 };
 
 export const brokerNames: readonly Endpoint[] = Array.from({ length: brokerCount }, (_, i) => `broker-${i + 1}`);
 export const coordinatorNames: readonly Endpoint[] = Array.from(
@@ -30,24 +32,26 @@ export const spareBroker: Endpoint = 'broker-4';
 export const spareCoordinator: Endpoint = 'coordinator-4';
 /** The endpoint at which commands run. */
 const operator: Endpoint = 'operator';
-export const allEndpoints: readonly Endpoint[] = [...endpoints, spareBroker, spareCoordinator, operator];
+const allNodes = [...new Set([...nodeNames, spareBroker, spareCoordinator, ...nodesOf(playbookLayout)])];
+export const allEndpoints: readonly Endpoint[] = [...new Set([...endpoints, ...allNodes, operator])];
 
 /** The ports of these nodes, for a network that needs them in advance. */
 function portsOf(names: readonly Endpoint[]): readonly ProxiedPort[] {
   return names.flatMap((endpoint) => {
     const used = endpoint.startsWith('broker')
-      ? [ports.client, ports.internal]
+      ? Object.values(ports)
       : [ports.coordinatorClient, ports.coordinatorPeer];
     return used.map((port) => ({ endpoint, port }));
   });
 }
 
 export const proxiedPorts = portsOf(nodeNames);
-export const allProxiedPorts = portsOf([...nodeNames, spareBroker, spareCoordinator]);
+export const allProxiedPorts = portsOf(allNodes);
 
 export interface ChaosClusterOptions {
   readonly directory: string;
   readonly network: ChaosNetwork;
+  readonly layout?: Layout | undefined;
   readonly brokerSettings: Readonly<Record<string, string>>;
   /** The names of each broker's data directories. The default is `data`. */
   readonly dataDirectories?: readonly string[] | undefined;
@@ -60,7 +64,8 @@ export interface ChaosClusterOptions {
 }
 
 /**
- * Three coordinators and three brokers. Each is a process with its own endpoint in a network that can be partitioned.
+ * Three coordinators and three brokers, or the nodes of a layout. Each is a process with its own endpoint in a network
+ * that can be partitioned.
  */
 export class ChaosCluster {
   readonly view = new ClusterView();
@@ -69,13 +74,14 @@ export class ChaosCluster {
   readonly #nodes = new Map<Endpoint, NodeProcess>();
   readonly #observer: Agent;
   readonly #options: ChaosClusterOptions;
-  #names = nodeNames;
+  #names: readonly Endpoint[];
 
   constructor(options: ChaosClusterOptions) {
     this.#options = options;
     this.directory = options.directory;
     this.network = options.network;
-    for (const name of nodeNames) this.#nodes.set(name, this.#makeNode(name, options));
+    this.#names = options.layout ? nodesOf(options.layout) : nodeNames;
+    for (const name of this.#names) this.#nodes.set(name, this.#makeNode(name, options));
     this.#observer = new Agent({
       script: new URL('./observer.ts', import.meta.url),
       commandPrefix: this.network.commandPrefix(observer),
@@ -107,7 +113,16 @@ export class ChaosCluster {
 
   /** The current nodes of one kind. */
   namesOf(kind: 'broker' | 'coordinator'): readonly Endpoint[] {
-    return this.#names.filter((name) => name.startsWith(kind));
+    return this.#names.filter((name) => name.startsWith(kind) || this.#options.layout?.isCombined);
+  }
+
+  get replicationFactor(): number {
+    return this.#options.layout?.replicas ?? brokerCount;
+  }
+
+  /** Whether all brokers are registered, and every partition has a leader and a complete ISR. */
+  isInSync(topic: string, partitions: number): boolean {
+    return this.view.isFull(topic, partitions, this.replicationFactor, this.namesOf('broker').length);
   }
 
   /** Makes a spare node part of the cluster, without starting it. */
@@ -161,9 +176,9 @@ export class ChaosCluster {
     configs: Readonly<Record<string, string>>,
     timeoutMs = 15_000,
   ): Promise<void> {
-    const topic = { name, partitions, replicationFactor: brokerCount, configs };
+    const topic = { name, partitions, replicationFactor: this.replicationFactor, configs };
     await this.#observer.request({ command: 'create-topic', servers: this.bootstrapServers, topic });
-    if (!(await waitUntil(() => this.view.isFull(name, partitions, brokerCount), timeoutMs))) {
+    if (!(await waitUntil(() => this.isInSync(name, partitions), timeoutMs))) {
       throw new Error(`the ISRs of ${name} were not complete: ${this.view.describe(name)}`);
     }
   }
@@ -233,11 +248,12 @@ export class ChaosCluster {
         ? { ...this.#brokerSettings(name, directory), ...options.brokerSettings }
         : this.#coordinatorSettings(name, directory);
     const main = fileURLToPath(import.meta.resolve(`@naru/${kind}/main`));
-    const program = options.usesLauncher ? [launcher('naru'), kind] : [process.execPath, main];
+    const separate = options.usesLauncher ? [launcher('naru'), kind] : [process.execPath, main];
+    const program = options.layout?.isCombined ? [launcher('naru'), 'server'] : separate;
     return new NodeProcess(this.directory, name, {
       // A supervised node exits when its standard input closes, so no node outlives the test.
       command: [...this.commandPrefixOf(name), ...program, '--supervised'],
-      settings,
+      settings: { ...settings, 'host.id': options.layout ? `host-${hostOf(name)}` : name },
       onSpawned: (pid) => this.network.started(name, pid),
     });
   }
@@ -260,6 +276,17 @@ export class ChaosCluster {
     };
   }
 
+  #quorumSettings(name: Endpoint): Record<string, string> {
+    if (!this.#options.layout?.isCombined) return { 'coordinator.connect': this.coordinatorAddresses.join(',') };
+    const host = this.network.listenHost(name);
+    return {
+      'process.roles': 'broker,controller',
+      'controller.quorum.voters': this.coordinatorAddresses.map((address, i) => `${i + 1}@${address}`).join(','),
+      'controller.listener.names': 'CONTROLLER',
+      listeners: `${listenersAt(host)},CONTROLLER://${host}:${ports.coordinatorClient}`,
+    };
+  }
+
   #brokerSettings(name: Endpoint, directory: string): Record<string, string> {
     return {
       'broker.id': name.split('-')[1] as string,
@@ -270,7 +297,7 @@ export class ChaosCluster {
       'advertised.listeners': listenersAt(this.network.advertisedHost(name)),
       'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT',
       'inter.broker.listener.name': 'INTERNAL',
-      'coordinator.connect': this.coordinatorAddresses.join(','),
+      ...this.#quorumSettings(name),
       'default.replication.factor': '3',
       'min.insync.replicas': '2',
       'session.timeout.ms': String(sessionTimeoutMs),

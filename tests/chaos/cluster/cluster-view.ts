@@ -30,11 +30,11 @@ export class ClusterView {
   }
 
   /** Whether every partition has a leader and a complete ISR. */
-  isFull(topic: string, partitions: number, replicas: number): boolean {
+  isFull(topic: string, partitions: number, replicas: number, brokers = replicas): boolean {
     const known = this.partitionsOf(topic);
     return (
       known.length === partitions &&
-      this.#registered.size === replicas &&
+      this.#registered.size === brokers &&
       known.every((one) => one.leader > 0 && one.isr.length === replicas)
     );
   }

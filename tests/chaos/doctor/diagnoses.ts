@@ -70,7 +70,7 @@ const network = { advice: /repair the network/, repair: ({ context }: Injury) =>
 const clocks = { advice: /chrony/, repair: resetShims };
 const space = {
   advice: /free space/,
-  repair: ({ context }: Injury) => context.cluster.namesOf('broker').map(context.freeDisk),
+  repair: ({ context }: Injury) => context.cluster.namesOf('broker').map((name) => context.diskOf(name).free()),
 };
 
 /** The first match applies. */

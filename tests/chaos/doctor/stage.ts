@@ -61,7 +61,6 @@ export async function openStage(cell: Cell, host: Host): Promise<Stage> {
     faultMs: 1_000,
     shim: host.shim,
     library: '',
-    usesLauncher: true,
   });
   const result = cellRun.run().finally(release);
   result.then(({ violations }) => begun.reject(new Error(JSON.stringify(violations))), begun.reject);

@@ -118,9 +118,9 @@ function fullDisk(name: string, choose: Choice): Fault {
     run: async (context) => {
       const victim = choose(context)[0] as Endpoint;
       context.note(victim);
-      context.fillDisk(victim);
+      context.diskOf(victim).fill();
       await holdWithoutExit(context);
-      context.freeDisk(victim);
+      context.diskOf(victim).free();
     },
   };
 }

@@ -1,4 +1,6 @@
 import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
+import type { Ext4Image } from '../cluster/ext4-image.ts';
+import type { Layout } from '../cluster/layouts.ts';
 import type { Dice } from '../cluster/power-loss.ts';
 import type { ShimControl } from '../cluster/preload-shim.ts';
 import type { Endpoint } from '../network/network.ts';
@@ -6,7 +8,7 @@ import type { GroupMembers } from '../workload/groups/members.ts';
 
 /**
  * A host capability that a fault requires. `delay` delays messages, `shim` intercepts syncs and clocks, `mount`
- * provides small file systems, and `prlimit` limits open files.
+ * provides ext4 images, and `prlimit` limits open files.
  */
 export type Capability = 'delay' | 'shim' | 'mount' | 'prlimit';
 
@@ -35,9 +37,8 @@ export interface FaultContext extends Targets {
   readonly members: GroupMembers;
   /** The broker that coordinates the group; undefined if there is none. */
   groupCoordinator(): Endpoint | undefined;
-  /** Fills the file system of a node's data. Only for faults that need `mount`. */
-  fillDisk(name: Endpoint): void;
-  freeDisk(name: Endpoint): void;
+  /** The file system of a node's data. Only for faults that need `mount`. */
+  diskOf(name: Endpoint): Ext4Image;
   /** Waits for new acknowledgements, and for new commits if the workload has transactions or a group. */
   awaitProgress(): Promise<void>;
   /** Adds a line to the report. */
@@ -59,6 +60,8 @@ export interface Fault {
   /** Overrides that limit for a fault that does not expire a session and therefore takes longer to detect. */
   readonly resumeMs?: number;
   readonly needs: readonly Capability[];
+  /** By default, each of three brokers and three coordinators has its own disk. */
+  readonly layout?: Layout;
   readonly brokerSettings?: Readonly<Record<string, string>>;
   /** The names of each broker's data directories. The default is `data`. */
   readonly dataDirectories?: readonly string[];

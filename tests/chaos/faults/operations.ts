@@ -114,7 +114,7 @@ export const operationFaults: readonly Fault[] = [
     resumeMs,
     needs: ['mount'],
     run: async (context) => {
-      context.fillDisk(context.leader);
+      context.diskOf(context.leader).fill();
       await holdWithoutExit(context);
     },
   },

@@ -1,5 +1,4 @@
-import { execFileSync } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { keepLogs } from '../../harness/logs.ts';
 import { waitUntil } from '../../harness/wait.ts';
@@ -7,6 +6,7 @@ import type { Mutant } from '../../simulation/mutants/mutant.ts';
 import type { Cell } from '../cells.ts';
 import { checkGroups, checkNoRebalance, groupFiguresOf } from '../checker/check-groups.ts';
 import { checkHistory, judgeFinalRead } from '../checker/check-history.ts';
+import { checkLeftovers } from '../checker/check-leftovers.ts';
 import { checkAckedOnDisks, checkLogs, type ReplicaLog } from '../checker/check-logs.ts';
 import { checkQueue, type QueueFigures, queueFiguresOf } from '../checker/check-queue.ts';
 import { checkStreams, streamsFiguresOf } from '../checker/check-streams.ts';
@@ -20,8 +20,10 @@ import { figuresOf } from '../checker/figures.ts';
 import { readReplicaLogs } from '../checker/read-logs.ts';
 import type { Violation } from '../checker/violation.ts';
 import { Agent } from '../cluster/agent.ts';
-import { brokerCount, brokerNames, ChaosCluster, nodeNames, sessionTimeoutMs } from '../cluster/chaos-cluster.ts';
+import { brokerNames, ChaosCluster, nodeNames, sessionTimeoutMs } from '../cluster/chaos-cluster.ts';
+import { nodesOf } from '../cluster/layouts.ts';
 import { delay, monotonicMs } from '../cluster/monotonic.ts';
+import { NodeDisks } from '../cluster/node-disks.ts';
 import type { Dice } from '../cluster/power-loss.ts';
 import { ShimControl } from '../cluster/preload-shim.ts';
 import type { FaultContext, Targets } from '../faults/fault.ts';
@@ -54,7 +56,6 @@ export interface CellRunOptions {
   readonly library: string;
   /** A mutant that is injected into all nodes. */
   readonly mutant?: Mutant | undefined;
-  readonly usesLauncher?: boolean;
   readonly streams?: StreamsOverrides | undefined;
 }
 
@@ -72,8 +73,6 @@ const unseenTimeoutMs = 30_000;
 const finalReadTimeoutMs = 60_000;
 const ackedMin = 100;
 const progressTimeoutMs = 30_000;
-/** More than any workload writes in a run. */
-const diskBytes = 192 * 1_048_576;
 
 /**
  * Runs one cell: start, warm up, fault, heal, recover, read everything, stop, judge. `close` stops and unmounts
@@ -84,7 +83,7 @@ export class CellRun {
   readonly #violations: Violation[] = [];
   readonly #notes: Note[] = [];
   readonly #shims = new Map<Endpoint, ShimControl>();
-  readonly #mounts: string[] = [];
+  readonly #disks: NodeDisks;
   readonly #dice: Dice;
   #isReadToTheEnd = false;
   /** The logs on the brokers' disks after a graceful shutdown. */
@@ -102,6 +101,7 @@ export class CellRun {
 
   constructor(options: CellRunOptions) {
     this.#options = options;
+    this.#disks = new NodeDisks(options.directory);
     this.#dice = diceOf(options.seed);
   }
 
@@ -185,14 +185,15 @@ export class CellRun {
       await this.#traffic?.close();
       await this.#cluster?.close();
       this.#options.network.heal();
-      for (const path of this.#mounts) unmount(path);
+      this.#disks.close();
     })();
     return this.#closed;
   }
 
   async #start(): Promise<ChaosCluster> {
     const { cell, network, directory, shim, seed, streams } = this.#options;
-    if (cell.fault.needs.includes('mount')) for (const name of brokerNames) this.#mount(join(directory, name, 'data'));
+    const { layout } = cell.fault;
+    if (cell.fault.needs.includes('mount')) this.#disks.mount(layout ? nodesOf(layout) : brokerNames);
     if (shim !== undefined && cell.fault.needs.includes('shim')) {
       for (const name of nodeNames) {
         mkdirSync(join(directory, name), { recursive: true });
@@ -203,6 +204,7 @@ export class CellRun {
     const cluster = new ChaosCluster({
       directory,
       network,
+      layout,
       brokerSettings: {
         ...(members > 0 || hasTransactions || hasStreams || queue ? groupBrokerSettings : {}),
         ...(hasTransactions || hasStreams || queue ? transactionalBrokerSettings : {}),
@@ -211,14 +213,14 @@ export class CellRun {
         ...cell.fault.brokerSettings,
       },
       dataDirectories: cell.fault.dataDirectories,
-      usesLauncher: this.#options.usesLauncher,
+      usesLauncher: this.#options.mutant === undefined,
       openFilesMax: cell.fault.openFilesMax,
       environmentOf: (name) => ({ ...this.#shims.get(name)?.environment, ...mutantEnvironment(this.#options.mutant) }),
     });
     this.#cluster = cluster;
     await cluster.start();
     const configs = {
-      'min.insync.replicas': '2',
+      'min.insync.replicas': String(Math.max(1, cluster.replicationFactor - 1)),
       'flush.before.ack': String(cell.workload.flushBeforeAck),
       'segment.bytes': String(cell.workload.segmentBytes),
     };
@@ -348,8 +350,7 @@ export class CellRun {
         if (control === undefined) throw new Error(`${name} runs without the shim`);
         return control;
       },
-      fillDisk: (name) => fill(join(cluster.directory, name, 'data')),
-      freeDisk: (name) => rmSync(join(cluster.directory, name, 'data', fillerName), { force: true }),
+      diskOf: (name) => this.#disks.of(name),
       get members() {
         if (members === undefined) throw new Error('this workload has no group');
         return members;
@@ -398,7 +399,7 @@ export class CellRun {
     this.#options.network.heal();
     await cluster.holdConnections(0);
     for (const control of this.#shims.values()) control.reset();
-    for (const name of brokerNames) rmSync(join(cluster.directory, name, 'data', fillerName), { force: true });
+    this.#disks.free();
     // Wait for processes that are about to exit because an fsync failed.
     await delay(100);
     await Promise.all(
@@ -415,8 +416,8 @@ export class CellRun {
     );
   }
 
-  #isFull({ view }: ChaosCluster): boolean {
-    return this.#topics.every(([name, partitions]) => view.isFull(name, partitions, brokerCount));
+  #isFull(cluster: ChaosCluster): boolean {
+    return this.#topics.every(([name, partitions]) => cluster.isInSync(name, partitions));
   }
 
   async #awaitFullIsr(cluster: ChaosCluster, healedMs: number): Promise<number | undefined> {
@@ -464,6 +465,7 @@ export class CellRun {
         }),
       );
     }
+    this.#violations.push(...checkLeftovers(cluster.directory, cluster.namesOf('broker')));
     this.#logs = this.#topics.flatMap(([name]) => readReplicaLogs(cluster.directory, cluster.namesOf('broker'), name));
   }
 
@@ -473,7 +475,10 @@ export class CellRun {
     const judged = checkHistory(history).filter(({ rule }) => this.#isReadToTheEnd || !['C1', 'C8'].includes(rule));
     this.#violations.push(...judged);
     if (this.#logs !== undefined) {
-      this.#violations.push(...checkLogs(this.#logs), ...checkAckedOnDisks(history, this.#logs, topic));
+      this.#violations.push(
+        ...checkLogs(this.#logs),
+        ...checkAckedOnDisks(history, this.#logs, topic, fault.layout?.replicas),
+      );
     }
     this.#judgeGroup(history, window);
     this.#judgeTransactions();
@@ -553,12 +558,6 @@ export class CellRun {
     }
   }
 
-  #mount(path: string): void {
-    mkdirSync(path, { recursive: true });
-    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes}`, 'naru-chaos', path], { stdio: 'pipe' });
-    this.#mounts.push(path);
-  }
-
   #note(text: string): void {
     this.#notes.push({ atMs: monotonicMs(), text });
   }
@@ -573,30 +572,6 @@ function mutantEnvironment(mutant: Mutant | undefined): Readonly<Record<string, 
   if (mutant === undefined) return {};
   const preload = new URL('../../simulation/mutants/preload.ts', import.meta.url);
   return { NODE_OPTIONS: `--import=${preload.href}`, NARU_MUTANT: mutant.name };
-}
-
-const fillerName = 'filler';
-
-/** Fills the file system down to the last kilobyte. */
-function fill(directory: string): void {
-  const filler = openSync(join(directory, fillerName), 'w');
-  for (let bytes = 1_048_576; bytes >= 1_024; ) {
-    try {
-      writeSync(filler, Buffer.alloc(bytes));
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
-      bytes /= 2;
-    }
-  }
-  closeSync(filler);
-}
-
-function unmount(path: string): void {
-  try {
-    execFileSync('umount', ['--lazy', path], { stdio: 'pipe' });
-  } catch {
-    // It was already unmounted.
-  }
 }
 
 function ackCounts(history: History, startMs: number): number[] {

@@ -1,10 +1,11 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmdirSync, rmSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '../../harness/command-line.ts';
 import type { Cell } from '../cells.ts';
 import { allEndpoints, allProxiedPorts } from '../cluster/chaos-cluster.ts';
+import { Ext4Image } from '../cluster/ext4-image.ts';
 import { compileShim } from '../cluster/preload-shim.ts';
 import { NamespaceNetwork } from '../network/namespaces.ts';
 import type { ChaosNetwork, NetworkKind } from '../network/network.ts';
@@ -50,23 +51,10 @@ export function probeHost(wanted: NetworkKind | undefined): Host {
     namespacesUnavailable,
     shim: shim.library,
     shimUnavailable: shim.refused,
-    canMount: probeMount(),
+    canMount: Ext4Image.isAvailable,
     canLimitFiles: spawnSync('prlimit', ['--nofile=64', 'true']).status === 0,
     close,
   };
-}
-
-function probeMount(): boolean {
-  const directory = mkdtempSync(join(tmpdir(), 'naru-chaos-mount-'));
-  try {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'naru-chaos', directory], { stdio: 'pipe' });
-    execFileSync('umount', [directory], { stdio: 'pipe' });
-    return true;
-  } catch {
-    return false;
-  } finally {
-    rmdirSync(directory);
-  }
 }
 
 /** Lines for the head of a report. */
@@ -78,7 +66,7 @@ export function describeHost({ namespaces, namespacesUnavailable, shim, shimUnav
   return [
     `network: ${network}`,
     `syncs, clocks: ${shim === undefined ? `no preloaded shim (${shimUnavailable}); cells with failing or slow syncs, wrong clocks and power loss are skipped` : 'a preloaded shim'}`,
-    `disks: ${canMount ? 'tmpfs of a fixed size for cells with a full disk' : 'mounting is not permitted, cells with a full disk are skipped'}`,
+    `disks: ${canMount ? 'ext4 images for cells with a full disk or a power cut' : 'ext4 images cannot be mounted, cells with a full disk or a power cut are skipped'}`,
   ];
 }
 
@@ -86,7 +74,7 @@ export function describeHost({ namespaces, namespacesUnavailable, shim, shimUnav
 export function missing(cell: Cell, host: Host): string | undefined {
   if (cell.fault.needs.includes('shim') && host.shim === undefined)
     return `no preloaded shim (${host.shimUnavailable})`;
-  if (cell.fault.needs.includes('mount') && !host.canMount) return 'mounting is not permitted';
+  if (cell.fault.needs.includes('mount') && !host.canMount) return 'ext4 images cannot be mounted';
   if (cell.fault.needs.includes('prlimit') && !host.canLimitFiles) return 'prlimit is not available';
   return undefined;
 }

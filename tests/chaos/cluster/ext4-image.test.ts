@@ -1,0 +1,31 @@
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { Ext4Image } from './ext4-image.ts';
+
+const bytes = 16 * 1_048_576;
+
+describe.skipIf(!Ext4Image.isAvailable)('an ext4 image', () => {
+  test('keeps only synced data in a power cut', () => {
+    using image = new Ext4Image(bytes);
+    const file = join(image.path, 'file');
+    writeFileSync(file, 'synced', { flush: true });
+    appendFileSync(file, ' and cached');
+    image.cutPower();
+    expect(readFileSync(file, 'utf8')).toBe('synced');
+  });
+
+  test('neither cuts nor fills another file system at its mount point', () => {
+    using image = new Ext4Image(bytes);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'naru-chaos', image.path]);
+    try {
+      writeFileSync(join(image.path, 'foreign'), 'data');
+      expect(() => image.cutPower()).toThrow('is not a mount of the image');
+      expect(() => image.fill()).toThrow('is not a mount of the image');
+      expect(readdirSync(image.path)).toEqual(['foreign']);
+    } finally {
+      execFileSync('umount', [image.path]);
+    }
+  });
+});
