@@ -76,8 +76,8 @@ export const resourceMutants: readonly Mutant[] = [
   {
     name: 'give-the-whole-reserve-to-commits',
     file: `${broker}log/directories/space-budget.ts`,
-    line: 'Math.floor(this.#wantedReserveBytes / 2)',
-    wrong: '0',
+    line: "const keptBytes = purpose === 'state' ? Math.floor(this.#wantedReserveBytes / 2) : 0;",
+    wrong: 'const keptBytes = 0;',
     ...ofSpace,
   },
   {

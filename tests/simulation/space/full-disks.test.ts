@@ -6,9 +6,9 @@ import { drawSpacePlan, runSpacePlan } from './space-run.ts';
 const mebibyte = 1_048_576;
 const value = new Uint8Array(100_000);
 
-/** `SPACE_SEEDS=200` runs the first 200 seeds instead. */
+/** `NARU_SPACE_SEEDS=200` runs the first 200 seeds instead. */
 const keptSeeds = [1, 2, 7, 168, 579];
-const count = Number(process.env.SPACE_SEEDS ?? 0);
+const count = Number(process.env.NARU_SPACE_SEEDS ?? 0);
 
 test.each(count > 0 ? Array.from({ length: count }, (_, i) => i + 1) : keptSeeds)(
   'a cluster on full disks keeps serving and recovers, seed %i',

@@ -16,7 +16,7 @@ const restartMs = 2_000;
 
 /**
  * The layout of the playbook on small disks: on each host, a coordinator and the brokers share one file system, and a
- * node that exits is started again. `SPACE_TRACE=1` prints the logs of the nodes.
+ * node that exits is started again. `NARU_SPACE_TRACE=1` prints the logs of the nodes.
  */
 export class SmallDisks {
   readonly sim: Simulation;
@@ -25,7 +25,7 @@ export class SmallDisks {
   readonly servers: readonly string[];
   /** The errors with which nodes have exited. */
   readonly exits: string[] = [];
-  readonly log = new RunLog(process.env.SPACE_TRACE ? (line) => process.stdout.write(`${line}\n`) : undefined);
+  readonly log = new RunLog(process.env.NARU_SPACE_TRACE ? (line) => process.stdout.write(`${line}\n`) : undefined);
   readonly #options: SmallDisksOptions;
   readonly #brokers = new Map<string, Broker>();
 

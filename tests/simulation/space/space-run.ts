@@ -62,7 +62,7 @@ export async function runSpacePlan(plan: SpacePlan): Promise<void> {
   await step('stop the producer', stopFlood());
   await step('read on full disks', read(cluster, ['before']));
   await step('commit on full disks', commit(1n));
-  if (mayNeedOperator(plan)) {
+  if (plan.outageAfterMs === 0 && hasLostHighWatermark(cluster)) {
     const change = { resource: { type: 'topic', name: 'large' }, set: { 'min.insync.replicas': 1 } } as const;
     await step('lower min.insync.replicas', admin.incrementalAlterConfigs([change]).orThrow());
   }
@@ -78,10 +78,17 @@ export async function runSpacePlan(plan: SpacePlan): Promise<void> {
 
 /**
  * The limit that docs/operations/disks.md describes: all replicas crash before they have stored the high watermark of a
- * full disk, and no follower has space for the end of the only segment.
+ * full disk, and no follower has space for the end of the first segment.
  */
-function mayNeedOperator({ replicas, segmentBytes, outage, outageAfterMs }: SpacePlan): boolean {
-  return replicas === 3 && segmentBytes > mebibyte && outageAfterMs === 0 && outage !== 'none' && outage !== 'one node';
+function hasLostHighWatermark({ brokers }: SmallDisks): boolean {
+  const replicas = brokers()
+    .flatMap(({ replicas }) => replicas.hosted.flatMap(({ partition }) => partition ?? []))
+    .filter(({ topic }) => topic === 'large');
+  return replicas.some(
+    ({ state, index, highWatermark }) =>
+      state.leader?.isUnderMinInSync &&
+      replicas.every((each) => each.index !== index || (each.log.segments[0]?.nextOffset ?? 0) > highWatermark),
+  );
 }
 
 /** Returns when a disk is full, with the function that stops the producer. */
