@@ -48,6 +48,19 @@ describe('the SQL sink', () => {
     expect(/has no value|has values/.exec(route.logs)?.[0]).toBe(warning);
   });
 
+  it.for<[string, Schema, unknown]>([
+    ['1714978800000000', schemaOf('microInstant'), 1_714_978_800_000_000],
+    ['25200000000', schemaOf('microTime'), 25_200_000_000],
+    [
+      '[["1970-01-01T00:00:00.000Z"]]',
+      { type: 'array', items: { type: 'array', items: schemaOf('timestamp') } },
+      [[new Date(0)]],
+    ],
+  ])('continues the text %s of a type from another producer', async ([text, schema, value]) => {
+    await query(`CREATE TABLE b_0 AS SELECT '${text}'::text AS v`);
+    expect(await write([row(value, schema)])).toEqual([text, text]);
+  });
+
   it('gives the records of both releases in one batch the same format', async () => {
     const records = await inProtobuf(row(iso, { type: 'string' }), row(iso, zoned));
     expect(await write(records, { 'auto.create': 'true' })).toEqual([iso, iso]);

@@ -150,6 +150,14 @@ describe.for(products.slice(1))('$product', ({ product, start }) => {
   forAllProducts(product, { sql, rows, write });
   if (product === 'SQLite') return;
 
+  it('continues the row of a time whose fraction the key has lost', async () => {
+    await sql('CREATE TABLE b_0 (id datetime(3) PRIMARY KEY)');
+    const [deleted, kept] = ['2024-05-06 07:00:00.123789', '2024-05-06 07:00:01.456123'];
+    await write([row(deleted, {}), row(kept, {}), row(kept, {}), row(deleted, null)], keyed);
+    expect(await rows('SELECT CAST(id AS char) FROM b_0')).toEqual([kept.slice(0, -3)]);
+    expect(route.errors).toEqual([]);
+  });
+
   it('widens the decimal of a table that it has created, as far as the server can', async () => {
     await write([typed(Decimal.parse('1.50'), logicalSchemas.decimal(2))], evolving);
     await write(
