@@ -168,6 +168,12 @@ export const differences: readonly Difference[] = [
     ],
   },
   {
+    since: '0.4.0',
+    kind: 'addition',
+    summary: 'The SQL sink can write identity columns, so its inserts in PostgreSQL have `OVERRIDING SYSTEM VALUE`.',
+    claims: connect.identityColumns,
+  },
+  {
     since: '0.5.0',
     kind: 'corrected result',
     summary: 'The SQL sink rounds a time with too many fractional digits and warns, unless it widens the column.',
@@ -245,5 +251,43 @@ export const differences: readonly Difference[] = [
       before: '1',
       after: '0',
     })),
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'A broker rejects records shortly before its disk is full, and a node reserves about 1 MiB or more, so that retention can still free space.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'While a disk is full or hung, retention runs every 2 seconds, and a full broker ignores `file.delete.delay.ms`.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'Below `min.insync.replicas`, the committed part of an expired segment expires.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'The `-stray` directory of a truncation holds only the removed batches, under their first offset.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'A new leader deletes records up to its known high watermark before it answers `DeleteRecords` with `OFFSET_NOT_AVAILABLE`.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'The size of a disk is computed from the fragment size of its file system.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary: '`disk-filling` also fires four hours ahead and names topics, and `NaruTopicFillsDisk` is a new alert.',
   },
 ];

@@ -77,6 +77,10 @@ export const keptTimestampColumns: readonly Claim[] = [
   },
 ];
 
+export const identityColumns: readonly Claim[] = [
+  replacing('statements', /statements of .*/, /\) VALUES /g, ') OVERRIDING SYSTEM VALUE VALUES '),
+];
+
 export const varyingBits: readonly Claim[] = [
   rare(replacing('capture', /varbit\(\d\d\).*/, /"length":"\d+"/, '$&,"varying":"true"')),
 ];

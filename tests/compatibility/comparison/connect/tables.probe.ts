@@ -29,7 +29,7 @@ export interface TablesInput {
   readonly firstId: number;
 }
 
-function contextOf(connector: Connector, properties: Properties, signal: AbortSignal): never {
+export function contextOf(connector: Connector, properties: Properties, signal: AbortSignal): never {
   const sleep = (ms: number): Promise<void> => setTimeout(ms, undefined, { signal });
   return {
     ...{ properties, signal, connector: 'probe', task: 0, taskCount: 1, gauge() {}, requestCommit() {} },
