@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { type Difference, isBefore, isNarrow } from './compare.ts';
 import { differences } from './differences.ts';
@@ -29,6 +29,11 @@ function documented(): string[] {
 test('the upgrade notes and the list name the same differences', () => {
   const listed = differences.map(({ since, kind, summary }) => `${since}: ${headings[kind]}: ${summary}`);
   expect(documented().toSorted()).toEqual(listed.toSorted());
+});
+
+test('every claim names a probe that a test runs', () => {
+  const tests = globSync(`${import.meta.dirname}/*/*.test.ts`).map((path) => readFileSync(path, 'utf8'));
+  expect(claims.filter(({ probe }) => !tests.some((text) => text.includes(`'${probe}'`)))).toEqual([]);
 });
 
 test('no claim accepts arbitrary changes', () => {
