@@ -290,4 +290,41 @@ export const differences: readonly Difference[] = [
     kind: 'addition',
     summary: '`disk-filling` also fires four hours ahead and names topics, and `NaruTopicFillsDisk` is a new alert.',
   },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      '`DeleteTopics` deletes nothing for an outdated id, a name with the id of another topic, or a topic that is listed twice.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'A setting that lets retention delete from `__consumer_offsets` or `__transaction_state` is rejected.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'If a data directory ignores case, a topic that differs from another only in case is rejected.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'A registry whose topic has lost its beginning assigns ids above the first offset.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'The log of a deleted topic is deleted instead of quarantined when its name is reused.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary:
+      '`kafka-configs.sh` warns when a compacted topic gets the policy `delete`, and `store-expires` and `replicas-differ` are new conditions.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary: 'Partition directories have empty `*.proof` files, and offset checkpoints have further checksum lines.',
+  },
 ];
