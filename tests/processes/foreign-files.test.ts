@@ -1,13 +1,15 @@
 // Rows 98, 100 on real processes: files and requests that refer to another log.
-import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { apis } from '@naru/kafka-protocol';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { expect, test, vi } from 'vitest';
 import { KafkaPeer } from '../../services/broker/src/listeners/testing/kafka-peer.ts';
+import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
+import { releases } from '../compatibility/releases.ts';
 import { freePortOffset } from '../harness/ports.ts';
-import { Server } from '../harness/server.ts';
+import { launcher, Program } from '../harness/processes.ts';
 import { partitionsOf } from '../harness/topics.ts';
 import { TestCluster } from './test-cluster.ts';
 
@@ -149,33 +151,57 @@ test('a deletion by id never deletes the next topic with that name', async () =>
   }
 });
 
+/** Runs `work` on a single node with these data directories, and kills the node unless `work` has stopped it. */
+async function runNode(
+  { offset, directories, command = launcher('naru') }: { offset: number; directories: string[]; command?: string },
+  work: (client: Client, node: Program) => Promise<unknown>,
+): Promise<void> {
+  const [broker, controller] = [`127.0.0.1:${9092 + offset}`, `127.0.0.1:${9093 + offset}`];
+  const env = {
+    KAFKA_NODE_ID: '1',
+    KAFKA_CONTROLLER_QUORUM_VOTERS: `1@${controller}`,
+    KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+    KAFKA_LISTENERS: `PLAINTEXT://${broker},CONTROLLER://${controller}`,
+    KAFKA_LOG_DIRS: directories.join(),
+    KAFKA_METRICS_PORT: `${9404 + offset}`,
+  };
+  const node = new Program(command, ['server'], { cwd: cluster.path(''), env });
+  const client = new Client({ bootstrapServers: broker, logger: false });
+  try {
+    await node.waitUntilReady('naru server', () => node.stdout.includes('ready server'), 120_000, 5);
+    await work(client, node);
+  } finally {
+    await Promise.all([client.close(), node.kill()]);
+  }
+}
+
+async function fill(client: Client): Promise<void> {
+  await client
+    .admin()
+    .createTopics([{ name: 't', partitions: 1 }])
+    .orThrow();
+  await send('t', named('v', 5), client);
+}
+
+async function expectFilled(client: Client): Promise<void> {
+  expect(await readUntil('t', 'v4', client)).toEqual(named('v', 5));
+}
+
 test('a log is served after it was moved by hand into a directory that has returned', async () => {
   const offset = await freePortOffset(1, 1);
-  const [broker, controller] = [`127.0.0.1:${9092 + offset}`, `127.0.0.1:${9093 + offset}`];
   const [first, second] = [cluster.path('a'), cluster.path('b')];
-  for (const path of [first, second]) mkdirSync(path);
-  const runWith = async (directories: string[], work: (client: Client) => Promise<unknown>): Promise<void> => {
-    await using server = new Server({
-      KAFKA_NODE_ID: '1',
-      KAFKA_CONTROLLER_QUORUM_VOTERS: `1@${controller}`,
-      KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
-      KAFKA_LISTENERS: `PLAINTEXT://${broker},CONTROLLER://${controller}`,
-      KAFKA_LOG_DIRS: directories.join(),
-      KAFKA_METRICS_PORT: `${9404 + offset}`,
-    });
-    await server.ready();
-    const client = new Client({ bootstrapServers: broker, logger: false });
-    await work(client).finally(() => client.close());
-    await server.program.stop();
-  };
-  await runWith([first, second], async () => {});
-  await runWith([first], async (client) => {
-    await client
-      .admin()
-      .createTopics([{ name: 't', partitions: 1 }])
-      .orThrow();
-    await send('t', named('v', 5), client);
-  });
+  await runNode({ offset, directories: [first, second] }, (_, node) => node.stop());
+  await runNode({ offset, directories: [first] }, (client, node) => fill(client).then(() => node.stop()));
   renameSync(join(first, 't-0'), join(second, 't-0'));
-  await runWith([first, second], async (client) => expect(await readUntil('t', 'v4', client)).toEqual(named('v', 5)));
+  await runNode({ offset, directories: [first, second] }, expectFilled);
+});
+
+test.skipIf(!isInHistory(releases['0.4.0']))('release 0.4.0 replays a journal that has anchors', async () => {
+  const node = { offset: await freePortOffset(1, 1), directories: [cluster.path('c')] };
+  await runNode(node, fill);
+  // As after a power failure, only the journal has the last records.
+  const segment = cluster.path('c/t-0/00000000000000000000.log');
+  truncateSync(segment, statSync(segment).size >> 1);
+  await runNode({ ...node, command: join(checkOutRelease(releases['0.4.0']), 'bin/naru') }, expectFilled);
+  await runNode(node, expectFilled);
 });

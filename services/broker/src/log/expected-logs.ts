@@ -60,6 +60,7 @@ export class ExpectedLogs {
       assert(kind.kind === 'partition', `${name} names a partition`);
       this.#missing.set(name, { topic: kind.topic, partition: kind.partition, topicId });
     }
+    this.#manifest.hasProofs ||= [...opened.values()].every((log) => log.areProofsWritten);
     await this.update(opened.values());
   }
 

@@ -1,5 +1,6 @@
 // Row 98: a well-formed file of another log, or of an earlier history, is not combined with this log.
 
+import { DiskError } from '@naru/runtime';
 import { expect, test } from 'vitest';
 import type { PartitionLog } from './partition-log.ts';
 import { JournalWorld } from './testing/journal-world.ts';
@@ -104,15 +105,27 @@ test('the journal does not continue a segment from before a truncation', async (
   expect(await readAll(world, recovered)).toEqual(outdated);
 });
 
-test('the snapshot of a release without proofs is adopted, and outlives its records', async () => {
+test('an operator accepts a segment by deleting its proof', async () => {
+  const { world, log } = await withOldFiles(['.log'], plain(3), plain(3));
+  const accepted = await restarted(world, log, () => {
+    for (const path of world.pathsWith('.proof')) world.node.disk.loseFile(path);
+  });
+  expect([accepted.damage, accepted.logEndOffset]).toEqual([undefined, 4]);
+});
+
+test.each([true, false])('the snapshot of a release without proofs is adopted (free space: %s)', async (hasSpace) => {
   const world = new JournalWorld();
   await world.start();
   let log = await world.leasedLog();
   for (const records of [begin(7), abort(7)]) await world.write(log, records);
   await world.complete(log.lifecycle.deleteRecordsBefore(permit, 3));
   log = await restarted(world, log, () => {
-    const { disk } = world.node;
-    disk.restore(new Map([...disk.image()].filter(([path]) => !/(proof|log-manifest)$/.test(path))));
+    for (const path of ['.proof', 'log-manifest'].flatMap((suffix) => world.pathsWith(suffix)))
+      world.node.disk.loseFile(path);
+    const { disk } = world.node.restart();
+    const open = disk.open.bind(disk);
+    disk.open = (path, options) =>
+      hasSpace || !path.endsWith('.proof') ? open(path, options) : Promise.reject(new DiskError('full', path, 'full'));
   });
   expect((await world.afterPowerLoss(log)).producers.knows(7)).toBe(true);
 });

@@ -95,7 +95,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     this.directoryId = opened.directoryId;
     this.ignoresCase = opened.ignoresCase;
     this.cleanShutdown = opened.clean;
-    this.hadProofs = opened.manifest.found?.hasProofs === true;
+    this.hadProofs = opened.manifest.hasProofs;
     this.#lock = opened.lock;
     this.#start = opened.manifest.start;
     this.expected = new ExpectedLogs(opened.manifest);

@@ -269,6 +269,11 @@ export class PartitionLog {
     return this.isSynced && !this.#segments.hasOpenFile;
   }
 
+  /** False if a full disk has prevented the creation of a proof. */
+  get areProofsWritten(): boolean {
+    return !this.#proofs.isDirty;
+  }
+
   get segmentsCount(): number {
     return this.#segments.count;
   }

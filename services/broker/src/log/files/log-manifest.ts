@@ -35,17 +35,20 @@ interface Content {
  */
 export class LogManifest {
   /** The content of the file when the directory was opened, or undefined if the file was missing or corrupt. */
-  readonly found: Pick<Content, 'owner' | 'start' | 'hasProofs'> | undefined;
+  readonly found: Pick<Content, 'owner' | 'start'> | undefined;
   /** The number of times that the directory has been opened, including this time. */
   readonly start: number;
+  /** Set once the proofs of all adopted files are durable. Until then, each start adopts the files again. */
+  hasProofs: boolean;
   readonly #entries: Map<string, ManifestEntry>;
   readonly #writes: GroupCommit;
   #owner: DirectoryIdentity | undefined;
   #isDirty = true;
 
   private constructor(disk: Disk, path: string, content: Content | undefined) {
-    this.found = content && { owner: content.owner, start: content.start, hasProofs: content.hasProofs };
+    this.found = content && { owner: content.owner, start: content.start };
     this.start = (content?.start ?? 0) + 1;
+    this.hasProofs = content?.hasProofs === true;
     this.#entries = new Map(content?.logs);
     this.#writes = new GroupCommit(() => this.#write(disk, path));
   }
@@ -101,7 +104,13 @@ export class LogManifest {
     const owner = this.#owner;
     if (!this.#isDirty || owner === undefined) return;
     this.#isDirty = false;
-    const content: Content = { version: 1, owner, start: this.start, hasProofs: true, logs: [...this.#entries] };
+    const content: Content = {
+      version: 1,
+      owner,
+      start: this.start,
+      hasProofs: this.hasProofs,
+      logs: [...this.#entries],
+    };
     try {
       await disk.replaceFile(path, encodeCheckedJson(content));
     } catch (error) {

@@ -67,7 +67,7 @@ export async function findForeignStart(segment: Segment, proofs: FileProofs): Pr
     const { position } = await scanBatches(file, { position: 0, offset, end, mayHaveGaps }, () => undefined);
     if (position === 0) return undefined;
     proofs.noteStart(segment, first.crc);
-    const reason = 'the segment belongs to another log, or to an earlier history of this log';
+    const reason = 'the segment belongs to another log or history; if it is the right file, delete its .proof file';
     return proofs.isStartOf(segment, first.crc) ? undefined : { offset, position: 0, reason };
   });
 }
