@@ -144,6 +144,22 @@ describe('with a single replica', () => {
     }
   });
 
+  test('a crash while the damaged segment is quarantined and not yet replaced costs no intact record', async () => {
+    const { operator, cluster, disk, whileStopped } = await withSegments([1]);
+    await whileStopped(() => flip(6)(disk));
+    await cluster.sim.runFor(500);
+    await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(7, 1, 15)]));
+    await cluster.sim.runFor(500);
+    void Promise.allSettled([operator.client.admin().electLeaders('unclean')]);
+    await cluster.sim.runUntil(() => !disk.files().has('/data/t-0/00000000000000000006.log'));
+    cluster.crashBroker(1);
+    await cluster.restartBroker(1);
+    await cluster.sim.runFor(1_000);
+    await operator.admin((admin) => admin.electLeaders('unclean'));
+    await operator.send('t', '15');
+    expect(await readCommitted(operator)).toEqual(allExcept([7]));
+  });
+
   test.each<[string, (disk: Disk) => void, number[]]>([
     ['the first segment', lose(0), [0, 1, 2]],
     ['a middle segment', lose(6), [6, 7, 8]],

@@ -11,7 +11,7 @@ import {
   segmentName,
   timeIndexSuffix,
 } from '../segment/segment.ts';
-import { cleanedSuffix } from '../segment/segment-swap.ts';
+import { cleanedSuffix, repairedSuffix } from '../segment/segment-swap.ts';
 import { transactionIndexSuffix } from '../transactions/abort-mark.ts';
 
 /** The offsets of one damaged or missing segment. */
@@ -80,18 +80,25 @@ export async function installReplacement(
   firstOffset: number,
 ): Promise<string | undefined> {
   const old = `${directory}/${segmentName(baseOffset)}`;
+  let replacement = `${directory}/${replacementName}`;
   for (const suffix of [indexSuffix, timeIndexSuffix, transactionIndexSuffix]) await disk.remove(old + suffix);
   await disk.syncDirectory(directory);
   const path = (await disk.stat(old + logSuffix))?.size ? strayPathOf(directory, random) : undefined;
   if (path === undefined) await disk.remove(old + logSuffix);
   else {
+    if (firstOffset === baseOffset) {
+      // Until the last rename, only the replacement has the salvaged batches, so recovery must not remove it.
+      await disk.rename(replacement, old + logSuffix + repairedSuffix);
+      await disk.syncDirectory(directory);
+      replacement = old + logSuffix + repairedSuffix;
+    }
     await disk.makeDirectory(path);
     await disk.rename(old + logSuffix, `${path}/${segmentName(baseOffset)}${logSuffix}`);
     await writeTopicId(disk, path, topicId);
   }
   const target = `${directory}/${segmentName(firstOffset)}${logSuffix}`;
   // The log may now start with its next segment.
-  if ((await disk.stat(target)) === undefined) await disk.rename(`${directory}/${replacementName}`, target);
+  if ((await disk.stat(target)) === undefined) await disk.rename(replacement, target);
   await disk.syncDirectory(directory);
   return path;
 }

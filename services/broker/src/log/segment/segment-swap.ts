@@ -32,6 +32,8 @@ import { type IndexedBatch, SegmentContent } from './segment-content.ts';
  */
 export const cleanedSuffix = '.cleaned';
 export const swapSuffix = '.swap';
+/** A complete replacement for a damaged segment. Recovery installs it if that segment was already quarantined. */
+export const repairedSuffix = `.repaired${cleanedSuffix}`;
 
 /** The number of bytes that are buffered for one write. */
 const writeBytes = 1024 * 1024;
@@ -153,7 +155,11 @@ export async function finishSwaps(
   logger: Logger,
 ): Promise<boolean> {
   for (const name of names) {
-    if (name.endsWith(cleanedSuffix)) await disk.remove(`${directory}/${name}`);
+    const replaced = name.endsWith(logSuffix + repairedSuffix) ? name.slice(0, -repairedSuffix.length) : undefined;
+    if (replaced !== undefined && !names.includes(replaced)) {
+      await disk.rename(`${directory}/${name}`, `${directory}/${replaced}`);
+      await disk.syncDirectory(directory);
+    } else if (name.endsWith(cleanedSuffix)) await disk.remove(`${directory}/${name}`);
   }
   let isDamaged = false;
   for (const name of names) {
