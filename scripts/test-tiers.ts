@@ -55,6 +55,8 @@ const slow = [
   'tests/processes/console-tools.test.ts',
   'tests/processes/examples.test.ts',
   'tests/processes/faulty-host.test.ts',
+  'tests/processes/foreign-files.test.ts',
+  'tests/chaos/full-disks.test.ts',
   'tests/processes/shared-hosts.test.ts',
   'tests/processes/group-tools.test.ts',
   'tests/processes/resource-limits.test.ts',

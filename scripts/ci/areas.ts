@@ -36,8 +36,16 @@ export const codeAreas: readonly Area[] = [
   },
   {
     paths: [`${broker}/log/**`],
-    tests: ['simulation/{storage,space}/*', 'compatibility/{data-format-1,formats/*}', 'processes/{disks,lost-files}'],
+    tests: [
+      'simulation/{storage,space}/*',
+      'compatibility/{data-format-1,formats/*}',
+      'processes/{disks,lost-files,foreign-files}',
+    ],
     stages: ['kept-seeds', 'exhaustive', 'damage'],
+  },
+  {
+    paths: [`${broker}/log/directories/space-*`, 'services/coordinator/src/disk-reserve.ts'],
+    tests: ['chaos/full-disks'],
   },
   {
     paths: [`${broker}/{controller,metadata}/**`],
@@ -85,12 +93,12 @@ export const codeAreas: readonly Area[] = [
   { paths: [`${client}/**`], tests: ['simulation/sdk/*', 'manual/{names,samples}'], stages: ['compatibility', 'docs'] },
   {
     paths: ['services/streams/src/**', 'tests/streams/**'],
-    tests: ['streams/*', 'compatibility/{programs,comparison/**/*streams*}'],
+    tests: ['streams/*', 'compatibility/{programs,comparison/{libraries,cluster}/*}'],
     stages: ['docs'],
   },
   {
     paths: [`${connect}/**`, 'services/schema-registry/src/**'],
-    tests: ['connect/formats/*', 'compatibility/{programs,comparison/connect/*}'],
+    tests: ['connect/formats/*', 'compatibility/{programs,comparison/{connect,cluster}/*}'],
     stages: ['oracles', 'docs'],
   },
   { paths: [`${connect}/!(connectors|converters|data|transforms)/**`], tests: ['connect/{tasks,worker,verify}/*'] },
@@ -99,7 +107,10 @@ export const codeAreas: readonly Area[] = [
   { paths: [`${connect}/connectors/{file,http}/**`], tests: ['connect/{tasks/files,http/*}'] },
   { paths: [`${connect}/connectors/mirror/**`], tests: ['connect/mirror/*'] },
   { paths: ['services/schema-registry/src/**', 'tests/schema-registry/**'], tests: ['schema-registry/*'] },
-  { paths: ['services/console/src/**', `${broker}/console/**`, 'tests/console/**'], tests: ['console/*'] },
+  {
+    paths: ['services/console/src/**', `${broker}/console/**`, 'tests/console/**'],
+    tests: ['console/*', 'compatibility/comparison/cluster/*'],
+  },
   { paths: ['services/cli/**', 'bin/**'], tests: ['processes/*', 'manual/quick-start'], stages: ['compatibility'] },
   { paths: ['services/cli/src/**/doctor/**'], tests: ['chaos/doctor/*'] },
   { paths: ['examples/**', 'services/testing/**'], tests: ['**/examples', 'package/naru'], stages: ['docs'] },

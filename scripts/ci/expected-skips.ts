@@ -22,7 +22,8 @@ const onEveryMachine: Skips = {
 const unlessStrict: Skips = {
   'clients and servers come from Maven Central, PyPI, npm, the Go proxy or conda-forge':
     /^(conformance|oracles) > | > tests\/(package|connect|schema-registry|streams\/takeover)\b/,
-  'earlier releases come from the history of the repository': / > tests\/(compatibility\/|processes\/rolling-upgrade)/,
+  'earlier releases come from the history of the repository':
+    / > tests\/(compatibility\/|processes\/(rolling-upgrade|shared-hosts|foreign-files))/,
   'faults need the permission to mount and to create namespaces':
     /^chaos > | > tests\/(chaos\/|processes\/(handover|resource-limits|waiting))/,
   'a sandbox may lack /dev/full': /\/(log-output|disk)\.system\.test\.ts > .*(full|space)/,

@@ -34,6 +34,7 @@ export const debianPackages: Readonly<Record<string, string>> = {
   javac: 'default-jdk-headless',
   kubectl: 'kubernetes-client',
   mariadbd: 'mariadb-server',
+  'mkfs.ext4': 'e2fsprogs',
   mvn: 'maven',
   pg_ctlcluster: 'postgresql',
   pgrep: 'procps',
@@ -44,7 +45,7 @@ export const debianPackages: Readonly<Record<string, string>> = {
 };
 
 const java = ['javac', 'mvn'];
-const faults = ['cc', 'ip'];
+const faults = ['cc', 'ip', 'mkfs.ext4'];
 const connectServers = ['pg_ctlcluster', 'mariadbd', 'redis-server', 'openssl', ...java];
 const deployChecks = [
   'ansible-playbook',
