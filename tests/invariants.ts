@@ -23,7 +23,7 @@ export const invariants: Readonly<Record<string, string>> = {
   R6: 'only a registered incarnation that has reached the high watermark and the epoch start joins the ISR',
   R7: 'a restarted broker is a new incarnation outside every ISR, and a recreated topic is a new topic',
   R8: 'a member of the ISR never truncates committed records',
-  R9: 'the ISR is a subset of the replicas and contains the leader, and the ELR is empty if the ISR is large enough',
+  R9: 'the ISR is a subset of the replicas and contains the leader, and the ELR is empty if the ISR has `min.insync.replicas` members and at least two',
   R10: 'committed records are on the disks of min.insync.replicas replicas',
   R11: 'every acknowledged record is on at least one replica',
   // Clients.

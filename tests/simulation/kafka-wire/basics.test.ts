@@ -448,7 +448,7 @@ describe('administration', () => {
     expect(
       (
         await call(apis.createTopics, 0, {
-          timeoutMs: 1,
+          timeoutMs: 1_000,
           topics: [{ name: 'z', numPartitions: 1, replicationFactor: 1 }],
         })
       ).topics[0]?.errorCode,

@@ -52,7 +52,8 @@ test('a held record and 1,000 delayed ones block nothing, and confirmations surv
   expect(await b.take(5_000)).toBe('0 2999');
   expect(progress()).toMatchObject({ startOffset: 0, lag: 1_002, locked: 2, delayed: 1_000 });
   expect(await b.take(3, { maxWaitMs: 30_000 })).toBe('1#2 3#2 5#2');
-  expect(cluster.sim.nowMs - sinceMs).toBeGreaterThanOrEqual(25_000);
+  // Due times are stored in whole milliseconds of the wall clock.
+  expect(Math.floor(cluster.sim.nowMs) - Math.floor(sinceMs)).toBeGreaterThanOrEqual(25_000);
 });
 
 test('single records cost one read and one transfer of their batch, and an idle partition is unloaded', async () => {
