@@ -167,13 +167,15 @@ function leaderOf(world: World) {
   const log = replicaOf(world, state.leader);
   const position = { logEndOffset: log.epochs.length, flushedOffset: log.epochs.length };
   const epochStartOffset = endOf(log, state.leaderEpoch - 1).endOffset;
+  const lastBatchEpoch = epochAt(log, epochStartOffset - 1);
   const leadership = {
     self: memberOf(state.leader),
     replicas: ids,
     state,
     version: 0,
     epochStartOffset,
-    lastBatchEpoch: epochAt(log, epochStartOffset - 1),
+    lastBatchEpoch,
+    lastBatchEpochStart: lastBatchEpoch < 0 ? undefined : log.epochs.indexOf(lastBatchEpoch),
   };
   const registrations = new Map(ids.filter((id) => replicas[id]?.isUp).map((id) => [id, currentEpoch]));
   const leader = new LeaderState(leadership, rules, registrations, 0);
@@ -192,7 +194,7 @@ function leaderOf(world: World) {
 function commit(world: World): World {
   if (world.state.leader < 0) return world;
   const { leader, log, position } = leaderOf(world);
-  const highWatermark = leader.replicatedByAll(position) ?? 0;
+  const highWatermark = leader.committableOffset(position) ?? 0;
   if (highWatermark <= log.highWatermark) return world;
   const committed = [...world.committed, ...log.epochs.slice(world.committed.length, highWatermark)];
   return withReplica({ ...world, committed }, world.state.leader, { highWatermark });

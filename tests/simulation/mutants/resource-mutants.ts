@@ -88,6 +88,21 @@ export const resourceMutants: readonly Mutant[] = [
     ...ofSpace,
   },
   {
+    name: 'wait-for-full-followers',
+    file: `${broker}replication/core/leader-state.ts`,
+    line: 'if (!this.isUnderMinInSync) return undefined;',
+    wrong: 'return undefined;',
+    ...ofSpace,
+  },
+  {
+    name: 'commit-within-an-earlier-epoch',
+    file: `${broker}replication/core/leader-state.ts`,
+    line: 'return end > lastBatchEpochStart && end < epochStartOffset ? end : undefined;',
+    wrong: 'return end > 0 && end < epochStartOffset ? end : undefined;',
+    guard: 'row 81',
+    test: `${broker}replication/core/leader-state.test.ts`,
+  },
+  {
     name: 'coordinate-without-a-reserve',
     file: 'services/coordinator/src/disk-reserve.ts',
     line: 'if (!isClosed) reserve.adjust(wanted, freeBytes);',

@@ -62,10 +62,6 @@ export async function runSpacePlan(plan: SpacePlan): Promise<void> {
   await step('stop the producer', stopFlood());
   await step('read on full disks', read(cluster, ['before']));
   await step('commit on full disks', commit(1n));
-  if (plan.outageAfterMs === 0 && hasLostHighWatermark(cluster)) {
-    const change = { resource: { type: 'topic', name: 'large' }, set: { 'min.insync.replicas': 1 } } as const;
-    await step('lower min.insync.replicas', admin.incrementalAlterConfigs([change]).orThrow());
-  }
   await step(`free space (${plan.remedy})`, freeSpace(admin, plan));
 
   await checkProgress({ sim, brokers: cluster.brokers }, cleanupMsMax);
@@ -74,21 +70,6 @@ export async function runSpacePlan(plan: SpacePlan): Promise<void> {
   await step('read', read(cluster, ['before', 'after']));
   await checkProgress({ sim, brokers: cluster.brokers, awaitsDeletedFiles: true }, cleanupMsMax);
   require(cluster.exits.length === 0, 'crash', () => cluster.exits.join('; '));
-}
-
-/**
- * The limit that docs/operations/disks.md describes: all replicas crash before they have stored the high watermark of a
- * full disk, and no follower has space for the end of the first segment.
- */
-function hasLostHighWatermark({ brokers }: SmallDisks): boolean {
-  const replicas = brokers()
-    .flatMap(({ replicas }) => replicas.hosted.flatMap(({ partition }) => partition ?? []))
-    .filter(({ topic }) => topic === 'large');
-  return replicas.some(
-    ({ state, index, highWatermark }) =>
-      state.leader?.isUnderMinInSync &&
-      replicas.every((each) => each.index !== index || (each.log.segments[0]?.nextOffset ?? 0) > highWatermark),
-  );
 }
 
 /** Returns when a disk is full, with the function that stops the producer. */

@@ -145,11 +145,17 @@ export class LocalReplica {
     if (!isStillWanted()) return;
     assert(epochStartOffset === this.#log.logEndOffset, 'nothing is appended between two roles');
     const lastBatchEpoch = this.#log.leaderEpochs.epochOf(epochStartOffset - 1);
+    const lastBatchEpochStart = this.#log.leaderEpochs.entries.find(
+      ({ epoch }) => epoch === lastBatchEpoch,
+    )?.startOffset;
     this.#committed = leadership;
     this.#wake();
     this.#log.producers.forgetVerifications();
     this.#apply(
-      this.#machine.lead({ ...leadership, epochStartOffset, lastBatchEpoch }, this.#options.clock.monotonicMs()),
+      this.#machine.lead(
+        { ...leadership, epochStartOffset, lastBatchEpoch, lastBatchEpochStart },
+        this.#options.clock.monotonicMs(),
+      ),
     );
     this.#inSyncCount = leadership.state.isr.length;
     this.#sync.request();

@@ -39,6 +39,8 @@ export interface Leadership {
   readonly epochStartOffset: number;
   /** The epoch of the last batch before that offset, or -1 if there is none. */
   readonly lastBatchEpoch?: number;
+  /** The offset at which `lastBatchEpoch` starts. */
+  readonly lastBatchEpochStart?: number | undefined;
 }
 
 /** A fetch or progress report that passed the checks of leader epoch and log reconciliation. */
@@ -179,7 +181,7 @@ export class LeaderState {
 
   /**
    * Returns the offset up to which every member of the maximal ISR has the log. Returns undefined in these cases, in
-   * which the high watermark must not advance:
+   * which that offset must not be committed:
    * - Fewer than `min.insync.replicas` replicas are in sync. The members that left last must remain complete (rows 7,
    *   8; KIP-966).
    * - There are eligible leader replicas outside the ISR. They are complete only up to the current high watermark.
@@ -192,6 +194,30 @@ export class LeaderState {
     const replicated = this.#replicatedBy(this.#inSync.maximal, log);
     const needsOwnBatch = this.#unrecorded !== undefined && !this.isAlone;
     return replicated < this.leadership.epochStartOffset + Number(needsOwnBatch) ? undefined : replicated;
+  }
+
+  /**
+   * The offset up to which the high watermark may advance. A leader that lacks followers in sync may have lost its high
+   * watermark in a crash. Followers with full disks then cannot catch up, because only committed records are deleted.
+   * The leader therefore commits what every replica has, which no election can lose.
+   */
+  committableOffset(log: LogPosition): number | undefined {
+    return this.replicatedByAll(log) ?? (this.#unrecorded === undefined ? this.#endOfShortestLog(log) : undefined);
+  }
+
+  /**
+   * Defined while the ISR is too small, every replica has fetched, and the shortest log ends within `lastBatchEpoch`. An
+   * outdated log that lacks those records can then outrank a replica only by ending in an abandoned epoch (row 81).
+   */
+  #endOfShortestLog(log: LogPosition): number | undefined {
+    if (!this.isUnderMinInSync) return undefined;
+    const { epochStartOffset, lastBatchEpochStart = epochStartOffset } = this.leadership;
+    const replicas = this.#replicas.map((brokerId) => ({
+      brokerId,
+      brokerEpoch: this.#registrations.get(brokerId) ?? -1,
+    }));
+    const end = this.#replicatedBy([...replicas, ...this.#inSync.maximal], log);
+    return end > lastBatchEpochStart && end < epochStartOffset ? end : undefined;
   }
 
   /** Returns -1 if a member has not fetched. */
@@ -215,7 +241,9 @@ export class LeaderState {
     // A new incarnation replaces the earlier one.
     const isr = [...kept.filter((m) => !joining.some((j) => j.brokerId === m.brokerId)), ...joining];
     const elr = this.#eligibleBeside(isr);
-    const haveMatched = elr.length === 0 && this.#replicatedBy(isr, log) >= this.leadership.epochStartOffset;
+    const haveMatched =
+      (elr.length === 0 && this.#replicatedBy(isr, log) >= this.leadership.epochStartOffset) ||
+      (this.#endOfShortestLog(log) ?? 0) > highWatermark;
     const isDue = isUncertain || (haveMatched && this.mustRecordEpochs(highWatermark));
     if (haveSameMembers(isr, committed) && haveSameMembers(elr, eligible) && !isDue) return undefined;
     for (const { brokerId } of joining) this.#followers.get(brokerId)?.joins(nowMs);

@@ -306,7 +306,7 @@ export class PartitionStateMachine {
 
   #advance(): readonly Effect[] {
     if (this.#role.kind !== 'leader') return nothing;
-    const replicated = this.#role.state.replicatedByAll(this);
+    const replicated = this.#role.state.committableOffset(this);
     if (replicated === undefined || replicated <= this.#highWatermark) return nothing;
     return this.#moveHighWatermark(replicated);
   }
