@@ -25,6 +25,7 @@ const rows: readonly Row[] = [
   ['broker', 'lagging', 'first', 'flipped-epoch', '*.log'],
   ['broker', 'killed', 'first', 'foreign', '/data/events-0/00000000000000000000.log'],
   ['broker', 'killed', 'first', 'foreign', '/data/__consumer_offsets-0/00000000000000000000.log'],
+  ['broker', 'stopped', 'first', 'foreign', '/data/log-manifest', 2],
   ['broker', 'alone', 'first', 'foreign', '*.log'],
   ['broker', 'lagging', 'last', 'foreign', '/data/events-0/00000000000000000000.log'],
   ['host', 'killed', 'last', 'older', 'diverged:b1:*.log'],

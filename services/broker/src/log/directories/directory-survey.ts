@@ -1,5 +1,5 @@
 import type { DiskLocation } from '@naru/runtime';
-import { assertOwn, orphanedDirectoryId, readIntactIdentity } from '../files/directory-identity.ts';
+import { assertOwn, hasDirectoryId, orphanedDirectoryId, readIntactIdentity } from '../files/directory-identity.ts';
 import { LogManifest } from '../files/log-manifest.ts';
 import { StorageError } from '../log-errors.ts';
 import type { LogManagerOptions } from '../log-manager-options.ts';
@@ -25,10 +25,11 @@ export async function surveyDirectory(options: LogManagerOptions, path: string):
   } = options;
   const location = await disk.locate?.(path);
   if ((await disk.stat(path)) === undefined) return { path, location, id: undefined, set: undefined };
-  // The manifest takes precedence, because it has a checksum.
+  // The manifest takes precedence, because it has a checksum, unless it was copied from another directory.
   const copy = (await LogManifest.read(disk, path, logger)).found?.owner;
-  const isOwn = copy?.brokerId === brokerId && copy.clusterId === clusterId;
-  const owner = isOwn ? copy : await readIntactIdentity(disk, path);
+  const own = copy?.brokerId === brokerId && copy.clusterId === clusterId ? copy : undefined;
+  const isConfirmed = own !== undefined && (await hasDirectoryId(disk, path, own.directoryId));
+  const owner = isConfirmed ? own : ((await readIntactIdentity(disk, path)) ?? own);
   if (owner !== undefined) assertOwn(path, owner, brokerId, clusterId);
   const id = owner?.directoryId ?? (await orphanedDirectoryId(disk, path));
   return { path, location, id, set: id === undefined ? undefined : await readDirectorySet(disk, path) };
