@@ -89,7 +89,12 @@ export class MembershipChecker {
       const log = broker.replicas.partitionById(topicId, partition)?.log;
       // A broker that has reported a damaged log does not lead, even if it is elected.
       if (log === undefined || broker.replicas.damaged.includes(`${topicId}:${partition}`)) continue;
-      const end = flushBeforeAck ? log.flushedOffset : log.logEndOffset;
+      let end = flushBeforeAck ? log.flushedOffset : log.logEndOffset;
+      if (end < truth.highWatermark) {
+        // After a start on a full disk, a log does not count its synced batches until it can write its small files.
+        const { tree } = this.#world.node(`b${member.brokerId}`).disk;
+        if (log.segments.every((segment) => tree.fileAt(segment.path('.log')).isDurable)) end = log.logEndOffset;
+      }
       require(end >= truth.highWatermark, 'R2', () =>
         `${truth.name} version ${state.version}: b${member.brokerId} is in ISR ${ids(state.isr)} or ELR ${ids(state.elr)} with ${end}; the high watermark is ${truth.highWatermark}`);
     }

@@ -105,6 +105,12 @@ export class FileContent {
     this.#add({ kind: 'resize', length });
   }
 
+  /** Whether a power loss would leave the content as it is. */
+  get isDurable(): boolean {
+    const whole = (bytes: ByteArray): Uint8Array => bytes.view(0, bytes.length);
+    return this.#pending.length === 0 && Buffer.compare(whole(this.cached), whole(this.#durable)) === 0;
+  }
+
   /** Argument for `syncTo` that makes all changes up to now durable. */
   get changeCount(): number {
     return this.#changeCount;
