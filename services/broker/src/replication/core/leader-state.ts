@@ -206,8 +206,8 @@ export class LeaderState {
   }
 
   /**
-   * Defined while the ISR is too small, every replica has fetched, and the shortest log ends within `lastBatchEpoch`. An
-   * outdated log that lacks those records can then outrank a replica only by ending in an abandoned epoch (row 81).
+   * Defined while the ISR is too small, every replica has fetched, and the shortest log ends within `lastBatchEpoch`.
+   * An outdated log that lacks those records can then outrank a replica only by ending in an abandoned epoch (row 81).
    */
   #endOfShortestLog(log: LogPosition): number | undefined {
     if (!this.isUnderMinInSync) return undefined;
