@@ -89,6 +89,8 @@ test('a replica with lost files, or from before a compaction, serves exactly the
   cpSync(directoryOf(3, 'restored'), cluster.path('copy'), { recursive: true });
   await aborted.abort();
   await vi.waitFor(() => expect(topics.every((topic) => hasAbortMarker(1, topic))).toBe(true), patiently);
+  // The abort must be complete. A marker that is sent again would begin the next leader epoch, and stay for ever.
+  await commit('good');
   await assign('reassigned', [1, 2]);
   await commitUntilCompacted('reassigned');
   await assign('reassigned', [1, 2, 3]);
