@@ -176,8 +176,15 @@ class Run {
     this.world.observe({
       brokerStarted: () => {},
       brokerEnded: (id, broker) => {
-        // The messages that it sent in its last event count.
-        this.#replicas.afterEvent(broker);
+        try {
+          // The messages that it sent in its last event count.
+          this.#replicas.afterEvent(broker);
+        } catch (violation) {
+          // A broker that dies in a disk call would catch the violation as an error of its disk.
+          this.world.sim.at(0, () => {
+            throw violation;
+          });
+        }
         this.#replicas.brokerEnded(id);
         this.#rights.brokerEnded(id);
         this.#coordinators.brokerEnded(id);

@@ -193,10 +193,11 @@ export class World {
   kill(host: string, how: Death = 'crash'): void {
     const node = this.node(host);
     if (node.paused) node.resume();
+    // The checkers read the segments, from which a power loss removes the records that only the journal has synced.
+    this.#ended(host);
     if (how === 'crash') node.crash();
     else if (how === 'power-lost') node.losePower({ unsynced: 'lost' });
     else node.losePower({ silent: how === 'power-silent' });
-    this.#ended(host);
     this.#heldDown.add(host);
   }
 
