@@ -114,7 +114,7 @@ export const layers: Readonly<Record<string, Layer>> = {
     within: ['replication', 'metadata', 'log'],
   },
   'services/broker/src/groups/records': {
-    packages: ['kafka-protocol', 'runtime'],
+    packages: ['kafka-protocol', 'record', 'runtime'],
     within: ['state-topics/record-codec.ts'],
   },
   'services/broker/src/groups/classic': { packages: ['kafka-protocol', 'runtime'], within: ['groups/records'] },
@@ -147,7 +147,10 @@ export const layers: Readonly<Record<string, Layer>> = {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
     within: ['transactions', 'state-topics', 'replication', 'metadata', 'log'],
   },
-  'services/broker/src/shares/core': { packages: ['runtime', 'rpc', 'kafka-protocol'] },
+  'services/broker/src/shares/core': {
+    packages: ['runtime', 'rpc', 'kafka-protocol'],
+    within: ['groups/records/dead-job-page.ts'],
+  },
   'services/broker/src/shares': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
     within: [
@@ -259,8 +262,8 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   // Kafka Connect. Converters and transforms are pure, and connectors use only the interface that users have.
   'services/connect/src/api': { packages: ['client', 'config'], within: ['data'] },
-  'services/connect/src/data': { packages: [], within: ['api'] },
-  'services/connect/src/transforms': { packages: [], within: ['api', 'data'] },
+  'services/connect/src/data': { packages: ['config'], within: ['api'] },
+  'services/connect/src/transforms': { packages: ['config'], within: ['api', 'data'] },
   'services/connect/src/converters': { packages: ['client', 'schema-registry'], within: ['api', 'data'] },
   'services/connect/src/connectors': {
     packages: ['client', 'config', 'runtime', 'http'],
