@@ -14,6 +14,7 @@ import type { FollowerLogStarts } from './follower-log-starts.ts';
 import { LocalReplica, type LocalReplicaOptions, type ReplicaState } from './local-replica.ts';
 import { PartitionFollower, type PartitionFollowerOptions } from './partition-follower.ts';
 import type { AppendOutcome, FollowerRequest, LeaderCheck, MarkersOutcome } from './partition-outcomes.ts';
+import type { DeletedRecords } from './removal/deleted-records.ts';
 import type { Watchers } from './watchers.ts';
 
 export interface PartitionOptions extends Omit<LocalReplicaOptions, 'onFollowerProgress'>, PartitionFollowerOptions {
@@ -75,6 +76,10 @@ export class Partition {
   /** On a leader: work on the records below this offset may be given up. See `StartGate.confirmedStart`. */
   get confirmedStartOffset(): number {
     return this.#options.gate.start.confirmedStart(this.log, this.followerLogStarts);
+  }
+
+  get deletions(): DeletedRecords {
+    return this.#options.gate.start.deletionsOf(this.log);
   }
 
   get leaderEpoch(): number {

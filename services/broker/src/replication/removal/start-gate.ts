@@ -7,11 +7,15 @@ import { recordDeletion } from '../../metadata/partition-change.ts';
 import { agreedStart, hasLostStart, mayRecordDeletion, permittedStart } from '../core/removal-rules.ts';
 import type { FollowerLogStarts } from '../follower-log-starts.ts';
 import { writeState } from '../isr-change.ts';
+import { DeletedRecords } from './deleted-records.ts';
 import { Expiry } from './expiry.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
 
 /** Other replicas record the same deletion at about the same time. */
 const recordAttempts = 3;
+/** Group coordinators normally ask about a deletion within seconds. */
+const rememberedMs = 600_000;
+const surveyMsMax = 2_000;
 
 /** Removes old records: by retention, on request, after the leader, and by compaction. */
 export class StartGate implements CleanupGate {
@@ -26,6 +30,7 @@ export class StartGate implements CleanupGate {
   readonly #followerStarts = new WeakMap<PartitionLog, FollowerLogStarts>();
   /** The logs for which `#completeRecord` waits for the coordinators. */
   readonly #completing = new Set<PartitionLog>();
+  readonly #deleted = new WeakMap<PartitionLog, DeletedRecords>();
 
   constructor(context: GateContext) {
     this.#context = context;
@@ -41,7 +46,15 @@ export class StartGate implements CleanupGate {
     return this.#expiry.compactionOf(log);
   }
 
+  deletionsOf(log: PartitionLog): DeletedRecords {
+    const deleted = this.#deleted.get(log) ?? new DeletedRecords();
+    this.#deleted.set(log, deleted);
+    return deleted;
+  }
+
   async applyRetention(log: PartitionLog): Promise<void> {
+    const surveyedMs = this.#deleted.get(log)?.surveyedMs ?? 0;
+    if (this.#options.runtime.clock.monotonicMs() - surveyedMs > rememberedMs) this.#deleted.delete(log);
     const { withheld } = this.#context;
     const highWatermark = this.#options.highWatermarkOf(log);
     if (highWatermark === undefined) return;
@@ -70,6 +83,7 @@ export class StartGate implements CleanupGate {
     const recording = this.#record(log, offset);
     const needsRecord = context.areRemovalsRecorded && context.partitionOf(log)?.replicas.length !== 1;
     const isRecorded = !needsRecord || (await recording);
+    if (context.partitionOf(log)?.state?.leader === this.#options.brokerId) await this.#survey(log, offset);
     if (log.truncationsCount !== truncationsCount || log.lifecycle.isTruncating) return false;
     await this.#delete(
       log,
@@ -160,6 +174,22 @@ export class StartGate implements CleanupGate {
       if (outcome.kind === 'committed') return true;
     }
     return false;
+  }
+
+  /** A survey that fails or hangs makes the count of a loss less exact, and must not prevent the deletion. */
+  #survey(log: PartitionLog, offset: number): Promise<void> {
+    const { runtime, logger } = this.#options;
+    const { topic, partition } = log;
+    return new Promise((resolve) => {
+      const timer = runtime.timers.after(surveyMsMax, resolve);
+      void this.deletionsOf(log)
+        .survey(log, offset, runtime.clock.monotonicMs())
+        .catch((err: unknown) => logger.debug({ topic, partition, err }, 'could not count the records of a deletion'))
+        .then(() => {
+          timer.cancel();
+          resolve();
+        });
+    });
   }
 
   /** Every response of the leader repeats its log start, so calls share a deletion in progress. */

@@ -184,6 +184,7 @@ export class FetchStreamSession implements Expiring {
       this.#failed.push({ ...emptyResult(requested, partition), diverging: position.end });
     } else if (!isInLog) {
       partition.traffic.failedFetchRequests.add();
+      partition.deletions.missed(requested.fetchOffset, partition.logStartOffset);
       this.#failed.push({ ...emptyResult(requested, partition), errorCode: codeOf['out-of-range'] });
     } else {
       const { selector, caller } = this.#options;
@@ -414,6 +415,8 @@ export class FetchStreamSession implements Expiring {
   #fail(entry: StreamPartition, outcome: Outcome): void {
     this.#remove(entry);
     entry.partition.traffic.failedFetchRequests.add();
+    if (outcome === 'out-of-range')
+      entry.partition.deletions.missed(entry.requested.fetchOffset, entry.partition.logStartOffset);
     if (entry.isAtFollower) this.#reject(entry.requested, 'not-leader');
     else this.#failed.push({ ...emptyResult(entry.requested, entry.partition), errorCode: codeOf[outcome] });
   }
