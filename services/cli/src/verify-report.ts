@@ -13,6 +13,7 @@ export class VerifyReport implements Findings {
   differences = 0;
   readonly #unit: string;
   readonly #differencesMax: number;
+  #omissions = 0;
   #remarks = 0;
   #progress: Progress | undefined;
   #logAtMs = 0;
@@ -22,11 +23,23 @@ export class VerifyReport implements Findings {
     this.#differencesMax = differencesMax;
   }
 
+  /** The beginning of the last line, and the exit status. */
+  get result(): { readonly summary: string; readonly status: number } {
+    if (this.differences > 0) return { summary: `Differences: ${this.differences}`, status: 1 };
+    if (this.#omissions > 0) return { summary: 'Incomplete: only the compared part is known to be equal', status: 2 };
+    return { summary: 'No differences', status: 0 };
+  }
+
   difference(text: string): void {
     // Other partitions are still being compared when the limit is reached.
     if (this.differences === this.#differencesMax) throw new LimitReached();
     this.print(`difference: ${text}`);
     if (++this.differences === this.#differencesMax) throw new LimitReached();
+  }
+
+  omission(text: string): void {
+    this.#omissions++;
+    this.print(`not compared: ${text}`);
   }
 
   remark(text: string): void {

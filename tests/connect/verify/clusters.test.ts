@@ -53,7 +53,7 @@ async function compare(
     keysMax: 100,
     ...settings,
   });
-  return options.differences;
+  return [...options.differences, ...options.omissions];
 }
 
 const admin = () => fixture.cluster.client.admin();
@@ -195,16 +195,42 @@ it('does not declare a move complete while a transaction hides records', async (
   await producer.initTransactions();
   await producer.beginTransaction();
   await producer.send({ topic: 'open', value: 'b' });
-  expect(await compare('open')).toEqual([]);
-  expect(await compare('open', { isMoved: true })).toEqual([expect.stringContaining('an open transaction')]);
+  const hidden = 'open-0: an open transaction hides the records from offset 1 on';
+  expect(await compare('open')).toEqual([`not compared: ${hidden}`]);
+  expect(await compare('open', { isMoved: true })).toEqual([hidden]);
+  let aborted: Promise<void> | undefined;
+  expect(await compare('open', { waitMs: 1e9 }, () => (aborted ??= producer.abortTransaction()))).toEqual([]);
 });
 
-it('notes that it cannot compare a share group', async () => {
-  await create('jobs', 'a', 'a');
+it('is incomplete with a share group of a compared topic, unless the group is excluded', async () => {
+  for (const topic of ['jobs', 'no-jobs']) await create(topic, 'a', 'a');
   await admin()
     .alterShareGroupOffsets('workers', [{ topic: 'jobs', partition: 0, offset: 0n }])
     .orThrow();
-  const { findings, differences, remarks } = observed();
-  await compare('jobs', { findings });
-  expect([differences, remarks]).toEqual([[], [expect.stringContaining('workers is a share group')]]);
+  expect(await compare('jobs')).toEqual([expect.stringContaining('not compared: group workers is a share group')]);
+  expect(await compare('jobs', { isExcludedGroup: (name) => name === 'workers' })).toEqual([]);
+  expect(await compare('no-jobs')).toEqual([]);
+});
+
+it('names each topic that it leaves out, and exits with 2 if that of an application has no copy', async () => {
+  const { client, brokers } = fixture.cluster;
+  await create('left.copied.replica', 'a', 'a');
+  for (const name of ['left.replica', '__left', 'left.checkpoints.internal'])
+    await createTopic(client, { name, partitions: 1 });
+  const servers = ['--source', brokers.bootstrapServers, '--target', brokers.bootstrapServers];
+  const verify = async (...flags: string[]) => {
+    const argv = ['verify', ...servers, '--prefix', 'copy.', '--topics', '__.*,left.*', ...flags];
+    const { status, stdout, stderr } = await runTool('naru', argv);
+    expect(stderr).toMatch(/^(read .*\n)*$/);
+    return [status, ...(stdout.match(/^(not[^:]*: [^:]*|\w+)/gm) ?? []).sort()];
+  };
+  const state = 'note: left.checkpoints.internal';
+  expect(await verify()).toEqual([2, 'Incomplete', 'not compared: __left', 'not compared: left.replica', state]);
+  expect(await verify('--exclude-topics', '__left,left.replica')).toEqual([
+    0,
+    'No',
+    'note: __left',
+    state,
+    'note: left.replica',
+  ]);
 });

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { compareTables, type TableAddress } from '../../../services/connect/src/verify/index.ts';
 import { ifAvailable, Unavailable } from '../../harness/installed.ts';
 import { runTool } from '../../harness/processes.ts';
+import { Dice } from '../../schema-registry/oracle/dice.ts';
 import { products, type TestDatabase } from '../database/databases.ts';
 import { installTimeoutMs } from '../harness/programs.ts';
 import { observed } from './options.ts';
@@ -42,7 +43,25 @@ async function compare(
 ): Promise<string[]> {
   const options = observed(onPause);
   await compareTables(source, target, { ...options, key, excludedColumns: [], signal: new AbortController().signal });
-  return [...options.differences.sort(), ...options.remarks];
+  return [...options.differences.sort(), ...options.omissions.sort()];
+}
+
+const seeds = Array.from({ length: Number(process.env.NARU_VERIFY_SEEDS ?? 1) }, (_, i) => i + 1);
+
+/** The values that a row has at each step of a comparison. A correct copy follows its source at a distance. */
+function plantedRow(k: number, dice: Dice) {
+  type Values = (step: number) => number | undefined;
+  const [rate, lag, end] = [dice.pick([0, 0.5, 1]), dice.nextInt(4), dice.pick([1, 3, 99])];
+  const source: Values = (step) => (step < end ? Math.floor(100 + rate * step) : undefined);
+  const follower: Values = (step) => source(step - lag);
+  const faults: { source?: Values; copy: Values }[] = [
+    { copy: () => undefined },
+    { copy: () => 50 },
+    { copy: (step) => follower(step) && -Number(follower(step)) },
+    { source: () => undefined, copy: (step) => step },
+  ];
+  const isWrong = k % 5 === 0;
+  return { source, copy: follower, isWrong, ...(isWrong && dice.pick(faults)) };
 }
 
 afterAll(() => resources.disposeAsync());
@@ -90,6 +109,8 @@ describe.each(products)('PostgreSQL and $product', ({ product, start }) => {
       .sort()
       .map((name) => expect.stringContaining(`id="${name}": ${name} is`));
     expect(await compare(a, b)).toEqual(expected);
+    // As a source, SQLite's text must be identical.
+    if (dialect === 2) await copy().query("UPDATE b SET price = '100.50' WHERE price = '100.500'");
     expect(await compare(b, a)).toEqual(expected);
   });
 
@@ -126,6 +147,64 @@ describe.each(products)('PostgreSQL and $product', ({ product, start }) => {
     expect(await compare(a, b, [], advance)).toEqual(['k="2": v is "7", and "0" in the copy']);
   });
 
+  it('tells text from the number that it spells', async () => {
+    const texts = ['k int PRIMARY KEY, v text', "(1,'01234'),(2,'+4930123'),(3,'1.10'),(4,'1e3'),(5,'1.5')"] as const;
+    const numbers = ['k int PRIMARY KEY, v float8', '(1,1234),(2,4930123),(3,1.1),(4,1000),(5,1.5)'] as const;
+    const expected = [1, 2, 3, 4].map((k) => expect.stringContaining(`k="${k}": v is`));
+    const [a, b] = await create(...texts, numbers[1], numbers[0]);
+    expect(await compare(a, b)).toEqual(expected);
+  });
+
+  it.each(['char(5)', 'varchar(5)'])('ignores the padding of char(5) in a copy with %s', async (type) => {
+    const [a, b] = await create(
+      'k char(5) PRIMARY KEY, v char(5)',
+      "('a','ab'),('b','ab'),('c','ab')",
+      "('a','ab'),('b    ','ab   '),('c',' ab')",
+      `k ${type} PRIMARY KEY, v ${type}`,
+    );
+    expect(await compare(a, b)).toEqual(['k="c": v is "ab", and " ab" in the copy']);
+  });
+
+  it.each(seeds)('names exactly the rows with planted faults while both tables change, with seed %i', async (seed) => {
+    const dice = new Dice(`planted ${seed}`);
+    const rows = Array.from({ length: 120 }, (_, k) => plantedRow(k, dice));
+    const valuesAt = (side: 'source' | 'copy', step: number): string =>
+      rows.flatMap((row, k) => (row[side](step) === undefined ? [] : `(${k}, ${row[side](step)})`)).join();
+    const [a, b] = await create('k int PRIMARY KEY, v int', valuesAt('source', 0), valuesAt('copy', 0));
+    let step = 0;
+    const found = await compare(a, b, [], async () => {
+      await postgres().query(`DELETE FROM a; INSERT INTO a VALUES ${valuesAt('source', ++step)}`);
+      await copy().query('DELETE FROM b');
+      await copy().query(`INSERT INTO b VALUES ${valuesAt('copy', step)}`);
+    });
+    const named = found.map((text) => Number(/k="(\d+)"/.exec(text)?.[1])).sort((x, y) => x - y);
+    expect(named).toEqual(rows.flatMap(({ isWrong }, k) => (isWrong ? [k] : [])));
+    expect(found).toContainEqual(expect.stringMatching(/^not compared/));
+  });
+
+  if (product === 'PostgreSQL')
+    it('refuses a table whose policy may hide rows', async () => {
+      const [a, b] = await create('k int PRIMARY KEY', '(1),(2),(3)', '(1)');
+      await postgres().query(`CREATE ROLE tenant LOGIN PASSWORD 'tenant'; GRANT SELECT ON a TO tenant;
+        ALTER TABLE a ENABLE ROW LEVEL SECURITY; CREATE POLICY one ON a USING (k = 1)`);
+      const connection = { ...a.connection, 'connection.user': 'tenant', 'connection.password': 'tenant' };
+      await expect(compare({ ...a, connection }, b)).rejects.toThrow('BYPASSRLS');
+      await expect(compare(b, { ...a, connection })).rejects.toThrow('BYPASSRLS');
+      await postgres().query('ALTER ROLE tenant BYPASSRLS');
+      expect(await compare({ ...a, connection }, b)).toHaveLength(2);
+    });
+
+  // MariaDB grants everything in the database `test` to all users.
+  if (product === 'MySQL')
+    it('is incomplete if the user cannot see a column of the source', async () => {
+      const [a, b] = await create('k int PRIMARY KEY, v int', '(1,1)', '(1,2)');
+      await copy().query(`CREATE USER narrow@localhost IDENTIFIED BY 'pass-of-naru';
+        GRANT SELECT (k) ON b TO narrow@localhost`);
+      const url = b.connection['connection.url'].replace('user=naru', 'user=narrow');
+      const narrow = { ...b, connection: { ...b.connection, 'connection.url': url } };
+      expect(await compare(narrow, a)).toEqual([expect.stringContaining('not compared: the columns')]);
+    });
+
   if (product !== 'MariaDB') return;
 
   it('sets the exit status of the command', async () => {
@@ -148,7 +227,7 @@ describe.each(products)('PostgreSQL and $product', ({ product, start }) => {
     expect(await runTool('naru', argv)).toMatchObject({ status: 1, stdout: expect.stringContaining('no column v') });
     expect(await runTool('naru', [...argv, '--exclude-columns', 'v'])).toEqual({
       status: 0,
-      stdout: 'No differences (rows: 2, columns: 1)\n',
+      stdout: 'note: --exclude-columns leaves out the column v\nNo differences (rows: 2, columns: 1)\n',
       stderr: expect.stringContaining('read 2 rows'),
     });
   });

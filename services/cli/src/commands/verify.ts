@@ -47,7 +47,7 @@ type Values = FlagValues<typeof flags>;
 export const command: Command<typeof flags> = {
   name: 'verify',
   summary:
-    'Compares a cluster or an SQL table with its copy while both are in use, and changes nothing. The exit status is 0 only if the comparison is complete and has found no difference. See docs/connect/verify.md.',
+    'Compares a cluster or an SQL table with its copy while both are in use, and changes nothing. The exit status is 0 if they are equal, 1 after a difference or an error, and 2 if the comparison is incomplete. See docs/connect/verify.md.',
   usage: `naru verify --source <host:port> --target <host:port> [--topics <regex>]
        naru verify --source <jdbc:…> --target <jdbc:…> --table <name>`,
   flags,
@@ -66,9 +66,7 @@ export const command: Command<typeof flags> = {
     try {
       const options = { findings, clock, waitMs };
       const scope = await (isSql ? verifyTables(values, options, end.signal) : verifyClusters(values, options));
-      findings.print(
-        `${findings.differences === 0 ? 'No differences' : `Differences: ${findings.differences}`} (${scope})`,
-      );
+      findings.print(`${findings.result.summary} (${scope})`);
     } catch (error) {
       if (!(error instanceof LimitReached)) throw error;
       findings.print(`Differences: at least ${findings.differences} (stopped at --max-differences)`);
@@ -76,7 +74,7 @@ export const command: Command<typeof flags> = {
       findings.close();
       end.abort();
     }
-    return findings.differences === 0 ? 0 : 1;
+    return findings.result.status;
   },
 };
 
@@ -101,14 +99,13 @@ function listOf(words: readonly string[], byDefault: readonly string[] = []): re
 }
 
 async function verifyClusters(values: Values, common: ComparisonOptions): Promise<string> {
-  const { compareClusters, flowSettings, matcher } = await import('@naru/connect/verify');
+  const { compareClusters, matcher } = await import('@naru/connect/verify');
   const options = {
     ...common,
-    isTopic: matcher(
-      listOf(values.topics, ['.*']),
-      listOf(values['exclude-topics'], flowSettings['topics.exclude'].default),
-    ),
-    isGroup: matcher(listOf(values.groups, ['.*']), listOf(values['exclude-groups'], ['console-consumer-.*', '__.*'])),
+    isTopic: matcher(listOf(values.topics, ['.*'])),
+    isExcludedTopic: values['exclude-topics'].length > 0 ? matcher(listOf(values['exclude-topics'])) : undefined,
+    isGroup: matcher(listOf(values.groups, ['.*'])),
+    isExcludedGroup: matcher(listOf(values['exclude-groups'], ['console-consumer-.*', '__.*'])),
     prefix: values.prefix ?? '',
     isMoved: values.moved,
     allowsExtra: values['allow-extra'],

@@ -1,6 +1,5 @@
 import type { Admin, Client, ConfigEntry, TopicPartition } from '@naru/client';
-import { ConnectError } from '../api/errors.ts';
-import { existingTopics, internalTopic, offsetsAt } from '../connectors/mirror/flow.ts';
+import { existingTopics, offsetsAt } from '../connectors/mirror/flow.ts';
 import { keepsLess, retentionSettings } from '../connectors/mirror/retention.ts';
 import { settingsOf } from '../connectors/mirror/topic-sync.ts';
 import { type ClusterOptions, type Findings, Patience } from './comparison.ts';
@@ -8,6 +7,7 @@ import { Cursor } from './cursor.ts';
 import { GroupComparison } from './groups.ts';
 import { compareLatestValues } from './latest-values.ts';
 import type { PartitionPair } from './partition-pair.ts';
+import { selectedTopics } from './selected-topics.ts';
 import { SequenceComparison } from './sequences.ts';
 
 interface Copied extends TopicPartition {
@@ -21,7 +21,6 @@ const consumerSettings = {
   'isolation.level': 'read_committed',
   'auto.offset.reset': 'earliest',
   'enable.auto.commit': false,
-  'allow.auto.create.topics': false,
   // A fetch that waits at the end of one partition delays the next partition.
   'fetch.max.wait.ms': 20,
 } as const;
@@ -65,11 +64,7 @@ export async function compareClusters(source: Client, target: Client, options: C
         await keyed;
       }
       pair.reached(endOf(one));
-      if (writtenOf(one) > pair.source.end && !(await pair.source.extend())) {
-        pair.findings[isMoved ? 'difference' : 'remark'](
-          `an open transaction hides the records from offset ${pair.source.end} on`,
-        );
-      }
+      await awaitTransaction(pair, writtenOf(one));
     }
     await Promise.all([reader.close(), copyReader.close()]);
   };
@@ -78,18 +73,16 @@ export async function compareClusters(source: Client, target: Client, options: C
   return `topics: ${topics.length}, partitions: ${partitions.length}, offsets: ${total}, groups: ${groupCount}`;
 }
 
-async function selectedTopics(source: Admin, target: Admin, { prefix, isTopic }: ClusterOptions): Promise<string[]> {
-  const [one, other] = [await source.describeCluster(), await target.describeCluster()];
-  const topics = await source.listTopics();
-  // Clusters that were set up from the same example can have the same id, but their topics cannot.
-  const ids = new Set((await target.listTopics()).map(({ topicId }) => topicId));
-  const isOneCluster = one.clusterId === other.clusterId && topics.some(({ topicId }) => ids.has(topicId));
-  if (isOneCluster && prefix === '') throw new ConnectError('the source and the target are the same cluster');
-  const names = topics
-    .map(({ name }) => name)
-    .filter((name) => isTopic(name) && !internalTopic.test(name) && !(isOneCluster && name.startsWith(prefix)));
-  if (names.length > 0) return names;
-  throw new ConnectError('the source has no selected topic: check the patterns, and the permission to describe topics');
+/** A transaction that ends in time was not committed when the comparison began, so its records are not expected. */
+async function awaitTransaction(
+  { source, patience, findings, isMoved }: PartitionPair,
+  written: bigint,
+): Promise<void> {
+  while (written > source.end && !(await source.extend())) {
+    if (!isMoved && (await patience.pause())) continue;
+    const text = `an open transaction hides the records from offset ${source.end} on`;
+    return findings[isMoved ? 'difference' : 'omission'](text);
+  }
 }
 
 /** Compares the partition counts and the settings, and returns the partitions that both clusters have. */
@@ -140,6 +133,7 @@ function valuesOf(entries: readonly ConfigEntry[] = []): Record<string, string |
 function about(subject: string, findings: Findings): Findings {
   return {
     difference: (text) => findings.difference(`${subject}: ${text}`),
+    omission: (text) => findings.omission(`${subject}: ${text}`),
     remark: (text) => findings.remark(`${subject}: ${text}`),
     progress: (count, total) => findings.progress(count, total),
   };

@@ -3,7 +3,9 @@ import type { TaskClock } from '../api/connector.ts';
 /** Receives the results of a comparison. An error that one of its methods throws ends the comparison. */
 export interface Findings {
   difference(text: string): void;
-  /** Something that is unequal, but loses no data. */
+  /** Something that was selected, but could not be compared. It makes the comparison incomplete. */
+  omission(text: string): void;
+  /** Something that is unequal but loses no data, or that is left out on purpose. */
   remark(text: string): void;
   /** Adds to the number of compared offsets or rows. */
   progress(count: number, total?: number): void;
@@ -19,6 +21,9 @@ export interface ComparisonOptions {
 export interface ClusterOptions extends ComparisonOptions {
   isTopic(name: string): boolean;
   isGroup(name: string): boolean;
+  /** Without it, the default exclusions of a mirror apply. */
+  readonly isExcludedTopic?: ((name: string) => boolean) | undefined;
+  readonly isExcludedGroup?: (name: string) => boolean;
   /** The text before the name of each copy. */
   readonly prefix: string;
   /** Whether clients already use the copy, which may then have newer records and offsets. */
@@ -29,7 +34,7 @@ export interface ClusterOptions extends ComparisonOptions {
   readonly keysMax: number;
 }
 
-const pauseMs = 200;
+export const pauseMs = 200;
 
 /** The time that a copy has to catch up. */
 export class Patience {

@@ -26,10 +26,18 @@ export class GroupComparison {
 
   /** Reads the offsets in these topics, and returns the number of groups that have any. */
   async read(topics: ReadonlySet<string>): Promise<number> {
+    const { isGroup, isExcludedGroup, findings } = this.#options;
     for (const { groupId, type } of await this.#source.listGroups()) {
-      if (!this.#options.isGroup(groupId)) continue;
+      if (!isGroup(groupId)) continue;
+      if (isExcludedGroup?.(groupId)) {
+        findings.remark(`group ${groupId}: --exclude-groups or its default leaves the group out`);
+        continue;
+      }
       if (type.toLowerCase() === 'share') {
-        this.#options.findings.remark(`group ${groupId} is a share group, whose progress is not copied or compared`);
+        const offsets = await this.#source.listShareGroupOffsets(groupId);
+        const advice = 'set its position in the copy, and name it in --exclude-groups';
+        if (offsets.some(({ topic }) => topics.has(topic)))
+          findings.omission(`group ${groupId} is a share group, whose progress is not copied; ${advice}`);
         continue;
       }
       const copiedOf = await committed(this.#target, groupId, this.#options.prefix);

@@ -1,5 +1,5 @@
 // What `naru verify` needs. It is a part of Connect, because it shares the rules of mirrors and the SQL dialects.
-export { flowSettings, matcher } from '../connectors/mirror/settings.ts';
+export { matcher } from '../connectors/mirror/settings.ts';
 export { taskClock } from '../tasks/task-clock.ts';
 export { compareClusters } from './clusters.ts';
 export type { ComparisonOptions, Findings } from './comparison.ts';

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { parseArray, parseInterval, parseMoney } from '../connectors/postgres/text.ts';
-import type { ColumnType } from '../connectors/sql/database.ts';
+import type { ColumnType, TableColumn } from '../connectors/sql/database.ts';
 import { Decimal } from '../data/decimal.ts';
 import { jsonText, parseJson } from '../data/json.ts';
 import { bufferOf, isFields } from '../data/values.ts';
@@ -14,6 +14,7 @@ const plain: Spelling = (value) => {
   // MySQL's driver parses geometries.
   return typeof value === 'object' ? jsonText(value) : String(value);
 };
+const unpadded: Spelling = (value) => plain(value).replace(/(?<! ) +$/, '');
 const hex: Spelling = (value) =>
   (value instanceof Uint8Array ? bufferOf(value) : Buffer.from(plain(value))).toString('hex');
 
@@ -73,14 +74,42 @@ const spellings: Readonly<Record<ColumnType['kind'], Spelling>> = {
   ...{ string: plain, enum: plain, set: plain, affinity: plain, other: plain },
 };
 
+export interface ComparedColumn extends TableColumn {
+  readonly product: string;
+}
+
+/** Returns the spellings of the values of a column and of those of its copy. */
+export function spellingsOf(source: ComparedColumn, copy: ComparedColumn): [Spelling, Spelling] {
+  // A copy of padded text may have kept the padding or not.
+  const own = isPadded(source) ? unpadded : plain;
+  const copied = isPadded(copy) ? unpadded : own;
+  const type = needsSameText(source, copy) ? source.type : copy.type;
+  return [spellingOf(source.type, type, own), spellingOf(type, source.type, copied)];
+}
+
+function isPadded({ declared, product }: ComparedColumn): boolean {
+  return product !== 'sqlite' && /^(char\(|character\(|bpchar)/.test(declared);
+}
+
+/** The number 1234 has lost a part of the text `01234`. Text stands for another type only if that type is missing. */
+function needsSameText({ type, declared, product }: ComparedColumn, { type: copied }: ComparedColumn): boolean {
+  if (copied.kind === 'bytes') return false;
+  if (copied.kind === 'json' || copied.isArray) {
+    if (product !== 'postgresql' || declared.startsWith('json')) return false;
+  }
+  if (product === 'sqlite' && /^(date|time|interval)/.test(copied.kind)) return false;
+  // The kind `other` includes PostgreSQL's enums and `citext`.
+  return ['string', 'enum', 'set'].includes(type.kind) || (type.kind === 'other' && product === 'postgresql');
+}
+
 /** Returns the spelling of the values of a column that is compared with a column of the type `other`. */
-export function spellingOf(own: ColumnType, other: ColumnType): Spelling {
+function spellingOf(own: ColumnType, other: ColumnType, ofText: Spelling): Spelling {
   const array = [own, other].find(({ isArray }) => isArray);
   const kinds = [own, other].filter(({ isArray }) => !array || isArray).map(({ kind }) => kind);
   const isWidened = kinds.includes('float') && kinds.includes('double');
   const [kind, spell] = Object.entries(spellings).find(([one]) => kinds.includes(one as never)) as [string, Spelling];
   // A float is printed with the fewest digits that identify it, and a copy may have widened either it or that text.
-  const single = orPlain(isWidened ? widenedFloat : spell);
+  const single = orPlain(isWidened ? widenedFloat : kind === 'string' ? ofText : spell);
   if (kind === 'bits' && !array)
     return (value) => single(value).padStart(value instanceof Uint8Array ? (own.length ?? 0) : 0, '0');
   if (!array) return single;

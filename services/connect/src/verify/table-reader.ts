@@ -1,7 +1,7 @@
 import { ConnectError } from '../api/errors.ts';
 import { openDatabase, parseUrl } from '../connectors/sql/connection.ts';
-import { type Database, parameters, quoteTable, type TableColumn } from '../connectors/sql/database.ts';
-import { type Spelling, spellingOf } from './sql-values.ts';
+import { type Database, parameters, quoteTable } from '../connectors/sql/database.ts';
+import type { ComparedColumn, Spelling } from './sql-values.ts';
 
 export interface TableAddress {
   readonly connection: Parameters<typeof openDatabase>[0];
@@ -24,7 +24,7 @@ export const batchRows = 500;
 
 /** Reads a table in one session, and looks up its current rows in another. */
 export class TableReader {
-  columns: readonly TableColumn[] = [];
+  columns: readonly ComparedColumn[] = [];
   readonly #address: TableAddress;
   readonly #product: string;
   readonly #sessions: Database[] = [];
@@ -43,21 +43,36 @@ export class TableReader {
     const database = this.#sessions[0] as Database;
     // The scan pauses while the copy catches up.
     if (this.#product === 'mysql') await database.run('SET net_write_timeout = 86400');
+    // A policy that would hide rows then causes an error.
+    if (this.#product === 'postgresql')
+      for (const session of this.#sessions) await session.run('SET row_security = off');
     // The SQL sink can name a table after a topic with dots.
     const [, schema, name = table] = /^([^.]+)\.(.+)$/.exec(table) ?? [];
     for (const candidate of [{ name: table }, { schema, name }]) {
-      this.columns = await database.columns(candidate);
+      this.columns = (await database.columns(candidate)).map((column) => ({ ...column, product: this.#product }));
       this.#table = quoteTable(database.dialect, candidate);
-      if (this.columns.length > 0) return;
+      if (this.columns.length > 0) return this.#checkRowSecurity(database);
     }
     throw new ConnectError(`the table ${table} does not exist: check its schema, its case and the user's privileges`);
   }
 
-  /** Selects the columns, which begin with the key, and their counterparts in the other table. */
-  select(columns: readonly TableColumn[], others: readonly TableColumn[], keyCount: number): void {
+  /** MySQL's catalog omits the columns for which the user has no privilege. */
+  async hasHiddenColumns(): Promise<boolean> {
+    if (this.#product !== 'mysql') return false;
+    try {
+      await (this.#sessions[0] as Database).select(`SELECT * FROM ${this.#table} LIMIT 0`);
+      return false;
+    } catch (error) {
+      if (/command denied/.test(String(error))) return true;
+      throw error;
+    }
+  }
+
+  /** Selects the columns, which begin with the key. */
+  select(columns: readonly ComparedColumn[], spellings: readonly Spelling[], keyCount: number): void {
     this.columns = columns;
     this.#keyCount = keyCount;
-    this.#spellings = columns.map(({ type }, index) => spellingOf(type, (others[index] as TableColumn).type));
+    this.#spellings = spellings;
   }
 
   async *scan(isKeyOnly: boolean): AsyncIterable<Row[]> {
@@ -71,7 +86,7 @@ export class TableReader {
     const database = this.#sessions[1] as Database;
     const { values, bind } = parameters(database.dialect);
     const names = this.columns.slice(0, this.#keyCount).map(({ name }) => database.dialect.quote(name));
-    const keys = wanted.flatMap((row) => this.#formsOf(row));
+    const keys = wanted.flatMap((row) => this.#formsOf(row).flatMap((form) => withAndWithoutPadding(form, row)));
     const mark = (value: unknown, i: number): string => (this.columns[i]?.cast ?? String)(bind(value));
     const complete = keys.filter((key) => !key.includes(null)).map((key) => `(${key.map(mark)})`);
     const withNull = keys
@@ -94,6 +109,12 @@ export class TableReader {
     await Promise.allSettled(this.#sessions.map((session) => session.close()));
   }
 
+  async #checkRowSecurity(database: Database): Promise<void> {
+    if (this.#product !== 'postgresql') return;
+    if ((await database.select('SELECT 1 WHERE row_security_active($1::text)', [this.#table])).length === 0) return;
+    throw new ConnectError(`row-level security may hide rows of ${this.#address.table}: use a role with BYPASSRLS`);
+  }
+
   /** Another product understands the common spelling of a key. SQLite keeps whichever text it was given. */
   #formsOf({ key, cells, product }: Row): (readonly unknown[])[] {
     if (product === this.#product) return [key];
@@ -112,4 +133,12 @@ export class TableReader {
     const id = JSON.stringify(cells.slice(0, this.#keyCount));
     return { id, key: values.slice(0, this.#keyCount), product: this.#product, cells };
   }
+}
+
+/** A column of varying length can have the value of a `char(n)` in either form. */
+function withAndWithoutPadding(form: readonly unknown[], { key, cells }: Row): (readonly unknown[])[] {
+  const isPadded = (value: unknown, i: number): boolean =>
+    typeof value === 'string' && value.endsWith(' ') && value !== cells[i];
+  if (!key.some(isPadded)) return [form];
+  return [key, cells].map((texts) => form.map((value, i) => (isPadded(key[i], i) ? texts[i] : value)));
 }

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { ConnectError } from '../api/errors.ts';
-import { findColumn, type TableColumn } from '../connectors/sql/database.ts';
-import { type ComparisonOptions, excerpt, Patience } from './comparison.ts';
+import { findColumn } from '../connectors/sql/database.ts';
+import { type ComparisonOptions, excerpt, Patience, pauseMs } from './comparison.ts';
+import { type ComparedColumn, spellingsOf } from './sql-values.ts';
 import { batchRows, type Row, type TableAddress, TableReader } from './table-reader.ts';
 
 export interface TableOptions extends ComparisonOptions {
@@ -19,6 +20,9 @@ interface Suspect {
 }
 
 const suspectsMax = 5_000;
+const namedOmissionsMax = 20;
+/** Between two readings of the suspects, the scan continues for at least this many times their duration. */
+const scanFactor = 4;
 
 /** Compares the rows of a table with those of its copy, and returns what it has compared. It changes neither. */
 export async function compareTables(from: TableAddress, to: TableAddress, options: TableOptions): Promise<string> {
@@ -28,6 +32,8 @@ export async function compareTables(from: TableAddress, to: TableAddress, option
   const [source, target] = [new TableReader(from), new TableReader(to)];
   try {
     for (const reader of [source, target]) await reader.open(options.signal);
+    if (await source.hasHiddenColumns())
+      options.findings.omission('the columns of the source that the user may not read; grant SELECT on the table');
     matchColumns(source, target, options);
     return `rows: ${await new RowComparison(source, target, options).run()}, columns: ${source.columns.length}`;
   } finally {
@@ -40,7 +46,7 @@ function matchColumns(
   target: TableReader,
   { key, excludedColumns, findings }: TableOptions,
 ): void {
-  const columnIn = (reader: TableReader, name: string): TableColumn => {
+  const columnIn = (reader: TableReader, name: string): ComparedColumn => {
     const column = findColumn(reader.columns, name);
     if (column === undefined)
       throw new ConnectError(`the ${reader === source ? 'source' : 'copy'} has no column ${name}`);
@@ -51,16 +57,26 @@ function matchColumns(
   if (keys === undefined) throw new ConnectError('neither table has a primary key: name indexed columns with --key');
   const excluded = excludedColumns.map((name) => columnIn(source, name));
   const columns = [...keys];
-  for (const column of source.columns.filter((one) => !keys.includes(one) && !excluded.includes(one))) {
-    if (findColumn(target.columns, column.name) !== undefined) columns.push(column);
+  for (const column of source.columns.filter((one) => !keys.includes(one))) {
+    if (excluded.includes(column)) findings.remark(`--exclude-columns leaves out the column ${column.name}`);
+    else if (findColumn(target.columns, column.name) !== undefined) columns.push(column);
     else findings.difference(`the copy has no column ${column.name}`);
   }
   for (const { name } of target.columns) {
     if (findColumn(source.columns, name) === undefined) findings.remark(`only the copy has the column ${name}`);
   }
   const copies = columns.map(({ name }) => columnIn(target, name));
-  source.select(columns, copies, keys.length);
-  target.select(copies, columns, keys.length);
+  const spellings = columns.map((column, i) => spellingsOf(column, copies[i] as ComparedColumn));
+  source.select(
+    columns,
+    spellings.map(([own]) => own),
+    keys.length,
+  );
+  target.select(
+    copies,
+    spellings.map(([, copied]) => copied),
+    keys.length,
+  );
 }
 
 /** Looks up the rows of each table in the other one, so the two need not sort their keys in the same way. */
@@ -70,7 +86,9 @@ class RowComparison {
   readonly #options: TableOptions;
   readonly #suspects = new Map<string, Suspect>();
   readonly #reported = new Set<string>();
-  #restless = 0;
+  #omitted = 0;
+  #deleted = 0;
+  #recheckAtMs = 0;
 
   constructor(source: TableReader, target: TableReader, options: TableOptions) {
     this.#source = source;
@@ -83,10 +101,13 @@ class RowComparison {
     const count = await this.#scan(this.#source, this.#target, false);
     await this.#scan(this.#target, this.#source, true);
     await this.#settle();
-    if (this.#restless > 0)
-      this.#options.findings.remark(
-        `rows that both tables have changed or deleted before they could be compared: ${this.#restless}`,
+    const { findings } = this.#options;
+    if (this.#omitted > namedOmissionsMax)
+      findings.omission(
+        `further rows that changed before they were seen to be equal: ${this.#omitted - namedOmissionsMax}`,
       );
+    if (this.#deleted > 0)
+      findings.remark(`rows that were deleted meanwhile, and that neither table has: ${this.#deleted}`);
     return count;
   }
 
@@ -94,12 +115,19 @@ class RowComparison {
     let count = 0;
     for await (const rows of table.scan(isKeyOnly)) {
       const found = await other.lookUp(rows, isKeyOnly);
+      const added: Suspect[] = [];
       for (const row of rows) {
         const others = found.get(row.id);
-        if ((others?.length === 1 && firstUnequal(row, others[0] as Row) < 0) || this.#reported.has(row.id)) continue;
+        if (others?.length === 1 && firstUnequal(row, others[0] as Row) < 0) continue;
+        if (this.#reported.has(row.id) || this.#suspects.has(row.id)) continue;
         const cells = row.cells.slice(0, row.key.length);
-        this.#suspects.set(row.id, { row: { ...row, cells }, states: new Set(), copiedStates: new Set() });
+        const suspect: Suspect = { row: { ...row, cells }, states: new Set(), copiedStates: new Set() };
+        this.#suspects.set(row.id, suspect);
+        added.push(suspect);
       }
+      // A row may not last until the end of a long scan.
+      if (this.#options.clock.monotonicMs() >= this.#recheckAtMs) await this.#recheckAll(false);
+      else if (added.length > 0) await this.#recheck(added, false);
       count += rows.length;
       this.#options.findings.progress(rows.length);
       if (this.#suspects.size >= suspectsMax) await this.#settle();
@@ -110,12 +138,19 @@ class RowComparison {
   /** Reads the suspects again until the copy reaches a state of the source, or the time for that has elapsed. */
   async #settle(): Promise<void> {
     for (const patience = new Patience(this.#options); this.#suspects.size > 0; ) {
-      const isLast = patience.isOver;
-      for (const waiting = [...this.#suspects.values()]; waiting.length > 0; ) {
-        await this.#recheck(waiting.splice(0, batchRows), isLast);
-      }
+      await this.#recheckAll(patience.isOver);
       if (this.#suspects.size > 0) await patience.pause();
     }
+  }
+
+  async #recheckAll(isLast: boolean): Promise<void> {
+    const { clock } = this.#options;
+    const startMs = clock.monotonicMs();
+    for (const waiting = [...this.#suspects.values()]; waiting.length > 0; ) {
+      await this.#recheck(waiting.splice(0, batchRows), isLast);
+    }
+    const endMs = clock.monotonicMs();
+    this.#recheckAtMs = endMs + Math.max(pauseMs, scanFactor * (endMs - startMs));
   }
 
   async #recheck(suspects: readonly Suspect[], isLast: boolean): Promise<void> {
@@ -125,15 +160,29 @@ class RowComparison {
       const [rows, copies] = [found.get(row.id) ?? [], copied.get(row.id) ?? []];
       const state = stateOf(copies);
       copiedStates.add(state);
-      const isEqual = states.add(stateOf(rows)).has(state);
+      // If a later deletion counted, an empty or wrong copy of short-lived rows would pass.
+      if (rows.length > 0 || states.size === 0) states.add(stateOf(rows));
+      const isEqual = states.has(state);
       if (!isEqual && !isLast) continue;
       this.#suspects.delete(row.id);
-      if (isEqual ? rows.length + copies.length === 0 : states.size > 2 && copiedStates.size > 2) this.#restless++;
-      else if (!isEqual) this.#report(row, rows, copies);
+      const isGone = rows.length + copies.length === 0;
+      if (isEqual) this.#deleted += Number(isGone);
+      else if (isGone) this.#omit(row, 'the row was deleted before the copy was seen to have its values');
+      else if (states.size > 2 && copiedStates.size > 2)
+        this.#omit(row, 'the row kept changing in both tables, and was never seen to be equal');
+      else this.#report(row, rows, copies);
     }
   }
 
-  #report({ id, cells }: Row, rows: readonly Row[], copies: readonly Row[]): void {
+  #omit(key: Row, reason: string): void {
+    if (++this.#omitted <= namedOmissionsMax) this.#options.findings.omission(`${this.#nameOf(key)}: ${reason}`);
+  }
+
+  #nameOf({ cells }: Row): string {
+    return cells.map((cell, i) => `${this.#source.columns[i]?.name}=${excerpt(cell)}`).join(' ');
+  }
+
+  #report(key: Row, rows: readonly Row[], copies: readonly Row[]): void {
     const { columns } = this.#source;
     const [[row], [copy]] = [rows, copies];
     let text = `the rows with this key differ; the source has ${rows.length}, and the copy has ${copies.length}`;
@@ -143,10 +192,8 @@ class RowComparison {
       const i = firstUnequal(row, copy);
       text = `${columns[i]?.name} is ${excerpt(row.cells[i])}, and ${excerpt(copy.cells[i])} in the copy`;
     }
-    this.#reported.add(id);
-    this.#options.findings.difference(
-      `${cells.map((cell, i) => `${columns[i]?.name}=${excerpt(cell)}`).join(' ')}: ${text}`,
-    );
+    this.#reported.add(key.id);
+    this.#options.findings.difference(`${this.#nameOf(key)}: ${text}`);
   }
 }
 
