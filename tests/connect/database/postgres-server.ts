@@ -24,35 +24,63 @@ async function programsOf(version: number | undefined): Promise<string> {
 /** A PostgreSQL server with logical decoding. It keeps its data after `kill`, because only its processes die. */
 export class PostgresServer extends ServerProcess {
   readonly port: number;
+  readonly #bin: string;
 
-  private constructor(port: number) {
+  private constructor(port: number, bin: string) {
     super('postgres', { isUnprivileged: true });
     this.port = port;
+    this.#bin = bin;
   }
 
   /** Starts a major version, by default the system's. Throws `Unavailable` if it cannot be installed. */
   static async start(version?: number): Promise<PostgresServer> {
     const bin = await programsOf(version);
-    const server = new PostgresServer(await freePort());
+    const server = new PostgresServer(await freePort(), bin);
+    writeFileSync(join(server.directory, 'password'), login.password);
+    const authentication = ['-U', login.user, '--auth=scram-sha-256', '--pwfile=password'];
+    return server.#create([join(bin, 'initdb'), 'data', ...authentication, '-E', 'UTF8', '--locale=C', '--no-sync']);
+  }
+
+  /** Starts a streaming standby on a port of its own. Its physical slot on this server has the name `standby`. */
+  async startStandby(): Promise<PostgresServer> {
+    const { user, password, host, database } = login;
+    const primary = `--dbname=postgresql://${user}:${password}@${host}:${this.port}/${database}`;
+    const options = ['--write-recovery-conf', '--create-slot', '--slot=standby', '--checkpoint=fast', '--no-sync'];
+    const standby = new PostgresServer(await freePort(), this.#bin);
+    return standby.#create([join(this.#bin, 'pg_basebackup'), '-D', 'data', primary, ...options]);
+  }
+
+  /** Tries to copy a failover slot to this standby, and returns whether it is usable. It needs version 17. */
+  async synchronizeSlot(name: string): Promise<boolean> {
+    const usable = `SELECT FROM pg_replication_slots WHERE slot_name = '${name}' AND synced AND NOT temporary`;
+    // The server refuses while the standby is behind the slot.
+    return (await this.query(`SELECT pg_sync_replication_slots(); ${usable}`).catch(() => [])).length > 0;
+  }
+
+  async promote(): Promise<void> {
+    await this.query('SELECT pg_promote()');
+  }
+
+  /** Runs the command that makes the data directory, and starts the server. */
+  async #create(command: readonly string[]): Promise<this> {
     try {
-      writeFileSync(join(server.directory, 'password'), login.password);
-      const authentication = ['-U', login.user, '--auth=scram-sha-256', '--pwfile=password'];
-      await server.run([join(bin, 'initdb'), 'data', ...authentication, '-E', 'UTF8', '--locale=C', '--no-sync']);
-      const network = [`--port=${server.port}`, `--listen_addresses=${login.host}`, '--unix_socket_directories='];
+      await this.run(command);
+      const network = [`--port=${this.port}`, `--listen_addresses=${login.host}`, '--unix_socket_directories='];
       // A killed server would leave its files in /dev/shm.
       const storage = [
         '--fsync=off',
         '--dynamic_shared_memory_type=mmap',
         '--max_replication_slots=50',
+        '--hot_standby_feedback=on',
         '--timezone=UTC',
       ];
-      await server.start({
-        command: [join(bin, 'postgres'), '-D', 'data', '--wal_level=logical', ...network, ...storage],
-        isReady: async () => (await server.query('SELECT 1')).length === 1,
+      await this.start({
+        command: [join(this.#bin, 'postgres'), '-D', 'data', '--wal_level=logical', ...network, ...storage],
+        isReady: async () => (await this.query('SELECT 1')).length === 1,
       });
-      return server;
+      return this;
     } catch (error) {
-      await server[Symbol.asyncDispose]();
+      await this[Symbol.asyncDispose]();
       throw error;
     }
   }

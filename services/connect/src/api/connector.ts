@@ -8,6 +8,8 @@ import type {
   SourceRecord,
   TopicOffset,
 } from './record.ts';
+import type { SourceRepairs } from './repairs.ts';
+import type { Warnings } from './warnings.ts';
 
 /** A result or a promise of it. */
 export type Awaitable<T> = T | Promise<T>;
@@ -54,6 +56,8 @@ export interface TaskContext<Config> {
   readonly client: Client;
   /** Sets a gauge of this task, which is exported as `naru_connect_task_NAME`. */
   gauge(name: string, value: number): void;
+  /** The warnings in the connector's status. Workers before 0.5.0 do not have them. */
+  readonly warnings?: Warnings;
 }
 
 /** What a sink task receives. */
@@ -140,6 +144,8 @@ export interface SourceContext<Config> extends TaskContext<Config> {
   };
   /** Stores offsets as soon as the yielded records are acknowledged instead of at `offset.flush.interval.ms`. */
   requestCommit(): void;
+  /** Set for a connector with `repairsTables`. */
+  readonly repairs?: SourceRepairs | undefined;
 }
 
 /** What sinks and sources have in common. */
@@ -179,6 +185,11 @@ export interface SourceDefinition<S extends PluginSettings = PluginSettings> ext
   supportsExactlyOnce?(config: PluginConfig<S>): boolean;
   /** Whether `read` yields `transaction.commit`. */
   readonly definesTransactions?: boolean;
+  /**
+   * Whether tasks obey `repairs.requests`. Each table then has a source partition with the field `table`. Its offset has
+   * the result of `repairs.routeOf` in `__topic`, and `gone: true` if the table is no longer read.
+   */
+  readonly repairsTables?: boolean;
 }
 
 /** A sink connector. */

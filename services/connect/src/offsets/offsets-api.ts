@@ -1,10 +1,11 @@
 import { type Admin, Client, type ClientLogger, type TopicPartition } from '@naru/client';
 import { ConfigError } from '@naru/config';
 import type { Description } from '../plugins/inspection.ts';
+import { Notes } from '../repairs/notes.ts';
 import { sinkGroupId } from '../tasks/task.ts';
 import { partitionCount } from '../tasks/topics.ts';
 import type { Environment } from '../worker/environment.ts';
-import type { ConnectorOffset } from '../worker/worker.ts';
+import type { ConnectorOffset, SourceTable } from '../worker/worker.ts';
 import { ConnectorOffsets, type OffsetStore } from './store.ts';
 
 type Changes = readonly ConnectorOffset[] | 'reset';
@@ -39,9 +40,22 @@ export class OffsetsApi {
       }));
   }
 
+  async tables(connector: string): Promise<SourceTable[]> {
+    return (await this.#store.read(connector)).flatMap(({ partition: { table }, offset }) =>
+      typeof table === 'string'
+        ? { connector, table, topic: offset?.__topic?.toString(), isGone: offset?.gone === true }
+        : [],
+    );
+  }
+
   /** Throws a `ConfigError`, and changes nothing, if an entry has the wrong format. */
   async alter(connector: Description, changes: Changes, forget: Forget): Promise<void> {
-    if (connector.type === 'sink') return this.#alterGroup(connector, changes, forget);
+    if (connector.type === 'sink') await this.#alterGroup(connector, changes, forget);
+    else await this.#alterSource(connector, changes);
+    if (changes === 'reset') await new Notes(this.#store, connector.name, this.#environment.runtime.clock).reset();
+  }
+
+  async #alterSource(connector: Description, changes: Changes): Promise<void> {
     const stored = await this.#store.read(connector.name);
     if (changes === 'reset') return this.#store.write(stored.map((entry) => ({ ...entry, offset: null })));
     const offsets = new ConnectorOffsets(connector.name, stored);

@@ -19,6 +19,7 @@ export interface Description {
   readonly name: string;
   readonly clients: ClientSettings;
   readonly leftBehind: string | undefined;
+  readonly repairsTables: boolean;
   /** What a sink reads. */
   readonly subscription: readonly string[] | RegExp;
 }
@@ -64,7 +65,8 @@ export const inspections = {
     const isValid = Object.keys(connector.config).every((key) => !form.isInvalid(key));
     const text = isValid ? connector.leftBehind?.(own) : undefined;
     const subscription = plan?.type === 'sink' ? plan.subscription : [];
-    return { type, name: common.name, clients, subscription, leftBehind: text && form.secrets.redact(text) };
+    const repairsTables = connector.type === 'source' && connector.repairsTables === true;
+    return { type, name: common.name, clients, subscription, repairsTables, leftBehind: text && form.secrets.redact(text) };
   },
 
   async forgetOffsets(

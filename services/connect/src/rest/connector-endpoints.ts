@@ -7,10 +7,9 @@ import { isFailing } from '../storage/status-state.ts';
 import type { ConnectorOffset } from '../worker/worker.ts';
 import { checkConnector, newConnectorIn, offsetsIn, propertiesIn, withName } from './bodies.ts';
 import type { Call, Endpoint } from './dispatch.ts';
-import type { StateView } from './views.ts';
+import { repairEndpoints } from './repair-endpoints.ts';
+import { catchUpMs, type StateView } from './views.ts';
 
-/** After this time, a read returns what the worker knows, so that it also works while the brokers are down. */
-const catchUpMs = 1_000;
 /** After this time, a stored change is confirmed although its effects are not complete. */
 const effectMs = 5_000;
 
@@ -72,6 +71,7 @@ export const connectorEndpoints: readonly Endpoint[] = [
     lead: (call, leader) => alterOffsets(call, leader, offsetsIn(call.body)),
   },
   { method: 'DELETE', path: `${one}/offsets`, lead: (call, leader) => alterOffsets(call, leader, 'reset') },
+  ...repairEndpoints,
 ];
 
 /** A read includes the changes that any worker has confirmed. */

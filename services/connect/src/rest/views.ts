@@ -3,6 +3,11 @@ import { version } from '@naru/observability/version';
 import type { Properties } from '../api/plugin.ts';
 import type { Herder } from '../herder/herder.ts';
 import { statusKeys, taskId } from '../storage/status-state.ts';
+import { attempt } from '../herder/waiting.ts';
+import { type WarningView, warningViews, withWorkerUrl } from './warning-views.ts';
+
+/** After this time, a read returns what the worker knows, so that it also works while the brokers are down. */
+export const catchUpMs = 1_000;
 
 export interface StateView {
   readonly state: string;
@@ -17,6 +22,8 @@ export interface StatusView {
   readonly connector: StateView;
   readonly tasks: readonly (StateView & { readonly id: number })[];
   readonly type: string;
+  /** An addition to Kafka Connect's format, which is absent without warnings. */
+  readonly warnings?: readonly WarningView[];
 }
 
 interface Inspected {
@@ -29,6 +36,8 @@ export class Views {
   readonly #herder: Herder;
   /** An inspection may start a thread, and user interfaces ask for it every few seconds. */
   readonly #inspected = new WeakMap<Properties, Promise<Inspected>>();
+  /** The warnings that were read last. */
+  readonly #warnings = new WeakMap<Properties, readonly WarningView[]>();
 
   constructor(herder: Herder) {
     this.#herder = herder;
@@ -83,7 +92,8 @@ export class Views {
     const { type, secrets } = await this.#inspect(config);
     const shown = <View extends StateView>(view: View): View =>
       user.isRestricted && view.trace ? { ...view, trace: secrets.redact(view.trace) } : view;
-    return { name, connector: shown(connector), tasks: tasks.map(shown), type };
+    const warnings = await this.#warningsOf(name, config);
+    return { name, connector: shown(connector), tasks: tasks.map(shown), type, ...(warnings.length > 0 && { warnings }) };
   }
 
   /** The last status of a worker that has left the group is no longer true. */
@@ -96,9 +106,17 @@ export class Views {
       state: status.state,
       worker_id,
       version: status.version ?? version,
-      trace: status.trace ?? undefined,
+      trace: status.trace ? withWorkerUrl(status.trace, parts.url) : undefined,
       since: status.since,
     };
+  }
+
+  async #warningsOf(name: string, config: Properties): Promise<readonly WarningView[]> {
+    const { worker, runtime, url } = this.#herder.parts;
+    await attempt(runtime.timers, catchUpMs, async () =>
+      this.#warnings.set(config, await warningViews(worker.notes(name), name, url)),
+    );
+    return this.#warnings.get(config) ?? [];
   }
 
   #inspect(properties: Properties): Promise<Inspected> {

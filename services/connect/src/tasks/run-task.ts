@@ -1,6 +1,7 @@
 import { Client, type ClientLogger } from '@naru/client';
 import { taskPlan } from '../plugins/inspection.ts';
 import type { Secrets } from '../plugins/secrets.ts';
+import { taskWarnings } from '../repairs/task-warnings.ts';
 import type { Environment } from '../worker/environment.ts';
 import { Control } from './control.ts';
 import { runSink } from './sink-task.ts';
@@ -42,9 +43,11 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
     const { config, properties } = plan;
     const clock = taskClock(runtime, control.signal);
     const gauge = gaugeSetter(host);
+    const warnings = taskWarnings({ host, secrets, log, spec }, runtime.clock);
+    const { signal } = control;
     const scope: Omit<TaskScope, 'plan'> = {
       ...{ spec, host, control, environment, secrets, log, client },
-      context: { config, properties, connector, task, taskCount, signal: control.signal, clock, log, client, gauge },
+      context: { config, properties, connector, task, taskCount, signal, clock, log, client, gauge, warnings },
       count: (index, amount = 1) => {
         counters[index] = (counters[index] as number) + amount;
       },

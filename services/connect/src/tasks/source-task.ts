@@ -7,6 +7,9 @@ import type { SourceFields, SourcePosition } from '../api/record.ts';
 import { ConnectorOffsets, checkStorable, coalesced, identityOf, isSourceFields } from '../offsets/store.ts';
 import { offsetRecord } from '../offsets/topic-store.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
+import { Announcer } from '../repairs/announcer.ts';
+import type { StoredRequest } from '../repairs/notes.ts';
+import { interrupted } from './control.ts';
 import { createPipeline, type Pipeline, StageFailure } from './pipeline.ts';
 import { SourceWriter } from './source-writer.ts';
 import { counter, patientProducer, type TaskScope, transactionalId } from './task.ts';
@@ -40,7 +43,8 @@ export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
     await host.confirm();
   }
   const stored = new ConnectorOffsets(spec.connector, await host.readOffsets());
-  if (!control.isStopping) await new SourceRun(scope, { pipeline, producer, stored, boundary }).run(intervalMs);
+  const requests = plan.connector.repairsTables ? (await host.readNotes()).requests : undefined;
+  if (!control.isStopping) await new SourceRun(scope, { pipeline, producer, stored, boundary, requests }).run(intervalMs);
 }
 
 interface Noted {
@@ -53,6 +57,8 @@ interface SourceParts {
   readonly producer: Producer;
   readonly stored: ConnectorOffsets;
   readonly boundary: Boundary;
+  /** Undefined if the connector repairs no tables. */
+  readonly requests: readonly StoredRequest[] | undefined;
 }
 
 /**
@@ -64,6 +70,7 @@ class SourceRun {
   readonly #scope: TaskScope<SourcePlan>;
   readonly #parts: SourceParts;
   readonly #writer: SourceWriter;
+  readonly #repairs: Announcer | undefined;
   readonly #listeners: ((position: SourcePosition) => Awaitable<void>)[] = [];
   readonly #commit = coalesced(() => this.#commitNow());
   #positions = new Map<string, Noted>();
@@ -80,6 +87,8 @@ class SourceRun {
     this.#scope = scope;
     this.#parts = parts;
     this.#writer = new SourceWriter(scope, parts.pipeline, parts.producer, parts.boundary !== undefined);
+    this.#repairs = parts.requests && new Announcer(scope, parts.requests, () => this.#commitYielded());
+    this.#writer.onSkipped = (topic) => this.#repairs?.noteSkipped(topic);
   }
 
   async run(intervalMs: number): Promise<void> {
@@ -113,6 +122,7 @@ class SourceRun {
       },
       errors: { report: (error) => this.#report(error) },
       requestCommit: () => this.#requestCommit(),
+      repairs: this.#repairs,
     });
     for await (const poll of polls) {
       try {
@@ -195,6 +205,14 @@ class SourceRun {
         this.#committing = undefined;
         if (this.#isCommitDue) this.#requestCommit();
       });
+  }
+
+  /** Called between polls. A commit that is already running may lack the last of them. */
+  async #commitYielded(): Promise<void> {
+    await this.#committing;
+    this.#requestCommit();
+    await this.#committing;
+    if (this.#scope.control.isStopping) throw interrupted;
   }
 
   async #begin(): Promise<void> {

@@ -31,6 +31,8 @@ export class SourceWriter {
   readonly tolerance: Tolerance;
   /** Whether a record was neither written nor skipped. No offset may be stored after that. */
   hasLostRecord = false;
+  /** Receives the topic that the source gave to a skipped record. */
+  onSkipped = (_topic: string): void => {};
   readonly #scope: TaskScope<SourcePlan>;
   readonly #producer: Producer;
   readonly #encode: (record: ConnectRecord) => Awaitable<readonly EncodedRecord[]>;
@@ -104,7 +106,10 @@ export class SourceWriter {
   ): Promise<void> {
     const result = await pending;
     const failure = result instanceof StageFailure ? result : result.map((one) => this.#refusal(one)).find(Boolean);
-    if (failure !== undefined) this.tolerance.skip(failure, record);
+    if (failure !== undefined) {
+      this.tolerance.skip(failure, record);
+      this.onSkipped(record.topic);
+    }
     const records = failure === undefined ? (result as readonly EncodedRecord[]) : [];
     for (const one of records) if (!this.#hasPartition(one)) await this.#prepareTopic(one);
     if (this.#scope.control.hasFailed) throw interrupted;

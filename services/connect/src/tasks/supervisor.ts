@@ -4,6 +4,7 @@ import type { OffsetStore } from '../offsets/store.ts';
 import { errorSettings } from '../plugins/connector-settings.ts';
 import { Form } from '../plugins/form.ts';
 import { Secrets } from '../plugins/secrets.ts';
+import { Notes } from '../repairs/notes.ts';
 import type { Environment } from '../worker/environment.ts';
 import type { RunningTask, TaskAssignment, TaskStatus } from '../worker/worker.ts';
 import { Repetitions } from './repetitions.ts';
@@ -126,10 +127,12 @@ export class Supervisor implements RunningTask {
   }
 
   async #runOnce(suspects: number): Promise<TaskFailure | undefined> {
-    const { store, log } = this.#parts;
+    const { store, log, environment } = this.#parts;
     const assignment = this.#assignment;
     // An abandoned run must affect neither the status nor the offsets of its successor.
     let isCurrent = true;
+    const refuse = (): Promise<never> => Promise.reject(new Error('the task has ended'));
+    const notes = new Notes(store, assignment.connector, environment.runtime.clock);
     const spec = { ...this.spec, suspects };
     this.#run = this.#parts.run(spec, {
       log: (level, fields, message) => log[level]({ ...fields }, message),
@@ -139,7 +142,10 @@ export class Supervisor implements RunningTask {
       onGauge: (name, value) => void (isCurrent && this.gauges.set(name, value)),
       confirm: async () => assignment.confirm?.(),
       readOffsets: () => store.read(assignment.connector),
-      writeOffsets: (offsets) => (isCurrent ? store.write(offsets) : Promise.reject(new Error('the task has ended'))),
+      writeOffsets: (offsets) => (isCurrent ? store.write(offsets) : refuse()),
+      readNotes: () => notes.read(),
+      setWarning: (id, warning) => (isCurrent ? notes.setWarning(id, warning) : refuse()),
+      deleteRequests: (requests) => (isCurrent ? notes.deleteRequests(requests) : refuse()),
     });
     const failure = await this.#run.ended;
     isCurrent = false;

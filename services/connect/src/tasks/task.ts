@@ -2,6 +2,8 @@ import { type Client, type ClientLogger, RetriableError as RetriableClientError 
 import type { TaskContext } from '../api/connector.ts';
 import { ConnectError, RetriableError } from '../api/errors.ts';
 import type { Properties } from '../api/plugin.ts';
+import type { Warning } from '../api/warnings.ts';
+import type { Notes, StoredRequest } from '../repairs/notes.ts';
 import type { StoredOffset } from '../offsets/store.ts';
 import type { ClientSettings } from '../plugins/clients.ts';
 import type { Plan } from '../plugins/plan.ts';
@@ -52,6 +54,9 @@ export interface TaskHost {
   confirm(): Promise<void>;
   readOffsets(): Promise<readonly StoredOffset[]>;
   writeOffsets(offsets: readonly StoredOffset[]): Promise<void>;
+  readNotes(): ReturnType<Notes['read']>;
+  setWarning(id: string, warning: Warning | null): Promise<boolean>;
+  deleteRequests(requests: readonly StoredRequest[]): Promise<void>;
 }
 
 export interface TaskFailure {

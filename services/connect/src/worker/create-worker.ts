@@ -12,6 +12,7 @@ import { Form } from '../plugins/form.ts';
 import { type Inspections, inspections } from '../plugins/inspection.ts';
 import { readConverters } from '../plugins/plan.ts';
 import { isUserCode } from '../plugins/user-code.ts';
+import { Notes } from '../repairs/notes.ts';
 import { runTask } from '../tasks/run-task.ts';
 import { Supervisor } from '../tasks/supervisor.ts';
 import { transactionalId } from '../tasks/task.ts';
@@ -68,6 +69,9 @@ export async function createWorker(options: WorkerOptions): Promise<Worker> {
       tasks.add(task);
       return task;
     },
+    describe: (config) => inspect('describe', config),
+    notes: (connector) => new Notes(store, connector, runtime.clock),
+    tables: (connector) => offsets.tables(connector),
     offsets: async (config) => offsets.read(await inspect('describe', config)),
     alterOffsets: async (config, changes) =>
       offsets.alter(await inspect('describe', config), changes, (partitions) =>

@@ -42,6 +42,11 @@ export const taskSettings = {
     min: -1,
     doc: "Replication factor of a new offsets topic; -1: the brokers' default",
   },
+  'repair.storage.topic': {
+    type: 'string',
+    default: 'connect-repairs',
+    doc: 'Topic in which sources announce repairs to sinks; it is created at the first repair',
+  },
   'exactly.once.source.support': {
     type: 'string',
     default: 'disabled',

@@ -1,5 +1,7 @@
 import type { PluginSetting, Properties } from '../api/plugin.ts';
 import type { SourceFields } from '../api/record.ts';
+import type { Description } from '../plugins/inspection.ts';
+import type { Notes } from '../repairs/notes.ts';
 
 export type PluginType = 'source' | 'sink' | 'converter' | 'header_converter' | 'transformation' | 'predicate';
 
@@ -66,6 +68,15 @@ export interface ConnectorOffset {
   readonly offset: SourceFields | null;
 }
 
+/** A table for which a source connector has stored an offset. */
+export interface SourceTable {
+  readonly connector: string;
+  readonly table: string;
+  /** Undefined in the offsets of earlier releases. */
+  readonly topic: string | undefined;
+  readonly isGone: boolean;
+}
+
 /**
  * Runs tasks in this process. The herder decides which tasks run here. All configurations are passed as they were
  * written, and the worker resolves the references to config providers in them.
@@ -79,6 +90,9 @@ export interface Worker {
   /** Returns the complete configuration of each task, without resolved secrets. */
   taskConfigs(config: Properties): Promise<readonly Properties[]>;
   startTask(assignment: TaskAssignment): RunningTask;
+  describe(config: Properties): Promise<Description>;
+  notes(connector: string): Notes;
+  tables(connector: string): Promise<readonly SourceTable[]>;
   offsets(config: Properties): Promise<readonly ConnectorOffset[]>;
   /** The connector must be stopped. */
   alterOffsets(config: Properties, offsets: readonly ConnectorOffset[] | 'reset'): Promise<void>;

@@ -1,0 +1,115 @@
+import { type Admin, TopicAuthorizationError } from '@naru/client';
+import { type Repair, type RepairRequest, repairCommand, type SourceRepairs } from '../api/repairs.ts';
+import type { Warning } from '../api/warnings.ts';
+import type { SourcePlan } from '../plugins/plan.ts';
+import { isTopicName } from '../plugins/topic-settings.ts';
+import type { TaskScope } from '../tasks/task.ts';
+import { ensureTopic, partitionCount, withTopicIds } from '../tasks/topics.ts';
+import type { StoredRequest } from './notes.ts';
+import { RepairLog } from './repair-log.ts';
+import { topicRouter } from './routes.ts';
+
+/** The worker's part in the repairs of a source task. */
+export class Announcer implements SourceRepairs {
+  readonly requests: readonly StoredRequest[];
+  readonly routeOf: SourceRepairs['routeOf'];
+  readonly #scope: TaskScope<SourcePlan>;
+  readonly #commit: () => Promise<void>;
+  readonly #log: RepairLog;
+  readonly #admin: Admin;
+
+  /** `commit` resolves when all yielded records are acknowledged and their offsets are stored. */
+  constructor(scope: TaskScope<SourcePlan>, requests: readonly StoredRequest[], commit: () => Promise<void>) {
+    this.requests = requests;
+    this.routeOf = topicRouter(scope.plan.transforms);
+    this.#scope = scope;
+    this.#commit = commit;
+    this.#log = new RepairLog(scope);
+    this.#admin = scope.client.admin(scope.plan.clients.admin);
+  }
+
+  async accept(requests: readonly RepairRequest[]): Promise<void> {
+    await this.#commit();
+    if (requests.length > 0) await this.#scope.host.deleteRequests(requests as StoredRequest[]);
+  }
+
+  async hasRecords(topic: string): Promise<boolean> {
+    try {
+      return isTopicName(topic) && (await this.#endOffsets(topic)).some((offset) => offset > 0);
+    } catch (error) {
+      if (error instanceof TopicAuthorizationError) return false;
+      throw error;
+    }
+  }
+
+  async begin(ownTopic: string, tables: readonly string[]): Promise<Repair | undefined> {
+    const { warnings } = this.#scope.context;
+    const topic = this.routeOf(ownTopic);
+    // Without this, a restart could repeat older records after the start, although they have another key or schema.
+    await this.#commit();
+    await warnings?.clear(`skipped:${topic ?? ownTopic}`);
+    const repair = topic === undefined ? undefined : await this.#announceStart(topic, tables);
+    const id = `unannounced:${topic ?? ownTopic}`;
+    await (repair ? warnings?.clear(id) : warnings?.raise(this.#unannounced(id, tables, topic !== undefined)));
+    return repair;
+  }
+
+  async end(repair: Repair): Promise<void> {
+    await this.#commit();
+    await this.#log.announce({ ...repair, end: await this.#endOffsets(repair.topic) });
+  }
+
+  noteSkipped(ownTopic: string): void {
+    const { context, control } = this.#scope;
+    const topic = this.routeOf(ownTopic) ?? ownTopic;
+    const warning: Warning = {
+      id: `skipped:${topic}`,
+      message: `copies of ${topic} lack rows or changes that errors.tolerance has skipped`,
+      steps: [{ kind: 'manual', text: "Correct the cause, which the worker's log names." }],
+      repair: [topic],
+    };
+    context.warnings?.raise(warning).catch((error) => control.fail(error));
+  }
+
+  /** Returns undefined if the worker lacks the permission. */
+  async #announceStart(topic: string, tables: readonly string[]): Promise<Repair | undefined> {
+    const { environment, plan, context } = this.#scope;
+    if (environment.settings['topic.creation.enable']) await ensureTopic(this.#admin, plan.newTopic(topic));
+    const start = await this.#endOffsets(topic);
+    const [described] = start.length === 0 ? [] : await withTopicIds(this.#admin, [{ topic, partition: 0 }]);
+    // The time keeps the ids growing even if the earlier announcements have been deleted.
+    const id = Math.max(Math.floor(context.clock.wallMs()), ((await this.#log.latest()).get(topic)?.id ?? 0) + 1);
+    const repair = { topic, topicId: described?.topicId, id, connector: context.connector, tables, start };
+    try {
+      await this.#log.announce(repair);
+      return repair;
+    } catch (error) {
+      if (error instanceof TopicAuthorizationError) return undefined;
+      throw error;
+    }
+  }
+
+  #unannounced(id: string, tables: readonly string[], isForbidden: boolean): Warning {
+    const problem = `copies of ${tables.join(', ')} receive all rows again, but keep their stale rows`;
+    if (isForbidden) {
+      const text = `Allow the worker's user to create, read and write the topic ${this.#log.topic}.`;
+      const message = `${problem}, because the worker may not announce the repair`;
+      return { id, message, steps: [{ kind: 'manual', text }], repair: tables };
+    }
+    return {
+      id,
+      message: `${problem}, because a transform can choose the topic of each record`,
+      steps: [
+        { kind: 'manual', text: 'Delete the rows that naru verify finds only in a copy.' },
+        { kind: 'command', text: repairCommand(this.#scope.spec.connector, ['--dismiss', id]) },
+      ],
+    };
+  }
+
+  async #endOffsets(topic: string): Promise<number[]> {
+    const length = (await partitionCount(this.#admin, topic)) ?? 0;
+    const queries = Array.from({ length }, (_, partition) => ({ topic, partition, spec: 'latest' as const }));
+    const ends = length === 0 ? [] : await this.#admin.listOffsets(queries, { isolationLevel: 'read_uncommitted' });
+    return ends.toSorted((a, b) => a.partition - b.partition).map(({ offset }) => Number(offset));
+  }
+}

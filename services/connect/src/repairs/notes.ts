@@ -1,0 +1,83 @@
+import type { Clock } from '@naru/runtime';
+import type { SourceFields } from '../api/record.ts';
+import type { RepairRequest } from '../api/repairs.ts';
+import type { Warning } from '../api/warnings.ts';
+import type { OffsetStore, StoredOffset } from '../offsets/store.ts';
+
+export interface StoredWarning extends Warning {
+  readonly sinceMs: number;
+  /** Whether an operator has accepted it. The status then leaves it out until its text changes. */
+  readonly isDismissed: boolean;
+}
+
+export interface StoredRequest extends RepairRequest {
+  /** Also keeps a task that accepts a request from deleting a later one for the same table. */
+  readonly sinceMs: number;
+}
+
+/**
+ * The warnings and the requests for repairs of one connector. They are stored beside its source offsets, because that
+ * is the only durable state of a standalone worker, and because they must outlast the statuses of its tasks.
+ */
+export class Notes {
+  readonly #store: OffsetStore;
+  readonly #owner: string;
+  readonly #clock: Clock;
+
+  constructor(store: OffsetStore, connector: string, clock: Clock) {
+    this.#store = store;
+    // The name of a connector has no control characters, so no connector receives these entries as its offsets.
+    this.#owner = `${connector}\tnotes`;
+    this.#clock = clock;
+  }
+
+  async read(): Promise<{ warnings: StoredWarning[]; requests: StoredRequest[] }> {
+    const entries = await this.#store.read(this.#owner);
+    const warnings = entries
+      .filter(({ partition }) => 'warning' in partition)
+      .map(({ offset }) => ({ ...JSON.parse(String(offset?.text)), sinceMs: offset?.sinceMs, isDismissed: offset?.isDismissed }));
+    const requests = entries
+      .filter(({ partition }) => 'table' in partition)
+      .map(({ partition, offset }) => ({ ...partition, ...offset }) as unknown as StoredRequest);
+    return { warnings, requests };
+  }
+
+  /** Stores a warning, or ends it if it is null. Returns whether that has changed anything. */
+  async setWarning(id: string, warning: Warning | null): Promise<boolean> {
+    const old = await this.#warning(id);
+    const text = warning && JSON.stringify(warning);
+    if ((old?.text ?? null) === text) return false;
+    const offset = text === null ? null : { text, sinceMs: old?.sinceMs ?? this.#clock.wallMs(), isDismissed: false };
+    await this.#store.write([this.#entry({ warning: id }, offset)]);
+    return true;
+  }
+
+  /** Returns whether the warning exists. */
+  async dismiss(id: string): Promise<boolean> {
+    const old = await this.#warning(id);
+    if (old) await this.#store.write([this.#entry({ warning: id }, { ...old, isDismissed: true })]);
+    return Boolean(old);
+  }
+
+  request(tables: readonly string[], isOfAll: boolean): Promise<void> {
+    const sinceMs = this.#clock.wallMs();
+    return this.#store.write(tables.map((table) => this.#entry({ table, sinceMs }, { isOfAll })));
+  }
+
+  deleteRequests(requests: readonly StoredRequest[]): Promise<void> {
+    return this.#store.write(requests.map(({ table, sinceMs }) => this.#entry({ table, sinceMs }, null)));
+  }
+
+  async reset(): Promise<void> {
+    const entries = await this.#store.read(this.#owner);
+    if (entries.length > 0) await this.#store.write(entries.map((entry) => ({ ...entry, offset: null })));
+  }
+
+  async #warning(id: string): Promise<SourceFields | null | undefined> {
+    return (await this.#store.read(this.#owner)).find(({ partition }) => partition.warning === id)?.offset;
+  }
+
+  #entry(partition: SourceFields, offset: SourceFields | null): StoredOffset {
+    return { key: JSON.stringify([this.#owner, partition]), partition, offset };
+  }
+}
