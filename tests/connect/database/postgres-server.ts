@@ -6,6 +6,8 @@ import { run } from '../../harness/processes.ts';
 import { obtainProgram } from '../harness/programs.ts';
 import { ServerProcess } from '../harness/server-process.ts';
 
+type Settings = Readonly<Record<string, string | number>>;
+
 const login = { host: '127.0.0.1', user: 'naru', password: 'pass-of-naru', database: 'postgres' };
 
 /** The major versions that the oracles run on. `NARU_POSTGRES_VERSIONS` lists others. */
@@ -25,17 +27,19 @@ async function programsOf(version: number | undefined): Promise<string> {
 export class PostgresServer extends ServerProcess {
   readonly port: number;
   readonly #bin: string;
+  readonly #settings: Settings;
 
-  private constructor(port: number, bin: string) {
+  private constructor(port: number, bin: string, settings: Settings) {
     super('postgres', { isUnprivileged: true });
     this.port = port;
     this.#bin = bin;
+    this.#settings = settings;
   }
 
   /** Starts a major version, by default the system's. Throws `Unavailable` if it cannot be installed. */
-  static async start(version?: number): Promise<PostgresServer> {
+  static async start(version?: number, settings: Settings = {}): Promise<PostgresServer> {
     const bin = await programsOf(version);
-    const server = new PostgresServer(await freePort(), bin);
+    const server = new PostgresServer(await freePort(), bin, settings);
     writeFileSync(join(server.directory, 'password'), login.password);
     const authentication = ['-U', login.user, '--auth=scram-sha-256', '--pwfile=password'];
     return server.#create([join(bin, 'initdb'), 'data', ...authentication, '-E', 'UTF8', '--locale=C', '--no-sync']);
@@ -46,7 +50,7 @@ export class PostgresServer extends ServerProcess {
     const { user, password, host, database } = login;
     const primary = `--dbname=postgresql://${user}:${password}@${host}:${this.port}/${database}`;
     const options = ['--write-recovery-conf', '--create-slot', '--slot=standby', '--checkpoint=fast', '--no-sync'];
-    const standby = new PostgresServer(await freePort(), this.#bin);
+    const standby = new PostgresServer(await freePort(), this.#bin, this.#settings);
     return standby.#create([join(this.#bin, 'pg_basebackup'), '-D', 'data', primary, ...options]);
   }
 
@@ -74,8 +78,9 @@ export class PostgresServer extends ServerProcess {
         '--hot_standby_feedback=on',
         '--timezone=UTC',
       ];
+      const own = Object.entries(this.#settings).map(([key, value]) => `--${key}=${value}`);
       await this.start({
-        command: [join(this.#bin, 'postgres'), '-D', 'data', '--wal_level=logical', ...network, ...storage],
+        command: [join(this.#bin, 'postgres'), '-D', 'data', '--wal_level=logical', ...network, ...storage, ...own],
         isReady: async () => (await this.query('SELECT 1')).length === 1,
       });
       return this;

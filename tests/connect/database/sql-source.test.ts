@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { checkSource, contractTimeoutMs } from '../harness/contract.ts';
 import { products, serverOf } from './databases.ts';
+import { repairStage } from './repair-stage.ts';
 import { type Json, json, Stage } from './stage.ts';
 
 type Settings = Record<string, string>;
@@ -51,6 +52,26 @@ describe.for(products)('the polling source for $product', ({ product, start, typ
     expect(await values('counted', 5)).toEqual(expected);
     await run('DELETE FROM counted WHERE id > 0');
     await stage.until(() => stage.worker.logs().includes('the ids of counted end before the stored offset'));
+  });
+
+  it('warns of a table that was created again with more rows, until it is repaired', async () => {
+    const { notes, warnings, untilWarned, untilQuiet, repaired } = repairStage(stage);
+    const create = 'CREATE TABLE anew (id int PRIMARY KEY, v int)';
+    await run(create, 'INSERT INTO anew VALUES (1, 0)');
+    await poll('anew', { mode: 'incrementing' });
+    await ids('anew', 1);
+    await run('ALTER TABLE anew ADD w int', 'INSERT INTO anew VALUES (2, 0, 0)');
+    await ids('anew', 2);
+    await stage.stopTasks();
+    expect(await warnings('anew')).toEqual([]);
+    await run('DROP TABLE anew', create, 'INSERT INTO anew VALUES (1, 7), (2, 7), (3, 7)');
+    await poll('anew', { mode: 'incrementing' });
+    const { repair = [] } = await untilWarned('anew', /anew may lack rows/);
+    await stage.stopTasks();
+    await notes('anew').request(repair, false);
+    await poll('anew', { mode: 'incrementing' });
+    expect(await repaired('anew')).toEqual([1, 2, 3].map((id) => ({ id, v: 7 })));
+    await untilQuiet('anew');
   });
 
   it.for(['timestamp', 'timestamp+incrementing'])('finds updates and equal times with mode=%s', async (mode) => {

@@ -186,8 +186,8 @@ export interface SourceDefinition<S extends PluginSettings = PluginSettings> ext
   /** Whether `read` yields `transaction.commit`. */
   readonly definesTransactions?: boolean;
   /**
-   * Whether tasks obey `repairs.requests`. Each table then has a source partition with the field `table`. Its offset has
-   * the result of `repairs.routeOf` in `__topic`, and `gone: true` if the table is no longer read.
+   * Whether tasks obey `repairs.requests`. Each table then has a source partition with the field `table`. Its offset
+   * has the result of `repairs.routeOf` in `__topic`, and `gone: true` if the table is no longer read.
    */
   readonly repairsTables?: boolean;
 }

@@ -31,14 +31,19 @@ export interface RepairRequest {
 export interface SourceRepairs {
   /** The requests that were open when the task started. A new request restarts the task. */
   readonly requests: readonly RepairRequest[];
+  /** Whether the worker writes records and offsets in transactions, so that a restart repeats no record. */
+  readonly isExactlyOnce: boolean;
   /** Stores the yielded offsets, from which the repairs must follow, and then deletes the requests. */
   accept(requests: readonly RepairRequest[]): Promise<void>;
   /** Returns the name of a topic after the transforms, or undefined if it can depend on the record. */
   routeOf(topic: string): string | undefined;
   /** Whether records have ever been written to the topic. */
   hasRecords(topic: string): Promise<boolean>;
-  /** Stores the yielded offsets, and announces that all rows follow. If it cannot, it warns and returns undefined. */
-  begin(topic: string, tables: readonly string[]): Promise<Repair | undefined>;
+  /**
+   * Stores the yielded offsets, and announces that all rows follow. It warns and returns undefined if it cannot, or if
+   * `isPartial` says that the topic also has the rows of other tables.
+   */
+  begin(topic: string, tables: readonly string[], isPartial?: boolean): Promise<Repair | undefined>;
   /** Stores the yielded offsets, and announces that all rows are written. The call may be repeated. */
   end(repair: Repair): Promise<void>;
   /** Warns that the topic lacks a record, until its next repair begins. */

@@ -1,6 +1,11 @@
 import { ConfigError } from '@naru/config';
 import type { SourceFields } from '../api/record.ts';
-import type { ConnectorOffset } from '../worker/worker.ts';
+
+/** An entry of `/connectors/NAME/offsets`. A null offset deletes the entry. */
+export interface ConnectorOffset {
+  readonly partition: SourceFields;
+  readonly offset: SourceFields | null;
+}
 
 /** A source offset with the key under which it is stored. */
 export interface StoredOffset extends ConnectorOffset {

@@ -3,7 +3,7 @@ import type { TopicPartition } from '@naru/client';
 import { ConfigError, formatValue, type Setting } from '@naru/config';
 import type { Properties } from '../api/plugin.ts';
 import type { Environment } from '../worker/environment.ts';
-import type { CheckedSetting, Validation } from '../worker/worker.ts';
+import type { CheckedSetting, ConnectorKind, Validation } from '../worker/worker.ts';
 import type { ClientSettings } from './clients.ts';
 import { Form } from './form.ts';
 import { type Plan, readPlan } from './plan.ts';
@@ -14,14 +14,10 @@ import { Secrets } from './secrets.ts';
 const deferredKey = 'task.settings.deferred';
 
 /** What the worker needs to know about a connector that is not running. */
-export interface Description {
-  readonly type: 'source' | 'sink';
+export interface Description extends ConnectorKind {
   readonly name: string;
   readonly clients: ClientSettings;
   readonly leftBehind: string | undefined;
-  readonly repairsTables: boolean;
-  /** What a sink reads. */
-  readonly subscription: readonly string[] | RegExp;
 }
 
 /** Arguments and results can be copied between threads. */
@@ -66,7 +62,14 @@ export const inspections = {
     const text = isValid ? connector.leftBehind?.(own) : undefined;
     const subscription = plan?.type === 'sink' ? plan.subscription : [];
     const repairsTables = connector.type === 'source' && connector.repairsTables === true;
-    return { type, name: common.name, clients, subscription, repairsTables, leftBehind: text && form.secrets.redact(text) };
+    return {
+      type,
+      name: common.name,
+      clients,
+      subscription,
+      repairsTables,
+      leftBehind: text && form.secrets.redact(text),
+    };
   },
 
   async forgetOffsets(

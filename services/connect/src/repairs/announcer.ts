@@ -12,6 +12,7 @@ import { topicRouter } from './routes.ts';
 /** The worker's part in the repairs of a source task. */
 export class Announcer implements SourceRepairs {
   readonly requests: readonly StoredRequest[];
+  readonly isExactlyOnce: boolean;
   readonly routeOf: SourceRepairs['routeOf'];
   readonly #scope: TaskScope<SourcePlan>;
   readonly #commit: () => Promise<void>;
@@ -21,6 +22,7 @@ export class Announcer implements SourceRepairs {
   /** `commit` resolves when all yielded records are acknowledged and their offsets are stored. */
   constructor(scope: TaskScope<SourcePlan>, requests: readonly StoredRequest[], commit: () => Promise<void>) {
     this.requests = requests;
+    this.isExactlyOnce = scope.environment.settings['exactly.once.source.support'] === 'enabled';
     this.routeOf = topicRouter(scope.plan.transforms);
     this.#scope = scope;
     this.#commit = commit;
@@ -42,15 +44,16 @@ export class Announcer implements SourceRepairs {
     }
   }
 
-  async begin(ownTopic: string, tables: readonly string[]): Promise<Repair | undefined> {
+  async begin(ownTopic: string, tables: readonly string[], isPartial = false): Promise<Repair | undefined> {
     const { warnings } = this.#scope.context;
     const topic = this.routeOf(ownTopic);
     // Without this, a restart could repeat older records after the start, although they have another key or schema.
     await this.#commit();
     await warnings?.clear(`skipped:${topic ?? ownTopic}`);
-    const repair = topic === undefined ? undefined : await this.#announceStart(topic, tables);
+    const isWhole = topic !== undefined && !isPartial;
+    const repair = isWhole ? await this.#announceStart(topic, tables) : undefined;
     const id = `unannounced:${topic ?? ownTopic}`;
-    await (repair ? warnings?.clear(id) : warnings?.raise(this.#unannounced(id, tables, topic !== undefined)));
+    await (repair ? warnings?.clear(id) : warnings?.raise(this.#unannounced(id, tables, isWhole)));
     return repair;
   }
 
@@ -98,7 +101,7 @@ export class Announcer implements SourceRepairs {
     }
     return {
       id,
-      message: `${problem}, because a transform can choose the topic of each record`,
+      message: `${problem}, because the transforms may mix them with the rows of other tables`,
       steps: [
         { kind: 'manual', text: 'Delete the rows that naru verify finds only in a copy.' },
         { kind: 'command', text: repairCommand(this.#scope.spec.connector, ['--dismiss', id]) },

@@ -35,7 +35,11 @@ export class Notes {
     const entries = await this.#store.read(this.#owner);
     const warnings = entries
       .filter(({ partition }) => 'warning' in partition)
-      .map(({ offset }) => ({ ...JSON.parse(String(offset?.text)), sinceMs: offset?.sinceMs, isDismissed: offset?.isDismissed }));
+      .map(({ offset }) => ({
+        ...JSON.parse(String(offset?.text)),
+        sinceMs: offset?.sinceMs,
+        isDismissed: offset?.isDismissed,
+      }));
     const requests = entries
       .filter(({ partition }) => 'table' in partition)
       .map(({ partition, offset }) => ({ ...partition, ...offset }) as unknown as StoredRequest);

@@ -1,10 +1,4 @@
-import {
-  type Admin,
-  type Consumer,
-  type ConsumerRecord,
-  type Producer,
-  TopicAuthorizationError,
-} from '@naru/client';
+import { type Admin, type Consumer, type ConsumerRecord, type Producer, TopicAuthorizationError } from '@naru/client';
 import type { Repair } from '../api/repairs.ts';
 import { coalesced } from '../offsets/store.ts';
 import { unlessDefault } from '../plugins/topic-settings.ts';
@@ -23,7 +17,12 @@ export function parseRepair(text: string): Repair {
   const isOffsets = (list: unknown): boolean =>
     Array.isArray(list) && list.every((offset) => Number.isSafeInteger(offset) && offset >= 0);
   const isNamed = Array.isArray(repair?.tables) && [repair.topic, repair.connector, ...repair.tables].every(isText);
-  if (isNamed && isOffsets([repair.id]) && isOffsets(repair.start) && (repair.end === undefined || isOffsets(repair.end)))
+  if (
+    isNamed &&
+    isOffsets([repair.id]) &&
+    isOffsets(repair.start) &&
+    (repair.end === undefined || isOffsets(repair.end))
+  )
     return repair;
   throw new TypeError('the value is not a repair');
 }
@@ -118,7 +117,8 @@ export class RepairLog {
     for (const repair of this.#unchecked.splice(0)) {
       const topicId = ids.get(repair.topic);
       const isForeign = topicId && repair.topicId && topicId !== repair.topicId;
-      if (!isForeign && repair.id >= (this.#repairs.get(repair.topic)?.id ?? 0)) this.#repairs.set(repair.topic, repair);
+      if (!isForeign && repair.id >= (this.#repairs.get(repair.topic)?.id ?? 0))
+        this.#repairs.set(repair.topic, repair);
     }
   }
 }

@@ -5,7 +5,7 @@ import { isUserCode } from '../plugins/user-code.ts';
 const routesByName = /(?:^|\.)(?:RegexRouter|ByLogicalTableRouter)$/;
 const routesByContent = /Router$|ExtractTopic/;
 
-/** Returns a function that names a topic after the transforms, or returns undefined if that can depend on the record. */
+/** Returns a function that names a topic after the transforms, or returns undefined if that depends on the record. */
 export function topicRouter(transforms: readonly TransformStep[]): (topic: string) => string | undefined {
   const steps = transforms
     .filter(({ name }) => isUserCode(name) || routesByName.test(name) || routesByContent.test(name))

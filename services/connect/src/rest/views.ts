@@ -2,8 +2,8 @@ import { ConnectorSecrets, HttpError, mayBeSecret, type RestUser } from '@naru/h
 import { version } from '@naru/observability/version';
 import type { Properties } from '../api/plugin.ts';
 import type { Herder } from '../herder/herder.ts';
-import { statusKeys, taskId } from '../storage/status-state.ts';
 import { attempt } from '../herder/waiting.ts';
+import { statusKeys, taskId } from '../storage/status-state.ts';
 import { type WarningView, warningViews, withWorkerUrl } from './warning-views.ts';
 
 /** After this time, a read returns what the worker knows, so that it also works while the brokers are down. */
@@ -93,7 +93,13 @@ export class Views {
     const shown = <View extends StateView>(view: View): View =>
       user.isRestricted && view.trace ? { ...view, trace: secrets.redact(view.trace) } : view;
     const warnings = await this.#warningsOf(name, config);
-    return { name, connector: shown(connector), tasks: tasks.map(shown), type, ...(warnings.length > 0 && { warnings }) };
+    return {
+      name,
+      connector: shown(connector),
+      tasks: tasks.map(shown),
+      type,
+      ...(warnings.length > 0 && { warnings }),
+    };
   }
 
   /** The last status of a worker that has left the group is no longer true. */

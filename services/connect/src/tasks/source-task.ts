@@ -44,7 +44,8 @@ export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
   }
   const stored = new ConnectorOffsets(spec.connector, await host.readOffsets());
   const requests = plan.connector.repairsTables ? (await host.readNotes()).requests : undefined;
-  if (!control.isStopping) await new SourceRun(scope, { pipeline, producer, stored, boundary, requests }).run(intervalMs);
+  if (!control.isStopping)
+    await new SourceRun(scope, { pipeline, producer, stored, boundary, requests }).run(intervalMs);
 }
 
 interface Noted {

@@ -3,11 +3,11 @@ import type { TaskContext } from '../api/connector.ts';
 import { ConnectError, RetriableError } from '../api/errors.ts';
 import type { Properties } from '../api/plugin.ts';
 import type { Warning } from '../api/warnings.ts';
-import type { Notes, StoredRequest } from '../repairs/notes.ts';
 import type { StoredOffset } from '../offsets/store.ts';
 import type { ClientSettings } from '../plugins/clients.ts';
 import type { Plan } from '../plugins/plan.ts';
 import type { Secrets } from '../plugins/secrets.ts';
+import type { Notes, StoredRequest } from '../repairs/notes.ts';
 import type { Environment } from '../worker/environment.ts';
 import type { Control } from './control.ts';
 

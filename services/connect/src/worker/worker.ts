@@ -1,6 +1,5 @@
 import type { PluginSetting, Properties } from '../api/plugin.ts';
-import type { SourceFields } from '../api/record.ts';
-import type { Description } from '../plugins/inspection.ts';
+import type { ConnectorOffset } from '../offsets/store.ts';
 import type { Notes } from '../repairs/notes.ts';
 
 export type PluginType = 'source' | 'sink' | 'converter' | 'header_converter' | 'transformation' | 'predicate';
@@ -62,10 +61,14 @@ export interface RunningTask {
   stop(): Promise<void>;
 }
 
-/** An entry of `/connectors/NAME/offsets`. A null offset deletes the entry. */
-export interface ConnectorOffset {
-  readonly partition: SourceFields;
-  readonly offset: SourceFields | null;
+export type { ConnectorOffset };
+
+/** What a request for a repair needs to know about its connector. */
+export interface ConnectorKind {
+  readonly type: 'source' | 'sink';
+  readonly repairsTables: boolean;
+  /** What a sink reads. */
+  readonly subscription: readonly string[] | RegExp;
 }
 
 /** A table for which a source connector has stored an offset. */
@@ -90,7 +93,7 @@ export interface Worker {
   /** Returns the complete configuration of each task, without resolved secrets. */
   taskConfigs(config: Properties): Promise<readonly Properties[]>;
   startTask(assignment: TaskAssignment): RunningTask;
-  describe(config: Properties): Promise<Description>;
+  describe(config: Properties): Promise<ConnectorKind>;
   notes(connector: string): Notes;
   tables(connector: string): Promise<readonly SourceTable[]>;
   offsets(config: Properties): Promise<readonly ConnectorOffset[]>;

@@ -1,6 +1,9 @@
 import type pg from 'pg';
 import type { SourceContext } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
+import type { SourceRepairs } from '../../api/repairs.ts';
+import type { Warnings } from '../../api/warnings.ts';
+import { isTableOfSink } from '../sql/own-tables.ts';
 import { type Definition, fullName, type Named, readDefinitions } from './catalog.ts';
 import { connect } from './client.ts';
 import { readDefaults } from './defaults.ts';
@@ -10,6 +13,12 @@ import { type Config, loginOf, nameFilter, settings } from './settings.ts';
 export interface Capture extends SourceContext<Config> {
   /** The major version of the server. */
   readonly version: number;
+  /** Whether a session that reads the slot can overlook a table that is added to the publication. */
+  readonly overlooksNewTables: boolean;
+  readonly repairs: SourceRepairs;
+  readonly warnings: Warnings;
+  /** Set when a change shows that the catalog should be read before the next heartbeat. */
+  isSurveyDue: boolean;
   readonly moneyScale: number;
   readonly heartbeatMs: number;
   /** Runs short queries on the session for the catalog, one caller at a time. */
@@ -30,6 +39,8 @@ export interface Capture extends SourceContext<Config> {
 const queryTimeoutMs = 60_000;
 const visibleMsMax = 10_000;
 const warningsMax = 10_000;
+/** The first minor releases whose decoder notices `ALTER PUBLICATION` despite a transaction that spans it. */
+const fixedMinors: Readonly<Record<number, number>> = { 13: 21, 14: 18, 15: 13, 16: 9, 17: 5 };
 
 /** Without `row_security`, a policy that hides rows is an error. A missing publication is only a warning. */
 const sessionSettings = 'SET row_security = off; SET jit = off; SET client_min_messages = warning';
@@ -44,7 +55,8 @@ export const isRefusal = (error: unknown): error is pg.DatabaseError =>
 export async function openCapture(context: SourceContext<Config>): Promise<Capture> {
   const { config, signal, log, clock } = context;
   const catalog = await connect(loginOf(config), signal, { query_timeout: queryTimeoutMs });
-  const version = Number.parseInt((await catalog.query('SHOW server_version')).rows[0].server_version, 10);
+  const release = Number((await catalog.query('SHOW server_version_num')).rows[0].server_version_num);
+  const version = Math.floor(release / 10_000);
   if (version < 13) throw new ConnectError('change capture needs PostgreSQL 13 or later');
   await catalog.query(sessionSettings);
   const hasSchema = nameFilter(config['schema.include.list'], config['schema.exclude.list']);
@@ -60,7 +72,11 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
   };
   return {
     ...context,
+    repairs: context.repairs as SourceRepairs,
+    warnings: context.warnings as Warnings,
     version,
+    overlooksNewTables: release % 10_000 < (fixedMinors[version] ?? 0),
+    isSurveyDue: false,
     moneyScale: (await readDefaults(catalog)).moneyScale,
     heartbeatMs: config['heartbeat.interval.ms'] || settings['heartbeat.interval.ms'].default,
     withCatalog,
@@ -69,7 +85,7 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
       await client.query(`${sessionSettings}; ${noTimeouts}`);
       return client;
     },
-    isSelected: (table) => hasSchema(table.schema) && hasTable(fullName(table)),
+    isSelected: (table) => hasSchema(table.schema) && hasTable(fullName(table)) && !isTableOfSink(table.name),
     isIncluded: (table, column) => hasColumn(`${fullName(table)}.${column}`),
     definitionOf: async (id) =>
       (await withCatalog((client) => readDefinitions(client, [id], config['publication.name'])))[0],

@@ -11,10 +11,13 @@ export interface CatalogTable extends Named {
   /** The partitioned tables that this table belongs to. */
   readonly ancestors: readonly number[];
   readonly isPartitioned: boolean;
+  readonly isLogged: boolean;
   /** Whether it is a partition with rows that began as a table of its own. */
   readonly isAttached: boolean;
   /** Whether the publication lists the table. Its changes may still have the name of an ancestor or a partition. */
   readonly isListed: boolean;
+  /** Whether the publication of `insertsOf` lists the table. */
+  readonly isListedForInserts: boolean;
   /** Whether only the publication of `insertsOf` has the table. */
   readonly hasOnlyInserts: boolean;
   readonly hasIdentity: boolean;
@@ -38,6 +41,8 @@ export interface CatalogColumn extends RelationColumn {
   readonly isRequired: boolean;
   readonly isGenerated: boolean;
   readonly isReadable: boolean;
+  /** Whether the log has the old value when it changes. The replica identity of each partition decides that. */
+  readonly isTraced: boolean;
   /** The position in the primary key. */
   readonly keyIndex: number | null;
   /** The position in the unique index that orders a snapshot. */
@@ -57,6 +62,11 @@ export interface Definition extends Relation {
   readonly filesXid: string | null;
   /** Changes when the table leaves and joins the publication, or when the published operations change. */
   readonly membership: string | null;
+  /**
+   * The last transaction of each further entry of the catalog through which the rows are published. It shows that an
+   * entry was removed and restored, such as that of a partition or of a published schema.
+   */
+  readonly links: Readonly<Record<string, string>>;
 }
 
 /** Names the publication for tables whose updates and deletes would fail if they were published. */
@@ -82,7 +92,7 @@ const identityIndex = `i.indrelid = c.oid AND i.indimmediate
 const indexedColumns = (index: string): string => `(${index}.indkey::int2[])[0:${index}.indnkeyatts - 1]`;
 const isIdentity = `(c.relreplident = 'f' OR a.attnum = ANY (${indexedColumns('i')})) IS TRUE`;
 
-/** Returns the tables that a publication can contain. It can wait for their locks. */
+/** Returns the tables that are not temporary. It can wait for their locks. */
 export async function readTables(client: pg.Client, publication: string): Promise<CatalogTable[]> {
   // ATTACH PARTITION updates all columns in the catalog except the system's, which have negative numbers.
   const sql = `
@@ -90,7 +100,9 @@ export async function readTables(client: pg.Client, publication: string): Promis
       SELECT DISTINCT ON (schemaname, tablename) * FROM pg_publication_tables WHERE pubname IN ($1, $2)
       ORDER BY schemaname, tablename, pubname <> $1)
     SELECT c.oid AS id, nspname AS schema, relname AS name, to_json(p) AS published, relkind = 'p' AS "isPartitioned",
-      (p.pubname = $2) IS TRUE AS "hasOnlyInserts",
+      (p.pubname = $2) IS TRUE AS "hasOnlyInserts", relpersistence = 'p' AS "isLogged",
+      EXISTS (SELECT FROM pg_publication_rel JOIN pg_publication q ON q.oid = prpubid
+        WHERE (q.pubname, prrelid) = ($2, c.oid)) AS "isListedForInserts",
       ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS ancestors,
       EXISTS (SELECT FROM pg_publication_rel WHERE (prpubid, prrelid) = (b.oid, c.oid)) AS "isListed",
       relreplident = 'f' OR i.indrelid IS NOT NULL AS "hasIdentity",
@@ -103,15 +115,36 @@ export async function readTables(client: pg.Client, publication: string): Promis
         THEN pg_relation_size(c.oid) > 0 END IS TRUE AS "isAttached"
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_index i ON ${identityIndex}
       LEFT JOIN p ON (schemaname, tablename) = (nspname, relname) LEFT JOIN pg_publication b ON b.pubname = $1
-    WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND nspname NOT IN ('pg_catalog', 'information_schema')
+    WHERE relkind IN ('r', 'p') AND relpersistence <> 't' AND nspname NOT IN ('pg_catalog', 'information_schema')
     ORDER BY nspname, relname`;
   return (await client.query<CatalogTable>(sql, [publication, insertsOf(publication)])).rows;
 }
+
+const isTraced = `NOT EXISTS (
+  SELECT FROM (SELECT a.attname AS name) own JOIN pg_class c ON c.oid = ANY (parts.ids) AND c.relkind = 'r'
+    JOIN pg_attribute a ON (a.attrelid, a.attname) = (c.oid, own.name) LEFT JOIN pg_index i ON ${identityIndex}
+  WHERE NOT (${isIdentity}))`;
+
+/** Published schemas are found through `pg_depend`, because their catalog exists only since version 15. */
+const linksSql = `
+  WITH b AS (SELECT oid, xmin AS xid FROM pg_publication WHERE pubname = $2),
+    family AS (SELECT parts.ids || ARRAY(SELECT pg_partition_ancestors(c.oid)::oid) AS ids)
+  SELECT 'publication' AS name, xid::text FROM b
+  UNION ALL SELECT 'partition ' || inhrelid, h.xmin::text FROM pg_inherits h, family
+    WHERE inhrelid = ANY (family.ids) AND (c.relispartition OR c.relkind = 'p')
+  UNION ALL SELECT 'schema ' || t.objid, concat(t.xmin, ' ', s.xmin)
+    FROM b, family, pg_depend p, pg_depend s, pg_depend t
+    WHERE (p.refclassid, p.refobjid) = ('pg_publication'::regclass, b.oid)
+      AND p.classid = to_regclass('pg_publication_namespace')
+      AND (s.classid, s.objid, s.refclassid) = (p.classid, p.objid, 'pg_namespace'::regclass)
+      AND (t.classid, t.refclassid, t.refobjid) = ('pg_class'::regclass, s.refclassid, s.refobjid)
+      AND t.objid = ANY (family.ids)`;
 
 const columnsSql = `
   SELECT attname AS name, atttypid::int8 AS type, atttypmod AS modifier, attnum AS number, a.xmin AS xid,
     format_type(atttypid, atttypmod) AS "sqlType", attcollation::int8 AS collation, attnotnull AS "isRequired",
     attgenerated <> '' AS "isGenerated", ${isIdentity} AS "isIdentity",
+    CASE c.relkind WHEN 'p' THEN ${isTraced} ELSE ${isIdentity} END AS "isTraced",
     array_position(${indexedColumns('k')}, attnum) AS "keyIndex",
     array_position(${indexedColumns('o')}, attnum) AS "orderIndex",
     (has_schema_privilege(n.oid, 'USAGE') AND has_column_privilege(c.oid, attnum, 'SELECT')
@@ -130,6 +163,7 @@ const definitionsSql = `
       HAVING count(DISTINCT xmin::text) = 1) AS "filesXid",
     (SELECT xmin FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p') AS "keyXid",
     (SELECT coalesce(json_agg(x ORDER BY number), '[]') FROM (${columnsSql}) x) AS columns,
+    (SELECT coalesce(json_object_agg(name, xid ORDER BY name), '{}') FROM (${linksSql}) x) AS links,
     (SELECT concat(b.oid, pubinsert, pubupdate, pubdelete, (SELECT min(oid) FROM pg_publication_rel
       WHERE prpubid = b.oid AND prrelid = ANY (c.oid || ARRAY(SELECT pg_partition_ancestors(c.oid)::oid))))
       FROM pg_publication b WHERE pubname = $2) AS membership

@@ -7,6 +7,8 @@ import type { SurveyedTable } from './survey.ts';
 export type StoredColumn = Pick<CatalogColumn, 'name' | 'number' | 'type' | 'xid' | 'labels' | 'collation'>;
 
 export interface Layout extends Pick<Definition, 'lastNumber' | 'files' | 'membership'> {
+  /** Undefined in the offsets of 0.4.0. */
+  readonly links?: Definition['links'];
   /** The columns in values. */
   readonly columns: readonly StoredColumn[];
   /** The primary key. */
@@ -29,6 +31,7 @@ export function layoutOf({ isIncluded }: Capture, { definition, columns }: Surve
     lastNumber: definition.lastNumber,
     files: definition.files,
     membership: definition.membership,
+    links: definition.links,
     columns: stored(included),
     key: stored(indexed(definition, 'keyIndex', columns)),
     order: stored(indexed(definition, 'orderIndex', columns)),
@@ -72,10 +75,19 @@ export function whyOutdated(old: Layout, next: Layout, definition: Definition): 
   return hasNewKey(old, next) ? 'its primary key has changed' : undefined;
 }
 
+/** Returns why writes may have had no events for a while, although the table looks as it did. */
+export function whyUnobserved(old: Layout, next: Layout, mayHaveBeenUnlogged: boolean): string | undefined {
+  const [link] = Object.entries(old.links ?? {}).find(([name, xid]) => (next.links?.[name] ?? xid) !== xid) ?? [];
+  if (link?.startsWith('partition')) return 'a partition was detached and attached again';
+  if (link !== undefined) return 'its publication has changed';
+  if (!mayHaveBeenUnlogged || !isRewritten(old, next)) return undefined;
+  return 'it was rewritten, either by SET UNLOGGED or harmlessly by VACUUM FULL or CLUSTER';
+}
+
 const hasNewKey = (old: Layout, next: Layout): boolean =>
   String(old.key.map(({ number }) => number)) !== String(next.key.map(({ number }) => number));
 
-/** Returns why keys may have disappeared without delete events. No snapshot corrects that. */
+/** Returns why keys may have disappeared without delete events. Only a repair corrects that. */
 export function whyRowsRemain(old: Layout, next: Layout, isTruncated: boolean): string | undefined {
   const parts = Object.keys(old.files);
   if (parts.some((id) => !(id in next.files))) return 'a partition was detached or dropped';

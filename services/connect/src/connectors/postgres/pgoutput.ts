@@ -39,7 +39,7 @@ export type Message =
   | { readonly kind: 'other' };
 
 /** PostgreSQL counts time from the year 2000. */
-const epochUs = 946_684_800_000_000;
+export const epochUs = 946_684_800_000_000;
 
 export function parseLsn(text: string): number {
   return text.split('/').reduce((high, low) => high * 2 ** 32 + Number.parseInt(low, 16), 0);

@@ -1,38 +1,52 @@
+import type pg from 'pg';
 import { ConnectError } from '../../api/errors.ts';
+import type { Warning } from '../../api/warnings.ts';
 import { type Capture, isRefusal } from './capture.ts';
 import { type CatalogTable, fullName, insertsOf, sqlName } from './catalog.ts';
 import { quoteName, quoteText } from './client.ts';
+import { GapError } from './gap.ts';
+import { hasTableFilter } from './settings.ts';
 
-interface Publication {
+export interface Publication {
+  readonly id: number;
   readonly hasAllTables: boolean;
   readonly isViaRoot: boolean;
   readonly hasUpdates: boolean;
   readonly isComplete: boolean;
   /** Whether the publication of `insertsOf` exists too. */
   readonly hasCompanion: boolean;
-  readonly comment: string | null;
+  /** Whether a connector has created it as a list of tables. */
+  readonly isOwn: boolean;
 }
 
-/** Marks a publication that lists its tables although `publication.autocreate.mode` is `all_tables`. */
-const substituteComment = 'Naru Connect adds the captured tables to this publication.';
+/** Marks a publication whose tables the connector lists, even if `publication.autocreate.mode` is `all_tables`. */
+const ownComment = 'Naru Connect adds the captured tables to this publication.';
 
-export async function readPublication({ withCatalog, config }: Capture): Promise<Publication | undefined> {
+export async function queryPublication(client: pg.Client, name: string): Promise<Publication | undefined> {
   const sql = `
-    SELECT puballtables AS "hasAllTables", pubviaroot AS "isViaRoot", pubupdate OR pubdelete AS "hasUpdates",
-      pubinsert AND pubupdate AND pubdelete AS "isComplete", obj_description(oid, 'pg_publication') AS comment,
+    SELECT oid AS id, puballtables AS "hasAllTables", pubviaroot AS "isViaRoot", pubupdate OR pubdelete AS "hasUpdates",
+      pubinsert AND pubupdate AND pubdelete AS "isComplete",
+      (obj_description(oid, 'pg_publication') = $3) IS TRUE AS "isOwn",
       EXISTS (SELECT FROM pg_publication WHERE pubname = $2) AS "hasCompanion"
     FROM pg_publication WHERE pubname = $1`;
-  const name = config['publication.name'];
-  return (await withCatalog((client) => client.query<Publication>(sql, [name, insertsOf(name)]))).rows[0];
+  return (await client.query<Publication>(sql, [name, insertsOf(name), ownComment])).rows[0];
+}
+
+export function readPublication({ withCatalog, config }: Capture): Promise<Publication | undefined> {
+  return withCatalog((client) => queryPublication(client, config['publication.name']));
+}
+
+/** Returns the option `publication_names` of the decoder. */
+export async function publicationNames(capture: Capture): Promise<string> {
+  const name = capture.config['publication.name'];
+  return ((await readPublication(capture))?.hasCompanion ? [name, insertsOf(name)] : [name]).map(quoteName).join();
 }
 
 /** The server decodes a change with the catalog of its time, so a new publication does not close this gap. */
-export function publicationGap({ config }: Capture): ConnectError {
-  return new ConnectError(
-    `changes cannot be read, because the publication ${config['publication.name']} did not exist at their time: ` +
-      `run SELECT pg_drop_replication_slot('${config['slot.name']}'), and to take a new snapshot, ` +
-      "reset the connector's offsets or set snapshot.mode=when_needed",
-  );
+export function publicationGap(capture: Capture): GapError {
+  const name = capture.config['publication.name'];
+  const problem = `changes cannot be read, because the publication ${name} did not exist at their time`;
+  return new GapError(capture, problem, { mustDropSlot: true });
 }
 
 export async function createPublication(capture: Capture, tables: readonly CatalogTable[]): Promise<void> {
@@ -49,39 +63,43 @@ export async function createPublication(capture: Capture, tables: readonly Catal
   const isNamedAlone = ({ id, isPartitioned }: CatalogTable): boolean =>
     isPartitioned && config['table.include.list'].length > 0 && !wanted.some((one) => one.ancestors.includes(id));
   const isViaRoot = config['publish.via.partition.root'] || wanted.some(isNamedAlone);
-  const harm = mode === 'all_tables' ? harmOf(tables, tables) : undefined;
-  const scope = mode === 'all_tables' && harm === undefined ? ' FOR ALL TABLES' : '';
-  const options = isViaRoot ? ' WITH (publish_via_partition_root)' : '';
-  const comment = harm ? `; COMMENT ON PUBLICATION ${quoteName(name)} IS ${quoteText(substituteComment)}` : '';
-  // It must be older than the slot, so it cannot be created when a later table needs it.
-  const inserts = quoteName(insertsOf(name));
-  const companion = harmOf(wanted, tables)
-    ? `; DROP PUBLICATION IF EXISTS ${inserts}; CREATE PUBLICATION ${inserts} ` +
-      `WITH (publish = 'insert, truncate', publish_via_partition_root = ${isViaRoot})`
-    : '';
-  const failure = await attempt(
-    capture,
-    `CREATE PUBLICATION ${quoteName(name)}${scope}${options}${comment}${companion}`,
-  );
+  // Such a publication also takes in later tables without a key, but only it has the very first events of a new table.
+  const wantsAll = mode === 'all_tables' && !hasTableFilter(config) && !config['auto.repair'];
+  const harm = wantsAll ? harmOf(tables, tables) : undefined;
+  const root = `publish_via_partition_root = ${isViaRoot}`;
+  // The second publication must be older than the slot, so it cannot be created when a later table needs it.
+  const [main, inserts] = [name, insertsOf(name)].map(quoteName);
+  const sql =
+    wantsAll && harm === undefined
+      ? `CREATE PUBLICATION ${main} FOR ALL TABLES WITH (${root})`
+      : `CREATE PUBLICATION ${main} WITH (${root}); COMMENT ON PUBLICATION ${main} IS ${quoteText(ownComment)}; ` +
+        `DROP PUBLICATION IF EXISTS ${inserts}; CREATE PUBLICATION ${inserts} WITH (publish = 'insert, truncate', ${root})`;
+  const failure = await attempt(capture, sql);
   if (failure !== undefined) throw new ConnectError(failure);
   if (harm) log.warn({}, `the publication ${name} has only the selected tables, because with all tables ${harm}`);
 }
 
 /**
- * Adds the selected tables if the connector maintains the publication, and returns whether it has added any. Tables
- * are never removed, because other connectors may need them. `report` receives the reason why a table is missing.
+ * Adds the selected tables if the connector maintains the publication. Tables that are no longer selected stay, because
+ * other connectors may need them. The warnings explain the tables that are still missing.
  */
 export async function extendPublication(
   capture: Capture,
   tables: readonly CatalogTable[],
-  report: (problem: string) => void,
-): Promise<boolean> {
+): Promise<{ hasChanged: boolean; warnings: Warning[] }> {
   const { config, warnOnce } = capture;
   const { 'publication.name': name, 'publication.autocreate.mode': mode } = config;
   const publication = await readPublication(capture);
   if (publication === undefined) throw publicationGap(capture);
-  const isMaintained = mode === 'filtered' || (mode === 'all_tables' && publication.comment === substituteComment);
+  const isMaintained = mode === 'filtered' || (mode === 'all_tables' && publication.isOwn);
   const alter = `ALTER PUBLICATION ${quoteName(name)}`;
+  const warnings: Warning[] = [];
+  const report = (table: CatalogTable, message: string, text?: string): void => {
+    const step = text
+      ? ({ kind: 'sql', text } as const)
+      : ({ kind: 'manual', text: 'Give it a primary key.' } as const);
+    warnings.push({ id: `unpublished:${fullName(table)}`, message, steps: [step] });
+  };
   // A table that has received a replica identity moves to the complete publication.
   const wanted = wantedTables(capture, tables).map((table) =>
     table.hasOnlyInserts && !harmOf([table], tables) ? { ...table, published: null } : table,
@@ -93,35 +111,42 @@ export async function extendPublication(
     const isMember = table.isListed || publication.hasAllTables;
     if (isMaintained && !isMember) {
       const refusal = publication.hasUpdates && refusalOf([table], tables);
-      const addInserts = `ALTER PUBLICATION ${quoteName(insertsOf(name))} ADD TABLE ${sqlName(table)}`;
-      const problem =
-        refusal && !publication.hasCompanion ? refusal : await attempt(capture, refusal ? addInserts : add);
-      if (problem === undefined) added.add(table.id);
-      else report(problem);
+      const sql = refusal ? addInserts(name, table) : add;
+      if (refusal && !publication.hasCompanion) report(table, refusal);
+      else {
+        const failure = await attempt(capture, sql);
+        if (failure === undefined) added.add(table.id);
+        else report(table, `${fullName(table)} is not published: ${failure}`, sql);
+      }
     } else if (config['table.include.list'].length > 0 || !capture.isSelected(table)) {
       const fix = isMember ? `${alter} SET (publish_via_partition_root = ${!publication.isViaRoot})` : add;
-      report(`the connector selects ${fullName(table)}, but its publication has no changes by that name: run ${fix}`);
+      const problem = `the connector selects ${fullName(table)}, but its publication has no changes by that name`;
+      report(table, `${problem}: run ${fix}`, fix);
     }
   }
-  if (added.size > 0) return true;
-  const published = tables.filter((table) => table.published);
-  const partial = harmOf(
-    wanted.filter(({ hasOnlyInserts }) => hasOnlyInserts),
-    tables,
-  );
-  if (partial) warnOnce(`updates and deletes of some tables are not captured, because otherwise ${partial}`);
-  const harm =
-    publication.hasUpdates &&
-    harmOf(
-      published.filter(({ hasOnlyInserts }) => !hasOnlyInserts),
-      tables,
-    );
-  if (harm) warnOnce(`because of the publication ${name}, ${harm}`);
-  if (!publication.isComplete) warnOnce(`the publication ${name} leaves out inserts, updates or deletes`);
-  if (!published.some(capture.isSelected))
+  const mayWithdraw = isMaintained && publication.isOwn && publication.hasCompanion && publication.hasUpdates;
+  const hasChanged = (mayWithdraw && (await withdrawHarmed(capture, tables))) || added.size > 0;
+  if (!hasChanged && !tables.some((table) => table.published && capture.isSelected(table)))
     warnOnce('no table is captured yet; table.include.list needs names such as public.orders');
-  return false;
+  return { hasChanged, warnings };
 }
+
+/** Lets the application write again to tables that have lost their key. Returns whether it has moved any. */
+async function withdrawHarmed(capture: Capture, tables: readonly CatalogTable[]): Promise<boolean> {
+  const name = capture.config['publication.name'];
+  const listed = tables.filter(({ isListed }) => isListed);
+  const ids = new Set(harmedTables(listed, tables).flatMap(({ id, ancestors }) => [id, ...ancestors]));
+  let hasMoved = false;
+  for (const table of listed.filter(({ id }) => ids.has(id))) {
+    const drop = `ALTER PUBLICATION ${quoteName(name)} DROP TABLE ${sqlName(table)}`;
+    const failure = await attempt(capture, table.isListedForInserts ? drop : `${drop}; ${addInserts(name, table)}`);
+    hasMoved ||= failure === undefined;
+  }
+  return hasMoved;
+}
+
+const addInserts = (publication: string, table: CatalogTable): string =>
+  `ALTER PUBLICATION ${quoteName(insertsOf(publication))} ADD TABLE ${sqlName(table)}`;
 
 function wantedTables({ isSelected, config }: Capture, tables: readonly CatalogTable[]): CatalogTable[] {
   return tables.filter((table) => isSelected(table) || fullName(table) === config['signal.data.collection']);
@@ -144,17 +169,21 @@ function refusalOf(added: readonly CatalogTable[], all: readonly CatalogTable[])
   return harm && `a selected table is not published, because then ${harm}: ${fix}`;
 }
 
-/** Describes the writes of the application that fail while the given tables are published. */
-function harmOf(published: readonly CatalogTable[], all: readonly CatalogTable[]): string | undefined {
+/** Returns the tables and partitions whose updates and deletes fail while the given tables are published. */
+export function harmedTables(published: readonly CatalogTable[], all: readonly CatalogTable[]): CatalogTable[] {
   const ids = new Set(published.map(({ id }) => id));
-  const harmed = all
+  return all
     .filter((table) => !table.isPartitioned && (!table.hasIdentity || table.hidesIdentity))
-    .filter(({ id, ancestors }) => [id, ...ancestors].some((one) => ids.has(one)))
-    .map((table) =>
-      table.hasIdentity
-        ? `${fullName(table)} (its replica identity has a generated column)`
-        : `${fullName(table)} (it needs a primary key that is not deferrable, or REPLICA IDENTITY FULL)`,
-    );
+    .filter(({ id, ancestors }) => [id, ...ancestors].some((one) => ids.has(one)));
+}
+
+/** Describes these failures. */
+export function harmOf(published: readonly CatalogTable[], all: readonly CatalogTable[]): string | undefined {
+  const harmed = harmedTables(published, all).map((table) =>
+    table.hasIdentity
+      ? `${fullName(table)} (its replica identity has a generated column)`
+      : `${fullName(table)} (it needs a primary key that is not deferrable, or REPLICA IDENTITY FULL)`,
+  );
   return harmed.length === 0 ? undefined : `PostgreSQL refuses updates and deletes in ${harmed.join(', ')}`;
 }
 

@@ -4,7 +4,7 @@ import { ConnectError } from '../../api/errors.ts';
 import { escapedUnit } from '../../data/name-adjustment.ts';
 import type { Capture } from './capture.ts';
 import { fullName } from './catalog.ts';
-import { disturbedBy, layoutOf, whyOutdated, whyRowsRemain } from './layout.ts';
+import { disturbedBy, layoutOf, whyOutdated, whyRowsRemain, whyUnobserved } from './layout.ts';
 import type { Relation } from './pgoutput.ts';
 import { inheritanceOf, type Predecessor } from './schema-format.ts';
 import { type Config, takesSnapshots } from './settings.ts';
@@ -22,7 +22,11 @@ export class Roster {
   /** Identifies the last snapshot of all tables. The progress of a table belongs to one epoch. */
   readonly epoch: number;
   readonly predecessor: Predecessor;
+  /** The selected tables that have disappeared, until the status has taken them. */
+  readonly departures: string[] = [];
   readonly #capture: Capture;
+  /** The topics of tables that are no longer captured. */
+  readonly #formerTopics = new Map<string, string>();
   readonly #states = new Map<string, TableState>();
   readonly #changed = new Set<TableState>();
   /** The names whose stored offset has been looked up. */
@@ -38,6 +42,17 @@ export class Roster {
 
   get states(): TableState[] {
     return [...this.#states.values()];
+  }
+
+  /** Returns the topic of a table that is or was captured. */
+  topicOf(table: string): string | undefined {
+    return this.#find(table)?.memory.topic ?? this.#formerTopics.get(table);
+  }
+
+  /** Returns the tables whose records end up in the same topic as those of the given one. */
+  writersOf(topic: string): TableState[] {
+    const route = this.#capture.repairs.routeOf(topic) ?? topic;
+    return this.states.filter((state) => state.route === route);
   }
 
   /**
@@ -58,10 +73,13 @@ export class Roster {
         state.remember({ inherited });
       }
       const isDue = snapshots !== 'none' && known?.storedEpoch !== this.epoch && takesSnapshots(this.#capture.config);
+      // A snapshot of all tables does not remove the rows that DDL has taken away since the last run.
+      if (isDue && known) this.#compare(this.#stateOf(definition), table, survey.lsn, []);
       if (isDue || known === undefined) {
         state.remember({ id: definition.id, layout: layoutOf(this.#capture, table), lsn: survey.lsn });
         state.setSnapshot(isDue ? 'initial' : 'done');
-      } else if (state.snapshot === 'initial' && !takesSnapshots(this.#capture.config)) state.setSnapshot('done');
+      } else if (state.snapshot === 'initial' && !takesSnapshots(this.#capture.config) && !state.memory.repair)
+        state.setSnapshot('done');
       if (known === undefined && !isDue) state.remember({ fields: columns.map((one) => [one.name, one.isRequired]) });
       if (state.storedEpoch !== this.epoch) this.#changed.add(state);
       state.surveyed = table;
@@ -72,7 +90,7 @@ export class Roster {
   drain(items: SourceItem[]): SourceItem[] {
     if (this.#changed.size === 0) return items;
     for (const state of this.#changed)
-      items.push(this.#states.get(state.name) === state ? state.position : { ...state.position, offset: null });
+      items.push(this.#states.get(state.name) === state ? state.position : state.lastPosition);
     this.#changed.clear();
     return items;
   }
@@ -90,6 +108,8 @@ export class Roster {
     const state = this.#stateOf(relation);
     const { layout, lsn: since } = state.memory;
     if (layout && lsn >= since) state.remember({ layout: disturbedBy(this.#capture, relation, layout) });
+    // A sink may be waiting for the repair that the new columns need.
+    if (state.memory.layout?.disturbed.length && this.#capture.config['auto.repair']) this.#capture.isSurveyDue = true;
     state.noteColumns(relation.columns);
     return state;
   }
@@ -102,17 +122,50 @@ export class Roster {
     for (const table of survey.captured) {
       const state = this.#stateOf(table.definition);
       missing.delete(state);
+      if (state.memory.layout === undefined && this.#wasPublishedLate(state, survey)) state.setSnapshot('new');
       this.#compare(state, table, survey.lsn, attached);
     }
     for (const state of missing) {
       // A table that only the stream has seen can be newer than this survey, but not than the next.
       if (state.memory.layout === undefined && ++state.missedSurveys === 1) continue;
-      state.warnOfRemains('it was dropped, renamed, or removed from the selection or the publication');
-      this.#states.delete(state.name);
-      this.#changed.add(state);
+      this.#remove(state, survey);
     }
-    this.#capture.gauge('outdated_tables', this.states.filter(({ snapshot }) => snapshot === 'outdated').length);
+    const differs = ({ snapshot, memory }: TableState): boolean =>
+      snapshot === 'outdated' || memory.staleBy !== undefined;
+    this.#capture.gauge('outdated_tables', this.states.filter(differs).length);
     this.#capture.gauge('snapshot_pending_tables', this.states.filter(({ isPending }) => isPending).length);
+  }
+
+  /** Without snapshots, `all_tables` still promises all rows of a table that is younger than the publication. */
+  #wasPublishedLate({ isPending, memory }: TableState, { publication }: Survey): boolean {
+    const isForAll = this.#capture.config['publication.autocreate.mode'] === 'all_tables';
+    return !isPending && isForAll && publication?.isOwn === true && memory.id > publication.id;
+  }
+
+  #remove(state: TableState, survey: Survey): void {
+    const { name: table, memory } = state;
+    this.#states.delete(table);
+    this.#changed.add(state);
+    this.#formerTopics.set(table, memory.topic);
+    const others = this.writersOf(memory.topic);
+    if (survey.all.some((one) => fullName(one) === table && !this.#capture.isSelected(one)))
+      this.#capture.log.warn({ table }, `copies of ${table} receive no more changes, because it is no longer selected`);
+    else if (others.length === 0) this.departures.push(table);
+    else others[0]?.invalidate(`${table}, which shared its topic, is gone`);
+  }
+
+  /** Starts what a change of the settings or of the replica identity has made possible. */
+  #resume(state: TableState, { columns }: SurveyedTable): void {
+    const { config } = this.#capture;
+    const { staleBy, untraced, repair } = state.memory;
+    const isOutdated = state.snapshot === 'outdated';
+    if ((config['auto.repair'] && (isOutdated || staleBy)) || (repair === 'due' && !state.isPending))
+      state.requestRepair();
+    else if (isOutdated && config['snapshot.on.schema.change']) state.setSnapshot('requested');
+    if (untraced && columns.every(({ name, isTraced }) => isTraced || !untraced.includes(name))) {
+      state.remember({ untraced: undefined });
+      state.invalidate('updates may have changed keys while the replica identity lacked them');
+    }
   }
 
   #compare(state: TableState, table: SurveyedTable, lsn: number, attached: readonly number[]): void {
@@ -120,16 +173,19 @@ export class Roster {
     const layout = layoutOf(this.#capture, table, old);
     state.surveyed = table;
     state.noteColumns(table.columns);
-    if (state.snapshot === 'outdated' && this.#capture.config['snapshot.on.schema.change'])
-      state.setSnapshot('requested');
+    this.#resume(state, table);
     if (isDeepStrictEqual(old, layout)) return;
+    for (const { number, name } of layout.columns) state.noteName(number, name);
     state.remember({ layout, lsn });
     if (old === undefined) return;
     const hasNewRows = attached.some((id) => id in layout.files && !(id in old.files));
-    const outdated = hasNewRows ? 'a partition was attached' : whyOutdated(old, layout, table.definition);
-    const remains = whyRowsRemain(old, layout, truncateXid === table.definition.filesXid);
+    const isTruncated = truncateXid === table.definition.filesXid;
+    const altered = hasNewRows ? 'a partition was attached' : whyOutdated(old, layout, table.definition);
+    const unobserved = whyUnobserved(old, layout, table.canBeUnlogged && !isTruncated && altered === undefined);
+    const outdated = altered ?? unobserved;
+    const remains = whyRowsRemain(old, layout, isTruncated) ?? unobserved;
     if (outdated !== undefined) state.outdate(outdated);
-    if (remains !== undefined) state.warnOfRemains(remains);
+    if (remains !== undefined) state.invalidate(remains);
     if (!isDeepStrictEqual(old.order, layout.order)) state.setSnapshot(state.snapshot);
   }
 
@@ -137,12 +193,13 @@ export class Roster {
     const { config, log } = this.#capture;
     const known = this.#find(fullName(relation));
     if (known?.memory.id === relation.id) return known;
-    known?.warnOfRemains('another table has taken its name');
     const state = known ?? this.#add(relation);
-    state.remember({ id: relation.id, layout: undefined });
+    state.remember({ id: relation.id, layout: undefined, names: {} });
     state.surveyed = undefined;
     state.streamedRows = 0;
     state.setSnapshot(takesSnapshots(config) ? 'new' : 'done');
+    if (known) state.invalidate('another table has taken its name');
+    if (state.memory.repair) state.requestRepair();
     const rows = state.isPending ? 'are missing until its snapshot' : 'are not read, because of snapshot.mode';
     log.warn({ table: state.name }, `the table ${state.name} is captured from now on; any earlier rows ${rows}`);
     return state;
@@ -152,6 +209,8 @@ export class Roster {
     if (!this.#loaded.has(name)) {
       this.#loaded.add(name);
       const state = new TableState(this.#capture, name, this.epoch, this.#changed);
+      const formerTopic = state.formerTopic();
+      if (formerTopic !== undefined) this.#formerTopics.set(name, formerTopic);
       if (state.restore()) {
         this.#states.set(name, state);
         this.#claim(state.memory.topic, name);
@@ -170,7 +229,9 @@ export class Roster {
     if (owner) throw new ConnectError(`${owner.name} and ${name} would share the topic ${topic}: exclude one of them`);
     if (topic !== plain) log.warn({ table: name, topic }, `several tables would share ${plain}; the name is escaped`);
     const state = new TableState(this.#capture, name, this.epoch, this.#changed);
-    state.remember({ topic, inherited: null });
+    state.setTopic(topic);
+    state.remember({ inherited: null });
+    if (this.#formerTopics.delete(name)) state.invalidate('a table of that name was captured before');
     this.#states.set(name, state);
     return state;
   }

@@ -1,11 +1,13 @@
 import type { SourceItem } from '../../api/connector.ts';
+import type { Warning } from '../../api/warnings.ts';
 import { type Capture, isRefusal } from './capture.ts';
 import { extendPublication } from './publication.ts';
+import { endRepairs } from './repair.ts';
 import type { Roster } from './roster.ts';
 import { openSnapshot, type Snapshot } from './snapshot.ts';
+import { Status } from './status.ts';
 import type { ChangeStream } from './stream.ts';
 import { type Survey, takeSurvey } from './survey.ts';
-import type { TableState } from './table-state.ts';
 
 /** No changes are read while a survey or a snapshot waits for a lock or for a running transaction. */
 const waitMs = { survey: 200, snapshot: 2_000, snapshotMax: 64_000 };
@@ -18,7 +20,9 @@ export class Rounds {
   readonly #capture: Capture;
   readonly #roster: Roster;
   readonly #stream: ChangeStream;
+  readonly #status: Status;
   readonly #hasSlot: boolean;
+  #unpublished: readonly Warning[] = [];
   #snapshotWaitMs = waitMs.snapshot;
   #nextSnapshotMs = 0;
 
@@ -26,31 +30,51 @@ export class Rounds {
     this.#capture = capture;
     this.#roster = roster;
     this.#stream = stream;
+    this.#status = new Status(capture, roster);
     this.#hasSlot = capture.config['snapshot.mode'] !== 'initial_only';
   }
 
-  async *run(first: Survey): AsyncGenerator<SourceItem[]> {
-    const { clock, heartbeatMs } = this.#capture;
+  /** `unpublished` explains the selected tables that the first survey lacks. */
+  async *run(first: Survey, unpublished: readonly Warning[]): AsyncGenerator<SourceItem[]> {
+    const capture = this.#capture;
+    const { clock, heartbeatMs, repairs } = capture;
+    this.#unpublished = unpublished;
     yield* this.#store();
+    await this.#status.update(first, unpublished);
+    await repairs.accept(repairs.requests);
     for (let survey: Survey | undefined = first, surveyMs = 0; ; ) {
-      let hasProgress = false;
-      if (survey !== undefined) {
-        if (this.#hasSlot) yield* this.#stream.read(survey.lsn);
-        this.#roster.reconcile(survey);
-        yield* this.#store();
-        hasProgress = yield* this.#writeSnapshot();
-      }
+      const hasProgress = survey !== undefined && (yield* this.#apply(survey));
       const isPending = this.#roster.states.some((state) => state.isPending);
       if (!this.#hasSlot && !isPending) return;
-      const pauseMs = hasProgress && isPending ? 0 : Math.max(heartbeatMs, surveyMs * surveyFactor);
-      if (this.#hasSlot) yield* this.#stream.read(Number.POSITIVE_INFINITY, clock.monotonicMs() + pauseMs);
+      const pauseMsMin = surveyMs * surveyFactor;
+      const pauseMs = hasProgress && isPending ? 0 : Math.max(heartbeatMs, pauseMsMin);
+      const pausedAtMs = clock.monotonicMs();
+      const isDone = (): boolean =>
+        clock.monotonicMs() - pausedAtMs >= (capture.isSurveyDue ? Math.min(pauseMs, pauseMsMin) : pauseMs);
+      if (this.#hasSlot) yield* this.#stream.read(Number.POSITIVE_INFINITY, isDone);
       else await clock.sleep(pauseMs);
+      capture.isSurveyDue = false;
       const startMs = clock.monotonicMs();
       survey = await this.#survey();
       surveyMs = clock.monotonicMs() - startMs;
-      if (survey && this.#hasSlot && (await extendPublication(this.#capture, survey.all, this.#capture.warnOnce)))
-        survey = await this.#survey();
+      if (survey === undefined || !this.#hasSlot) continue;
+      const { hasChanged, warnings } = await extendPublication(capture, survey.all);
+      this.#unpublished = warnings;
+      if (hasChanged) survey = await this.#survey();
     }
+  }
+
+  /** Returns whether a snapshot has made progress. */
+  async *#apply(survey: Survey): AsyncGenerator<SourceItem[], boolean> {
+    if (this.#hasSlot) yield* this.#stream.read(survey.lsn);
+    this.#roster.reconcile(survey);
+    await this.#status.update(survey, this.#unpublished);
+    yield* this.#store();
+    const hasProgress = yield* this.#writeSnapshot();
+    await endRepairs(this.#capture, this.#roster);
+    yield* this.#store();
+    await this.#status.update(survey, this.#unpublished);
+    return hasProgress;
   }
 
   *#store(): Generator<SourceItem[]> {
@@ -67,7 +91,7 @@ export class Rounds {
     const { clock, log } = this.#capture;
     const pending = this.#roster.states.filter((state) => state.isPending && state.surveyed !== undefined);
     const isInitial = pending.some(({ snapshot }) => snapshot === 'initial');
-    const states = pending.filter((state) => state.snapshot === 'initial' || this.#isReadable(state));
+    const states = pending.filter((state) => state.snapshot === 'initial' || state.isReadable);
     if (states.length === 0 || clock.monotonicMs() < this.#nextSnapshotMs) return false;
     const opening = isInitial ? this.#openInitial() : openSnapshot(this.#capture, this.#roster, this.#snapshotWaitMs);
     const what = `the snapshot of ${states.map(({ name }) => name).join(', ')}`;
@@ -79,6 +103,8 @@ export class Rounds {
     }
     // The changes from before the snapshot come first, which keeps the order of each key.
     if (this.#hasSlot) yield* this.#stream.read(snapshot.lsn);
+    // All transactions that spanned the ALTER PUBLICATION have ended, so a new session has the right catalog.
+    if (this.#capture.overlooksNewTables && states.some(({ after }) => after === null)) await this.#stream.disconnect();
     const hasProgress = yield* snapshot.read(states, isInitial);
     yield* this.#store();
     if (!states.some(({ isPending }) => isPending)) log.info({ tables: states.length }, 'the snapshot is complete');
@@ -95,12 +121,6 @@ export class Rounds {
       await this.#stream.disconnect();
       return openSnapshot(this.#capture, this.#roster, 0);
     }
-  }
-
-  #isReadable({ name, surveyed }: TableState): boolean {
-    if (surveyed?.columns.every(({ isReadable }) => isReadable)) return true;
-    this.#capture.warnOnce(`the snapshot of ${name} waits until the role may read all of its rows: grant it SELECT`);
-    return false;
   }
 
   #postpone(what: string, error: Error): undefined {

@@ -76,7 +76,7 @@ export const settings = {
     type: 'string',
     default: 'all_tables',
     oneOf: ['all_tables', 'filtered', 'disabled'],
-    doc: 'How a missing publication is created. `filtered` also adds the tables that are selected or created later.',
+    doc: 'How a missing publication is created. With a filter or `auto.repair`, `all_tables` acts like `filtered`.',
   },
   'publish.via.partition.root': {
     type: 'boolean',
@@ -105,10 +105,15 @@ export const settings = {
     anyCase: true,
     doc: 'When the existing rows are read. `never` is the same as `no_data`.',
   },
+  'auto.repair': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether a table is repaired after DDL or a `TRUNCATE` without events. Sinks then delete the rows that it lacks.',
+  },
   'snapshot.on.schema.change': {
     type: 'boolean',
     default: false,
-    doc: 'Whether a table is read again after DDL that changes its rows without events. Otherwise a warning is logged.',
+    doc: 'Whether a table is read again after DDL that changes its rows without events. This deletes no rows of copies.',
   },
   'incremental.snapshot.part.ms': {
     type: 'int',
@@ -196,6 +201,11 @@ export const settings = {
 export type Config = PluginConfig<typeof settings>;
 
 export const takesSnapshots = ({ 'snapshot.mode': mode }: Config): boolean => mode !== 'no_data' && mode !== 'never';
+
+export const hasTableFilter = (config: Config): boolean =>
+  (['schema', 'table'] as const).some(
+    (kind) => config[`${kind}.include.list`].length > 0 || config[`${kind}.exclude.list`].length > 0,
+  );
 
 export const unsupported: Readonly<Record<string, string>> = {
   'column.mask.': 'use column.exclude.list, or format=row with the MaskField transform',

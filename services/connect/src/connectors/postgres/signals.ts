@@ -21,7 +21,8 @@ export function obeySignal({ log }: Capture, roster: Roster, [id, type, data]: T
     if (states.length === 0) throw new ConnectError('data-collections matches no captured table');
     for (const state of states) {
       if (type === 'execute-snapshot') state.requestSnapshot();
-      else if (state.isPending) state.setSnapshot('done');
+      // Sinks would take the rows that a cancelled repair has not written for stale ones.
+      else if (state.isPending && state.memory.repair === undefined) state.setSnapshot('done');
     }
     log.info({ signal: id, type, tables: states.map(({ name }) => name) }, 'received a signal');
   });

@@ -26,7 +26,7 @@ async function readSlot({ withCatalog, config }: Capture): Promise<Slot | undefi
   return (await withCatalog((client) => client.query<Slot>(sql, [config['slot.name']]))).rows[0];
 }
 
-export async function checkServer({ withCatalog, log }: Capture): Promise<void> {
+export async function checkServer({ withCatalog, log, overlooksNewTables }: Capture): Promise<void> {
   const sql = `
     SELECT current_setting('wal_level') AS level, current_setting('max_slot_wal_keep_size') AS size,
       current_setting('rds.logical_replication', true) IS NOT NULL AS "isRds"`;
@@ -35,6 +35,8 @@ export async function checkServer({ withCatalog, log }: Capture): Promise<void> 
     ? 'set rds.logical_replication to 1 in the parameter group'
     : 'run ALTER SYSTEM SET wal_level = logical';
   if (level !== 'logical') throw new ConnectError(`wal_level is ${level}: ${fix}, and restart PostgreSQL`);
+  if (overlooksNewTables)
+    log.warn({}, 'this minor release of PostgreSQL can omit the changes of a newly published table until its snapshot');
   if (size === '-1')
     log.warn({}, "set PostgreSQL's max_slot_wal_keep_size, or the slot can fill its disk while the connector is down");
 }
@@ -46,9 +48,14 @@ export async function idleSlot(capture: Capture): Promise<Slot | undefined> {
     const slot = await readSlot(capture);
     if (slot === undefined || (slot.isCompatible && slot.pid === null)) return slot;
     if (slot.isCompatible && clock.monotonicMs() < deadline) continue;
-    const user = slot.isCompatible ? `the server process ${slot.pid}` : 'another database or plugin';
-    const name = capture.config['slot.name'];
-    throw new ConnectError(`the replication slot ${name} is used by ${user}: give each connector its own slot.name`);
+    const problem = `the replication slot ${capture.config['slot.name']} is used by`;
+    if (!slot.isCompatible)
+      throw new ConnectError(`${problem} another database or plugin: give each connector its own slot.name`);
+    throw new ConnectError(
+      `${problem} the server process ${slot.pid}: if a suspended or unreachable worker holds it, wait for ` +
+        `PostgreSQL's wal_sender_timeout or run \`SELECT pg_terminate_backend(${slot.pid})\`; ` +
+        'only a second connector needs another slot.name, with which this one would lose its position',
+    );
   }
 }
 

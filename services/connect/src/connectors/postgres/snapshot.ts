@@ -7,6 +7,7 @@ import { quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
 import type { Origin } from './envelope.ts';
 import { parseLsn, type Tuple } from './pgoutput.ts';
+import { beginRepair } from './repair.ts';
 import type { Roster } from './roster.ts';
 import type { SurveyedTable } from './survey.ts';
 import { type CapturedTable, describeTable } from './table.ts';
@@ -98,10 +99,10 @@ export class Snapshot {
   /** A table that was published while it was empty has as many rows as its events have left, and needs no snapshot. */
   async #isStreamed(state: TableState, { definition, filter }: SurveyedTable): Promise<boolean> {
     const { streamedRows } = state;
-    if (state.after !== null || streamedRows <= 0) return false;
+    if (state.after !== null || state.memory.repair || streamedRows <= 0) return false;
     const rows = `SELECT FROM ${sqlName(definition)} WHERE ${filter} LIMIT ${streamedRows + 1}`;
     const count = Number((await this.#client.query(`SELECT count(*) FROM (${rows}) t`)).rows[0].count);
-    if (count < streamedRows) state.warnOfRemains('it has fewer rows than its events have left');
+    if (count < streamedRows) state.invalidate('it has fewer rows than its events have left');
     const isAsCreated =
       !state.hadOtherColumns &&
       definition.columns.length === definition.lastNumber &&
@@ -121,6 +122,11 @@ export class Snapshot {
     const key = indexed(definition, 'orderIndex', columns);
     const order = key.map((column) => columns.indexOf(column));
     const names = key.map(({ name }) => quoteName(name));
+    if (state.memory.repair === 'due' || (!table.hasKey && this.#mustReplaceRows(state))) {
+      this.#release(origin);
+      yield this.#items.splice(0);
+      yield* beginRepair(this.#capture, this.#roster, state);
+    }
     const last: string[] = JSON.parse(state.after ?? '[]');
     const bounds = last.map((text, i) => `${quoteText(text)}::${key[i]?.sqlType}`);
     const select = `SELECT ${columns.map(({ name }) => quoteName(name))} FROM ${sqlName(definition)} WHERE (${filter})
@@ -139,9 +145,16 @@ export class Snapshot {
     return true;
   }
 
+  /** Without a key, a sink cannot tell the rows of a snapshot from those that it has already received. */
+  #mustReplaceRows({ memory }: TableState): boolean {
+    const isAllowed = this.#capture.config['auto.repair'] || memory.repair !== undefined;
+    return isAllowed && this.#roster.writersOf(memory.topic).length === 1;
+  }
+
   #release(origin: Origin): void {
     if (this.#held !== undefined) {
       const { table, after, order } = this.#held;
+      this.#held = undefined;
       table.append({ op: 'r', lsn: this.lsn, after }, origin, this.#items);
       if (order.length > 0) {
         table.state.after = JSON.stringify(order.map((position) => after[position]));

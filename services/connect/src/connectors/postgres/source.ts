@@ -1,9 +1,13 @@
 import { type SourceConnector, type SourceItem, source } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
+import type { Warning } from '../../api/warnings.ts';
 import { type Capture, openCapture } from './capture.ts';
+import { GapError } from './gap.ts';
+import { historyText, lastCommitOf, readHistory, whyDiverged } from './history.ts';
 import { formatLsn } from './pgoutput.ts';
-import { createPublication, extendPublication, readPublication } from './publication.ts';
+import { createPublication, extendPublication } from './publication.ts';
+import { obeyRequests } from './repair.ts';
 import { Roster } from './roster.ts';
 import { Rounds } from './rounds.ts';
 import { isOffsetOfEarlierRelease, type Predecessor } from './schema-format.ts';
@@ -16,6 +20,7 @@ import { type Survey, takeSurvey } from './survey.ts';
 export const PostgresSource: SourceConnector<typeof settings> = source({
   config: settings,
   unsupported,
+  repairsTables: true,
   supportsExactlyOnce: (config) => config['snapshot.mode'] !== 'always',
   leftBehind: ({ 'slot.name': slot, 'snapshot.mode': mode }) =>
     mode === 'initial_only'
@@ -32,6 +37,7 @@ export const PostgresSource: SourceConnector<typeof settings> = source({
       );
       yield* readAll(capture);
     } catch (error) {
+      if (error instanceof GapError) await context.warnings?.raise(error.warning);
       throw signal.aborted ? signal.reason : error;
     } finally {
       end.abort();
@@ -40,25 +46,54 @@ export const PostgresSource: SourceConnector<typeof settings> = source({
 });
 
 async function* readAll(capture: Capture): AsyncGenerator<SourceItem[]> {
-  const { config, clock } = capture;
+  const { config, clock, repairs } = capture;
   const mode = config['snapshot.mode'];
   const offset = capture.offsets.get(partitionOf(capture));
   const stored = positionOf(offset);
   const isInSnapshot = offset?.__epoch !== undefined && offset.snapshot === true;
-  if (mode === 'initial_only' && stored && !isInSnapshot) return;
+  if (mode === 'initial_only' && stored && !isInSnapshot && !(await hasRepairs(capture))) return;
   const predecessor = await predecessorOf(capture, offset);
   const found = await takeSurvey(capture);
-  const start =
-    mode === 'initial_only' ? (stored ?? { lsn: found.lsn, changes: 0 }) : await prepare(capture, stored, found);
+  const { position, history, gap, unpublished }: Prepared =
+    mode === 'initial_only'
+      ? { position: stored ?? { lsn: found.lsn, changes: 0 }, history: null, unpublished: [] }
+      : await prepare(capture, stored, found);
   const survey = await takeSurvey(capture);
-  const continues = start === stored && mode !== 'always';
+  const continues = position === stored && mode !== 'always';
   const epoch = continues && offset?.__epoch;
   const roster = new Roster(capture, Number(epoch || clock.wallMs()), predecessor);
   if (!continues || isInSnapshot) roster.load(survey, 'all');
   else if (epoch && predecessor !== '0.3.0') roster.load(survey, 'new');
   // The offset of Debezium, an earlier version or an operator stands for the tables that were already published.
   else roster.load(found, 'none');
-  yield* new Rounds(capture, roster, new ChangeStream(capture, roster, start)).run(survey);
+  const stream = new ChangeStream(capture, roster, {
+    position,
+    history,
+    lastCommit: (position === stored && lastCommitOf(offset)) || { lsn: position.lsn, timeUs: null },
+    repeatsUntilLsn: repairs.isExactlyOnce ? 0 : survey.lsn,
+  });
+  await obeyRequests(capture, roster);
+  if (gap !== undefined) {
+    for (const state of roster.states) {
+      state.remember({ lsn: survey.lsn });
+      state.invalidate('changes were lost in a gap of the log');
+    }
+    // The new position hides the gap, so its consequences are stored first.
+    yield roster.drain([]);
+    await repairs.accept([]);
+  } else if (offset === undefined) await noteEarlierRecords(capture, roster);
+  yield* new Rounds(capture, roster, stream).run(survey, unpublished);
+}
+
+async function hasRepairs({ repairs, warnings }: Capture): Promise<boolean> {
+  return repairs.requests.length > 0 || (await warnings.list()).some(({ id }) => id.startsWith('repairing:'));
+}
+
+/** After a reset of the offsets, only the topics show that copies exist. Other connectors may write a routed topic. */
+async function noteEarlierRecords({ repairs }: Capture, roster: Roster): Promise<void> {
+  for (const state of roster.states)
+    if (state.isPending && state.route === state.memory.topic && (await repairs.hasRecords(state.route)))
+      state.invalidate('its topic has records from before the first offset of the connector');
 }
 
 async function predecessorOf(capture: Capture, offset: SourceFields | undefined): Promise<Predecessor> {
@@ -79,34 +114,45 @@ function positionOf(offset: SourceFields | undefined): Position | undefined {
   throw new ConnectError('the stored offset needs an integer in the field "lsn": change or reset the offsets');
 }
 
-/** Returns the stored position itself if the slot continues from it, and otherwise the position of the slot. */
-async function prepare(capture: Capture, stored: Position | undefined, found: Survey): Promise<Position> {
+interface Prepared {
+  /** The stored position itself if the slot continues from it, and otherwise the position of the slot. */
+  readonly position: Position;
+  readonly history: string | null;
+  readonly gap?: string | undefined;
+  readonly unpublished: readonly Warning[];
+}
+
+async function prepare(capture: Capture, stored: Position | undefined, found: Survey): Promise<Prepared> {
   const { 'slot.name': name, 'snapshot.mode': mode } = capture.config;
   const slot = await idleSlot(capture);
-  const gap = stored && (await gapAfter(capture, slot, stored.lsn));
+  const history = await readHistory(capture);
+  const offset = capture.offsets.get(partitionOf(capture)) ?? {};
+  const gap =
+    stored &&
+    ((await gapAfter(capture, slot, stored.lsn)) ?? (slot && (await whyDiverged(capture, history, slot, offset))));
+  const hasPublication = found.publication !== undefined;
+  // The server cannot decode changes that are older than the publication.
+  const mustDropSlot = slot !== undefined && !slot.isLost && !hasPublication;
   if (stored && gap) {
     const problem = `the changes after ${formatLsn(stored.lsn)} cannot be read, because ${gap}`;
-    const fix = "to take a new snapshot, reset the connector's offsets or set snapshot.mode=when_needed";
-    if (mode !== 'when_needed' && mode !== 'always') throw new ConnectError(`${problem}: ${fix}`);
-    capture.log.warn({}, `${problem}; a new snapshot is taken, which cannot report the rows deleted in between`);
+    const isRequested = capture.repairs.requests.some(({ isOfAll }) => isOfAll);
+    if (mode !== 'when_needed' && mode !== 'always' && !isRequested)
+      throw new GapError(capture, problem, { mustDropSlot });
+    capture.log.warn({}, `${problem}; a new snapshot is taken`);
   }
   if (capture.config['slot.failover'] && capture.version < 17)
     capture.log.warn({}, 'slot.failover needs PostgreSQL 17 or later, so a failover loses the slot');
-  const hasPublication = (await readPublication(capture)) !== undefined;
-  // The server cannot decode changes that are older than the publication.
-  if (slot && !slot.isLost && !hasPublication)
+  if (mustDropSlot)
     throw new ConnectError(
       `the replication slot ${name} exists without the publication ${capture.config['publication.name']}: ` +
         'correct publication.name, drop the slot, or set another slot.name',
     );
   if (!hasPublication) await createPublication(capture, found.all);
-  const refuse = (problem: string): never => {
-    throw new ConnectError(problem);
-  };
+  let extension = await extendPublication(capture, hasPublication ? found.all : (await takeSurvey(capture)).all);
+  while (extension.hasChanged) extension = await extendPublication(capture, (await takeSurvey(capture)).all);
+  const unpublished = extension.warnings;
   // A table that is added later must not stop the changes of the others.
-  const report = stored === undefined ? refuse : capture.warnOnce;
-  let tables = hasPublication ? found.all : (await takeSurvey(capture)).all;
-  while (await extendPublication(capture, tables, report)) tables = (await takeSurvey(capture)).all;
+  if (stored === undefined && unpublished[0]) throw new ConnectError(unpublished[0].message);
   const lsn = await ensureSlot(capture, slot);
-  return stored && !gap ? stored : { lsn, changes: 0 };
+  return { position: stored && !gap ? stored : { lsn, changes: 0 }, history: historyText(history), gap, unpublished };
 }

@@ -3,12 +3,13 @@ import type { SourceItem } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { SourceFields, SourcePosition } from '../../api/record.ts';
 import type { Capture } from './capture.ts';
-import { fullName, insertsOf } from './catalog.ts';
+import { fullName } from './catalog.ts';
 import { quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
 import type { Origin } from './envelope.ts';
+import type { LastCommit } from './history.ts';
 import { type Change, decodeMessage, formatLsn, type Message, type Relation, statusUpdate } from './pgoutput.ts';
-import { publicationGap, readPublication } from './publication.ts';
+import { publicationGap, publicationNames } from './publication.ts';
 import type { Roster } from './roster.ts';
 import { obeySignal } from './signals.ts';
 import { idleSlot } from './slot.ts';
@@ -19,6 +20,15 @@ import { type CapturedTable, describeTable } from './table.ts';
  * `lsn`. The LSN of a change would not do: transactions interleave in the log, and the rows of a COPY share LSNs.
  */
 export type Position = { readonly lsn: number; readonly changes: number };
+
+export interface Start {
+  readonly position: Position;
+  readonly lastCommit: LastCommit;
+  /** The history that the positions belong to. It is null without a slot. */
+  readonly history: string | null;
+  /** The previous task may have written the transactions before this position without storing their offsets. */
+  readonly repeatsUntilLsn: number;
+}
 
 export const partitionOf = ({ config }: Capture): SourceFields => ({ server: config['topic.prefix'] });
 
@@ -36,7 +46,9 @@ export class ChangeStream {
   #batches = this.#receive();
   #client: pg.Client | undefined;
   #messages: Message[] = [];
+  readonly #start: Start;
   #position: Position;
+  #lastCommit: LastCommit;
   #transaction: Origin | undefined;
   #changes = 0;
   #isInSnapshot = false;
@@ -45,11 +57,13 @@ export class ChangeStream {
   /** The offset shows that 0.3.0 came before until the offsets of the tables do, which a crash could leave out. */
   #inherits: boolean;
 
-  constructor(capture: Capture, roster: Roster, start: Position) {
+  constructor(capture: Capture, roster: Roster, start: Start) {
     this.#capture = capture;
     this.#roster = roster;
     this.#partition = partitionOf(capture);
-    this.#position = start;
+    this.#start = start;
+    this.#position = start.position;
+    this.#lastCommit = start.lastCommit;
     this.#inherits = roster.predecessor === '0.3.0';
     capture.offsets.onCommitted(({ offset }) => {
       if (offset.__memory !== undefined) this.#inherits = false;
@@ -69,10 +83,10 @@ export class ChangeStream {
     return this.#roster.drain([this.#offset()]);
   }
 
-  /** Yields the transactions that commit before `endLsn`. It stops earlier when the monotonic clock reaches `endMs`. */
-  async *read(endLsn: number, endMs: number = Number.POSITIVE_INFINITY): AsyncGenerator<SourceItem[]> {
+  /** Yields the transactions that commit before `endLsn`. It stops earlier when `isDone` returns true. */
+  async *read(endLsn: number, isDone?: () => boolean): AsyncGenerator<SourceItem[]> {
     this.#sendStatus?.();
-    while (this.#position.lsn < endLsn && this.#capture.clock.monotonicMs() < endMs) {
+    while (this.#position.lsn < endLsn && !isDone?.()) {
       if (this.#messages.length === 0) this.#messages = (await this.#batches.next()).value.reverse();
       const items: SourceItem[] = [];
       for (let hasWaited = false; !hasWaited && this.#messages.length > 0 && this.#position.lsn < endLsn; ) {
@@ -114,6 +128,9 @@ export class ChangeStream {
       lsn: this.#position.lsn,
       changes: this.#position.changes,
       __epoch: this.#roster.epoch,
+      __history: this.#start.history,
+      __commit_lsn: this.#lastCommit.lsn,
+      __commit_us: this.#lastCommit.timeUs,
       ...(this.#inherits && { __inherits: true }),
     };
     return { partition: this.#partition, offset: this.#isInSnapshot ? { ...offset, snapshot: true } : offset };
@@ -135,7 +152,10 @@ export class ChangeStream {
     const xid = this.#transaction?.xid ?? null;
     if (state) await capture.untilVisible(xid);
     const current = state && (await capture.definitionOf(id));
-    this.#tables.set(id, state ? await describeTable(capture, state, { relation, xid, current }) : null);
+    const table = state ? await describeTable(capture, state, { relation, xid, current }) : null;
+    this.#tables.set(id, table);
+    if (table?.hasKey === false && capture.config['auto.repair'] && this.#position.lsn < this.#start.repeatsUntilLsn)
+      table.state.invalidate('it has no key, and the restart may repeat its events');
   }
 
   #note(message: Message): void {
@@ -145,6 +165,7 @@ export class ChangeStream {
     } else if (message.kind === 'begin') {
       const { commitLsn, timeUs, xid } = message;
       this.#transaction = { timeUs, xid, snapshot: 'false', commitLsn };
+      this.#lastCommit = { lsn: commitLsn, timeUs };
       this.#changes = 0;
       this.#advance(commitLsn);
     } else if (message.kind === 'commit' || (message.kind === 'keepalive' && this.#transaction === undefined)) {
@@ -175,16 +196,15 @@ export class ChangeStream {
     connection.once('replicationStart', repeat);
     // Since version 18, the server only warns of a missing publication, and leaves its changes out.
     let hasGap = false;
-    client.on('notice', ({ code }) => {
-      hasGap ||= code === '55000';
+    client.on('notice', ({ code, routine, message }) => {
+      if (code === '55000' && routine === 'LoadPublications') hasGap = true;
+      else capture.warnOnce(`PostgreSQL warns: ${message}`);
     });
     const decode = (bytes: Buffer): Message => {
       if (hasGap) throw publicationGap(capture);
       return decodeMessage(bytes);
     };
-    const name = config['publication.name'];
-    const names = (await readPublication(capture))?.hasCompanion ? [name, insertsOf(name)] : [name];
-    const options = `proto_version '1', publication_names ${quoteText(names.map((each) => quoteName(each)).join())}`;
+    const options = `proto_version '1', publication_names ${quoteText(await publicationNames(capture))}`;
     const from = `${quoteName(config['slot.name'])} LOGICAL ${formatLsn(this.#position.lsn)}`;
     try {
       yield* copyOut(client, `START_REPLICATION SLOT ${from} (${options})`, decode);

@@ -2,6 +2,7 @@
 import type { Capture } from './capture.ts';
 import { type CatalogColumn, type CatalogTable, type Definition, readDefinitions, readTables } from './catalog.ts';
 import { parseLsn } from './pgoutput.ts';
+import { type Publication, queryPublication } from './publication.ts';
 
 export interface SurveyedTable {
   readonly definition: Definition;
@@ -9,13 +10,20 @@ export interface SurveyedTable {
   readonly columns: readonly CatalogColumn[];
   /** The publication's condition for rows, as SQL. */
   readonly filter: string;
+  /** PostgreSQL refuses `SET UNLOGGED` only for a table that a publication lists by its own name. */
+  readonly canBeUnlogged: boolean;
 }
 
 /** The catalog at one moment. */
 export interface Survey {
   /** The changes that are older than the survey end before this position. */
   readonly lsn: number;
+  /** The tables that a publication can contain. */
   readonly all: readonly CatalogTable[];
+  readonly unlogged: readonly CatalogTable[];
+  readonly publication: Publication | undefined;
+  /** The server's `synchronized_standby_slots`, or null before version 17. */
+  readonly standbySlots: string | null;
   readonly captured: readonly SurveyedTable[];
 }
 
@@ -25,20 +33,32 @@ export function takeSurvey(capture: Capture, lockTimeoutMs = 0): Promise<Survey>
   return capture.withCatalog(async (client) => {
     await client.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL lock_timeout = ${lockTimeoutMs}`);
     try {
-      const all = await readTables(client, publication);
+      const tables = await readTables(client, publication);
+      const all = tables.filter(({ isLogged }) => isLogged);
       const selected = new Map(all.filter(capture.isSelected).map((table) => [table.id, table]));
       const isCaptured = ({ ancestors, published }: CatalogTable): boolean =>
         mode === 'initial_only' ? !ancestors.some((id) => selected.has(id)) : published !== null;
       const ids = [...selected.values()].filter(isCaptured).map(({ id }) => id);
       const captured = (await readDefinitions(client, ids, publication)).map((definition): SurveyedTable => {
-        const { attnames, rowfilter } = selected.get(definition.id)?.published ?? {};
+        const { published, isListed, isListedForInserts } = selected.get(definition.id) as CatalogTable;
+        const { attnames, rowfilter } = published ?? {};
+        const canBeUnlogged = !isListed && !isListedForInserts;
         // Before version 18, the list can have generated columns although they are never sent.
         const isSent = ({ name, isGenerated }: CatalogColumn): boolean =>
           (attnames?.includes(name) ?? !isGenerated) && (capture.version >= 18 || !isGenerated);
-        return { definition, columns: definition.columns.filter(isSent), filter: rowfilter ?? 'true' };
+        return { definition, columns: definition.columns.filter(isSent), filter: rowfilter ?? 'true', canBeUnlogged };
       });
-      const [{ lsn }] = (await client.query('SELECT pg_current_wal_flush_lsn() AS lsn')).rows;
-      return { lsn: parseLsn(lsn), all, captured };
+      const sql =
+        "SELECT pg_current_wal_flush_lsn() AS lsn, current_setting('synchronized_standby_slots', true) AS slots";
+      const [{ lsn, slots }] = (await client.query(sql)).rows;
+      return {
+        lsn: parseLsn(lsn),
+        all,
+        captured,
+        unlogged: tables.filter(({ isLogged }) => !isLogged),
+        publication: await queryPublication(client, publication),
+        standbySlots: slots,
+      };
     } finally {
       await client.query('ROLLBACK');
     }

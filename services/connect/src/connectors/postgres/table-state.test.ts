@@ -4,7 +4,7 @@ import type { Capture } from './capture.ts';
 import { TableState } from './table-state.ts';
 
 function stateWith(offset?: unknown) {
-  const capture = { config: { 'topic.prefix': 'shop' }, offsets: { get: () => offset } };
+  const capture = { config: { 'topic.prefix': 'shop' }, offsets: { get: () => offset }, repairs: { routeOf: String } };
   return new TableState(capture as unknown as Capture, 'public.orders', 1, new Set());
 }
 

@@ -1,5 +1,6 @@
 import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields, SourcePosition } from '../../api/record.ts';
+import type { Repair } from '../../api/repairs.ts';
 import type { Capture } from './capture.ts';
 import type { Layout } from './layout.ts';
 import type { RelationColumn } from './pgoutput.ts';
@@ -26,7 +27,21 @@ interface Memory {
   readonly fields?: readonly (readonly [name: string, isRequired: boolean])[];
   /** Null if 0.3.0 has never captured the table, and undefined if that is not known. */
   readonly inherited?: Inheritance | null | undefined;
+  /** The last names of each renamed column by its number, the newest first. */
+  readonly names?: Readonly<Record<number, readonly string[]>>;
+  /** A digest of all that determines the partition of a row. */
+  readonly placement?: string;
+  /** Why the state is `outdated`. */
+  readonly outdatedBy?: string;
+  /** Why copies may have rows that the table has not. */
+  readonly staleBy?: string | undefined;
+  /** The key columns that updates may have changed without their old values in the log. */
+  readonly untraced?: readonly string[] | undefined;
+  /** A repair is `due` until its start is announced, and is forgotten when its end is announced. */
+  readonly repair?: 'due' | Repair | undefined;
 }
+
+const namesMax = 5;
 
 /** An operator can change the stored text through the REST API. */
 function parseMemory(text: string, table: string): Memory {
@@ -49,6 +64,8 @@ export class TableState {
   /** The last key that the snapshot has written, as a JSON array of texts. */
   after: string | null = null;
   storedEpoch: unknown;
+  /** The topic after the transforms, if that is known. */
+  route = '';
   surveyed: SurveyedTable | undefined;
   missedSurveys = 0;
   /** The inserts minus the deletes that this task has read while the table waits for its snapshot. */
@@ -75,9 +92,24 @@ export class TableState {
     return this.snapshot !== 'done' && this.snapshot !== 'outdated';
   }
 
+  get isReadable(): boolean {
+    return this.surveyed?.columns.every(({ isReadable }) => isReadable) === true;
+  }
+
   get position(): SourcePosition {
-    const offset = { snapshot: this.snapshot, __after: this.after, __epoch: this.#epoch, __memory: this.#memoryText };
+    const { snapshot, after, route } = this;
+    const offset = { snapshot, __after: after, __epoch: this.#epoch, __memory: this.#memoryText, __topic: route };
     return { partition: this.#partition, offset };
+  }
+
+  /** Replaces the offset of a table that is no longer captured. Its copies matter if another table takes its name. */
+  get lastPosition(): SourcePosition {
+    return { partition: this.#partition, offset: { gone: true, __topic: this.route, __own_topic: this.memory.topic } };
+  }
+
+  /** Returns the topic if the stored offset is a `lastPosition`. */
+  formerTopic(): string | undefined {
+    return this.#capture.offsets.get(this.#partition)?.__own_topic?.toString();
   }
 
   /** Returns false if no offset is stored, or if an operator has replaced it. */
@@ -89,7 +121,14 @@ export class TableState {
     this.snapshot = offset.snapshot as SnapshotState;
     this.after = offset.__after as string | null;
     this.storedEpoch = offset.__epoch;
+    this.setTopic(this.memory.topic);
+    if (offset.__topic !== this.route) this.#changed.add(this);
     return true;
+  }
+
+  setTopic(topic: string): void {
+    this.route = this.#capture.repairs.routeOf(topic) ?? topic;
+    this.remember({ topic });
   }
 
   remember(facts: Partial<Memory>): void {
@@ -117,22 +156,44 @@ export class TableState {
     this.#columnsText = text;
   }
 
+  /** Notes the name of a column, and returns its former names. */
+  noteName(number: number, name: string): string[] {
+    const { names, layout } = this.memory;
+    const known = names?.[number] ?? [layout?.columns.find((one) => one.number === number)?.name ?? name];
+    const former = known.filter((one) => one !== name).slice(0, namesMax);
+    if (former.length > 0) this.remember({ names: { ...names, [number]: [name, ...former] } });
+    return former;
+  }
+
+  /** A repair that has begun starts again. */
+  requestRepair(): void {
+    this.remember({ repair: 'due', staleBy: undefined });
+    this.requestSnapshot();
+  }
+
   /** Handles rows that may differ from their last events. */
   outdate(reason: string): void {
     const { config, log } = this.#capture;
     const table = this.name;
-    if (this.isPending || config['snapshot.on.schema.change']) {
+    if (config['auto.repair'] || this.memory.repair) this.invalidate(reason);
+    else if (this.isPending || config['snapshot.on.schema.change']) {
       log.info({ table }, `the table ${table} is read again, because ${reason}`);
       this.requestSnapshot();
     } else {
-      const fix = 'set snapshot.on.schema.change=true to read the table again';
-      log.warn({ table }, `rows of ${table} may differ from their last events, because ${reason}: ${fix}`);
+      this.remember({ outdatedBy: reason });
       this.setSnapshot('outdated');
     }
   }
 
-  warnOfRemains(reason: string): void {
-    const table = this.name;
-    this.#capture.log.warn({ table }, `copies of ${table} may keep rows that it no longer has, because ${reason}`);
+  /** Handles copies that may have stale rows, which no snapshot removes. */
+  invalidate(reason: string): void {
+    const { config, log } = this.#capture;
+    const { repair, staleBy } = this.memory;
+    if (repair === 'due') return;
+    this.#capture.isSurveyDue ||= staleBy === undefined;
+    if (config['auto.repair'] || repair) {
+      log.info({ table: this.name }, `the table ${this.name} is repaired, because ${reason}`);
+      this.requestRepair();
+    } else this.remember({ staleBy: reason });
   }
 }

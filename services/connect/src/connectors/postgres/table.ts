@@ -1,6 +1,8 @@
+import { createHash } from 'node:crypto';
 import type { Awaitable, SourceItem } from '../../api/connector.ts';
 import { ConnectError, DataError } from '../../api/errors.ts';
 import type { Header } from '../../api/record.ts';
+import { repairCommand } from '../../api/repairs.ts';
 import { lossHandler } from '../../data/loss.ts';
 import { adjustedName, adjustedNamespace } from '../../data/name-adjustment.ts';
 import { placeholderOf } from '../../data/placeholder.ts';
@@ -23,6 +25,10 @@ interface Column extends ColumnType {
   /** The position in a tuple. */
   readonly index: number;
   readonly isIdentity: boolean;
+  /** Whether a change has the old value if it differs. */
+  readonly isTraced: boolean;
+  /** The fields that the column had before it was renamed. */
+  readonly formerNames: readonly string[];
   readonly default?: unknown;
   isRequired: boolean;
 }
@@ -52,6 +58,9 @@ export class CapturedTable {
   readonly #isKeyKnown: boolean;
   readonly #isKeyDeferrable: boolean;
   readonly #columns: readonly Column[];
+  readonly #untraced: readonly string[];
+  /** Events without a key keep their order only in one partition. */
+  readonly #partition: number | undefined;
   readonly #reader: RowReader;
   /** The deferrable keys that rows have taken in a transaction. Undefined keys stand for any key. */
   #arrivals: { readonly origin: Origin; keys: Set<string> | undefined } | undefined;
@@ -73,8 +82,11 @@ export class CapturedTable {
       const onLoss = lossHandler(config['lossy.conversions'], capture.log, `the column ${state.name}.${name}`);
       const type = columnType(types[index] as CatalogType, config, { moneyScale: capture.moneyScale, onLoss });
       const isRequired = unique.includes(index) || (catalog.get(index)?.isRequired ?? previous?.get(name) ?? false);
-      const field = adjustedName(name, config['field.name.adjustment.mode']);
-      return { ...type, name, field, index, isIdentity, isRequired };
+      const fieldOf = (text: string): string => adjustedName(text, config['field.name.adjustment.mode']);
+      const now = catalog.get(index);
+      const formerNames = now ? state.noteName(now.number, name).map(fieldOf) : [];
+      const isTraced = current?.isPartitioned && now ? now.isTraced : isIdentity;
+      return { ...type, name, field: fieldOf(name), formerNames, index, isIdentity, isTraced, isRequired };
     });
     if (new Set(columns.map(({ field }) => field)).size < columns.length)
       throw new ConnectError(
@@ -89,6 +101,8 @@ export class CapturedTable {
       .map((index) => columns[index] as Column)
       .map((column) => (inherited ? { ...column, schema: earlierKeyField(column.schema) } : column));
     this.#isKeyKnown = key !== undefined;
+    this.#untraced = this.#key.filter(({ isTraced }) => !isTraced).map(({ name }) => name);
+    this.#partition = !this.hasKey && config['auto.repair'] ? 0 : undefined;
     this.#isKeyDeferrable = current?.isKeyDeferrable === true && String(key) === String(primary);
     this.#reader = new RowReader(capture, versions, state, unique);
     // A registry refuses a schema that cannot read the earlier records, as one with a newly required field cannot.
@@ -104,6 +118,27 @@ export class CapturedTable {
       });
     this.#defineSchemas();
     if (release === undefined && inherited !== null) this.#warnOfFormat(config, types);
+    if (this.#isKeyKnown) this.#notePlacement();
+    else if (config['auto.repair']) state.invalidate('its primary key was altered');
+  }
+
+  get hasKey(): boolean {
+    return this.#key.length > 0;
+  }
+
+  /** The events of a row that moves to another partition have no order, which only a repair overcomes. */
+  #notePlacement(): void {
+    const { properties } = this.#capture;
+    const { state } = this;
+    const isByValues = properties['partition.by'] === 'key.values';
+    const fields = this.#key.map(({ field, schema }) => [field, isByValues ? [schema.type, schema.name] : schema]);
+    const text = JSON.stringify([fields, isByValues || this.#namespace, this.#partition]);
+    const placement = createHash('sha256').update(text).digest('base64url').slice(0, 12);
+    if ((state.memory.placement ?? placement) !== placement)
+      state.invalidate('its keys have another schema, which can move rows to other partitions');
+    // The settings may have chosen another key.
+    if (state.memory.untraced && state.memory.placement !== placement) state.remember({ untraced: undefined });
+    state.remember({ placement });
   }
 
   /** Warns if the choice between the schemas of 0.3.0 and the current ones matters for this table. */
@@ -145,10 +180,15 @@ export class CapturedTable {
     if (op === 't') {
       this.state.remember({ truncateXid: String(origin.xid) });
       this.state.streamedRows = 0;
-      if (isSkipped || this.#capture.config.format === 'row')
-        this.state.warnOfRemains('TRUNCATE has an event only with skipped.operations=none and format=debezium');
+      if (this.#capture.config['auto.repair']) this.state.invalidate('it was truncated');
+      else if (isSkipped || this.#capture.config.format === 'row')
+        this.state.invalidate('TRUNCATE has an event only with skipped.operations=none and format=debezium');
     }
     if (isSkipped) return undefined;
+    if (op === 'u' && this.#untraced.length > 0 && this.state.memory.untraced === undefined) {
+      this.state.remember({ untraced: this.#untraced });
+      this.#capture.isSurveyDue = true;
+    }
     const wasShared = this.#isKeyDeferrable && this.#leavesSharedKey(change, origin, isFirst);
     const filled = after?.includes(undefined) ? this.#filled(change.before, after, origin) : after;
     if (wasShared || filled instanceof Promise) return this.#complete(change, filled, origin, wasShared, items);
@@ -162,9 +202,23 @@ export class CapturedTable {
       this.#append(change, origin, items);
     } catch (cause) {
       if (!(cause instanceof DataError)) throw cause;
-      const key = this.#key.map(({ name, index }) => `${name}=${(change.after ?? change.before)?.[index]}`).join(', ');
-      this.#capture.errors.report(key ? new DataError(`${cause.message} (in the row ${key.slice(0, 200)})`) : cause);
+      this.#refuse(change, cause);
     }
+  }
+
+  /** A change stays in the log whatever happens to its row, so only a repair gets past it without a loss. */
+  #refuse({ op, before, after }: Change, cause: DataError): void {
+    const { connector, errors, repairs, warnOnce } = this.#capture;
+    const { name: table, memory } = this.state;
+    if (op !== 'r' && memory.repair === 'due') {
+      warnOnce(`the repair of ${table} replaces a change without an event: ${cause.message}`);
+      return;
+    }
+    const key = this.#key.map(({ name, index }) => `${name}=${(after ?? before)?.[index]}`).join(', ');
+    const row = key && ` (in the row ${key.slice(0, 200)})`;
+    const fix = op === 'r' ? '' : `; if you correct the table, run \`${repairCommand(connector, [table])}\``;
+    errors.report(new DataError(cause.message + row + fix));
+    repairs.noteSkipped(memory.topic);
   }
 
   /** Two rows can have the same deferrable key within a transaction. The delete of one must not remove the other. */
@@ -206,14 +260,14 @@ export class CapturedTable {
 
   #changesKey(before: Tuple | undefined, after: Tuple | undefined): boolean {
     if (before === undefined || after === undefined) return false;
-    return this.#key.some(({ index, isIdentity }) => isIdentity && before[index] !== after[index]);
+    return this.#key.some((column) => hasOldValue(column, before) && before[column.index] !== after[column.index]);
   }
 
   #append({ op, lsn, before, after }: Change, origin: Origin, items: SourceItem[]): void {
     const { config, clock } = this.#capture;
     if (!this.#isKeyKnown)
       throw new DataError(`the key of ${this.state.name} was altered after this change: set message.key.columns`);
-    const absent = op === 'd' ? this.#key.find(({ isIdentity }) => !isIdentity) : undefined;
+    const absent = op === 'd' ? this.#key.find((column) => !hasOldValue(column, before ?? [])) : undefined;
     if (absent) throw this.#error(absent, `a delete does not contain this key column; ${fullIdentity}`);
     const oldRow = before ? this.#row(this.#columns, before, true) : null;
     const newRow = after ? this.#row(this.#columns, after, false) : null;
@@ -225,9 +279,11 @@ export class CapturedTable {
       const keySchema = key === null ? undefined : this.#keySchema;
       const row = kind === 'd' ? null : newRow;
       const value = source ? envelope(kind, kind === 'c' ? null : oldRow, row, source, clock.wallMs()) : row;
-      if (value !== null) items.push({ topic, key, keySchema, value, valueSchema: this.#valueSchema, headers });
+      const kafkaPartition = this.#partition;
+      if (value !== null)
+        items.push({ topic, kafkaPartition, key, keySchema, value, valueSchema: this.#valueSchema, headers });
       if (kind === 'd' && (value === null || (key !== null && config['tombstones.on.delete'])))
-        items.push({ topic, key, keySchema, value: null, headers });
+        items.push({ topic, kafkaPartition, key, keySchema, value: null, headers });
     };
     if (this.#changesKey(before, after)) {
       add('d', oldKey, [{ key: '__debezium.newkey', value: newKey, schema: this.#keySchema }]);
@@ -271,8 +327,9 @@ export class CapturedTable {
     const struct = (suffix: string, columns: readonly Column[]): Schema => ({
       type: 'struct',
       name: `${prefix}.${suffix}`,
-      fields: columns.map(({ field, schema, isRequired, default: value }) => ({
+      fields: columns.map(({ field, formerNames, schema, isRequired, default: value }) => ({
         name: field,
+        ...(formerNames.length > 0 && { formerNames }),
         schema: { ...schema, optional: !isRequired, ...(isRequired && value !== undefined && { default: value }) },
       })),
     });
@@ -286,6 +343,10 @@ export class CapturedTable {
     return new DataError(`the column ${this.state.name}.${name} cannot be captured: ${reason}`);
   }
 }
+
+/** The old row has null in the columns outside of the replica identity. */
+const hasOldValue = ({ index, isTraced }: Column, before: Tuple): boolean =>
+  isTraced || typeof before[index] === 'string';
 
 /** Returns the value of the text if the schemas of all formats can declare it as a default. */
 function defaultOf({ schema, parse }: ColumnType, text: string | null | undefined): unknown {

@@ -7,6 +7,7 @@ import { problemOf } from '../../../data/values.ts';
 import { parseInt64 } from '../../postgres/text.ts';
 import { parseUrl } from '../connection.ts';
 import { type Database, findColumn, parameters, quoteTable, type Rows, type TableName } from '../database.ts';
+import { tableId, whyRestarted, witnessOf } from './continuity.ts';
 import type { Config } from './settings.ts';
 import { type ReadScope, type RowReader, rowReader } from './values.ts';
 
@@ -15,6 +16,9 @@ type Order = { timestamp?: string; incrementing?: string };
 
 const utc = new TimeZone();
 const halfYearMs = 183 * 86_400_000;
+
+/** The name of a table in offsets and in requests for repairs. It is empty for the query. */
+export const nameOf = (table: TableName | undefined): string => (table ? `${table.schema}.${table.name}` : '');
 
 /** Reads the new rows of one table, or of the query. */
 export class Poller {
@@ -26,6 +30,9 @@ export class Poller {
   readonly #partition: SourceFields;
   /** The timestamp is kept as the database returns it, which preserves its precision. */
   #offset: SourceFields;
+  /** The fields of the offset that do not depend on the row. */
+  #marks: SourceFields = {};
+  readonly #hasTableIds: boolean;
   #reader: { readonly signature: string; readonly read: RowReader } | undefined;
   readonly #scope: ReadScope;
   /** Logs a recurring message at each power of ten. */
@@ -42,22 +49,51 @@ export class Poller {
       onLoss: lossHandler(config['lossy.conversions'], log),
     };
     this.#warn = lossHandler('warn', log);
+    this.#hasTableIds = address.product === 'postgresql';
     this.#context = context;
     this.#database = database;
     this.#table = table;
     this.#name = table?.name ?? 'query';
     // The line break ends a comment.
     this.#from = `${table ? quoteTable(database.dialect, table) : `(${query.replace(/;\s*$/, '')}\n)`} t`;
-    this.#partition = table ? { protocol: '1', table: `${table.schema}.${table.name}` } : { query: 'query' };
+    this.#partition = table ? { protocol: '1', table: nameOf(table) } : { query: 'query' };
     const hasStart = initial !== undefined && mode.startsWith('timestamp');
     this.#offset =
       context.offsets.get(this.#partition) ??
       (hasStart ? { timestamp: initial < 0 ? clock.wallMs() : initial, initial: true } : {});
   }
 
-  async *poll(topic: string): AsyncGenerator<SourceItem[]> {
-    const { config, errors } = this.#context;
+  /** Returns the offset from which the next poll repairs the table, also after a restart. */
+  requestRepair(): SourceItem {
+    this.#offset = { __repairing: true };
+    return { partition: this.#partition, offset: this.#offset };
+  }
+
+  /** `isShared` says that transforms route other tables to the same topic. */
+  async *poll(topic: string, isShared: boolean): AsyncGenerator<SourceItem[]> {
+    const { repairs, warnings } = this.#context;
+    const id = this.#table && this.#hasTableIds ? await tableId(this.#database, this.#table) : null;
+    const marks = { __topic: repairs?.routeOf(topic) ?? topic, __table: id };
+    this.#marks = marks;
+    if (!this.#offset.__repairing) return yield* this.#read(topic);
+    // An interrupted repair starts again, because the records have no key by which a sink could recognize them.
+    const name = nameOf(this.#table) || 'query';
+    this.#offset = {};
+    this.#marks = { ...marks, __repairing: true };
+    await warnings?.raise({ id: `rows:${name}`, message: `${name} is being copied again` });
+    const repair = await repairs?.begin(topic, [name], isShared);
+    yield* this.#read(topic);
+    if (repair) await repairs?.end(repair);
+    await warnings?.clear(`rows:${name}`);
+    this.#offset = { ...this.#offset, ...marks, __repairing: false };
+    yield [{ partition: this.#partition, offset: this.#offset }];
+    this.#context.requestCommit();
+  }
+
+  async *#read(topic: string): AsyncGenerator<SourceItem[]> {
+    const { config, errors, repairs } = this.#context;
     const { order, zone } = await this.#order();
+    await this.#checkContinuity(order);
     const fields = Object.keys(order);
     const { sql, values } = await this.#statement(order, zone);
     const position = (): SourceItem => ({ partition: this.#partition, offset: this.#offset });
@@ -74,15 +110,16 @@ export class Poller {
           items.push({ topic, ...read(row) });
         } catch (error) {
           errors.report(error);
+          repairs?.noteSkipped(topic);
         }
-        this.#offset = offset;
+        const witness = row === rows.at(-1) && config.mode === 'incrementing' && witnessOf(row.slice(0, -1));
+        this.#offset = Object.assign(offset, this.#marks, witness);
         hasAdvanced = fields.length > 0;
         if (order.incrementing) items.push(position());
       }
       yield items;
     }
     if (hasAdvanced) yield [position()];
-    else if (config.mode === 'incrementing') await this.#checkCounter(order);
     if (config['validate.non.null']) await this.#refuseNulls(order);
   }
 
@@ -129,13 +166,22 @@ export class Poller {
     );
   }
 
-  /** Deleting the last rows looks the same as starting again, so this is not an error. */
-  async #checkCounter({ incrementing }: Order): Promise<void> {
-    const { incrementing: last } = this.#offset;
-    if (last === undefined || this.#table === undefined) return;
-    const [highest] = (await this.#database.select(`SELECT max(${incrementing}) FROM ${this.#from}`)).flat();
-    if (!/^-?\d+$/.test(String(highest)) || BigInt(String(highest)) >= BigInt(String(last))) return;
-    this.#warn(`the ids of ${this.#name} end before the stored offset: if they have started again, reset the offsets`);
+  /** The warning is stored before the next rows replace the offset that shows its cause. */
+  async #checkContinuity({ incrementing: counter, timestamp }: Order): Promise<void> {
+    if (this.#table === undefined || (counter ?? timestamp) === undefined) return;
+    const { __table: id, incrementing: last } = this.#offset;
+    const isCounted = counter !== undefined && timestamp === undefined && last !== undefined;
+    const reason =
+      id && id !== this.#marks.__table
+        ? 'the table was created again'
+        : isCounted &&
+          (await whyRestarted(this.#database, { name: this.#name, from: this.#from, counter }, this.#offset));
+    if (!reason) return;
+    const name = nameOf(this.#table);
+    const message = `copies of ${name} may lack rows or have stale ones, because ${reason}`;
+    // The worker finds the table of a repair by its stored offset.
+    this.#context.requestCommit();
+    await this.#context.warnings?.raise({ id: `rows:${name}`, message, repair: [name] });
   }
 
   async #statement(order: Order, zone: TimeZone): Promise<{ sql: string; values: unknown[] }> {

@@ -5,7 +5,8 @@ import { lossHandler } from '../../../data/loss.ts';
 import { nameFilter } from '../../postgres/settings.ts';
 import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
 import type { Database, TableName } from '../database.ts';
-import { Poller } from './poller.ts';
+import { isTableOfSink } from '../own-tables.ts';
+import { nameOf, Poller } from './poller.ts';
 import { type Config, settings, validate } from './settings.ts';
 
 /** Polls the tables of PostgreSQL, MySQL or SQLite for new and changed rows. */
@@ -17,11 +18,12 @@ export const SqlSource: SourceConnector<typeof settings> = source({
     'incrementing.column.mapping': 'use incrementing.column.name, with one connector for each name',
   },
   validate,
+  repairsTables: true,
   tasks: ({ query, 'table.whitelist': tables }, max) =>
     Array.from({ length: query ? 1 : Math.min(max, tables.length || max) }, () => ({})),
   supportsExactlyOnce: ({ mode }) => mode.endsWith('incrementing'),
   async *read(context) {
-    const { config, signal, task, taskCount } = context;
+    const { config, signal, task, taskCount, repairs } = context;
     warnOfUnusedParameters(config, context.log);
     const database = await openDatabase(config, 'read', signal);
     // The owner of a table does not depend on the other tables, so new tables need no coordination.
@@ -29,16 +31,30 @@ export const SqlSource: SourceConnector<typeof settings> = source({
       createHash('sha256').update(name).digest().readUInt32BE() % taskCount === task;
     const warn = lossHandler('warn', context.log);
     const pollers = new Map<string | undefined, Poller>();
+    const pollerOf = (table: TableName | undefined): Poller => {
+      const poller = pollers.get(table?.name) ?? new Poller(context, database, table);
+      pollers.set(table?.name, poller);
+      return poller;
+    };
     try {
-      for (; ; await context.clock.sleep(config['poll.interval.ms']))
-        for (const [topic, table] of config.query
-          ? [[config['topic.prefix'], undefined] as const]
-          : byTopic(await selectedTables(database, config), config, warn)) {
-          if (table !== undefined && !isOwn(table)) continue;
-          const poller = pollers.get(table?.name) ?? new Poller(context, database, table);
-          pollers.set(table?.name, poller);
-          yield* poller.poll(topic);
+      for (let requests = repairs?.requests ?? []; ; await context.clock.sleep(config['poll.interval.ms'])) {
+        const all: [string, TableName | undefined][] = config.query
+          ? [[config['topic.prefix'], undefined]]
+          : [...byTopic(await selectedTables(database, config), config, warn)];
+        const own = all.filter(([, table]) => table === undefined || isOwn(table));
+        if (requests.length > 0) {
+          const requested = own.filter(([, table]) => requests.some((one) => one.table === nameOf(table)));
+          yield requested.map(([, table]) => pollerOf(table).requestRepair());
+          const foreign = all.filter((entry) => !own.includes(entry)).map(([, table]) => nameOf(table));
+          await repairs?.accept(requests.filter(({ table }) => !foreign.includes(table)));
+          requests = [];
         }
+        const routes = all.map(([topic]) => repairs?.routeOf(topic));
+        for (const [topic, table] of own) {
+          const route = repairs?.routeOf(topic);
+          yield* pollerOf(table).poll(topic, routes.indexOf(route) !== routes.lastIndexOf(route));
+        }
+      }
     } finally {
       await database.close();
     }
@@ -57,7 +73,9 @@ async function selectedTables(database: Database, config: Config): Promise<Table
   if (missing !== undefined)
     throw new ConnectError(`table.whitelist names ${missing}, which does not exist; a view needs table.types=VIEW`);
   const tables = existing
-    .filter((table) => wanted.length === 0 || wanted.some((text) => isNamed(table, text)))
+    .filter(
+      (table) => (wanted.length === 0 && !isTableOfSink(table.name)) || wanted.some((text) => isNamed(table, text)),
+    )
     .filter((table) => !unwanted.some((text) => isNamed(table, text)) && matches(`${table.schema}.${table.name}`));
   if (tables.length === 0) throw new ConnectError('the database has no table that the settings select');
   return tables;

@@ -1,0 +1,121 @@
+// A position has a meaning only in one history. After a failover or a restore, the server uses positions again.
+import { isDeepStrictEqual } from 'node:util';
+import { ConnectError } from '../../api/errors.ts';
+import type { SourceFields } from '../../api/record.ts';
+import { type Capture, isRefusal } from './capture.ts';
+import { epochUs, formatLsn, parseLsn } from './pgoutput.ts';
+import { publicationNames } from './publication.ts';
+import type { Slot } from './slot.ts';
+
+export interface History {
+  /** The system identifier, which standby servers and physical backups share with their primary. */
+  readonly system: string;
+  /** The timelines from the first to the current one, with the positions at which they began. */
+  readonly timelines: readonly { readonly id: number; readonly startLsn: number }[];
+  /** The time at which the server was started. */
+  readonly started: string;
+}
+
+/** The last transaction that was read. Without a time, no transaction was read from that position on. */
+export interface LastCommit {
+  readonly lsn: number;
+  readonly timeUs: number | null;
+}
+
+export async function readHistory(capture: Capture): Promise<History> {
+  const client = await capture.connect({ replication: 'database' });
+  try {
+    const [{ systemid: system, timeline }] = (await client.query('IDENTIFY_SYSTEM')).rows;
+    const [{ started }] = (await client.query('SELECT pg_postmaster_start_time()::text AS started')).rows;
+    // The first timeline has no history file, and an administrator may have removed that of a later one.
+    const file =
+      Number(timeline) > 1 &&
+      (await client.query(`TIMELINE_HISTORY ${Number(timeline)}`).catch((error) => {
+        if (!isRefusal(error)) throw error;
+      }));
+    // Each line has a timeline and the position at which the next one has left it.
+    const lines = [...String(file ? file.rows[0].content : '').matchAll(/^\s*(\d+)\s+([\dA-F]+\/[\dA-F]+)/gm)];
+    const ids = [...lines.map(([, id]) => Number(id)), Number(timeline)];
+    return { system, started, timelines: ids.map((id, i) => ({ id, startLsn: parseLsn(lines[i - 1]?.[2] ?? '0/0') })) };
+  } finally {
+    await client.end();
+  }
+}
+
+/** Returns the field `__history` of an offset. Two restores can give the same number to different timelines. */
+export function historyText({ system, timelines, started }: History): string {
+  return JSON.stringify({ system, timeline: timelines.at(-1), started });
+}
+
+export function lastCommitOf(offset: SourceFields | undefined): LastCommit | undefined {
+  if (typeof offset?.__commit_lsn !== 'number') return undefined;
+  return { lsn: offset.__commit_lsn, timeUs: typeof offset.__commit_us === 'number' ? offset.__commit_us : null };
+}
+
+/**
+ * Returns why the stored position is not part of the server's history. The offsets of earlier releases and of
+ * operators name no history, and are trusted.
+ */
+export async function whyDiverged(
+  capture: Capture,
+  { system, timelines, started }: History,
+  slot: Slot,
+  offset: SourceFields,
+): Promise<string | undefined> {
+  if (typeof offset.__history !== 'string') return undefined;
+  const stored = parseHistory(offset.__history);
+  const lsn = Number(offset.lsn);
+  if (stored.system !== system) return `the server has the system identifier ${system} instead of ${stored.system}`;
+  const { id, startLsn } = stored.timeline;
+  // The start is 0 if the history file was missing.
+  const index = timelines.findIndex(
+    (one) => one.id === id && (one.startLsn === startLsn || !one.startLsn || !startLsn),
+  );
+  if (index < 0) return `the timeline ${id} that was read is not in the server's history, as after a restore`;
+  const forkLsn = timelines[index + 1]?.startLsn ?? Number.POSITIVE_INFINITY;
+  // Within a transaction, the position is the start of a commit record that must have survived too.
+  if (lsn > forkLsn || (lsn === forkLsn && Number(offset.changes) > 0))
+    return `the server left the timeline ${id} at ${formatLsn(forkLsn)} in a failover or a restore`;
+  const last = lastCommitOf(offset);
+  if (stored.started === started || last === undefined || (await hasSameCommits(capture, slot, last, lsn)))
+    return undefined;
+  return "the server's log has other transactions than those that were read, as after a restore of its files";
+}
+
+function parseHistory(text: string): Omit<History, 'timelines'> & { timeline: History['timelines'][number] } {
+  try {
+    const { system, started, timeline } = JSON.parse(text);
+    return { system, started, timeline: { id: timeline.id, startLsn: timeline.startLsn } };
+  } catch (cause) {
+    throw new ConnectError('the stored offset has an invalid field __history: remove the field', { cause });
+  }
+}
+
+/**
+ * A copy of the server's files keeps both the timeline and the slot. That slot is then behind the stored position, so
+ * the transactions in between can be decoded and compared with the last one that was read.
+ */
+async function hasSameCommits(capture: Capture, slot: Slot, last: LastCommit, lsn: number): Promise<boolean> {
+  const endLsn = last.timeUs === null ? lsn : Math.max(lsn, last.lsn + 1);
+  if (slot.confirmedLsn >= endLsn) return true;
+  const int64 = (at: number): string => `('x' || encode(substring(data FROM ${at} FOR 8), 'hex'))::bit(64)::int8`;
+  // A message that begins a transaction has the letter B, the position of the commit, and its time.
+  const sql = `
+    SELECT * FROM (
+      SELECT ${int64(2)}::float8 AS lsn, ${int64(10)}::float8 + ${epochUs} AS "timeUs"
+      FROM pg_logical_slot_peek_binary_changes($1, $2, NULL, 'proto_version', '1', 'publication_names', $3)
+      WHERE get_byte(data, 0) = ascii('B')) commits
+    WHERE lsn >= $4 AND lsn < $5 LIMIT 2`;
+  const values = [capture.config['slot.name'], formatLsn(endLsn), await publicationNames(capture), last.lsn, endLsn];
+  const client = await capture.connect();
+  try {
+    const expected = last.timeUs !== null && slot.confirmedLsn <= last.lsn ? [last] : [];
+    return isDeepStrictEqual((await client.query(sql, values)).rows, expected);
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    capture.log.warn({}, `cannot check whether the restarted server was restored from older files: ${error.message}`);
+    return true;
+  } finally {
+    await client.end();
+  }
+}

@@ -1,0 +1,90 @@
+import { repairCommand } from '../../api/repairs.ts';
+import type { Warning } from '../../api/warnings.ts';
+import type { Capture } from './capture.ts';
+import { quoteName } from './client.ts';
+import { coverageWarnings, fullIdentity, manual, quotedName, sql } from './coverage.ts';
+import type { Roster } from './roster.ts';
+import type { Survey } from './survey.ts';
+import type { TableState } from './table-state.ts';
+
+/** These warnings record an event, so they cannot be derived again. */
+const recorded = /^(?:gone|skipped|unannounced):/;
+
+/** Keeps the warnings in the connector's status equal to those that follow from the offsets and the catalog. */
+export class Status {
+  readonly #capture: Capture;
+  readonly #roster: Roster;
+  /** The text of each stored warning, by its id. */
+  #shown: Map<string, string> | undefined;
+
+  constructor(capture: Capture, roster: Roster) {
+    this.#capture = capture;
+    this.#roster = roster;
+  }
+
+  /** `further` has the warnings about tables that could not be published. */
+  async update(survey: Survey, further: readonly Warning[]): Promise<void> {
+    const capture = this.#capture;
+    const { warnings } = capture;
+    const { states, departures } = this.#roster;
+    this.#shown ??= new Map((await warnings.list()).map(({ id }) => [id, '']));
+    const current = [
+      ...further,
+      ...coverageWarnings(capture, survey),
+      ...failoverWarnings(capture, survey),
+      ...states.flatMap((state) => [...tableWarnings(capture, state, survey)]),
+      ...departures.splice(0).map((table) => departureWarning(capture, table)),
+    ];
+    for (const warning of current) {
+      const text = JSON.stringify(warning);
+      if (this.#shown.get(warning.id) !== text) await warnings.raise(warning);
+      this.#shown.set(warning.id, text);
+    }
+    const ids = new Set(current.map(({ id }) => id));
+    const returned = new Set(states.map(({ name }) => `gone:${name}`));
+    for (const id of this.#shown.keys()) {
+      if (ids.has(id) || (recorded.test(id) && !returned.has(id))) continue;
+      await warnings.clear(id);
+      this.#shown.delete(id);
+    }
+  }
+}
+
+function* tableWarnings({ config }: Capture, state: TableState, { all }: Survey): Generator<Warning> {
+  const { name, memory, surveyed } = state;
+  const problems = [
+    state.snapshot === 'outdated' &&
+      `rows of ${name} may differ from their last events, because ${memory.outdatedBy ?? 'the table was altered'}`,
+    memory.staleBy && `copies of ${name} may keep rows that it no longer has, because ${memory.staleBy}`,
+  ].filter(Boolean);
+  if (problems.length > 0) yield { id: `rows:${name}`, message: problems.join('; '), repair: [name] };
+  if (memory.repair) yield { id: `repairing:${name}`, message: `${name} is being copied again` };
+  if (memory.untraced) {
+    const parts = all.filter(({ id, ancestors }) => [id, ...ancestors].includes(memory.id));
+    const cause = `its replica identity lacks the key column ${memory.untraced.join(', ')}`;
+    const message = `copies of ${name} keep the old row when an update changes the key, because ${cause}`;
+    yield { id: `key:${name}`, message, steps: parts.map(fullIdentity), repair: [name] };
+  }
+  if (surveyed && state.isPending && !state.isReadable)
+    yield {
+      id: `privilege:${name}`,
+      message: `the snapshot of ${name} waits until the role may read all of its rows, despite any row-level security`,
+      steps: [sql(`GRANT SELECT ON ${quotedName(surveyed.definition)} TO ${quoteName(config['database.user'])}`)],
+    };
+}
+
+function departureWarning({ connector }: Capture, table: string): Warning {
+  const id = `gone:${table}`;
+  return {
+    id,
+    message: `${table} was dropped, renamed or removed from the publication; its copies may keep rows that it had`,
+    steps: [{ kind: 'command', text: repairCommand(connector, ['--dismiss', id]) }],
+  };
+}
+
+function failoverWarnings({ config }: Capture, { standbySlots }: Survey): Warning[] {
+  if (!config['slot.failover'] || standbySlots !== '') return [];
+  const message =
+    'synchronized_standby_slots is empty, so a failover can leave a gap that needs a repair of all tables';
+  return [{ id: 'failover', message, steps: [manual("Set it on the primary to the standby's physical slot.")] }];
+}

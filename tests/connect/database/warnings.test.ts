@@ -1,0 +1,154 @@
+import { describe, expect, it } from 'vitest';
+import { captureStage } from './capture-stage.ts';
+import { repairStage } from './repair-stage.ts';
+
+const { stage, query, configOf, capture, create, summary, untilConfirmed, captureAndStop } = captureStage();
+const { notes, warnings, untilWarned, untilQuiet, repaired } = repairStage(stage);
+const often = { 'heartbeat.interval.ms': '50' };
+const automatic = { ...often, 'auto.repair': 'true' };
+
+async function expectRepaired(table: string, topic = `db.${table}`): Promise<void> {
+  const rows = (await repaired(topic)).map(({ after }) => after);
+  expect(rows).toEqual(await query(`SELECT * FROM ${table} ORDER BY 1`));
+}
+
+async function repair(name: string, table: string, settings: Record<string, string> = often): Promise<void> {
+  await stage.stopTasks();
+  await notes(name).request([table], false);
+  await capture(name, settings);
+}
+
+describe('a change without events', () => {
+  const plain = 'CREATE TABLE t (id int PRIMARY KEY, v text)';
+  const partitioned = `${plain} PARTITION BY LIST (id); CREATE TABLE p PARTITION OF t DEFAULT`;
+  const write = 'DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (3)';
+  const schema = (verb: string): string => `ALTER PUBLICATION removed ${verb} TABLES IN SCHEMA removed`;
+  const publish = (list: string): string => `ALTER PUBLICATION muted SET (publish = '${list}')`;
+  it.for([
+    ['bulk', plain, `ALTER TABLE t SET UNLOGGED; ${write}; ALTER TABLE t SET LOGGED`],
+    [
+      'detached',
+      partitioned,
+      'ALTER TABLE t DETACH PARTITION p; UPDATE p SET id = -id; ALTER TABLE t ATTACH PARTITION p DEFAULT',
+    ],
+    ['removed', plain, `${schema('DROP')}; COMMIT; ${write}; COMMIT; ${schema('ADD')}`],
+    ['moved', plain, `ALTER TABLE t SET SCHEMA public; COMMIT; ${write}; COMMIT; ALTER TABLE t SET SCHEMA moved`],
+    ['muted', plain, `${publish('truncate')}; COMMIT; ${write}; COMMIT; ${publish('insert,update,delete,truncate')}`],
+    ['emptied', plain, 'TRUNCATE t'],
+    ['rekeyed', plain, 'ALTER TABLE t ALTER id TYPE text USING id + 5'],
+    ['replaced', plain, `DROP TABLE t; ${plain}; INSERT INTO t VALUES (3)`],
+  ] as const)('is a warning until the repair: %s', async ([name, definition, change]) => {
+    const run = (sql: string) => query(`SET search_path = ${name}, public; ${sql}`);
+    const settings = { ...often, 'table.include.list': `${name}.t` };
+    await run(`CREATE SCHEMA ${name}; ${definition}; INSERT INTO t VALUES (1), (2);
+      CREATE PUBLICATION ${name} FOR TABLES IN SCHEMA ${name} WITH (publish_via_partition_root)`);
+    await captureAndStop(name, settings);
+    expect(await warnings(name)).toEqual([]);
+    await run(change);
+    for (const _ of ['first run', 'restart']) await captureAndStop(name, settings);
+    expect(await warnings(name)).toMatchObject([{ steps: [{ text: `naru repair ${name} ${name}.t --url URL` }] }]);
+    await repair(name, `${name}.t`, settings);
+    await untilQuiet(name);
+    await expectRepaired(`${name}.t`);
+  });
+
+  it('is repaired without an operator, together with the other tables of its topic', async () => {
+    await query(`CREATE TABLE shard (id int PRIMARY KEY) PARTITION BY LIST (id);
+      ${[1, 2, 3].map((id) => `CREATE TABLE shard${id} PARTITION OF shard FOR VALUES IN (${id})`).join(';')};
+      INSERT INTO shard VALUES (1), (2), (3)`);
+    const router = {
+      'transforms.r.type': 'RegexRouter',
+      'transforms.r.regex': '.*',
+      'transforms.r.replacement': 'all',
+    };
+    await capture('shard', { ...automatic, 'table.include.list': 'public.shard.', transforms: 'r', ...router });
+    await untilConfirmed('shard');
+    await query('DROP TABLE shard2');
+    await expectRepaired('shard', 'all');
+    await untilQuiet('shard');
+  });
+
+  it('is noticed if a table returns after a restart, or if the offsets were reset', async () => {
+    await create('back');
+    await capture('back', often);
+    await untilConfirmed('back');
+    await query('DROP TABLE back');
+    await untilWarned('back', /public.back was dropped/);
+    await stage.stopTasks();
+    await query('CREATE TABLE back (id int PRIMARY KEY)');
+    await capture('back', automatic);
+    await expectRepaired('public.back');
+    await untilQuiet('back');
+    await stage.stopTasks();
+    await stage.worker.worker.alterOffsets({ name: 'back', ...configOf('back') }, 'reset');
+    await capture('back');
+    await untilWarned('back', /public.back may keep rows .* before the first offset/);
+  });
+});
+
+it('names the selected tables and columns that are not captured', async () => {
+  await query(`CREATE TABLE good (id int PRIMARY KEY, g int GENERATED ALWAYS AS (id) STORED);
+    CREATE UNLOGGED TABLE fast (id int PRIMARY KEY); INSERT INTO fast VALUES (1)`);
+  await capture('good', { ...often, 'table.include.list': 'public.good,public.fast,public.tpyo' });
+  await untilWarned('good', /public.tpyo in table.include.list matches no table/);
+  await untilWarned('good', /public.good.g is not captured/);
+  for (const { text } of (await untilWarned('good', /public.fast is not captured/)).steps) await query(text);
+  expect(await summary('fast', 1)).toBe('r1');
+  await stage.stopTasks();
+  await capture('good', { 'table.include.list': 'public.good,public.fast', 'column.exclude.list': 'public.good.g' });
+  await untilQuiet('good');
+});
+
+it('warns of a key outside of the replica identity, and its steps get past a delete without that key', async () => {
+  await query("CREATE TABLE custom (id int PRIMARY KEY, v text); INSERT INTO custom VALUES (1, 'a'), (2, 'b')");
+  const settings = { ...often, 'message.key.columns': 'public.custom:v' };
+  const task = await capture('custom', settings);
+  await untilConfirmed('custom');
+  await query("UPDATE custom SET v = 'c' WHERE id = 1");
+  const { steps } = await untilWarned('custom', /public.custom keep the old row/);
+  await query('DELETE FROM custom WHERE id = 2');
+  expect(await stage.failureOf(task)).toContain('`naru repair custom public.custom`');
+  await query(steps[0]!.text);
+  await repair('custom', 'public.custom', settings);
+  await untilQuiet('custom');
+  await expectRepaired('public.custom');
+});
+
+it('reports a changed key of a partition whose root has no replica identity', async () => {
+  await query(`CREATE TABLE root (id int) PARTITION BY LIST (id);
+    CREATE TABLE leaf PARTITION OF root (PRIMARY KEY (id)) DEFAULT; INSERT INTO root VALUES (1)`);
+  await capture('root', { 'message.key.columns': 'public.root:id' });
+  await summary('root', 1);
+  await query('UPDATE root SET id = 2; DELETE FROM root');
+  expect(await summary('root', 6)).toBe('r1 d1 -1 c2 d2 -2');
+});
+
+it('warns of a skipped row until a repair has written it', async () => {
+  await create('skips', "int[] DEFAULT '{{1},{2}}'");
+  await capture('skips', { ...automatic, 'errors.tolerance': 'all' });
+  await untilWarned('skips', /db.public.skips lack rows/);
+  await query("UPDATE skips SET v = '{1}'");
+  await repair('skips', 'public.skips');
+  await untilQuiet('skips');
+  await expectRepaired('public.skips');
+});
+
+it('lets the application write to tables that never had a key or have lost it', async () => {
+  await create('own');
+  await capture('own', { ...automatic, 'publication.autocreate.mode': 'all_tables' });
+  await untilConfirmed('own');
+  await query('CREATE TABLE unrelated AS SELECT 1 AS id; DELETE FROM unrelated');
+  await query('ALTER TABLE own DROP CONSTRAINT own_pkey');
+  const { steps } = await untilWarned('own', /not captured.*public.own/);
+  await query('UPDATE own SET id = 2');
+  await query(steps[0]!.text);
+  await untilQuiet('own');
+  await expectRepaired('public.own');
+});
+
+it('reads a table that is created later despite snapshot.mode=no_data if all tables are to be published', async () => {
+  await captureAndStop('young', { ...often, 'publication.autocreate.mode': 'all_tables', 'snapshot.mode': 'no_data' });
+  await create('young');
+  await capture('young', { 'publication.autocreate.mode': 'all_tables', 'snapshot.mode': 'no_data' });
+  expect(await summary('young', 1)).toBe('r1');
+});
