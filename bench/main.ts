@@ -18,6 +18,7 @@ import { benchConsole } from './workloads/console.ts';
 import { benchConsoleCost } from './workloads/console-cost.ts';
 import { benchConsoleSearch } from './workloads/console-search.ts';
 import { benchCoordinator } from './workloads/coordinator.ts';
+import { benchDeadJobs } from './workloads/dead-jobs.ts';
 import { benchDisks } from './workloads/disks.ts';
 import { benchFailover } from './workloads/failover.ts';
 import { benchGroups } from './workloads/groups.ts';
@@ -128,6 +129,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'share-consumers': () => benchShareConsumers(loadOptions),
   bullmq: () => benchBesideBullMq(loadOptions),
   workers: () => benchWorkers(loadOptions),
+  'dead-jobs': () => benchDeadJobs(loadOptions),
   'backlog-memory': () => benchBacklogMemory(loadOptions),
   streams: () => benchStreams(),
   connect: () => benchConnect(scale),

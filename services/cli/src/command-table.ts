@@ -47,6 +47,7 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     summary: 'List, describe and delete share groups, reset their offsets',
     load: () => import('./commands/share-groups.ts'),
   },
+  'dead-jobs': { summary: 'List and retry the dead jobs of a queue', load: () => import('./commands/dead-jobs.ts') },
   'streams-groups': { summary: 'List and describe streams groups', load: () => import('./commands/streams-groups.ts') },
   'streams-application-reset': {
     summary: 'Reset a Streams application, so that it processes its input again',

@@ -44,6 +44,8 @@ function dataOfKey(record: GroupRecord): object {
       return { groupId: record.group, topicId: record.topicId, partition: record.partition };
     case 'share-slot':
       return { groupId: record.group, topicId: record.topicId, partition: record.partition, slot: record.slot };
+    case 'share-dead-jobs':
+      return { groupId: record.group, topicId: record.topicId, partition: record.partition, page: record.page };
     default:
       return 'member' in record ? { groupId: record.group, memberId: record.member } : { groupId: record.group };
   }
@@ -75,6 +77,17 @@ function dataOfValue(record: GroupRecord, decodeMembers: boolean): object | null
     }
     case 'share-member':
       return { ...record.value, takesAllPartitions: record.value.takesAllPartitions || undefined };
+    case 'share-head': {
+      const { discarded, evicted, lost, deadLetterTopic, ...head } = record.value;
+      const tagged = Object.entries({ discarded, evicted, lost, deadLetterTopic });
+      return { ...head, ...Object.fromEntries(tagged.filter(([, value]) => value)) };
+    }
+    case 'share-slot':
+      return {
+        ranges: record.value.ranges.map((one) => (one.failureCount < 0 ? { ...one, failureCount: undefined } : one)),
+      };
+    case 'share-dead-jobs':
+      return { ...record.value, jobs: Buffer.from(record.value.jobs).toString('base64') };
     case 'streams-group':
       return { ...record.value, stoppedBy: record.value.stoppedBy || undefined };
     default:

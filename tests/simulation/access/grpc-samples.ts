@@ -125,6 +125,8 @@ export const grpcSamples: Samples = {
     { request: { groupId: names.queue }, shows: topic },
   ],
   AlterShareGroupOffsets: [{ request: { groupId: names.queue, offsets: [{ topic, partition: 0, startOffset: 0 }] } }],
+  ListDeadJobs: [{ request: { groupId: names.queue, topic, maxJobs: 1 } }],
+  RetryDeadJobs: [{ request: { groupId: names.queue, topic, offsets: [0] } }],
   DeleteShareGroupOffsets: [{ request: { groupId: names.queue, topics: [topic] } }],
   StreamsGroupHeartbeat: [
     { request: { groupId: group, memberId: 'unknown', memberEpoch: 5 } },

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { decodeRecords } from '@naru/record';
+import { type DeadJob, decodeDeadJobs } from '../../../services/broker/src/groups/records/dead-job-page.ts';
 import { decodeRecord } from '../../../services/broker/src/groups/records/group-record.ts';
 import type { ShareValue, StoredRange } from '../../../services/broker/src/groups/records/share-group-records.ts';
 import { offsetsOf, type Place } from '../queues/share-wire.ts';
@@ -8,13 +9,15 @@ import { isTransactional, type Truth } from './truth.ts';
 
 /** A share partition, as the committed part of `__consumer_offsets` describes it. */
 export type StoredShare = ShareValue<'share-head'> & {
-  /** The delivery count of each unfinished offset. */
+  /** The delivery count of each unfinished offset, which includes the requeued jobs. */
   readonly counts: ReadonlyMap<number, number>;
+  readonly deadOffsets: ReadonlySet<number>;
 };
 
 interface Known {
   readonly place: Place;
   readonly slots: Map<number, readonly StoredRange[]>;
+  readonly pages: Map<number, { readonly stateEpoch: number; readonly jobs: readonly DeadJob[] }>;
   head: ShareValue<'share-head'> | null;
   /** Remains after a deletion, because a state epoch is never reused. */
   last: StoredShare | undefined;
@@ -35,14 +38,24 @@ export function watchShareLog(truth: Truth, onState: (place: Place, state: Store
     const open = new Set<Known>();
     for (const { key, value } of isTransactional(bytes) ? [] : decodeRecords(bytes)) {
       const record = key === null ? undefined : decodeRecord(key, value);
-      if (record?.kind !== 'share-head' && record?.kind !== 'share-slot') continue;
+      if (record?.kind !== 'share-head' && record?.kind !== 'share-slot' && record?.kind !== 'share-dead-jobs')
+        continue;
       const id = `${record.topicId}/${record.partition}`;
-      const blank: Known = { place: record, slots: new Map(), head: null, last: undefined, isDeleted: false };
+      const blank: Known = {
+        place: record,
+        slots: new Map(),
+        pages: new Map(),
+        head: null,
+        last: undefined,
+        isDeleted: false,
+      };
       const known = partitions.get(id) ?? blank;
       partitions.set(id, known);
       if (record.kind === 'share-head' && open.has(known)) onState(known.place, completed(known));
       if (record.kind === 'share-head') known.head = record.value;
-      else known.slots.set(record.slot, record.value?.ranges ?? []);
+      else if (record.kind === 'share-slot') known.slots.set(record.slot, record.value?.ranges ?? []);
+      else if (record.value === null) known.pages.delete(record.page);
+      else known.pages.set(record.page, { ...record.value, jobs: decodeDeadJobs(record.value.jobs) });
       open.add(known);
     }
     for (const known of open) onState(known.place, completed(known));
@@ -55,7 +68,12 @@ function completed(known: Known): StoredShare | undefined {
   if (head === null) return undefined;
   const ranges = [...slots.values()].flat();
   const entries = ranges.flatMap((range) => offsetsOf(range).map((at) => [at, range.deliveryCount] as const));
-  const next = { ...head, counts: new Map(entries) };
+  const jobs = [...known.pages.values()].flatMap((page) => (page.stateEpoch === head.stateEpoch ? page.jobs : []));
+  const dead = jobs.filter(({ state }) => state === 'dead').map(({ offset }) => offset);
+  for (const { offset, state } of jobs) if (state === 'requeued') entries.push([offset, 0]);
+  const next = { ...head, counts: new Map(entries), deadOffsets: new Set(dead) };
+  require(next.deadOffsets.size === dead.length && dead.every((at) => isFinished(next, at)), 'Q8', () =>
+    `one of the dead jobs ${dead} is stored twice, or is also unfinished`);
   require(next.counts.size === entries.length && entries.every(([at]) => at < head.nextOffset), 'Q1', () =>
     `the ranges ${JSON.stringify(ranges)} overlap or pass ${head.nextOffset}`);
   known.last = next;

@@ -34,7 +34,7 @@ export interface SentAck extends Ack {
   errorCode?: number;
 }
 
-/** What was observed about one offset since the last reset. */
+/** What was observed about one offset since the last reset or retry. */
 interface Facts {
   readonly deliveries: Delivery[];
   readonly acks: SentAck[];
@@ -46,8 +46,8 @@ interface Facts {
 export type Ending = 'accepted' | 'rejected' | 'exhausted' | 'skipped';
 
 /**
- * Checks Q1 to Q5 for one share partition. The wire shows only an interval for each acquisition, so a check fails only
- * if no time within that interval explains the observations.
+ * Checks Q1 to Q5 and Q8 for one share partition. The wire shows only an interval for each acquisition, so a check
+ * fails only if no time within that interval explains the observations.
  */
 export class SharePartitionChecker {
   readonly topic: string;
@@ -56,6 +56,10 @@ export class SharePartitionChecker {
   stored: StoredShare | undefined;
   readonly #parameters: QueueParameters;
   readonly #facts = new Map<number, Facts>();
+  /** The offsets whose retry an administrator has requested. */
+  readonly requestedRetries = new Set<number>();
+  /** The last committed retry of each offset. */
+  readonly #retries = new Map<number, Omit<Moment, 'wallMs'>>();
   /** A session from before this time may still use the discarded state, until its leader is fenced. */
   #resetMs = -1;
 
@@ -78,6 +82,12 @@ export class SharePartitionChecker {
     this.#of(offset).hasLetter = true;
   }
 
+  /** A retry that was requested at `askedMs` has succeeded. */
+  retried(offset: number, askedMs: number): void {
+    const isCommitted = (this.#retries.get(offset)?.ms ?? -1) >= askedMs || !this.stored?.deadOffsets.has(offset);
+    this.#require(isCommitted || this.#resetMs >= askedMs, 'Q8', offset, 'has a confirmed retry that is not committed');
+  }
+
   delivered(delivery: Delivery): void {
     const { offset, session, asked, deliveryCount, isExhausted } = delivery;
     const { deliveryLimit, isReadCommitted } = this.#parameters;
@@ -96,6 +106,7 @@ export class SharePartitionChecker {
       this.#require(!this.#overlap(other, delivery), 'Q3', offset, 'has two locks');
     }
     if (!isExhausted) this.#checkDue(delivery);
+    if (!isExhausted) this.#checkPostponement(delivery);
   }
 
   #overlap(a: Delivery, b: Delivery): boolean {
@@ -110,6 +121,7 @@ export class SharePartitionChecker {
     let untilMs = asked.ms + lockMs;
     for (const ack of this.#of(offset).acks) {
       if (ack.session !== session || ack.asked.ms < asked.ms || ack.asked.ms >= untilMs) continue;
+      if (ack.type === ackTypes.isolate) continue;
       if (ack.type !== ackTypes.renew) untilMs = ack.asked.ms;
       else if (ack.errorCode === errorCodes.NONE) untilMs = ack.asked.ms + lockMs;
     }
@@ -128,6 +140,18 @@ export class SharePartitionChecker {
     }
   }
 
+  /** The delivery that directly follows a postponement waits for it, and has the same counts. */
+  #checkPostponement({ offset, asked, answered, deliveryCount, failureCount }: Delivery): void {
+    const { acks, deliveries } = this.#of(offset);
+    const [ack, previous] = [acks.at(-1), deliveries.at(-2)];
+    if (ack?.type !== ackTypes.postpone || ack.errorCode !== errorCodes.NONE || ack.asked.epoch !== asked.epoch) return;
+    if (previous?.session !== ack.session || previous.answered.ms >= ack.asked.ms) return;
+    const waitedMs = Math.max(answered.ms - ack.asked.ms, Math.max(asked.wallMs, answered.wallMs) - ack.asked.wallMs);
+    this.#require(waitedMs >= (ack.delayMs ?? 0), 'Q4', offset, 'is acquired while it is postponed');
+    const isFree = deliveryCount === previous.deliveryCount && (failureCount ?? 0) <= (previous.failureCount ?? 0);
+    this.#require(isFree, 'Q4', offset, 'has used an attempt for a postponement');
+  }
+
   requested(ack: SentAck): void {
     this.#of(ack.offset).acks.push(ack);
     this.#require(ack.type !== ackTypes.gap || this.#maySkip(ack.offset), 'Q1', ack.offset, 'is reported as a gap');
@@ -138,6 +162,8 @@ export class SharePartitionChecker {
     if (session.openedMs <= this.#resetMs) return;
     if (session.protocol === 'kafka' && this.#mayBeIgnored(ack)) return;
     const own = this.#deliveryOf(ack);
+    // A replaced leader can still renew a lock from before the retry.
+    if (own === undefined && asked.epoch < (this.#retries.get(offset)?.epoch ?? -1)) return;
     const isTakenOver = this.#of(offset).deliveries.some((other) => {
       if (own === undefined || other.session.broker !== session.broker || other.answered.ms >= asked.ms) return false;
       const isLater = other.asked.epoch === own.answered.epoch && other.deliveryCount > own.deliveryCount;
@@ -150,6 +176,9 @@ export class SharePartitionChecker {
 
   /** Kafka confirms and ignores offsets before the start. A renewal is answered before that start is stored. */
   #mayBeIgnored({ offset, type }: SentAck): boolean {
+    // The leader's start does not include requeued jobs, and a retry can lower it before the response is sent.
+    if (this.#retries.size > 0 && this.#of(offset).stored.some(({ count }) => !Number.isFinite(count))) return true;
+    if (this.#retries.has(offset) && this.#of(offset).deliveries.length === 0) return true;
     return (
       type === ackTypes.renew || offset < Math.min(this.stored?.nextOffset ?? 0, ...(this.stored?.counts.keys() ?? []))
     );
@@ -172,29 +201,49 @@ export class SharePartitionChecker {
       return endings;
     }
     this.#require(next.nextOffset >= before.nextOffset, 'Q2', next.nextOffset, 'becomes the next offset again');
+    for (const offset of before.deadOffsets) if (!next.deadOffsets.has(offset)) this.#revived(offset, next, ms);
     const passed = Array.from({ length: next.nextOffset - before.nextOffset }, (_, i) => before.nextOffset + i);
     for (const offset of new Set([...before.counts.keys(), ...passed, ...next.counts.keys()])) {
       const [earlier = 0, count] = [before.counts.get(offset), next.counts.get(offset)];
-      this.#require(!isFinished(before, offset), 'Q2', offset, 'is stored as unfinished after it was finished');
+      const wasDead = before.deadOffsets.has(offset);
+      this.#require(
+        wasDead || !isFinished(before, offset),
+        'Q2',
+        offset,
+        'is stored as unfinished after it was finished',
+      );
       if (count === earlier) continue;
       this.#of(offset).stored.push({ ms, epoch: next.leaderEpoch, count: count ?? Number.POSITIVE_INFINITY });
       if (count === undefined) endings.set(offset, this.#finished(offset));
       else this.#require(count > earlier && count <= this.#parameters.deliveryLimit, 'Q4', offset, 'has a wrong count');
     }
+    for (const offset of next.deadOffsets) {
+      this.#require(before.deadOffsets.has(offset) || endings.has(offset), 'Q2', offset, 'dies after it was finished');
+    }
     return endings;
   }
 
-  /** Q1, and Q5 (row 90). */
+  #revived(offset: number, next: StoredShare, ms: number): void {
+    if (!next.counts.has(offset) && this.#maySkip(offset)) return;
+    this.#require(next.counts.get(offset) === 0, 'Q8', offset, 'is neither dead nor back in the queue');
+    this.#require(this.requestedRetries.has(offset), 'Q8', offset, 'is retried without a request');
+    this.#retries.set(offset, { ms, epoch: next.leaderEpoch });
+    this.#facts.delete(offset);
+  }
+
+  /** Q1, Q8, and Q5 (row 90). */
   #finished(offset: number): Ending {
     const { deliveryLimit, brokerWritesLetters, workerWritesLetters, workers } = this.#parameters;
     const { acks, deliveries, hasLetter } = this.#of(offset);
     const has = (type: number): boolean =>
       acks.some((ack) => ack.type === type && ack.errorCode !== errorCodes.INVALID_RECORD_STATE);
-    if (has(ackTypes.accept)) return 'accepted';
+    const isDead = this.stored?.deadOffsets.has(offset) === true;
+    if (has(ackTypes.accept) && !isDead) return 'accepted';
     if (this.#maySkip(offset)) return 'skipped';
     const isRejected = has(ackTypes.reject) || has(ackTypes.lettered);
     const counts = new Set(deliveries.map(({ deliveryCount }) => deliveryCount));
     this.#require(isRejected || counts.size >= deliveryLimit, 'Q1', offset, 'is finished without a reason');
+    this.#require(isDead, 'Q8', offset, 'has failed, but is not among the dead jobs');
     // Kafka's protocol cannot hand an exhausted record to a worker.
     const isWorkersDuty = workerWritesLetters && (isRejected || workers.every(({ protocol }) => protocol === 'naru'));
     const needsLetter = brokerWritesLetters || isWorkersDuty;

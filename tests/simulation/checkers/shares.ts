@@ -12,7 +12,16 @@ import { textOf } from './share-records.ts';
 import type { PartitionTruth, Truth } from './truth.ts';
 
 /** `bystanders` counts the records that ended as dead although their job never fails. */
-export const shareCounts = ['accepted', 'rejected', 'exhausted', 'skipped', 'letters', 'resets', 'bystanders'] as const;
+export const shareCounts = [
+  'accepted',
+  'rejected',
+  'exhausted',
+  'skipped',
+  'letters',
+  'resets',
+  'retried',
+  'bystanders',
+] as const;
 export type ShareCounts = Record<(typeof shareCounts)[number], number>;
 
 /**

@@ -54,7 +54,7 @@ export async function workAndCrash(machines: Machines, jobs: QueueLedger, protoc
   node.crash();
 }
 
-/** A new worker must receive exactly the unfinished jobs, and every rejected job must have a dead letter. */
+/** A new worker must receive exactly the unfinished jobs. Every rejected job has a letter and can be retried. */
 export async function checkQueue(machines: Machines, { queue, partitions }: Ledger): Promise<void> {
   if (queue === undefined) return;
   const ran = await machines.complete('the lag of the share group is zero (Q7)', drain(machines));
@@ -64,11 +64,13 @@ export async function checkQueue(machines: Machines, { queue, partitions }: Ledg
     require(known.outcome === 'released', 'finished job runs again (Q2)', () => job);
     require(attempt > known.attempt, 'delivery count is lost (Q4)', () => job);
   }
+  const retained: string[] = [];
   for (const partition of partitions.filter(({ topic }) => topics.includes(topic))) {
     const { records, isCompacted, startOffset } = partition;
     for (const { offset, value } of isCompacted ? new Map(records.map((each) => [each.key, each])).values() : records) {
       const job = jobOf(partition, offset);
       const isDue = offset >= startOffset && !(isCompacted && value === null);
+      if (isDue) retained.push(job);
       const wasFinished = (queue.get(job)?.outcome ?? 'released') !== 'released';
       require(!isDue || wasFinished || ran.has(job), 'job is lost (Q1)', () => job);
     }
@@ -76,6 +78,14 @@ export async function checkQueue(machines: Machines, { queue, partitions }: Ledg
   const lettered = await machines.complete('the dead letters are read', readLetters(machines));
   for (const [job, { outcome }] of queue) {
     require(outcome !== 'rejected' || lettered.has(job), 'dead letter is lost (Q5)', () => job);
+  }
+  await machines.complete('the dead jobs are retried', machines.client.admin().retryDeadJobs(groupId).orThrow());
+  const retried = await machines.complete('the retried jobs are finished (Q7)', drain(machines));
+  for (const job of retained) {
+    require(queue.get(job)?.outcome !== 'rejected' || retried.has(job), 'dead job is lost (Q8)', () => job);
+  }
+  for (const job of retried.keys()) {
+    require(!ran.has(job) && queue.get(job)?.outcome !== 'accepted', 'finished job runs again (Q2)', () => job);
   }
 }
 

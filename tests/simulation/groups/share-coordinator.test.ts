@@ -13,7 +13,8 @@ import { batch, call, cluster, connect, idOf, produce, start, topic } from '../k
 
 const groupId = 'jobs';
 const range = { firstOffset: 3, lastOffset: 4, deliveryCount: 1, state: 0, dueMs: 2 ** 50 };
-const progress = { head: { nextOffset: 8, lastBatchEpoch: 0, dead: 1 }, slots: [{ index: 0, ranges: [range] }] };
+const totals = { dead: 1, discarded: 1, evicted: 0, lost: 2, deadLetterTopic: 'letters' };
+const progress = { head: { nextOffset: 8, lastBatchEpoch: 0, ...totals }, slots: [{ index: 0, ranges: [range] }] };
 let admin: ReturnType<Client['admin']>;
 
 const done = <Result>(work: Promise<Result>): Promise<Result> => cluster.sim.complete(work);

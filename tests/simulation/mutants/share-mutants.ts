@@ -2,6 +2,8 @@ import type { Mutant } from './mutant.ts';
 
 const shares = 'services/broker/src/shares/';
 const state = `${shares}core/share-state.ts`;
+const deliveries = `${shares}core/deliveries.ts`;
+const deadJobs = `${shares}core/dead-jobs.ts`;
 const partition = `${shares}share-partition.ts`;
 const progress = 'services/broker/src/groups/share/progress.ts';
 const runner = 'services/client/src/worker/job-runner.ts';
@@ -56,7 +58,7 @@ export const shareMutants: readonly Mutant[] = [
   {
     name: 'confirm-a-renewal-without-effect',
     file: state,
-    line: 'return { ...range, lock: { ...(range.lock as Lock), untilMs: now.monotonicMs + lockDurationMs } };',
+    line: 'return { ...range, lock: { ...lock, untilMs: now.monotonicMs + rules.lockDurationMs } };',
     wrong: 'return range;',
     guard: 'Q3',
     known: brokerLetters,
@@ -64,16 +66,16 @@ export const shareMutants: readonly Mutant[] = [
   {
     name: 'retry-before-the-due-time',
     file: state,
-    line: 'while (this.#delayed.firstTimeMs <= now.wallMs) {',
-    wrong: 'while (this.#delayed.firstTimeMs <= now.wallMs + 20) {',
+    line: 'while (delayed.firstTimeMs <= now.wallMs) {',
+    wrong: 'while (delayed.firstTimeMs <= now.wallMs + 20) {',
     guard: 'Q4',
     known: brokerLetters,
   },
   {
     name: 'load-no-delivery-counts',
-    file: state,
-    line: 'this.#add({ firstOffset, lastOffset, deliveryCount, state, dueMs, lock: undefined });',
-    wrong: 'this.#add({ firstOffset, lastOffset, deliveryCount: 0, state, dueMs, lock: undefined });',
+    file: `${shares}core/stored-ranges.ts`,
+    line: 'return { firstOffset, lastOffset, deliveryCount, failureCount, outcome, dueMs };',
+    wrong: 'return { firstOffset, lastOffset, deliveryCount: 0, failureCount, outcome, dueMs };',
     guard: 'row 93: Q4',
     known: brokerLetters,
   },
@@ -87,9 +89,9 @@ export const shareMutants: readonly Mutant[] = [
   },
   {
     name: 'discard-the-job-of-a-crashed-worker',
-    file: state,
-    line: 'const getsLetter = this.#rules.deadLetterTopic !== undefined || range.lock?.holder.writesDeadLetters;',
-    wrong: 'const getsLetter = this.#rules.deadLetterTopic !== undefined;',
+    file: deliveries,
+    line: 'const getsLetter = rules.deadLetterTopic !== undefined || range.lock?.holder.writesDeadLetters;',
+    wrong: 'const getsLetter = rules.deadLetterTopic !== undefined;',
     guard: 'row 88: Q5',
     known: workerLetters,
   },
@@ -140,5 +142,37 @@ export const shareMutants: readonly Mutant[] = [
     wrong: '',
     guard: 'Q7',
     known: workerLetters,
+  },
+  {
+    name: 'store-no-dead-jobs',
+    file: state,
+    line: 'this.deadJobs.add({ offset, state, cause, hasLetter, deliveryCount, diedAtSeconds });',
+    wrong: '',
+    guard: 'Q8',
+    known: brokerLetters,
+  },
+  {
+    name: 'retry-a-whole-page',
+    file: deadJobs,
+    line: "const jobs = this.#remove(index, ({ state, offset }) => state === 'dead' && offsets.has(offset));",
+    wrong: "const jobs = this.#remove(index, ({ state }) => state === 'dead');",
+    guard: 'Q8',
+    known: brokerLetters,
+  },
+  {
+    name: 'store-no-slot-for-a-retried-job',
+    file: state,
+    line: 'this.#changed.add(admitted);',
+    wrong: '',
+    guard: 'Q1, Q8',
+    known: brokerLetters,
+  },
+  {
+    name: 'confirm-a-retry-before-its-write',
+    file: `${shares}dead-job-calls.ts`,
+    line: 'isComplete = state.retry(remaining);',
+    wrong: 'if (state.retry(remaining)) return undefined;',
+    guard: 'Q8',
+    known: brokerLetters,
   },
 ];

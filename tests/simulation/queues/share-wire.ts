@@ -4,7 +4,17 @@ import type { Connection, Runtime } from '@naru/runtime';
 import { type Frame, FrameReader, frameKinds, preface } from '../../../packages/rpc/src/simulated/frames.ts';
 
 /** The numbers of `shares.proto`, repeated so that the checkers do not depend on the product's table. */
-export const ackTypes = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4, unstarted: 5, lettered: 6 } as const;
+export const ackTypes = {
+  gap: 0,
+  accept: 1,
+  release: 2,
+  reject: 3,
+  renew: 4,
+  unstarted: 5,
+  lettered: 6,
+  postpone: 7,
+  isolate: 8,
+} as const;
 
 export interface Place {
   readonly topicId: string;
@@ -21,6 +31,7 @@ export interface Acquired extends Place {
   readonly offset: number;
   readonly deliveryCount: number;
   readonly isExhausted: boolean;
+  readonly failureCount: number | undefined;
 }
 
 /** Receives the responses to one request when the broker writes them. */
@@ -102,10 +113,16 @@ export function offsetsOf(range: { readonly firstOffset: number; readonly lastOf
 
 function acquiredIn(
   { topicId, partition }: Place,
-  ranges: readonly { firstOffset: number; lastOffset: number; deliveryCount: number; isExhausted?: boolean }[],
+  ranges: readonly {
+    firstOffset: number;
+    lastOffset: number;
+    deliveryCount: number;
+    isExhausted?: boolean;
+    failureCount?: number | undefined;
+  }[],
 ): Acquired[] {
-  return ranges.flatMap(({ deliveryCount, isExhausted = false, ...range }) =>
-    offsetsOf(range).map((offset) => ({ topicId, partition, offset, deliveryCount, isExhausted })),
+  return ranges.flatMap(({ deliveryCount, isExhausted = false, failureCount, ...range }) =>
+    offsetsOf(range).map((offset) => ({ topicId, partition, offset, deliveryCount, isExhausted, failureCount })),
   );
 }
 

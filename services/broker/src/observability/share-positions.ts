@@ -1,5 +1,6 @@
 import type { activity } from '@naru/rpc';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
+import { requeuedCountOf } from '../groups/share/progress.ts';
 import { type MetadataImage, topicById } from '../metadata/metadata-image.ts';
 
 /**
@@ -15,10 +16,13 @@ export function* sharePositions(
     for (const [topicId, byPartition] of topics) {
       const topic = topicById(image, topicId)?.name;
       const stored = [...byPartition.values()].filter(({ head }) => head !== null);
-      const offsets = stored.map(({ head, slots }) =>
-        [...slots.values()]
+      const offsets = stored.map((each) =>
+        [...each.slots.values()]
           .flat()
-          .reduce((at, one) => at - (one.lastOffset - one.firstOffset + 1), head?.nextOffset ?? 0),
+          .reduce(
+            (at, one) => at - (one.lastOffset - one.firstOffset + 1),
+            (each.head?.nextOffset ?? 0) - requeuedCountOf(each),
+          ),
       );
       if (topic !== undefined) yield { group, topic, partitions: stored.map(({ partition }) => partition), offsets };
     }

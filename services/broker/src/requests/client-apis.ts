@@ -44,6 +44,7 @@ import { syncGroupApi } from './groups/sync-group.ts';
 import { initProducerIdApi } from './init-producer-id.ts';
 import { listOffsetsApi } from './list-offsets.ts';
 import { metadataApi } from './metadata.ts';
+import { listDeadJobsApi, retryDeadJobsApi } from './shares/dead-jobs.ts';
 import { commitTransactionOffsetsApi } from './transactions/commit-offsets.ts';
 import { describeTransactionsApi } from './transactions/describe-transactions.ts';
 import { endTransactionApi } from './transactions/end-transaction.ts';
@@ -70,6 +71,8 @@ export const clientApis = [
   deleteGroupsApi,
   deleteRecordsApi,
   deleteShareGroupOffsetsApi,
+  listDeadJobsApi,
+  retryDeadJobsApi,
   deleteTopicsApi,
   describeAclsApi,
   describeClientQuotasApi,

@@ -10,6 +10,7 @@ export interface Room {
   bytes: number;
   isEmpty: boolean;
   readonly refusesSuspect: boolean;
+  readonly prefersNew: boolean | undefined;
   /** Set if the last batch may exceed `records`. A range ends with the batch in which it reaches this size. */
   readonly batchSize: number | undefined;
 }
@@ -51,8 +52,9 @@ export class Acquisition {
 
   /** Returns an offer that starts in a deliverable batch in memory, and finishes the offsets before that batch. */
   #nextOffer(): Offer | undefined {
+    const { refusesSuspect, prefersNew } = this.#room;
     for (;;) {
-      const offer = this.#state.offer(this.#holder, this.#cache.endOffset, !this.#room.refusesSuspect);
+      const offer = this.#state.offer(this.#holder, this.#cache.endOffset, !refusesSuspect, prefersNew);
       const batch = offer && this.#cache.batchAt(offer.firstOffset, offer.kind === 'new');
       if (offer === undefined || batch === undefined) return undefined;
       const { firstOffset } = offer;

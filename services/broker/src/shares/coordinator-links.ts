@@ -18,10 +18,15 @@ export interface CoordinatorLinksOptions {
   };
 }
 
+export interface WriteResult {
+  readonly errorCode: number;
+  readonly storesDeadJobs: boolean;
+}
+
 interface PendingWrite {
   readonly shard: number;
   readonly write: shareState.ShareStateWrite;
-  readonly resolve: (errorCode: number) => void;
+  readonly resolve: (result: WriteResult) => void;
 }
 
 const callTimeoutMs = 6_000;
@@ -42,8 +47,8 @@ export class CoordinatorLinks {
     );
   }
 
-  /** Resolves with the error code. Simultaneous writes to one partition of the coordinator share a call. */
-  write(write: shareState.ShareStateWrite): Promise<number> {
+  /** Simultaneous writes to one partition of the coordinator share a call. */
+  write(write: shareState.ShareStateWrite): Promise<WriteResult> {
     return new Promise((resolve) => {
       if (this.#pending.push({ shard: this.#shardOf(write.key), write, resolve }) > 1) return;
       queueMicrotask(() => {
@@ -58,7 +63,10 @@ export class CoordinatorLinks {
     const response = await this.#call(shard, peerMethods.writeShareState, request, () =>
       this.#options.local.write(request),
     );
-    for (const [i, { resolve }] of pending.entries()) resolve(response?.errorCodes[i] ?? errorCodes.NETWORK_EXCEPTION);
+    const storesDeadJobs = response?.storesDeadJobs ?? false;
+    for (const [i, { resolve }] of pending.entries()) {
+      resolve({ errorCode: response?.errorCodes[i] ?? errorCodes.NETWORK_EXCEPTION, storesDeadJobs });
+    }
   }
 
   #shardOf(key: shareState.SharePartitionKey | undefined): number {

@@ -92,6 +92,7 @@ export class ShareLeader {
       return {
         errorCode: errorCodes.NONE,
         logStartOffset: found.logStartOffset,
+        confirmedStartOffset: found.confirmedStartOffset,
         endOffset: found.highWatermark,
         stateEpoch: shared?.store.stateEpoch ?? -1,
         progress: shared?.progress(),

@@ -1,14 +1,14 @@
 import type { Logger } from '@naru/observability';
-import { ackTypes, type shares } from '@naru/rpc';
+import type { shares } from '@naru/rpc';
 import { Alarm, backoffMs, type Clock, releaseAll, type Timers, type TurnEnd } from '@naru/runtime';
-import type { ShareSettings } from '../groups/share/share-settings.ts';
-import type { Partition } from '../replication/partition.ts';
+import { readsCommitted, type ShareSettings } from '../groups/share/share-settings.ts';
+import type { Isolation, Partition } from '../replication/partition.ts';
 import type { Watcher } from '../replication/watchers.ts';
 import { Acquisition, type Room } from './acquisition.ts';
 import { BatchCache, type CacheBudget } from './batch-cache.ts';
 import type { CoordinatorLinks } from './coordinator-links.ts';
-import { type Holder, rangeStates, sizeOf } from './core/ranges.ts';
-import { notAcquired, type ShareCounters, type ShareError } from './core/share-rules.ts';
+import { type Holder, type Span, sizeOf } from './core/ranges.ts';
+import { changesOnlyLock, notAcquired, type ShareCounters, type ShareError } from './core/share-rules.ts';
 import { type Now, ShareState } from './core/share-state.ts';
 import type { DeadLetterWriter, DeadRange } from './dead-letters/dead-letter-writer.ts';
 import { type OffsetReset, reconcileWithLog, resetOffsetOf } from './log-position.ts';
@@ -30,6 +30,7 @@ export interface SharePartitionOptions {
 /** A partition in a share session. */
 export interface Subscriber {
   readonly holder: Holder;
+  readonly wantsCommitted: boolean;
   /** Lets the session acquire records. Returns true if it has only told its member that records are available. */
   takeTurn(): boolean;
 }
@@ -46,7 +47,6 @@ export class SharePartition implements Watcher {
   readonly partition: Partition;
   readonly leaderEpoch: number;
   readonly store: StateStore;
-  readonly subscribers = new Set<Subscriber>();
   /** The subscribers that found no records, in the order of their turns. */
   readonly waiting = new Set<Subscriber>();
   /** Undefined until the state is loaded, and after it is discarded. */
@@ -55,6 +55,9 @@ export class SharePartition implements Watcher {
   closed: { readonly error: ShareError | undefined } | undefined;
   readonly #options: SharePartitionOptions;
   readonly #alarm: Alarm;
+  readonly #subscribers = new Set<Subscriber>();
+  /** The subscribers that want only committed records. */
+  readonly #committedReaders = new Set<Subscriber>();
   #settings: ShareSettings;
   #cache: BatchCache;
   #sweptMs: number;
@@ -105,8 +108,8 @@ export class SharePartition implements Watcher {
   }
 
   get deadLetterProblem(): string | undefined {
-    if (this.#settings.deadLetterTopic !== undefined || !this.state?.dead.length) return this.#letterProblem;
-    if ([...this.subscribers].some(({ holder }) => holder.writesDeadLetters)) return undefined;
+    if (this.#settings.deadLetterTopic !== undefined || !this.state?.awaitingLetter.length) return this.#letterProblem;
+    if ([...this.#subscribers].some(({ holder }) => holder.writesDeadLetters)) return undefined;
     return "no member writes them; start a worker with deadLetter, or set the group's errors.deadletterqueue.topic.name";
   }
 
@@ -116,7 +119,19 @@ export class SharePartition implements Watcher {
 
   /** Undefined until the state is loaded. */
   progress(): shares.ShareProgress | undefined {
-    return this.state && { ...this.state.progress(this.partition.highWatermark), leaderEpoch: this.leaderEpoch };
+    const { state, leaderEpoch, deadLetterProblem } = this;
+    return state && { ...state.progress(this.partition.highWatermark), leaderEpoch, deadLetterProblem };
+  }
+
+  subscribe(subscriber: Subscriber): void {
+    this.#subscribers.add(subscriber);
+    if (subscriber.wantsCommitted) this.#committedReaders.add(subscriber);
+  }
+
+  unsubscribe(subscriber: Subscriber): void {
+    this.#subscribers.delete(subscriber);
+    this.#committedReaders.delete(subscriber);
+    this.waiting.delete(subscriber);
   }
 
   readonly wake = (): void => this.#options.turnEnd.schedule(this.#step);
@@ -156,7 +171,7 @@ export class SharePartition implements Watcher {
     // Unlike a worker, a Kafka client receives no further records before the confirmation.
     if (!holder.isWorker && state?.hasChanges) this.store.requireCall();
     this.wake();
-    if (state === undefined || error !== undefined || acks.every(({ type }) => type === ackTypes.renew)) done(error);
+    if (state === undefined || error !== undefined || acks.every(changesOnlyLock)) done(error);
     else this.store.whenStored(state, done);
   }
 
@@ -177,9 +192,12 @@ export class SharePartition implements Watcher {
     return { monotonicMs: this.#options.clock.monotonicMs(), wallMs: this.#options.clock.wallMs() };
   }
 
+  get #isolation(): Isolation {
+    return readsCommitted(this.#settings, this.#committedReaders.size > 0) ? 'read_committed' : 'read_uncommitted';
+  }
+
   #newCache(): BatchCache {
-    const isolation = this.#settings.isReadCommitted ? 'read_committed' : 'read_uncommitted';
-    return new BatchCache(this.partition, isolation, this.#options.budget, this.wake);
+    return new BatchCache(this.partition, this.#isolation, this.#options.budget, this.wake);
   }
 
   /** Applies what has changed outside the state machine. Returns the state if it can be used. */
@@ -189,17 +207,22 @@ export class SharePartition implements Watcher {
     if (this.state !== undefined && settings !== this.#settings) {
       this.#settings = settings;
       this.state.configure(settings);
+    }
+    if (this.state !== undefined && this.#cache.isolation !== this.#isolation) {
       this.#cache.close();
       this.#cache = this.#newCache();
     }
     // The holder of an expired suspect can receive the records of its other partitions again.
-    if (this.state?.advance(now, this.partition.confirmedStartOffset))
+    if (this.state?.advance(now, this.partition.confirmedStartOffset, this.#recordsIn))
       this.#options.turnEnd.schedule(this.#wakeSubscribers);
     return this.state;
   }
 
+  readonly #recordsIn = ({ firstOffset, lastOffset }: Span): number =>
+    this.partition.deletions.recordsIn(firstOffset, lastOffset + 1);
+
   readonly #wakeSubscribers = (): void => {
-    for (const subscriber of [...this.subscribers]) subscriber.takeTurn();
+    for (const subscriber of [...this.#subscribers]) subscriber.takeTurn();
   };
 
   readonly #step = (): void => {
@@ -209,8 +232,10 @@ export class SharePartition implements Watcher {
     if (nowMs >= this.#sweptMs + sweepIntervalMs) this.#sweep(nowMs);
     if (this.closed !== undefined) return;
     if (state !== undefined) {
+      if (!this.store.isBusy) state.admitRequeued();
       this.#giveTurns(state, nowMs);
-      if (this.#settings.deadLetterTopic === undefined || state.dead.length === 0) this.#letterProblem = undefined;
+      if (this.#settings.deadLetterTopic === undefined || state.awaitingLetter.length === 0)
+        this.#letterProblem = undefined;
       else if (nowMs >= this.#lettersDueMs) void this.#writeLetters(state);
       this.#alarm.by(state.nextDeadlineMs(now));
     }
@@ -231,11 +256,11 @@ export class SharePartition implements Watcher {
   }
 
   #sweep(nowMs: number): void {
-    const { state, subscribers } = this;
+    const { state } = this;
     this.#sweptMs = nowMs;
     this.#cache.sweep();
     const hasWork = state !== undefined && (state.hasChanges || this.store.isBusy || this.progress()?.locked !== 0);
-    if (subscribers.size > 0 || hasWork || state?.dead.length) this.#usedMs = nowMs;
+    if (this.#subscribers.size > 0 || hasWork || state?.awaitingLetter.length) this.#usedMs = nowMs;
     else if (nowMs - this.#usedMs >= idleMsMax) this.close(undefined);
   }
 
@@ -245,8 +270,8 @@ export class SharePartition implements Watcher {
     this.#lettersDueMs = Number.POSITIVE_INFINITY;
     const ranges: DeadRange[] = [];
     let left = lettersPerWriteMax;
-    for (const range of state.dead) {
-      const cause = range.state === rangeStates.rejected ? 'rejected' : 'exhausted';
+    for (const range of state.awaitingLetter) {
+      const cause = range.outcome === 'rejected' ? 'rejected' : 'exhausted';
       ranges.push({ ...range, lastOffset: Math.min(range.lastOffset, range.firstOffset + left - 1), cause });
       left -= sizeOf(range);
       if (left <= 0) break;
@@ -256,7 +281,7 @@ export class SharePartition implements Watcher {
       ? "the group's coordinator is not available"
       : await letters.write(this.partition, this.groupId, ranges);
     if (this.closed !== undefined) return;
-    if (problem === undefined) for (const range of ranges) state.finishDead(range, 'deadLetters');
+    if (problem === undefined) for (const range of ranges) state.endLetter(range, true);
     else if (problem !== this.#letterProblem) {
       logger.warn({ ...this.partition.replica.label, groupId: this.groupId, problem }, 'could not write dead letters');
     }

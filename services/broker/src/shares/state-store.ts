@@ -1,7 +1,7 @@
 import { errorCodes, kafkaError } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import type { shareState } from '@naru/rpc';
-import { backoffMs, type Clock } from '@naru/runtime';
+import { assert, backoffMs, type Clock } from '@naru/runtime';
 import type { CoordinatorLinks } from './coordinator-links.ts';
 import type { ShareError } from './core/share-rules.ts';
 import type { ShareState, StoredState } from './core/share-state.ts';
@@ -21,10 +21,25 @@ export interface StateStoreOptions {
 }
 
 interface Waiter {
-  readonly call: number;
   readonly sinceMs: number;
   readonly done: (error?: ShareError) => void;
 }
+
+/** A load, a write or a check. It covers all changes of the state from before its first attempt. */
+export class StateCall {
+  /** It starts as soon as possible, even without changes. */
+  isRequired = false;
+  hasSucceeded = false;
+  readonly waiters: Waiter[] = [];
+}
+
+/** Resolves with an error code. */
+type Attempt = () => Promise<number>;
+
+/** A call moves between `in-flight` and `backing-off` until it succeeds. Every phase can change to `closed`. */
+type Phase =
+  | { readonly name: 'idle' | 'closed'; readonly call?: undefined }
+  | { readonly name: 'in-flight' | 'backing-off'; readonly call: StateCall; readonly attempt: Attempt };
 
 /** Shorter than the request timeout of clients, which would close their connections and lose their other locks. */
 const waitMsMax = 15_000;
@@ -46,110 +61,133 @@ export const notLeader: ShareError = {
  */
 export class StateStore {
   stateEpoch = -1;
-  /** The number of calls that have succeeded. The first one loads the state. */
-  completedCalls = 0;
   /** The time at which a postponed write or attempt starts. */
   dueMs: number | undefined;
   /** The name of the error with which the calls keep failing. */
   problem: string | undefined;
   readonly #options: StateStoreOptions;
-  readonly #waiters: Waiter[] = [];
+  #phase: Phase = { name: 'idle' };
+  /** The call that has not started yet. */
+  #next = new StateCall();
   #sequence = 0;
-  #requiredCalls = 1;
-  #call: (() => Promise<number>) | undefined;
   #failures = 0;
   #checkedMs = 0;
   #writtenMs = Number.NEGATIVE_INFINITY;
-  #isInFlight = false;
-  #isClosed = false;
 
   constructor(options: StateStoreOptions) {
     this.#options = options;
+    this.requireCall();
   }
 
   get isBusy(): boolean {
-    return this.#call !== undefined;
+    return this.#phase.call !== undefined;
   }
 
   get isFailing(): boolean {
     return this.#failures > 0;
   }
 
-  /** Requests a call that starts as soon as possible after this moment, and returns its number. */
-  requireCall(): number {
-    this.#requiredCalls = this.completedCalls + (this.isBusy ? 2 : 1);
-    return this.#requiredCalls;
+  /** Requests a call that starts as soon as possible after this moment. */
+  requireCall(): StateCall {
+    this.#next.isRequired = true;
+    return this.#next;
   }
 
   /** Calls `done` when all changes of the state so far are replicated. After an error, they may still take effect. */
   whenStored(state: ShareState, done: Waiter['done']): void {
-    const call = this.completedCalls + (this.isBusy ? 1 : 0) + (state.hasChanges ? 1 : 0);
-    if (call === this.completedCalls) done();
-    else this.#waiters.push({ call, sinceMs: this.#options.clock.monotonicMs(), done });
+    const call = state.hasChanges ? this.#next : this.#phase.call;
+    if (call === undefined) done();
+    else this.whenDone(call, done);
+  }
+
+  whenDone(call: StateCall, done: Waiter['done']): void {
+    assert(this.#phase.name !== 'closed' && !call.hasSucceeded, 'Q7: only a pending call has waiters');
+    call.waiters.push({ sinceMs: this.#options.clock.monotonicMs(), done });
   }
 
   /** Starts the call or the attempt that is due. */
   run(state: ShareState | undefined, nowMs: number): void {
-    while (nowMs - (this.#waiters[0]?.sinceMs ?? nowMs) >= waitMsMax) {
-      const message = "The group's coordinator has not stored the acknowledgement. The records may be delivered again.";
-      this.#waiters.shift()?.done({ error: 'COORDINATOR_NOT_AVAILABLE', message });
-    }
-    const mayWait = state?.hasChanges && this.completedCalls >= this.#requiredCalls;
-    if (!this.isBusy) this.dueMs = mayWait ? this.#writtenMs + writeIntervalMs : undefined;
-    if (this.#isInFlight || nowMs < (this.dueMs ?? nowMs)) return;
-    this.#call ??= this.#nextCall(state, nowMs);
-    if (this.#call === undefined) return;
-    this.#isInFlight = true;
-    this.dueMs = undefined;
-    void this.#call().then((errorCode) => this.#settled(errorCode));
+    expireWaiters(this.#phase.call?.waiters ?? [], nowMs);
+    expireWaiters(this.#next.waiters, nowMs);
+    const phase = this.#phase;
+    if (phase.name === 'backing-off' && nowMs >= (this.dueMs as number)) this.#start(phase.call, phase.attempt);
+    if (phase.name !== 'idle') return;
+    const call = this.#next;
+    this.dueMs = state?.hasChanges && !call.isRequired ? this.#writtenMs + writeIntervalMs : undefined;
+    const isWanted = call.isRequired || call.waiters.length > 0;
+    const isDue =
+      this.dueMs === undefined ? isWanted || nowMs - this.#checkedMs >= checkIntervalMs : nowMs >= this.dueMs;
+    if (!isDue) return;
+    this.#next = new StateCall();
+    this.#start(call, state?.hasChanges ? this.#writeAttempt(state, nowMs) : this.#loadAttempt(state));
   }
 
   close(error: ShareError): void {
-    this.#isClosed = true;
-    for (const { done } of this.#waiters.splice(0)) done(error);
+    const waiters = [...(this.#phase.call?.waiters.splice(0) ?? []), ...this.#next.waiters.splice(0)];
+    this.#phase = { name: 'closed' };
+    for (const { done } of waiters) done(error);
   }
 
-  #nextCall(state: ShareState | undefined, nowMs: number): (() => Promise<number>) | undefined {
+  #start(call: StateCall, attempt: Attempt): void {
+    assert(this.#phase.name === 'idle' || this.#phase.name === 'backing-off', 'Q6: one call is in flight at a time');
+    this.#phase = { name: 'in-flight', call, attempt };
+    this.dueMs = undefined;
+    void attempt().then((errorCode) => this.#settled(call, errorCode));
+  }
+
+  #writeAttempt(state: ShareState, nowMs: number): Attempt {
+    const { key, leaderEpoch, links } = this.#options;
+    assert(this.stateEpoch >= 0, 'Q6: a write has the epoch of the loaded state');
+    this.#writtenMs = nowMs;
+    const write = { key, leaderEpoch, stateEpoch: this.stateEpoch, sequence: ++this.#sequence, ...state.takeChanges() };
+    return async () => {
+      const { errorCode, storesDeadJobs } = await links.write(write);
+      if (errorCode !== errorCodes.NONE || storesDeadJobs === state.deadJobs.isAttached) return errorCode;
+      // The group has moved to a coordinator of another release.
+      if (storesDeadJobs) return this.#loadAttempt(state)();
+      state.deadJobs.detach();
+      return errorCode;
+    };
+  }
+
+  /** Loads the state, or checks that the loaded state has not been reset. */
+  #loadAttempt(state: ShareState | undefined): Attempt {
     const { key, leaderEpoch, links, startOffsets, onLoaded } = this.#options;
-    if (state?.hasChanges) {
-      this.#writtenMs = nowMs;
-      const write = {
-        key,
-        leaderEpoch,
-        stateEpoch: this.stateEpoch,
-        sequence: ++this.#sequence,
-        ...state.takeChanges(),
-      };
-      return () => links.write(write);
-    }
-    if (this.completedCalls >= this.#requiredCalls && nowMs - this.#checkedMs < checkIntervalMs) return undefined;
     const offsets = state === undefined ? startOffsets() : createsNothing;
     return async () => {
-      const loaded = await links.load({ key, leaderEpoch, ...(await offsets) });
-      if (loaded?.errorCode !== errorCodes.NONE || this.#isClosed)
+      const loaded = await links.load({
+        key,
+        leaderEpoch,
+        wantsDeadJobs: !state?.deadJobs.isAttached,
+        ...(await offsets),
+      });
+      if (loaded?.errorCode !== errorCodes.NONE || this.#phase.name === 'closed')
         return loaded?.errorCode ?? errorCodes.NETWORK_EXCEPTION;
-      if (state !== undefined) return errorCodes[loaded.stateEpoch === this.stateEpoch ? 'NONE' : 'FENCED_STATE_EPOCH'];
-      this.stateEpoch = loaded.stateEpoch;
-      this.#sequence = loaded.sequence;
-      onLoaded(loaded as StoredState);
+      if (state === undefined) {
+        this.stateEpoch = loaded.stateEpoch;
+        this.#sequence = loaded.sequence;
+        onLoaded(loaded as StoredState);
+      } else if (loaded.stateEpoch !== this.stateEpoch) return errorCodes.FENCED_STATE_EPOCH;
+      else if (loaded.deadJobs !== undefined) state.attachDeadJobs(loaded.deadJobs);
       return errorCodes.NONE;
     };
   }
 
-  #settled(errorCode: number): void {
-    if (this.#isClosed) return;
+  #settled(call: StateCall, errorCode: number): void {
+    const phase = this.#phase;
+    if (phase.name === 'closed') return;
+    assert(phase.name === 'in-flight' && phase.call === call, 'Q2: a response confirms only the call in flight');
     const { clock, logger, key, onSettled, onFenced } = this.#options;
-    this.#isInFlight = false;
     onSettled();
     const { name } = kafkaError(errorCode);
     switch (name) {
       case 'NONE':
-        this.#call = undefined;
+        this.#phase = { name: 'idle' };
         this.#failures = 0;
         this.problem = undefined;
         this.#checkedMs = clock.monotonicMs();
-        this.completedCalls++;
-        while (this.#waiters[0]?.call === this.completedCalls) this.#waiters.shift()?.done();
+        call.hasSucceeded = true;
+        for (const { done } of call.waiters.splice(0)) done();
         break;
       case 'FENCED_LEADER_EPOCH':
         onFenced(notLeader);
@@ -158,13 +196,21 @@ export class StateStore {
       case 'GROUP_ID_NOT_FOUND': {
         // Kafka's clients retry after this error, whereas GROUP_ID_NOT_FOUND would end their poll.
         const message = `Share group ${key.groupId} has no state for the partition. Join the group first.`;
-        onFenced(this.completedCalls > 0 ? undefined : { error: 'UNKNOWN_TOPIC_OR_PARTITION', message });
+        onFenced(this.stateEpoch >= 0 ? undefined : { error: 'UNKNOWN_TOPIC_OR_PARTITION', message });
         break;
       }
       default:
+        this.#phase = { ...phase, name: 'backing-off' };
         this.dueMs = clock.monotonicMs() + backoffMs(this.#failures++, 20, 500);
         if (this.#failures >= quietFailuresMax) this.problem = name;
         if (this.#failures === quietFailuresMax) logger.warn({ ...key, error: name }, 'could not store share state');
     }
+  }
+}
+
+function expireWaiters(waiters: Waiter[], nowMs: number): void {
+  while (nowMs - (waiters[0]?.sinceMs ?? nowMs) >= waitMsMax) {
+    const message = "The group's coordinator is not available. The request may or may not take effect.";
+    waiters.shift()?.done({ error: 'COORDINATOR_NOT_AVAILABLE', message });
   }
 }

@@ -3,6 +3,7 @@ import { AclAdmin } from './acl-admin.ts';
 import { CallRunner } from './call-runner.ts';
 import { ClusterAdmin } from './cluster-admin.ts';
 import { ConfigAdmin } from './config-admin.ts';
+import { DeadJobAdmin } from './dead-job-admin.ts';
 import { FeatureAdmin } from './feature-admin.ts';
 import { GroupAdmin } from './group-admin.ts';
 import { type BasicCalls, KafkaJsAdmin } from './kafkajs-admin.ts';
@@ -26,6 +27,7 @@ function createParts(admin: BasicCalls, cluster: Cluster) {
     configAdmin: new ConfigAdmin(cluster),
     groupAdmin,
     shareOffsetAdmin: new ShareOffsetAdmin(groupAdmin),
+    deadJobAdmin: new DeadJobAdmin(cluster, groupAdmin),
     placementAdmin: new PlacementAdmin(cluster),
     logAdmin: new LogAdmin(cluster),
     permissionAdmin: new PermissionAdmin(cluster),

@@ -1,6 +1,8 @@
 import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 
+export type * from './dead-job-results.ts';
+
 /** Group states, with Kafka's names. A streams group that waits for its topics is `Assigning`. */
 export type GroupState =
   | 'Empty'
@@ -181,6 +183,24 @@ export interface ShareGroupOffset extends GroupOffsetOutcome {
   readonly lag: bigint | undefined;
   /** Undefined if the lag is unknown, and over Kafka's protocol. All counts except `dead` add up to the lag. */
   readonly counts: ShareRecordCounts | undefined;
+  /** Absent over Kafka's protocol, and with brokers before 0.5.0. */
+  readonly unprocessed?: UnprocessedJobCounts;
+  /** The topic of the last dead letter that a worker has written, if the client may describe it. */
+  readonly deadLetterTopic?: string;
+  /** Why the dead letters that wait cannot be written. */
+  readonly deadLetterProblem?: string;
+}
+
+/** The jobs of a partition that have left the queue without success since the group's offset was last set. */
+export interface UnprocessedJobCounts {
+  /** Deleted from the topic before they were finished. */
+  readonly lost: number;
+  /** The dead jobs that have no dead letter. */
+  readonly discarded: number;
+  /** The discarded jobs that can no longer be retried because the partition had more than 100,000 dead jobs. */
+  readonly evicted: number;
+  /** The dead jobs that can be listed and retried. */
+  readonly retryable: number;
 }
 
 /** The records of a share group in one partition, by their state. */
@@ -193,7 +213,7 @@ export interface ShareRecordCounts {
   readonly delayed: number;
   /** Rejected or exhausted, and not yet copied to the dead-letter topic. */
   readonly awaitingDeadLetter: number;
-  /** Finished as rejected or exhausted since the group's offset was last set. */
+  /** Finished as rejected or exhausted since the group's offset was last set, and not retried. */
   readonly dead: number;
 }
 

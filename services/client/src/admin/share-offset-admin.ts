@@ -77,6 +77,7 @@ function outcomeOf({ topic, partition, ...result }: shares.ShareOffsetResult): G
 function progressOf(result: shares.ShareOffsetResult): ShareGroupOffset {
   const { startOffset = -1, leaderEpoch = -1, lag = -1 } = result.progress ?? {};
   const { locked = -1, delayed = 0, awaitingDeadLetter = 0, dead = 0 } = result.progress ?? {};
+  const { lost, discarded = 0, evicted = 0, retryable = 0, deadLetterTopic, deadLetterProblem } = result.progress ?? {};
   const waiting = Math.max(0, lag - locked - delayed - awaitingDeadLetter);
   return {
     ...outcomeOf(result),
@@ -84,5 +85,8 @@ function progressOf(result: shares.ShareOffsetResult): ShareGroupOffset {
     leaderEpoch,
     lag: lag < 0 ? undefined : BigInt(lag),
     counts: lag < 0 || locked < 0 ? undefined : { waiting, locked, delayed, awaitingDeadLetter, dead },
+    ...(lost !== undefined && { unprocessed: { lost, discarded, evicted, retryable } }),
+    ...(deadLetterTopic && { deadLetterTopic }),
+    ...(deadLetterProblem && { deadLetterProblem }),
   };
 }

@@ -10,6 +10,8 @@ export interface BatchRequest extends TopicPartition {
   readonly offset: number;
   readonly maxBytes: number;
   readonly isReadCommitted: boolean;
+  /** On the monotonic clock. The default follows from `default.api.timeout.ms`. */
+  readonly deadlineMs?: number;
 }
 
 export interface FetchedBatches {
@@ -33,7 +35,7 @@ export class BatchFetcher {
   async read<Result>(request: BatchRequest, use: (fetched: FetchedBatches) => Promise<Result>): Promise<Result> {
     const { topic, partition } = request;
     const { calls, config, metadata } = this.#cluster;
-    const deadlineMs = this.#cluster.nowMs() + config['default.api.timeout.ms'];
+    const deadlineMs = request.deadlineMs ?? this.#cluster.nowMs() + config['default.api.timeout.ms'];
     await metadata.topic(topic, deadlineMs);
     const fetched = await calls.exchange(
       'Fetch',

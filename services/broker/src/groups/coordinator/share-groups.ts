@@ -92,14 +92,23 @@ export class ShareGroups {
     }
   }
 
+  #removeOutdatedPages(shard: GroupShard): void {
+    for (const group of shard.shareGroups.values()) {
+      const records = group.state.outdatedPageTombstones(group.id);
+      if (records.length > 0) void shard.writeShare(group, records, false);
+    }
+  }
+
   /** Removes the groups that have neither members nor progress. */
   expire(shard: GroupShard): void {
+    this.#removeOutdatedPages(shard);
     this.removeDeletedTopics(shard);
     for (const { id, state } of shard.shareGroups.values()) if (state.topics.size === 0) void this.delete(id);
   }
 
   onActive(shard: GroupShard): void {
     for (const group of shard.shareGroups.values()) this.#alarm.by(group.nextDeadlineMs);
+    this.#removeOutdatedPages(shard);
     this.removeDeletedTopics(shard);
   }
 

@@ -5,7 +5,14 @@ import { Alarm, groupBy } from '@naru/runtime';
 import { type TopicImage, topicById } from '../../metadata/metadata-image.ts';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import { awaitsDeadLetter } from '../records/share-group-records.ts';
-import { claimProgress, initialPartitionsOf, startProgress, storedOf, writeProgress } from '../share/progress.ts';
+import {
+  claimProgress,
+  initialPartitionsOf,
+  loadProgress,
+  startProgress,
+  storedOf,
+  writeProgress,
+} from '../share/progress.ts';
 import type { ShareDecision, ShareGroup } from '../share/share-group.ts';
 import type { GroupShard } from './group-shard.ts';
 import type { FoundShareGroup, ShareGroupsOptions } from './share-groups.ts';
@@ -50,17 +57,14 @@ export class ShareProgress {
     const written = shard.writeShare(group, decision.records);
     // After the wait, the state could contain later records that are not replicated.
     const stored = storedOf(group.state, key);
-    const head = stored?.head;
-    const slots = Array.from(stored?.slots ?? [], ([index, ranges]) => ({ index, ranges: [...ranges] }));
+    const loaded = stored?.head && loadProgress(stored, stored.head, request.wantsDeadJobs);
     const error = await written;
-    if (error !== 'NONE' || !head) return notLoaded(error);
-    const { stateEpoch, sequence, nextOffset, lastBatchEpoch, dead } = head;
-    return { errorCode: errorCodes.NONE, stateEpoch, sequence, head: { nextOffset, lastBatchEpoch, dead }, slots };
+    return error === 'NONE' && loaded ? { errorCode: errorCodes.NONE, ...loaded } : notLoaded(error);
   }
 
   async write({ writes }: shareState.WriteShareStateRequest): Promise<shareState.WriteShareStateResponse> {
     const errors = await Promise.all(writes.map((write) => this.#write(write)));
-    return { errorCodes: errors.map((error) => errorCodes[error]) };
+    return { errorCodes: errors.map((error) => errorCodes[error]), storesDeadJobs: true };
   }
 
   async reset(

@@ -18,7 +18,8 @@ export type ShareKey =
   | { readonly kind: 'share-group'; readonly group: string }
   | { readonly kind: 'share-member'; readonly group: string; readonly member: string }
   | ({ readonly kind: 'share-head' } & OfSharePartition)
-  | ({ readonly kind: 'share-slot'; readonly slot: number } & OfSharePartition);
+  | ({ readonly kind: 'share-slot'; readonly slot: number } & OfSharePartition)
+  | ({ readonly kind: 'share-dead-jobs'; readonly page: number } & OfSharePartition);
 
 interface OfSharePartition {
   readonly group: string;
@@ -54,6 +55,7 @@ const versions = {
   // Kafka numbers its keys consecutively, and its tools skip the versions that they do not know.
   'share-head': 20_000,
   'share-slot': 20_001,
+  'share-dead-jobs': 20_002,
 } as const;
 
 const groupKinds = new Map<number, GroupKind | StreamsGroupKind | 'share-group'>([
@@ -86,6 +88,7 @@ export function encodeKey(key: Exclude<RecordKey, { kind: 'unknown' }>): Uint8Ar
       writer.uuid(key.topicId);
       writer.int32(key.partition);
       if (key.kind === 'share-slot') writer.int8(key.slot);
+      if (key.kind === 'share-dead-jobs') writer.int16(key.page);
     } else if ('member' in key) {
       writer.string(key.member, false);
     }
@@ -109,10 +112,15 @@ function decodeFields(version: number, reader: Reader): RecordKey {
     if (key.partition < 0) throw new ProtocolError('malformed', `partition ${key.partition}`);
     return key;
   }
-  if (version === versions['share-head'] || version === versions['share-slot']) {
+  if (
+    version === versions['share-head'] ||
+    version === versions['share-slot'] ||
+    version === versions['share-dead-jobs']
+  ) {
     const key = { group: required(reader, 'group'), topicId: reader.uuid(), partition: reader.int32() };
     if (key.partition < 0) throw new ProtocolError('malformed', `partition ${key.partition}`);
     if (version === versions['share-head']) return { kind: 'share-head', ...key };
+    if (version === versions['share-dead-jobs']) return { kind: 'share-dead-jobs', ...key, page: reader.int16() };
     return { kind: 'share-slot', ...key, slot: reader.int8() };
   }
   const groupKind = groupKinds.get(version);

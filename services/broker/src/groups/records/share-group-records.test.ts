@@ -26,6 +26,7 @@ test('the bytes are those that the manual describes', () => {
       '0000 0000000000000009 00000002 0000000000000007 00000004 0000000000000200 00000001 0000000000000008 00',
     ],
     [`4e21 ${ofPartition} 01`, '0000 02 0000000000000100 0000000000000102 00000002 01 0000000000001000 00 00'],
+    [`4e22 ${ofPartition} 0002`, '0000 0000000000000009 05 0e140a02 00'],
   ].map(([key = '', value = '']) => ({ key: bytes(key), value: bytes(value) }));
   expect(shareRecords.map(encodeRecord)).toEqual(stored);
   expect(stored.map(({ key, value }) => decodeRecord(key, value))).toEqual(shareRecords);
@@ -33,9 +34,9 @@ test('the bytes are those that the manual describes', () => {
 
 test('any ranges are stored exactly', () => {
   const ranges = fc
-    .tuple(fc.maxSafeNat(), fc.maxSafeNat(), fc.nat(), fc.nat(3), fc.maxSafeNat())
-    .map(([a, b, deliveryCount, state, dueMs]) => {
-      return { firstOffset: Math.min(a, b), lastOffset: Math.max(a, b), deliveryCount, state, dueMs };
+    .tuple(fc.maxSafeNat(), fc.maxSafeNat(), fc.nat(), fc.nat(3), fc.maxSafeNat(), fc.integer({ min: -1, max: 9 }))
+    .map(([a, b, deliveryCount, state, dueMs, failureCount]) => {
+      return { firstOffset: Math.min(a, b), lastOffset: Math.max(a, b), deliveryCount, state, dueMs, failureCount };
     });
   fc.assert(
     fc.property(fc.nat(63), fc.array(ranges), (slot, some) => {

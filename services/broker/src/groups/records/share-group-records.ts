@@ -1,13 +1,16 @@
 import { type Decoded, type Fields, ProtocolError, schema } from '@naru/kafka-protocol';
+import { decodeDeadJobs } from './dead-job-page.ts';
 import type { ShareKey } from './record-key.ts';
 import { type ValueCodec, valueCodec } from './value-codec.ts';
 
-const { array, bool, int8, int32, int64, string, structs } = schema;
+const { array, bool, bytes, int8, int32, int64, string, structs } = schema;
 
 const slotsCount = 64;
 /** Twice the number of unfinished records at which a leader stops acquiring. */
 const rangesMax = 20_000;
 const rangeStateMax = 3;
+/** Over twice the number of half-full pages that the dead jobs of a leader can occupy. */
+const deadJobPagesMax = 4_096;
 
 /** The first two values are Kafka's (KIP-932). `share_state.proto` describes the fields of the others. */
 const codecs = {
@@ -33,6 +36,11 @@ const codecs = {
     nextOffset: int64(),
     lastBatchEpoch: int32(),
     dead: int64(),
+    // Release 0.4.0 skips the tags.
+    discarded: int64({ tag: 0, default: 0 }),
+    evicted: int64({ tag: 1, default: 0 }),
+    lost: int64({ tag: 2, default: 0 }),
+    deadLetterTopic: string({ tag: 3, default: '' }),
   }),
   'share-slot': valueCodec({
     ranges: structs({
@@ -41,7 +49,13 @@ const codecs = {
       deliveryCount: int32(),
       state: int8(),
       dueMs: int64(),
+      failureCount: int32({ tag: 0, default: -1 }),
     }),
+  }),
+  'share-dead-jobs': valueCodec({
+    /** Release 0.4.0 skips these records, so its resets and deletions leave pages of earlier epochs behind. */
+    stateEpoch: int64(),
+    jobs: bytes(),
   }),
 } as const;
 
@@ -62,7 +76,7 @@ export function isOfShareGroup<Keyed extends { readonly kind: string }>(
   return Object.hasOwn(codecs, keyed.kind);
 }
 
-export function awaitsDeadLetter({ state }: StoredRange): boolean {
+export function awaitsDeadLetter({ state }: Pick<StoredRange, 'state'>): boolean {
   return state >= 2;
 }
 
@@ -73,17 +87,30 @@ export function isCount(value: number): boolean {
 /** Writes and the decoder apply the same limits, so that every stored record can be loaded. */
 export function isWithinLimits(record: ShareGroupRecord): boolean {
   if (record.kind === 'share-head' && record.value !== null) {
-    const { stateEpoch, sequence, nextOffset, dead } = record.value;
-    return isCount(stateEpoch) && isCount(sequence) && isCount(nextOffset) && isCount(dead);
+    const { stateEpoch, sequence, nextOffset, dead, discarded, evicted, lost } = record.value;
+    return [stateEpoch, sequence, nextOffset, dead, discarded, evicted, lost].every(isCount);
+  }
+  if (record.kind === 'share-dead-jobs') {
+    return isCount(record.page) && record.page < deadJobPagesMax && (record.value === null || isPage(record.value));
   }
   if (record.kind !== 'share-slot') return true;
   const ranges = record.value?.ranges ?? [];
   return isCount(record.slot) && record.slot < slotsCount && ranges.length <= rangesMax && ranges.every(isRange);
 }
 
-function isRange({ firstOffset, lastOffset, deliveryCount, state, dueMs }: StoredRange): boolean {
+function isPage({ stateEpoch, jobs }: ShareValue<'share-dead-jobs'>): boolean {
+  try {
+    return isCount(stateEpoch) && decodeDeadJobs(jobs).length > 0;
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    return false;
+  }
+}
+
+function isRange({ firstOffset, lastOffset, deliveryCount, failureCount, state, dueMs }: StoredRange): boolean {
   const hasOffsets = isCount(firstOffset) && isCount(lastOffset) && firstOffset <= lastOffset;
-  return hasOffsets && isCount(deliveryCount) && isCount(dueMs) && isCount(state) && state <= rangeStateMax;
+  const hasCounts = isCount(deliveryCount) && failureCount >= -1;
+  return hasOffsets && hasCounts && isCount(dueMs) && isCount(state) && state <= rangeStateMax;
 }
 
 export function encodeShareValue({ kind, value }: ShareGroupRecord): Uint8Array | null {

@@ -1,3 +1,4 @@
+import { type DeadJobPage, deadJobPage } from '../records/dead-job-page.ts';
 import type { ShareGroupRecord, ShareValue, StoredRange } from '../records/share-group-records.ts';
 
 /** The stored progress of a group in one partition. */
@@ -7,6 +8,17 @@ export interface StoredPartition {
   /** Without a head, the slots are the remains of an interrupted deletion. */
   head: ShareValue<'share-head'> | null;
   readonly slots: Map<number, readonly StoredRange[]>;
+  /** Includes pages of earlier state epochs, which `deadJobPagesOf` omits. */
+  readonly pages: Map<number, StoredPage>;
+}
+
+interface StoredPage extends DeadJobPage {
+  readonly index: number;
+  readonly stateEpoch: number;
+}
+
+export function deadJobPagesOf({ head, pages }: StoredPartition): StoredPage[] {
+  return [...pages.values()].filter(({ stateEpoch }) => stateEpoch === head?.stateEpoch);
 }
 
 /** The contents of a share group's records. Compaction reorders the keys, so any order gives the same state. */
@@ -30,10 +42,20 @@ export class ShareGroupState {
     else {
       const { topicId, partition } = record;
       const partitions = this.topics.get(topicId) ?? new Map<number, StoredPartition>();
-      const stored: StoredPartition = partitions.get(partition) ?? { topicId, partition, head: null, slots: new Map() };
+      const stored: StoredPartition = partitions.get(partition) ?? {
+        topicId,
+        partition,
+        head: null,
+        slots: new Map(),
+        pages: new Map(),
+      };
       if (record.kind === 'share-head') stored.head = record.value;
-      else put(stored.slots, record.slot, record.value?.ranges ?? null);
-      put(partitions, partition, stored.head === null && stored.slots.size === 0 ? null : stored);
+      else if (record.kind === 'share-slot') put(stored.slots, record.slot, record.value?.ranges ?? null);
+      else {
+        const { page: index, value } = record;
+        put(stored.pages, index, value && { ...deadJobPage(value.jobs), index, stateEpoch: value.stateEpoch });
+      }
+      put(partitions, partition, stored.head === null && stored.slots.size + stored.pages.size === 0 ? null : stored);
       put(this.topics, topicId, partitions.size === 0 ? null : partitions);
     }
   }
@@ -45,6 +67,15 @@ export class ShareGroupState {
     return records;
   }
 
+  /** Deletes the pages of dead jobs that belong to earlier state epochs. */
+  outdatedPageTombstones(group: string): readonly ShareGroupRecord[] {
+    return this.partitions.flatMap(({ topicId, partition, head, pages }) =>
+      [...pages.values()]
+        .filter(({ stateEpoch }) => stateEpoch !== head?.stateEpoch)
+        .map(({ index }) => ({ kind: 'share-dead-jobs', group, topicId, partition, page: index, value: null })),
+    );
+  }
+
   topicTombstones(group: string, topicId: string): readonly ShareGroupRecord[] {
     return [...(this.topics.get(topicId)?.values() ?? [])].flatMap((stored) => recordsOf(group, stored).map(tombstone));
   }
@@ -54,10 +85,13 @@ export class ShareGroupState {
  * The head comes first because a deletion can span batches. A head that outlived its slots would declare their records
  * finished.
  */
-function recordsOf(group: string, { topicId, partition, head, slots }: StoredPartition): ShareGroupRecord[] {
+function recordsOf(group: string, { topicId, partition, head, slots, pages }: StoredPartition): ShareGroupRecord[] {
   const key = { group, topicId, partition };
   const records: ShareGroupRecord[] = head === null ? [] : [{ kind: 'share-head', ...key, value: head }];
   for (const [slot, ranges] of slots) records.push({ kind: 'share-slot', ...key, slot, value: { ranges } });
+  for (const [page, { stateEpoch, bytes }] of pages) {
+    records.push({ kind: 'share-dead-jobs', ...key, page, value: { stateEpoch, jobs: bytes } });
+  }
   return records;
 }
 

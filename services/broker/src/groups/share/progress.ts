@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { shareState, shares } from '@naru/rpc';
+import { summarizePages } from '../records/dead-job-page.ts';
 import {
   awaitsDeadLetter,
   encodeShareValue,
@@ -10,7 +11,7 @@ import {
   type ShareValue,
   type StoredRange,
 } from '../records/share-group-records.ts';
-import type { ShareGroupState, StoredPartition } from './group-state.ts';
+import { deadJobPagesOf, type ShareGroupState, type StoredPartition } from './group-state.ts';
 import type { ShareDecision } from './share-group.ts';
 
 type Key = shareState.SharePartitionKey;
@@ -33,7 +34,8 @@ export function startProgress(
   start: Pick<Head, 'stateEpoch' | 'leaderEpoch' | 'nextOffset' | 'initialPartitions'>,
 ): ShareDecision {
   const { stateEpoch, leaderEpoch, nextOffset, initialPartitions } = start;
-  const head = { stateEpoch, leaderEpoch, sequence: 0, initialPartitions, nextOffset, lastBatchEpoch: -1, dead: 0 };
+  const totals = { dead: 0, discarded: 0, evicted: 0, lost: 0, deadLetterTopic: '' };
+  const head = { stateEpoch, leaderEpoch, sequence: 0, initialPartitions, nextOffset, lastBatchEpoch: -1, ...totals };
   const slots = [...(storedOf(state, key)?.slots.keys() ?? [])];
   return checked([headRecord(key, head), ...slots.map((slot) => slotRecord(key, slot, []))]);
 }
@@ -42,6 +44,22 @@ export function startProgress(
 export function claimProgress(key: Key, head: Head, leaderEpoch: number): ShareDecision {
   if (leaderEpoch < head.leaderEpoch) return { ok: false, error: 'FENCED_LEADER_EPOCH' };
   return { ok: true, records: [headRecord(key, { ...head, leaderEpoch })] };
+}
+
+/** The stored state in the form in which a leader loads it. */
+export function loadProgress(
+  stored: StoredPartition,
+  { stateEpoch, sequence, nextOffset, lastBatchEpoch, dead, discarded, evicted, lost, deadLetterTopic }: Head,
+  wantsDeadJobs = false,
+): Omit<shareState.LoadShareStateResponse, 'errorCode'> {
+  const head = { nextOffset, lastBatchEpoch, dead, discarded, evicted, lost, deadLetterTopic };
+  const slots = Array.from(stored.slots, ([index, ranges]) => ({
+    index,
+    ranges: ranges.map(({ failureCount, ...range }) => (failureCount < 0 ? range : { ...range, failureCount })),
+  }));
+  if (!wantsDeadJobs) return { stateEpoch, sequence, head, slots };
+  const pages = deadJobPagesOf(stored).map(({ index, bytes }) => ({ index, jobs: bytes }));
+  return { stateEpoch, sequence, head, slots, deadJobs: { pages } };
 }
 
 /** A repetition of the last write yields no records. A write never changes an epoch (KAFKA-19456). */
@@ -53,14 +71,21 @@ export function writeProgress(state: ShareGroupState, write: shareState.ShareSta
   const { head, slots } = stored;
   if (write.stateEpoch !== head.stateEpoch) return { ok: false, error: 'FENCED_STATE_EPOCH' };
   if (write.leaderEpoch !== head.leaderEpoch) return { ok: false, error: 'FENCED_LEADER_EPOCH' };
-  const { nextOffset, lastBatchEpoch, dead } = write.head;
-  const records = [headRecord(key, { ...head, sequence, nextOffset, lastBatchEpoch, dead })];
-  for (const { index, ranges } of write.slots) records.push(slotRecord(key, index, ranges));
+  const { nextOffset, lastBatchEpoch, dead, deadLetterTopic = head.deadLetterTopic } = write.head;
+  const { discarded = head.discarded, evicted = head.evicted, lost = head.lost } = write.head;
+  const totals = { dead, discarded, evicted, lost, deadLetterTopic };
+  const pages = write.deadJobs?.pages ?? [];
+  const records = [
+    headRecord(key, { ...head, sequence, nextOffset, lastBatchEpoch, ...totals }),
+    ...write.slots.map(({ index, ranges }) => slotRecord(key, index, ranges.map(storedRange))),
+    ...pages.map(({ index, jobs }) => pageRecord(key, index, head, jobs)),
+  ];
   if (sequence === head.sequence + 1) return checked(records);
   // A leader that has loaded the state again can reuse the number of a delayed write, so the contents are compared.
   const last = [
     headRecord(key, head),
     ...write.slots.map(({ index }) => slotRecord(key, index, slots.get(index) ?? [])),
+    ...pages.map(({ index }) => pageRecord(key, index, head, stored.pages.get(index)?.bytes)),
   ];
   const isRepeated = isDeepStrictEqual(records.map(encodeShareValue), last.map(encodeShareValue));
   return isRepeated ? { ok: true, records: [] } : { ok: false, error: 'FENCED_STATE_EPOCH' };
@@ -68,10 +93,11 @@ export function writeProgress(state: ShareGroupState, write: shareState.ShareSta
 
 /** The leader's counts if it has loaded this state epoch, and otherwise the counts of the stored state. */
 export function describeProgress(
-  { head, slots }: StoredPartition,
+  stored: StoredPartition,
   ofLeader: shareState.DescribedSharePartition | undefined,
   nowWallMs: number,
 ): shares.ShareProgress | undefined {
+  const { head, slots } = stored;
   if (head === null) return undefined;
   if (ofLeader?.progress !== undefined && ofLeader.stateEpoch === head.stateEpoch) return ofLeader.progress;
   const logStartOffset = ofLeader?.logStartOffset ?? 0;
@@ -80,15 +106,30 @@ export function describeProgress(
   const firstOf = ({ firstOffset }: StoredRange): number => Math.max(firstOffset, logStartOffset);
   const count = (some: readonly StoredRange[]): number =>
     some.reduce((sum, range) => sum + range.lastOffset - firstOf(range) + 1, 0);
+  const pages = deadJobPagesOf(stored);
+  const requeued = summarizePages(pages, 'requeued', logStartOffset);
   return {
-    startOffset: ranges.reduce((offset, range) => Math.min(offset, firstOf(range)), nextOffset),
+    startOffset: ranges.reduce(
+      (offset, range) => Math.min(offset, firstOf(range)),
+      Math.min(nextOffset, requeued.firstOffset),
+    ),
     leaderEpoch: head.leaderEpoch,
-    lag: ofLeader === undefined ? -1 : count(ranges) + Math.max(0, ofLeader.endOffset - nextOffset),
+    lag: ofLeader === undefined ? -1 : count(ranges) + requeued.count + Math.max(0, ofLeader.endOffset - nextOffset),
     locked: 0,
     delayed: count(ranges.filter((range) => !awaitsDeadLetter(range) && range.dueMs > nowWallMs)),
     awaitingDeadLetter: count(ranges.filter(awaitsDeadLetter)),
     dead: head.dead,
+    discarded: head.discarded,
+    evicted: head.evicted,
+    retryable: summarizePages(pages, 'dead', logStartOffset).count,
+    lost: head.lost,
+    deadLetterTopic: head.deadLetterTopic,
   };
+}
+
+/** The retried jobs that are in no slot yet. They are a part of the lag. */
+export function requeuedCountOf(stored: StoredPartition): number {
+  return summarizePages(deadJobPagesOf(stored), 'requeued').count;
 }
 
 function checked(records: readonly ShareGroupRecord[]): ShareDecision {
@@ -112,4 +153,16 @@ function slotRecord(
     slot,
     value: ranges.length === 0 ? null : { ranges },
   };
+}
+
+function storedRange(range: shareState.ShareRange): StoredRange {
+  const { firstOffset, lastOffset, deliveryCount, state, dueMs, failureCount = -1 } = range;
+  return { firstOffset, lastOffset, deliveryCount, state, dueMs, failureCount };
+}
+
+function pageRecord(key: Key, page: number, { stateEpoch }: Head, jobs: Uint8Array | undefined): ShareGroupRecord {
+  const { groupId: group, topicId, partition } = key;
+  // The record outlives the buffer of its request.
+  const value = jobs?.length ? { stateEpoch, jobs: new Uint8Array(jobs) } : null;
+  return { kind: 'share-dead-jobs', group, topicId, partition, page, value };
 }

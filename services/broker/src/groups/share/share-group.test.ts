@@ -85,7 +85,7 @@ test('a full group admits only its members, and a removal is repeated until it i
 
 test('records load in any order, and an interrupted deletion leaves no head without its slots', () => {
   fc.assert(
-    fc.property(fc.shuffledSubarray([...shareRecords], { minLength: 4 }), (records) => {
+    fc.property(fc.shuffledSubarray([...shareRecords], { minLength: shareRecords.length }), (records) => {
       const state = new ShareGroupState();
       for (const record of records) state.apply(record);
       expect(new Set(state.records('g'))).toEqual(new Set(shareRecords));

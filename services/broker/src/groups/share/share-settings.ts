@@ -13,11 +13,18 @@ export interface ShareSettings {
   /** Undefined if the group does not set it. The default then depends on the protocol. */
   readonly reset: ShareReset | undefined;
   readonly isReadCommitted: boolean;
+  /** Whether the group sets `share.isolation.level`. */
+  readonly hasIsolationLevel?: boolean;
   readonly canRenew: boolean;
   readonly retryBackoffMs: number;
   readonly retryBackoffMaxMs: number;
   readonly deadLetterTopic: string | undefined;
   readonly copiesDeadRecords: boolean;
+}
+
+/** The group's own setting takes precedence over the request of a member. */
+export function readsCommitted({ isReadCommitted, hasIsolationLevel }: ShareSettings, isRequested: boolean): boolean {
+  return isReadCommitted || (isRequested && !hasIsolationLevel);
 }
 
 /** Parses `share.auto.offset.reset`. Returns undefined for an invalid value. */

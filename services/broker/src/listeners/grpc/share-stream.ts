@@ -13,6 +13,8 @@ import { StreamBackpressure } from './stream-backpressure.ts';
 
 /** Memory of the acknowledgements of one partition until they are replicated. */
 const acknowledgementBytes = 1_024;
+/** See `ShareSessionStart.revision`. */
+const revision = 1;
 
 export interface ShareStreamOptions extends SharedResources {
   readonly sessions: ShareSessions;
@@ -122,7 +124,17 @@ export class ShareStream implements StreamEvents<shares.ShareFetchRequest> {
     if (this.#isClosed) return;
     const { share, quotas, client } = this.#options;
     const lockDurationMs = this.#session?.lockDurationMs ?? 0;
-    const response = { requestId, errorCode: 0, errorMessage: '', isDelivery, partitions, lockDurationMs, hasMore };
+    const response = {
+      requestId,
+      errorCode: 0,
+      errorMessage: '',
+      isDelivery,
+      partitions,
+      lockDurationMs,
+      hasMore,
+      revision,
+      readCommitted: this.#session?.isReadCommitted,
+    };
     timer.answered(response);
     if (!this.#stream.send(response)) this.#backpressure.congested();
     if (this.#stream.pendingBytes > 0) share?.memory.add(share.reader, sizeBytes);
@@ -132,7 +144,7 @@ export class ShareStream implements StreamEvents<shares.ShareFetchRequest> {
 
   #fail({ error, message }: ShareError): void {
     const failure = { requestId: this.#requestId, errorCode: errorCodes[error], errorMessage: message };
-    this.#stream.send({ ...emptyDelivery, ...failure, isDelivery: false, lockDurationMs: 0 });
+    this.#stream.send({ ...emptyDelivery, ...failure, isDelivery: false, lockDurationMs: 0, revision });
     this.#close(false);
     this.#stream.end();
   }

@@ -4,6 +4,7 @@ import { groupBy } from '@naru/runtime';
 import { isCount } from '../../groups/records/share-group-records.ts';
 import { describeProgress, storedOf } from '../../groups/share/progress.ts';
 import type { ShareRefusal } from '../../groups/share/share-group.ts';
+import type { Access } from '../authorization/access.ts';
 import { eachItem, inGroup } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
@@ -32,7 +33,7 @@ export const describeShareGroupOffsetsApi = defineApi(shareMethods.describeShare
         const refusal = access.refusal(describeTopic, { topic });
         return refusal === undefined ? one : result(topic, partition, refusal.error, refusal.message);
       });
-      return { ...response, results };
+      return { ...response, results: results.map((one) => withoutHiddenTopic(one, access)) };
     },
   }),
   handle: ({ groups }, { groupId, topics }) => describeOffsets(groups, groupId, topics),
@@ -89,6 +90,12 @@ export const deleteShareGroupOffsetsApi = defineApi(shareMethods.deleteShareGrou
   return { ...kafkaError(response), responses };
 });
 
+function withoutHiddenTopic(one: Result, access: Access): Result {
+  const { progress } = one;
+  if (!progress?.deadLetterTopic || access.meets(describeTopic, { topic: progress.deadLetterTopic })) return one;
+  return { ...one, progress: { ...progress, deadLetterTopic: '' } };
+}
+
 /** As in Kafka, an unknown group or partition has no progress and is not an error. */
 async function describeOffsets(
   { coordinator, leaders }: GroupDependencies,
@@ -121,17 +128,28 @@ async function alterOffsets(
   { coordinator }: GroupDependencies,
   { groupId, offsets }: shares.AlterShareGroupOffsetsRequest,
 ): Promise<Response> {
+  const keys = offsets.map(({ topic, partition }) => {
+    return { groupId, topicId: coordinator.catalog.find(topic)?.id ?? '', partition };
+  });
+  const ofLeaders = await coordinator.shareProgress.askLeaders(keys);
+  // Records that were deleted before the reset must not count as lost jobs.
+  const logStarts = keys.map((key) => ofLeaders.get(key)?.confirmedStartOffset ?? 0);
   const found = coordinator.shareGroups.findEmpty(groupId, true);
   if (!found.ok) return refused(found);
   const seen = new Set<string>();
-  const results = offsets.map(async ({ topic: name, partition, startOffset }) => {
+  const results = offsets.map(async ({ topic: name, partition, startOffset }, i) => {
     const topic = coordinator.publisher.image.topics.get(name);
     if (topic?.partitions[partition] === undefined) return result(name, partition, 'UNKNOWN_TOPIC_OR_PARTITION');
     if (!isCount(startOffset)) return result(name, partition, 'INVALID_REQUEST', `${startOffset} is not an offset.`);
     const key = `${name}/${partition}`;
     if (seen.has(key)) return result(name, partition, 'INVALID_REQUEST', 'The request repeats this partition.');
     seen.add(key);
-    const error = await coordinator.shareProgress.reset(found, topic, partition, startOffset);
+    const error = await coordinator.shareProgress.reset(
+      found,
+      topic,
+      partition,
+      Math.max(startOffset, logStarts[i] ?? 0),
+    );
     return { ...result(name, partition, error), topicId: topic.id };
   });
   return changed(await Promise.all(results));

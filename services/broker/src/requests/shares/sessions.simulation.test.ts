@@ -58,7 +58,7 @@ test("bad acknowledgements, epochs and sessions receive Kafka's codes and change
   expect(await worker.acknowledge(9, 10, accept)).toBe('INVALID_RECORD_STATE');
   expect(await worker.acknowledge(10, Number.MAX_SAFE_INTEGER, accept)).toBe('INVALID_RECORD_STATE');
   expect(await worker.acknowledge(10, 10, release, 13 * 3_600_000)).toBe('INVALID_REQUEST');
-  expect(await worker.acknowledge(10, 10, 7)).toBe('INVALID_REQUEST');
+  expect(await worker.acknowledge(10, 10, 9)).toBe('INVALID_REQUEST');
   await configure({ 'share.renew.acknowledge.enable': 'false' });
   expect(await worker.acknowledge(10, 10, renew)).toBe('INVALID_RECORD_STATE');
   expect(state?.ranges.map((range, i) => range === before[i])).toEqual([true, true, true]);

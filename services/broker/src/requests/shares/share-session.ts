@@ -1,6 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { shares } from '@naru/rpc';
 import { type Expiring, type LazySet, releaseAll } from '@naru/runtime';
+import { readsCommitted } from '../../groups/share/share-settings.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
@@ -9,6 +10,7 @@ import type { Holder, Range } from '../../shares/core/ranges.ts';
 import { malformedAcknowledgement, notAcquired, type ShareError } from '../../shares/core/share-rules.ts';
 import type { PartitionId, ShareLeader } from '../../shares/share-leader.ts';
 import type { SharePartition, Subscriber } from '../../shares/share-partition.ts';
+import type { StateCall } from '../../shares/state-store.ts';
 import { Access } from '../authorization/access.ts';
 import { need } from '../authorization/required-acls.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
@@ -18,12 +20,10 @@ export const topicNeeds = [need('read', 'topic')];
 
 /** Bounds the memory of a session in addition to the size of the cluster. */
 const unknownPartitionsMax = 1_000;
+const topicNameLengthMax = 249;
 
-export interface Member {
-  readonly groupId: string;
-  readonly memberId: string;
+export interface Member extends Omit<shares.ShareSessionStart, 'clientId'> {
   readonly isWorker: boolean;
-  readonly writesDeadLetters: boolean;
 }
 
 export interface Delivery {
@@ -47,7 +47,7 @@ interface Entry extends PartitionId, Subscriber {
   readonly key: string;
   shared: SharePartition | undefined;
   /** The call to the coordinator after which the state is known not to predate a reset. */
-  checkCall: number;
+  checkCall: StateCall | undefined;
   hasAwaitedElection: boolean;
 }
 
@@ -66,6 +66,8 @@ export class ShareSession implements Holder, Expiring {
   readonly groupId: string;
   readonly isWorker: boolean;
   readonly writesDeadLetters: boolean;
+  readonly isolatesCrashes: boolean;
+  readonly deadLetterTopic: string | undefined;
   suspect: Range | undefined;
   /** The sender of the latest request, whose permissions apply. */
   caller: Caller;
@@ -76,6 +78,7 @@ export class ShareSession implements Holder, Expiring {
   readonly closeListeners = new Set<(error: ShareError | undefined) => void>();
   readonly #leader: ShareLeader;
   readonly #authorizer: Authorizer;
+  readonly #wantsCommitted: boolean;
   readonly #entries = new Map<string, Entry>();
   readonly #unknown = new Set<Entry>();
   readonly #ready = new Set<Entry>();
@@ -93,11 +96,18 @@ export class ShareSession implements Holder, Expiring {
     this.groupId = member.groupId;
     this.isWorker = member.isWorker;
     this.writesDeadLetters = member.writesDeadLetters;
+    this.isolatesCrashes = (member.revision ?? 0) >= 1;
+    this.deadLetterTopic = member.deadLetterTopic?.slice(0, topicNameLengthMax);
+    this.#wantsCommitted = member.readCommitted ?? false;
     this.caller = caller;
   }
 
   get lockDurationMs(): number {
     return this.#leader.options.settingsOf(this.groupId).lockDurationMs;
+  }
+
+  get isReadCommitted(): boolean {
+    return readsCommitted(this.#leader.options.settingsOf(this.groupId), this.#wantsCommitted);
   }
 
   get isEmpty(): boolean {
@@ -127,9 +137,10 @@ export class ShareSession implements Holder, Expiring {
       topicId,
       partition,
       holder: this,
+      wantsCommitted: this.#wantsCommitted,
       takeTurn,
       shared: undefined,
-      checkCall: 0,
+      checkCall: undefined,
       hasAwaitedElection: false,
     };
     this.#entries.set(key, entry);
@@ -245,13 +256,13 @@ export class ShareSession implements Holder, Expiring {
     }
     const demand = this.#demand;
     if (demand === undefined) return;
-    const { maxRecords, maxBytes, refusesSuspect, batchSize, share } = demand;
+    const { maxRecords, maxBytes, refusesSuspect, prefersNew, batchSize, share } = demand;
     const roomBytes = demand.isThrottled?.() ? 0 : share?.memory.fetchBytesFor(share.reader);
     if (roomBytes === 0) share?.memory.retry(this.#serve);
     const bytes = Math.min(maxBytes, this.#leader.options.responseBytesMax, roomBytes ?? maxBytes);
     const mayAcquire = roomBytes !== 0 && this.#hasBytes(Math.min(demand.minBytes ?? 0, bytes));
     const delivery = this.#collect(
-      mayAcquire ? { records: maxRecords, bytes, isEmpty: true, refusesSuspect, batchSize } : undefined,
+      mayAcquire ? { records: maxRecords, bytes, isEmpty: true, refusesSuspect, prefersNew, batchSize } : undefined,
     );
     if (delivery.partitions.length > 0 || delivery.hasMore || this.#slot === undefined) this.#respond(delivery);
     for (const { records } of delivery.partitions) releaseAll(records);
@@ -272,7 +283,7 @@ export class ShareSession implements Holder, Expiring {
       if (left-- === 0 || delivery.hasMore) break;
       const error = this.#denial(entry) ?? this.#attach(entry);
       const { shared } = entry;
-      const isChecked = error === undefined && shared !== undefined && shared.store.completedCalls >= entry.checkCall;
+      const isChecked = error === undefined && shared !== undefined && entry.checkCall?.hasSucceeded;
       const [taken, hasMore = false] = isChecked && room ? shared.acquire(this, room, this.#held.get(entry.key)) : [];
       delivery.hasMore = hasMore;
       if (taken !== undefined && taken.acquired.length > 0) {
@@ -312,7 +323,7 @@ export class ShareSession implements Holder, Expiring {
     if (error !== undefined) return error;
     const reset = settingsOf(this.groupId).reset ?? { kind: this.isWorker ? 'earliest' : 'latest' };
     entry.shared = this.#leader.open(this.groupId, found, reset);
-    entry.shared.subscribers.add(entry);
+    entry.shared.subscribe(entry);
     entry.checkCall = entry.shared.store.requireCall();
     entry.shared.wake();
     this.#unknown.delete(entry);
@@ -320,8 +331,7 @@ export class ShareSession implements Holder, Expiring {
   }
 
   #detach(entry: Entry): void {
-    entry.shared?.subscribers.delete(entry);
-    entry.shared?.waiting.delete(entry);
+    entry.shared?.unsubscribe(entry);
     entry.shared = undefined;
   }
 

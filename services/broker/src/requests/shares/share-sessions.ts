@@ -23,10 +23,8 @@ export class ShareSessions {
 
   /** Must pass before a session is opened or looked up. */
   refusalOf({ groupId, memberId }: Member, caller: Caller): ShareError | undefined {
-    if (groupId === '' || groupId.length > groupIdLengthMax) {
-      return invalidRequest(`The group id must have 1 to ${groupIdLengthMax} characters.`);
-    }
-    const refusal = new Access(this.#authorizer, caller).refusal(groupNeeds, { group: groupId });
+    const refusal =
+      invalidGroupId(groupId) ?? new Access(this.#authorizer, caller).refusal(groupNeeds, { group: groupId });
     if (refusal !== undefined || (memberId !== '' && memberId.length <= memberIdLengthMax)) return refusal;
     return invalidRequest(`The member id must have 1 to ${memberIdLengthMax} characters.`);
   }
@@ -57,6 +55,11 @@ export class ShareSessions {
     });
     return session;
   }
+}
+
+export function invalidGroupId(groupId: string): ShareError | undefined {
+  if (groupId !== '' && groupId.length <= groupIdLengthMax) return undefined;
+  return invalidRequest(`The group id must have 1 to ${groupIdLengthMax} characters.`);
 }
 
 function keyOf({ groupId, memberId }: Member): string {

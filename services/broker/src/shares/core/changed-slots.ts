@@ -1,5 +1,6 @@
 import type { shareState } from '@naru/rpc';
 import type { Range, RangeList, Span } from './ranges.ts';
+import { encodeRange } from './stored-ranges.ts';
 
 const blockOffsets = 256;
 const slotsCount = 64;
@@ -70,9 +71,10 @@ function slotOf(offset: number): number {
 }
 
 function append(stored: shareState.ShareRange[], range: Range, firstOffset: number, lastOffset: number): void {
-  const { deliveryCount, state, dueMs } = range;
+  const next = encodeRange(range, firstOffset, lastOffset);
   const last = stored.at(-1);
-  const isAlike = last?.deliveryCount === deliveryCount && last.state === state && last.dueMs === dueMs;
+  const hasSameCounts = last?.deliveryCount === next.deliveryCount && last.failureCount === next.failureCount;
+  const isAlike = hasSameCounts && last.state === next.state && last.dueMs === next.dueMs;
   if (isAlike && last.lastOffset + 1 === firstOffset) last.lastOffset = lastOffset;
-  else stored.push({ firstOffset, lastOffset, deliveryCount, state, dueMs });
+  else stored.push(next);
 }

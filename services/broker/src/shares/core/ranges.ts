@@ -1,17 +1,20 @@
+import { assert } from '@naru/runtime';
+import type { RangeState } from './job-states.ts';
+
 /** Consecutive offsets, including both ends. */
 export interface Span {
   readonly firstOffset: number;
   readonly lastOffset: number;
 }
 
-/** The values of `ShareRange.state` in `share_state.proto`. */
-export const rangeStates = { available: 0, abandoned: 1, rejected: 2, exhausted: 3 } as const;
-
 /** A share session, as the owner of locks. */
 export interface Holder {
   /** A member that uses gRPC. It renews its locks, so an expired lock means that it has crashed or stalled. */
   readonly isWorker: boolean;
+  /** A worker that reports when a job runs alone, so that a crash need not cost its other jobs an attempt. */
+  readonly isolatesCrashes: boolean;
   readonly writesDeadLetters: boolean;
+  readonly deadLetterTopic?: string | undefined;
   /** The suspect that it holds in any partition. Only `ShareState` changes this field. */
   suspect: Range | undefined;
 }
@@ -21,16 +24,34 @@ export interface Lock {
   /** On the monotonic clock. */
   readonly untilMs: number;
   readonly isSuspect: boolean;
+  /** The holder has reported that the job runs alone in its process. */
+  readonly isIsolated: boolean;
+}
+
+/** How the last delivery has ended. A job without one counts as released. */
+export type Outcome = 'released' | 'abandoned' | 'rejected' | 'exhausted';
+
+/** What is stored about an unfinished job. */
+export interface History {
+  /** Without the delivery of the current lock. */
+  readonly deliveryCount: number;
+  /** The deliveries that have ended with a release. */
+  readonly failureCount: number;
+  readonly outcome: Outcome;
+  /** On the wall clock. It is 0 unless the job is delayed. */
+  readonly dueMs: number;
 }
 
 /** Unfinished offsets with the same history. */
-export interface Range extends Span {
-  /** Without the delivery of the current lock. */
-  readonly deliveryCount: number;
-  readonly state: number;
-  /** On the wall clock, or 0 if the range is not delayed. */
-  readonly dueMs: number;
+export interface Range extends Span, History {
+  readonly state: RangeState;
+  /** Undefined unless the range is acquired. */
   readonly lock: Lock | undefined;
+}
+
+/** Such a job does not run again, but a worker may acquire it to write the letter. */
+export function needsLetter({ outcome }: History): boolean {
+  return outcome === 'rejected' || outcome === 'exhausted';
 }
 
 export function sizeOf({ firstOffset, lastOffset }: Span): number {
@@ -61,7 +82,8 @@ export class RangeList {
   }
 
   delete(range: Range): void {
-    this.items.splice(this.#indexOf(this.#timeOf(range), range.firstOffset), 1);
+    const [deleted] = this.items.splice(this.#indexOf(this.#timeOf(range), range.firstOffset), 1);
+    assert(deleted === range, 'Q7: every range is in the list of its state, where fetches and timers find it');
     this.offsetsCount -= sizeOf(range);
   }
 

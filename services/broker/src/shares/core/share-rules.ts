@@ -4,6 +4,18 @@ import { ackTypes, type shares } from '@naru/rpc';
 /** New records are not acquired while a share partition has this many unfinished offsets. */
 export const unfinishedMax = 10_000;
 export const delayMsMax = 12 * 3_600_000;
+/** A share partition remembers this many dead jobs. Further ones evict those with low offsets. */
+export const deadJobsMax = 100_000;
+
+export type AckName = keyof typeof ackTypes;
+export const ackNames: ReadonlyMap<number, AckName> = new Map(
+  Object.entries(ackTypes).map(([name, type]) => [type, name as AckName]),
+);
+
+/** Locks are not stored, so such an acknowledgement is confirmed at once. */
+export function changesOnlyLock({ type }: shares.ShareAcknowledgement): boolean {
+  return type === ackTypes.renew || type === ackTypes.isolate;
+}
 
 /** The settings of a group that the leaders of its partitions apply. */
 export interface ShareRules {
@@ -53,7 +65,7 @@ export function malformedAcknowledgement(acks: readonly shares.ShareAcknowledgem
     if (firstOffset <= previous || lastOffset < firstOffset) {
       return invalidRequest('The acknowledged offsets must ascend from 0, and must not overlap.');
     }
-    if (type < 0 || type > ackTypes.deadLettered) return invalidRequest(`There is no acknowledgement type ${type}.`);
+    if (!ackNames.has(type)) return invalidRequest(`There is no acknowledgement type ${type}.`);
     if (delayMs < 0 || delayMs > delayMsMax) return invalidRequest('A delay must be between 0 and 12 hours.');
     previous = lastOffset;
   }

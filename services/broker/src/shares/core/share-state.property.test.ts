@@ -5,12 +5,13 @@ import type { Holder, Span } from './ranges.ts';
 import { ShareCounters, type ShareRules } from './share-rules.ts';
 import { type Offer, ShareState } from './share-state.ts';
 
-const stateNames = ['available', 'abandoned', 'rejected', 'exhausted'] as const;
 const timing = { lockDurationMs: 100, retryBackoffMs: 10, retryBackoffMaxMs: 30, canRenew: true };
 
 interface Job {
   count: number;
-  state: (typeof stateNames)[number];
+  state: 'available' | 'abandoned' | 'rejected' | 'exhausted';
+  failures: number;
+  isIsolated?: boolean;
   dueMs: number;
   owner?: Holder | undefined;
   untilMs?: number;
@@ -21,13 +22,16 @@ const offsetsOf = ({ firstOffset, lastOffset }: Span): number[] =>
 
 /** Applies each step to the state machine and to a model with one entry for each unfinished offset. */
 class World {
-  readonly holders: Holder[] = [0, 1, 2].map((i) => ({
+  readonly holders: Holder[] = [0, 1, 2, 3].map((i) => ({
     isWorker: i > 0,
-    writesDeadLetters: i > 1,
+    writesDeadLetters: i === 2,
+    isolatesCrashes: i === 3,
     suspect: undefined,
   }));
   readonly jobs = new Map<number, Job>();
   readonly slots = new Map<number, shareState.ShareSlot>();
+  readonly pages = new Map<number, shareState.ShareDeadJobPage>();
+  readonly deadJobs = new Map<number, 'dead' | 'requeued'>();
   readonly rules: ShareRules;
   head = { nextOffset: 250, lastBatchEpoch: 0, dead: 0 };
   next = 250;
@@ -43,7 +47,7 @@ class World {
 
   load(): ShareState {
     return new ShareState(
-      { head: this.head, slots: [...this.slots.values()] },
+      { head: this.head, slots: [...this.slots.values()], deadJobs: { pages: [...this.pages.values()] } },
       this.rules,
       new ShareCounters(),
       this.now,
@@ -51,19 +55,24 @@ class World {
   }
 
   where(matches: (job: Job, offset: number) => boolean): [number, Job][] {
-    return [...this.jobs].filter(([offset, job]) => matches(job, offset));
+    return [...this.jobs].filter(([offset, job]) => matches(job, offset)).sort(([a], [b]) => a - b);
   }
 
   die(offset: number): void {
     this.jobs.delete(offset);
+    this.deadJobs.set(offset, 'dead');
     this.dead++;
   }
 
   fail([offset, job]: [number, Job], state: Job['state'], dueMs = 0, hasCrashed = false): void {
     const isLast = job.count + 1 === this.rules.deliveryCountLimit;
+    const isolates = job.owner?.isolatesCrashes;
+    if (state === 'available') job.failures++;
+    const isGuilty = hasCrashed ? job.isIsolated : job.failures === this.rules.deliveryCountLimit;
     if (job.state === 'exhausted') job.dueMs = dueMs;
     else if (!isLast) Object.assign(job, { count: job.count + 1, state, dueMs });
-    else if (hasCrashed && job.state === 'available') job.state = 'abandoned';
+    else if (isolates && !isGuilty) Object.assign(job, { state, dueMs });
+    else if (!isolates && hasCrashed && job.state === 'available') job.state = 'abandoned';
     else if (!this.rules.deadLetterTopic && !job.owner?.writesDeadLetters) this.die(offset);
     else Object.assign(job, { count: job.count + 1, state: 'exhausted' });
     job.owner = undefined;
@@ -81,7 +90,9 @@ class World {
       first((job) => job.state === 'exhausted' && holder.writesDeadLetters && !deadLetterTopic) ??
       first((job) => isSuspect(job) && takesSuspect && held.length === 0) ??
       first((job) => job.state === 'available' || (job.state === 'abandoned' && !isSuspect(job))) ??
-      (this.where((job) => job.owner !== undefined).length < locksMax ? this.next : undefined)
+      (this.where((job) => job.owner !== undefined).length < locksMax && this.offsetsIn('requeued').length === 0
+        ? this.next
+        : undefined)
     );
   }
 
@@ -95,21 +106,27 @@ class World {
       this.now,
     );
     for (const offset of offsetsOf(acquired)) {
-      if (offset === this.next) this.jobs.set(this.next++, { count: 0, state: 'available', dueMs: 0 });
+      if (offset === this.next) this.jobs.set(this.next++, { count: 0, failures: 0, state: 'available', dueMs: 0 });
       const job = this.jobs.get(offset) as Job;
       expect([job.owner, job.dueMs, Math.min(job.count + 1, this.rules.deliveryCountLimit)]).toEqual([
         undefined,
         0,
         acquired.deliveryCount,
       ]);
-      Object.assign(job, { owner: holder, untilMs: this.now.monotonicMs + 100 });
+      if (!acquired.isExhausted) expect(acquired.failureCount).toBe(job.failures);
+      Object.assign(job, { owner: holder, isIsolated: false, untilMs: this.now.monotonicMs + 100 });
     }
   }
 
   acknowledge(holder: Holder, a: number, b: number): void {
     const own = this.where((job) => job.owner === holder);
     const firstOffset = own[a % own.length]?.[0] ?? this.state.startOffset;
-    const ack = { firstOffset, lastOffset: firstOffset + (a % 3), type: b > 6 ? 2 : b };
+    const ack = {
+      firstOffset,
+      lastOffset: firstOffset + (a % 3),
+      type: b > 8 ? 2 : b,
+      delayMs: b === 7 ? 15 : undefined,
+    };
     const isValid = offsetsOf(ack).every((offset) => this.jobs.get(offset)?.owner === holder);
     expect(this.state.acknowledge(holder, [ack], this.now) === undefined).toBe(isValid);
     for (const [offset, job] of this.where((_, at) => isValid && offsetsOf(ack).includes(at))) {
@@ -117,8 +134,44 @@ class World {
       else if (ack.type === 2) this.fail([offset, job], 'available', this.now.wallMs + ([10, 20][job.count] ?? 30));
       else if (ack.type === 4) job.untilMs = this.now.monotonicMs + 100;
       else if (ack.type === 5) job.owner = undefined;
+      else if (ack.type === 7) this.postpone(job);
+      else if (ack.type === 8) job.isIsolated = true;
       else if (ack.type === 6 || !this.rules.deadLetterTopic) this.die(offset);
       else Object.assign(job, { count: job.count + 1, state: 'rejected', owner: undefined });
+    }
+  }
+
+  postpone(job: Job): void {
+    if (job.state === 'abandoned') job.state = 'available';
+    Object.assign(job, { owner: undefined, dueMs: this.now.wallMs + 15 });
+  }
+
+  offsetsIn(state: 'dead' | 'requeued'): number[] {
+    const offsets = [...this.deadJobs.keys()].filter((offset) => this.deadJobs.get(offset) === state);
+    return offsets.filter((offset) => offset >= this.logStart).sort((a, b) => a - b);
+  }
+
+  /** The request also names offsets that are not dead. */
+  retry(holder: Holder, a: number): void {
+    this.write();
+    this.pass(holder, 0, 1);
+    const dead = this.offsetsIn('dead');
+    expect(this.state.deadJobs.list(0, 1_000, () => true).map(({ offset }) => offset)).toEqual(dead);
+    const chosen = dead.filter((offset) => (offset + a) % 3 > 0);
+    expect(this.state.retry(new Set([...chosen, ...this.jobs.keys(), this.next]))).toBe(true);
+    for (const offset of chosen) this.deadJobs.set(offset, 'requeued');
+    this.dead -= chosen.length;
+  }
+
+  admit(): void {
+    this.write();
+    this.state.admitRequeued();
+    const { locksMax, deliveryCountLimit: limit } = this.rules;
+    const isAvailable = (job: Job) => job.state === 'available' || (job.state === 'abandoned' && limit - job.count > 2);
+    const room = locksMax - this.where((job) => job.owner !== undefined || (!job.dueMs && isAvailable(job))).length;
+    for (const offset of this.offsetsIn('requeued').slice(0, Math.max(0, room))) {
+      this.deadJobs.delete(offset);
+      this.jobs.set(offset, { count: 0, failures: 0, state: 'available', dueMs: 0 });
     }
   }
 
@@ -126,7 +179,10 @@ class World {
     const hasCrashed = a > 3;
     this.state.release(holder, hasCrashed);
     const state = holder.isWorker && !hasCrashed ? 'available' : 'abandoned';
-    for (const entry of this.where((job) => job.owner === holder)) this.fail(entry, state, 0, hasCrashed);
+    for (const entry of this.where((job) => job.owner === holder)) {
+      if (holder.isolatesCrashes && !hasCrashed) entry[1].owner = undefined;
+      else this.fail(entry, state, 0, hasCrashed);
+    }
   }
 
   pass(_: Holder, a: number, b: number): void {
@@ -155,14 +211,15 @@ class World {
 
   letter(): void {
     for (const [offset] of this.where((job) => this.awaitsBroker(job)).slice(0, 2)) {
-      this.state.finishDead({ firstOffset: offset, lastOffset: offset }, 'deadLetters');
+      this.state.endLetter({ firstOffset: offset, lastOffset: offset }, true);
       this.die(offset);
     }
   }
 
   write(): void {
     if (!this.state.hasChanges) return;
-    const { head, slots } = this.state.takeChanges();
+    const { head, slots, deadJobs } = this.state.takeChanges();
+    for (const page of deadJobs?.pages ?? []) this.pages.set(page.index, page);
     this.head = head;
     for (const slot of slots) {
       if (slot.ranges.length === 0) expect(this.slots.delete(slot.index)).toBe(true);
@@ -182,33 +239,40 @@ class World {
     if (b === 0) {
       this.next -= a;
       this.state.rewind(this.next, 0);
+      for (const offset of this.deadJobs.keys()) if (offset >= this.next) this.deadJobs.delete(offset);
       for (const [offset] of this.where((_, at) => at >= this.next)) this.jobs.delete(offset);
     }
     this.pass(holder, 0, 1);
   }
 
   check(): void {
-    const line = (offset: number, { count, state, dueMs, owner }: Job) =>
+    const line = (offset: number, { count, state, dueMs, owner }: Omit<Job, 'failures'>) =>
       `${offset} ${count} ${state} ${dueMs} ${this.holders.indexOf(owner as Holder)}`;
-    const actual = this.state.ranges.flatMap(({ deliveryCount: count, state, dueMs, lock, ...span }) =>
+    const actual = this.state.ranges.flatMap(({ deliveryCount: count, outcome, dueMs, lock, ...span }) =>
       offsetsOf(span).map((at) =>
-        line(at, { count, state: stateNames[state] as Job['state'], dueMs, owner: lock?.holder }),
+        line(at, { count, state: outcome === 'released' ? 'available' : outcome, dueMs, owner: lock?.holder }),
       ),
     );
-    expect(actual.join('\n')).toBe([...this.jobs].map((entry) => line(...entry)).join('\n'));
+    expect(actual.join('\n')).toBe(
+      this.where(() => true)
+        .map((entry) => line(...entry))
+        .join('\n'),
+    );
     const { lag, dead, locked, delayed } = this.state.progress(this.next + 3);
     const counts = [this.where((job) => job.owner !== undefined).length, this.where((job) => job.dueMs > 0).length];
-    expect(`${[lag, dead, locked, delayed]}`).toBe(`${[this.jobs.size + 3, this.dead, ...counts]}`);
+    expect(`${[lag, dead, locked, delayed]}`).toBe(
+      `${[this.jobs.size + this.offsetsIn('requeued').length + 3, this.dead, ...counts]}`,
+    );
   }
 }
 
-test('Q1, Q3, Q4: the ranges and their stored form agree with a model that has one entry per offset', () => {
+test('Q1, Q3, Q4, Q8: the ranges and their stored form agree with a model that has one entry per offset', () => {
   const action = fc.oneof(
     { weight: 3, arbitrary: fc.constantFrom('acquire', 'acknowledge') },
     { weight: 2, arbitrary: fc.constantFrom('pass', 'close', 'write') },
-    { weight: 1, arbitrary: fc.constantFrom('gap', 'letter', 'elect') },
+    { weight: 1, arbitrary: fc.constantFrom('gap', 'letter', 'elect', 'retry', 'admit') },
   );
-  const steps = fc.array(fc.tuple(action, fc.nat(2), fc.nat(9), fc.nat(9)), { maxLength: 120, size: 'max' });
+  const steps = fc.array(fc.tuple(action, fc.nat(3), fc.nat(9), fc.nat(11)), { maxLength: 120, size: 'max' });
   const rules = fc.record({
     deliveryCountLimit: fc.integer({ min: 2, max: 4 }),
     deadLetterTopic: fc.constantFrom('dlq', undefined),
@@ -220,7 +284,7 @@ test('Q1, Q3, Q4: the ranges and their stored form agree with a model that has o
       world.check();
     }
   });
-  fc.assert(property, { numRuns: 150 });
+  fc.assert(property, { numRuns: Number(process.env.NARU_SEEDS ?? 150) });
 });
 
 test('row 94: 10,000 unfinished records stop new deliveries, but not retries or storage', () => {

@@ -1,8 +1,32 @@
 import { ackTypes, type shareState, type shares } from '@naru/rpc';
-import { backoffMs } from '@naru/runtime';
+import { assert } from '@naru/runtime';
 import { ChangedSlots } from './changed-slots.ts';
-import { type Holder, type Lock, type Range, RangeList, rangeStates, type Span, sizeOf } from './ranges.ts';
+import { DeadJobs } from './dead-jobs.ts';
 import {
+  abandoned,
+  type Death,
+  deathOf,
+  isLastDelivery,
+  postponed,
+  rejected,
+  released,
+  retryDelayMs,
+  unlocked,
+} from './deliveries.ts';
+import { assertTransition, type JobEvent, type RangeState } from './job-states.ts';
+import {
+  type History,
+  type Holder,
+  type Lock,
+  needsLetter,
+  type Range,
+  RangeList,
+  type Span,
+  sizeOf,
+} from './ranges.ts';
+import {
+  type AckName,
+  ackNames,
   delayMsMax,
   invalidRequest,
   notAcquired,
@@ -11,8 +35,7 @@ import {
   type ShareRules,
   unfinishedMax,
 } from './share-rules.ts';
-
-const { available, abandoned, rejected, exhausted } = rangeStates;
+import { decodeRange } from './stored-ranges.ts';
 
 export interface Now {
   readonly monotonicMs: number;
@@ -22,6 +45,8 @@ export interface Now {
 export interface StoredState {
   readonly head: shareState.ShareHead;
   readonly slots: shareState.ShareSlot[];
+  /** Undefined if the coordinator stores no dead jobs. */
+  readonly deadJobs?: shareState.ShareDeadJobs | undefined;
 }
 
 /** Offsets of which a member can acquire any prefix. */
@@ -30,40 +55,54 @@ export interface Offer extends Span {
   readonly kind: 'new' | 'retry' | 'last-retry' | 'suspect' | 'exhausted';
 }
 
-/** Returns the next state of a range, or undefined to finish it. */
-type Change = (range: Range) => Range | undefined;
+const finished = { state: 'finished' } as const;
+const undelivered = { state: 'undelivered' } as const;
+const noHistory: History = { deliveryCount: 0, failureCount: 0, outcome: 'released', dueMs: 0 };
+
+type Next = Range | Death | typeof finished | typeof undelivered;
 
 /**
- * The state machine of a share partition: the next undelivered offset and the unfinished ranges below it. Every range
- * is also in one of five lists, so that a fetch never visits the ranges that it cannot acquire.
+ * The state machine of a share partition: the next undelivered offset, and the unfinished ranges and dead jobs below
+ * it. Every range is also in the list of its state, so that a fetch never visits the ranges that it cannot acquire.
+ * `job-states.ts` has the states and their transitions.
  */
 export class ShareState {
   /** See `ShareHead`. */
   lastBatchEpoch: number;
+  readonly deadJobs = new DeadJobs();
   #nextOffset: number;
-  #deadCount: number;
   #rules: ShareRules;
+  /** The time of the last `advance`, which dates the deaths of jobs. */
+  #wallMs: number;
+  readonly #totals: { dead: number; discarded: number; evicted: number; lost: number; deadLetterTopic: string };
   readonly #counters: ShareCounters;
   readonly #changed: ChangedSlots;
   readonly #all = new RangeList();
-  readonly #locked = new RangeList(({ lock }) => (lock as Lock).untilMs);
-  readonly #delayed = new RangeList(({ dueMs }) => dueMs);
-  readonly #retries = new RangeList();
-  readonly #suspects = new RangeList();
-  readonly #dead = new RangeList();
+  readonly #lists: Readonly<Record<RangeState, RangeList>> = {
+    available: new RangeList(),
+    suspect: new RangeList(),
+    acquired: new RangeList(({ lock }) => (lock as Lock).untilMs),
+    delayed: new RangeList(({ dueMs }) => dueMs),
+    'awaiting-letter': new RangeList(),
+  };
 
-  constructor({ head, slots }: StoredState, rules: ShareRules, counters: ShareCounters, now: Now) {
+  constructor({ head, slots, deadJobs }: StoredState, rules: ShareRules, counters: ShareCounters, now: Now) {
+    const { dead, discarded = 0, evicted = 0, lost = 0, deadLetterTopic = '' } = head;
     this.lastBatchEpoch = head.lastBatchEpoch;
     this.#nextOffset = head.nextOffset;
-    this.#deadCount = head.dead;
+    this.#totals = { dead, discarded, evicted, lost, deadLetterTopic };
     this.#rules = rules;
+    this.#wallMs = now.wallMs;
     this.#counters = counters;
     this.#changed = new ChangedSlots(head.nextOffset);
-    for (const { firstOffset, lastOffset, deliveryCount, state, dueMs: storedMs } of slots.flatMap((s) => s.ranges)) {
+    for (const stored of slots.flatMap(({ ranges }) => ranges)) {
       // A previous leader whose clock was far ahead must not hide a record for longer than any delay.
-      const dueMs = Math.min(storedMs, Math.ceil(now.wallMs) + delayMsMax);
-      this.#add({ firstOffset, lastOffset, deliveryCount, state, dueMs, lock: undefined });
+      const dueMs = Math.min(stored.dueMs, Math.ceil(now.wallMs) + delayMsMax);
+      // After a loss in `__consumer_offsets`, a slot can be newer than the head. Those records are delivered again.
+      const lastOffset = Math.min(stored.lastOffset, head.nextOffset - 1);
+      if (stored.firstOffset <= lastOffset) this.#add(unlocked({ ...decodeRange(stored), lastOffset, dueMs }, rules));
     }
+    if (deadJobs !== undefined) this.attachDeadJobs(deadJobs);
     this.configure(rules);
   }
 
@@ -79,13 +118,12 @@ export class ShareState {
     return this.#all.items;
   }
 
-  /** The ranges that await a dead letter. */
-  get dead(): readonly Range[] {
-    return this.#dead.items;
+  get awaitingLetter(): readonly Range[] {
+    return this.#lists['awaiting-letter'].items;
   }
 
   get freeLocks(): number {
-    return this.#rules.locksMax - this.#locked.offsetsCount;
+    return this.#rules.locksMax - this.#lists.acquired.offsetsCount;
   }
 
   /** The limit that prevents the acquisition of new records. */
@@ -94,61 +132,86 @@ export class ShareState {
     return this.freeLocks <= 0 ? 'locked' : undefined;
   }
 
-  get hasChanges(): boolean {
-    return !this.#changed.isEmpty;
+  /** Requeued jobs come first, which bounds the number of dead and requeued jobs together. */
+  get #offersNew(): boolean {
+    return this.limit === undefined && this.deadJobs.counts.requeued === 0 && !this.deadJobs.isBehind;
   }
 
+  get hasChanges(): boolean {
+    return !this.#changed.isEmpty || this.deadJobs.hasChanges;
+  }
+
+  /** A job moves between the slots and the pages of dead jobs within one write (Q8). */
   takeChanges(): StoredState {
-    const head = { nextOffset: this.#changed.nextOffset, lastBatchEpoch: this.lastBatchEpoch, dead: this.#deadCount };
-    return { head, slots: this.#changed.take(this.#all) };
+    const { pages, evicted } = this.deadJobs.takeChanges();
+    this.#totals.evicted += evicted.filter(({ hasLetter }) => !hasLetter).length;
+    const head = { nextOffset: this.#changed.nextOffset, lastBatchEpoch: this.lastBatchEpoch, ...this.#totals };
+    return { head, slots: this.#changed.take(this.#all), deadJobs: { pages } };
+  }
+
+  attachDeadJobs({ pages }: shareState.ShareDeadJobs): void {
+    this.deadJobs.attach(pages);
+    // A leader of release 0.4.0 leaves the pages as they are when it rewinds the state.
+    this.deadJobs.rewind(this.#changed.nextOffset);
+    // A coordinator of that release stores the totals of a retry without its pages.
+    this.#totals.dead = Math.max(this.#totals.dead, this.deadJobs.retryableCount);
   }
 
   progress(endOffset: number): Omit<shares.ShareProgress, 'leaderEpoch'> {
+    const requeued = this.deadJobs.summary('requeued');
     return {
-      startOffset: this.startOffset,
-      lag: this.#all.offsetsCount + Math.max(0, endOffset - this.#nextOffset),
-      locked: this.#locked.offsetsCount,
-      delayed: this.#delayed.offsetsCount,
-      awaitingDeadLetter: this.#dead.offsetsCount,
-      dead: this.#deadCount,
+      startOffset: Math.min(this.startOffset, requeued.firstOffset),
+      lag: this.#all.offsetsCount + requeued.count + Math.max(0, endOffset - this.#nextOffset),
+      locked: this.#lists.acquired.offsetsCount,
+      delayed: this.#lists.delayed.offsetsCount,
+      awaitingDeadLetter: this.#lists['awaiting-letter'].offsetsCount,
+      retryable: this.deadJobs.retryableCount,
+      ...this.#totals,
     };
   }
 
   configure(rules: ShareRules): void {
-    const affected = [...this.#retries.items, ...this.#suspects.items];
-    for (const range of affected) this.#delete(range);
     this.#rules = rules;
-    for (const range of affected) this.#add(range);
+    for (const affected of [...this.#lists.available.items, ...this.#lists.suspect.items]) {
+      if (affected.outcome === 'abandoned') this.#apply('configure', affected, (range) => unlocked(range, rules));
+    }
     if (rules.deadLetterTopic !== undefined) return;
-    for (const range of this.dead.filter(({ state }) => state === rejected)) this.finishDead(range, 'discarded');
+    for (const range of this.awaitingLetter.filter(({ outcome }) => outcome === 'rejected'))
+      this.endLetter(range, false);
   }
 
   /** An upper bound of the offsets that members could acquire now. */
   availableCount(endOffset: number): number {
-    const undelivered = this.limit === undefined ? Math.max(0, endOffset - this.#nextOffset) : 0;
-    const handedOver = this.#rules.deadLetterTopic === undefined ? this.#dead.offsetsCount : 0;
-    return this.#retries.offsetsCount + this.#suspects.offsetsCount + handedOver + undelivered;
+    const lists = this.#lists;
+    const newCount = this.#offersNew ? Math.max(0, endOffset - this.#nextOffset) : 0;
+    const handedOver = this.#rules.deadLetterTopic === undefined ? lists['awaiting-letter'].offsetsCount : 0;
+    return lists.available.offsetsCount + lists.suspect.offsetsCount + handedOver + newCount;
   }
 
-  /** Returns what the holder receives next. Records that were delivered before come first. */
-  offer(holder: Holder, endOffset: number, takesSuspect: boolean): Offer | undefined {
-    const { deliveryCountLimit, deadLetterTopic } = this.#rules;
+  /** Returns what the holder receives next. Records that were delivered before come first, unless `prefersNew`. */
+  offer(holder: Holder, endOffset: number, takesSuspect: boolean, prefersNew = false): Offer | undefined {
+    const rules = this.#rules;
     // Another record could crash the member and use up the last delivery of the suspect.
-    if (holder.suspect !== undefined && holder.suspect.deliveryCount + 1 >= deliveryCountLimit) return undefined;
+    if (holder.suspect !== undefined && isLastDelivery(holder.suspect, rules)) return undefined;
     const offerOf = (kind: Offer['kind'], firstOffset: number, count: number): Offer | undefined =>
       firstOffset < endOffset
         ? { kind, firstOffset, lastOffset: Math.min(firstOffset + count, endOffset) - 1 }
         : undefined;
-    const dead = holder.writesDeadLetters && deadLetterTopic === undefined ? this.#dead.first : undefined;
-    const suspect = takesSuspect && holder.suspect === undefined ? this.#suspects.first : undefined;
-    const retry = this.#retries.first;
+    const fresh = this.#offersNew
+      ? offerOf('new', this.#nextOffset, unfinishedMax - this.#all.offsetsCount)
+      : undefined;
+    if (prefersNew && fresh !== undefined) return fresh;
+    const exhausted =
+      holder.writesDeadLetters && rules.deadLetterTopic === undefined ? this.awaitingLetter[0] : undefined;
+    const suspect = takesSuspect && holder.suspect === undefined ? this.#lists.suspect.first : undefined;
+    const retry = this.#lists.available.first;
     // Applications with Kafka's client often release a whole poll because of one record.
-    const isLast = !holder.isWorker && retry !== undefined && retry.deliveryCount + 1 >= deliveryCountLimit;
+    const isLast = !holder.isWorker && retry !== undefined && isLastDelivery(retry, rules);
     return (
-      (dead && offerOf('exhausted', dead.firstOffset, sizeOf(dead))) ??
+      (exhausted && offerOf('exhausted', exhausted.firstOffset, sizeOf(exhausted))) ??
       (suspect && offerOf('suspect', suspect.firstOffset, 1)) ??
       (retry && offerOf(isLast ? 'last-retry' : 'retry', retry.firstOffset, isLast ? 1 : sizeOf(retry))) ??
-      (this.limit ? undefined : offerOf('new', this.#nextOffset, unfinishedMax - this.#all.offsetsCount))
+      fresh
     );
   }
 
@@ -157,43 +220,55 @@ export class ShareState {
     const { kind, firstOffset, lastOffset } = offer;
     const isSuspect = kind === 'suspect';
     const isExhausted = kind === 'exhausted';
-    const lock = { holder, untilMs: now.monotonicMs + this.#rules.lockDurationMs, isSuspect };
-    let deliveryCount = 1;
+    const lock = { holder, untilMs: now.monotonicMs + this.#rules.lockDurationMs, isSuspect, isIsolated: false };
+    let history = noHistory;
     if (kind === 'new') {
+      assert(firstOffset === this.#nextOffset, 'Q1, Q2: new records are acquired in order, and only once');
       this.#nextOffset = lastOffset + 1;
-      this.#add({ firstOffset, lastOffset, deliveryCount: 0, state: available, dueMs: 0, lock });
+      this.#add({ firstOffset, lastOffset, ...noHistory, state: 'acquired', lock });
     } else {
-      this.#change(offer, (range) => {
-        deliveryCount = range.deliveryCount + (isExhausted ? 0 : 1);
-        return { ...range, lock };
+      this.#apply('acquire', offer, (range) => {
+        assert(sizeOf(range) === sizeOf(offer), 'Q2: a repeated delivery lies within one unfinished range');
+        history = range;
+        return { ...range, state: 'acquired', lock };
       });
     }
     this.#counters.acquired += sizeOf(offer);
-    return { firstOffset, lastOffset, deliveryCount, isSuspect, isExhausted };
+    const deliveryCount = history.deliveryCount + (isExhausted ? 0 : 1);
+    const isLast = isSuspect && isLastDelivery(history, this.#rules);
+    return {
+      firstOffset,
+      lastOffset,
+      deliveryCount,
+      failureCount: history.failureCount,
+      isSuspect,
+      isLast,
+      isExhausted,
+    };
   }
 
   /**
-   * Finishes offsets that hold no deliverable record, and returns how many were unfinished. A running job can still be
-   * acknowledged, and the broker still writes a dead letter with the origin of the record.
+   * Finishes offsets that hold no deliverable record, and returns those that were unfinished. A running job can still
+   * be acknowledged, and the broker still writes a dead letter with the origin of the record.
    */
-  skip(span: Span): number {
-    let count = 0;
-    this.#change(span, (range) => {
-      if (range.lock !== undefined || (range.state >= rejected && this.#rules.deadLetterTopic !== undefined))
-        return range;
-      count += sizeOf(range);
-      return undefined;
+  skip(span: Span): Span[] {
+    const skipped: Span[] = [];
+    this.#apply('skip', span, (range) => {
+      if (range.state === 'acquired' || (needsLetter(range) && this.#rules.deadLetterTopic !== undefined)) return range;
+      skipped.push(range);
+      return finished;
     });
-    if (span.firstOffset > this.#nextOffset || span.lastOffset < this.#nextOffset) return count;
-    const undelivered = { firstOffset: this.#nextOffset, lastOffset: span.lastOffset };
-    this.#changed.add(undelivered);
+    if (span.firstOffset > this.#nextOffset || span.lastOffset < this.#nextOffset) return skipped;
+    const passed = { firstOffset: this.#nextOffset, lastOffset: span.lastOffset };
+    this.#changed.add(passed);
     this.#nextOffset = span.lastOffset + 1;
-    return count + sizeOf(undelivered);
+    return [...skipped, passed];
   }
 
   /** Called after loading. Forgets the offsets from `endOffset` on, which now belong to other records. */
   rewind(endOffset: number, lastBatchEpoch: number): void {
-    this.#change({ firstOffset: endOffset, lastOffset: this.#nextOffset }, () => undefined);
+    this.#apply('rewind', { firstOffset: endOffset, lastOffset: this.#nextOffset }, () => undelivered);
+    this.deadJobs.rewind(endOffset);
     this.#changed.rewind(endOffset);
     this.#nextOffset = endOffset;
     this.lastBatchEpoch = lastBatchEpoch;
@@ -216,132 +291,181 @@ export class ShareState {
       }
       if (offset <= ack.lastOffset) return notAcquired;
     }
-    for (const ack of acks) this.#change(ack, (range) => this.#acknowledged(range, ack, now));
+    for (const ack of acks) {
+      const name = ackNames.get(ack.type) as AckName;
+      this.#apply(name, ack, (range) => {
+        assert(range.lock?.holder === holder, 'Q3: only the holder of a lock acknowledges its records');
+        return this.#acknowledged(range, name, ack.delayMs, now);
+      });
+    }
     return undefined;
   }
 
   /** Ends the locks of a session that has closed. */
   release(holder: Holder, hasCrashed: boolean): void {
-    for (const held of this.#locked.items.filter(({ lock }) => lock?.holder === holder)) {
-      // An application with Kafka's client also closes its session after an exception.
-      const isHarmless = holder.isWorker && !hasCrashed;
-      this.#change(held, (range) =>
-        isHarmless ? this.#failed(range, available, 0) : this.#abandoned(range, hasCrashed),
-      );
+    for (const held of this.#lists.acquired.items.filter(({ lock }) => lock?.holder === holder)) {
+      this.#apply('abandon', held, (range) => abandoned(range, hasCrashed, this.#rules));
     }
   }
 
-  /** Ends the delays and locks that are due, and drops deleted records. Returns whether a lock has expired. */
-  advance(now: Now, logStartOffset: number): boolean {
-    const hasExpired = this.#locked.firstTimeMs <= now.monotonicMs;
-    while (this.#locked.firstTimeMs <= now.monotonicMs) {
-      const expired = this.#locked.first as Range;
+  /**
+   * Ends the delays and locks that are due, and drops deleted records, which `recordsIn` counts. Returns whether a lock
+   * has expired.
+   */
+  advance(now: Now, logStartOffset: number, recordsIn: (deleted: Span) => number = sizeOf): boolean {
+    const { acquired, delayed } = this.#lists;
+    const hasExpired = acquired.firstTimeMs <= now.monotonicMs;
+    this.#wallMs = now.wallMs;
+    while (acquired.firstTimeMs <= now.monotonicMs) {
+      const expired = acquired.first as Range;
       this.#counters.expired += sizeOf(expired);
-      this.#change(expired, (range) => this.#abandoned(range, (range.lock as Lock).holder.isWorker));
+      this.#apply('abandon', expired, (range) => abandoned(range, (range.lock as Lock).holder.isWorker, this.#rules));
     }
-    while (this.#delayed.firstTimeMs <= now.wallMs) {
-      this.#change(this.#delayed.first as Range, (range) => ({ ...range, dueMs: 0 }));
+    while (delayed.firstTimeMs <= now.wallMs) {
+      this.#apply('endDelay', delayed.first as Range, (range) => unlocked({ ...range, dueMs: 0 }, this.#rules));
     }
+    let lost = this.deadJobs.expire(logStartOffset);
     if (this.startOffset < logStartOffset) {
-      this.#counters.lostToRetention += this.skip({ firstOffset: 0, lastOffset: logStartOffset - 1 });
+      const nextOffset = this.#nextOffset;
+      for (const span of this.skip({ firstOffset: 0, lastOffset: logStartOffset - 1 })) {
+        lost += span.firstOffset < nextOffset ? sizeOf(span) : recordsIn(span);
+      }
     }
+    this.#counters.lostToRetention += lost;
+    this.#totals.lost += lost;
     return hasExpired;
   }
 
   /** The monotonic time at which `advance` has work. */
   nextDeadlineMs(now: Now): number {
-    return Math.min(this.#locked.firstTimeMs, now.monotonicMs + this.#delayed.firstTimeMs - now.wallMs);
+    return Math.min(this.#lists.acquired.firstTimeMs, now.monotonicMs + this.#lists.delayed.firstTimeMs - now.wallMs);
   }
 
-  finishDead(span: Span, outcome: 'deadLetters' | 'discarded'): void {
-    this.#change(span, (range) => (range.lock === undefined ? this.#died(range, outcome) : range));
+  /** Ends the wait for the broker's dead letters. */
+  endLetter(span: Span, isWritten: boolean): void {
+    this.#apply('endLetter', span, (range) => (range.state === 'awaiting-letter' ? deathOf(range, isWritten) : range));
   }
 
-  #acknowledged(range: Range, { type, delayMs }: shares.ShareAcknowledgement, now: Now): Range | undefined {
-    const { lockDurationMs, retryBackoffMs, retryBackoffMaxMs, deadLetterTopic } = this.#rules;
-    switch (type) {
-      case ackTypes.renew:
-        this.#counters.renewed += sizeOf(range);
-        return { ...range, lock: { ...(range.lock as Lock), untilMs: now.monotonicMs + lockDurationMs } };
-      case ackTypes.return:
-        return { ...range, lock: undefined };
-      case ackTypes.release: {
-        this.#counters.released += sizeOf(range);
-        const maxMs = Math.min(Math.max(retryBackoffMs, retryBackoffMaxMs), delayMsMax);
-        const waitMs = delayMs ?? backoffMs(range.deliveryCount, retryBackoffMs, maxMs);
-        return this.#failed(range, available, waitMs === 0 ? 0 : Math.ceil(now.wallMs + waitMs));
-      }
-      case ackTypes.reject:
-      case ackTypes.deadLettered:
-        this.#counters.rejected += sizeOf(range);
-        if (type === ackTypes.deadLettered || range.state === exhausted) return this.#died(range, 'deadLetters');
-        if (deadLetterTopic === undefined) return this.#died(range, 'discarded');
-        return { ...range, deliveryCount: range.deliveryCount + 1, state: rejected, lock: undefined };
-      default:
-        if (type === ackTypes.accept) this.#counters.accepted += sizeOf(range);
-        return undefined;
+  /** Requeues dead jobs, and removes their offsets from the set. Returns false if the rest must await a write. */
+  retry(offsets: Set<number>): boolean {
+    const { retried, isComplete } = this.deadJobs.retry(offsets);
+    const totals = this.#totals;
+    for (const { offset } of retried) offsets.delete(offset);
+    // A coordinator of release 0.4.0 can leave totals that do not match the pages.
+    totals.dead = Math.max(0, totals.dead - retried.length);
+    totals.discarded = Math.max(0, totals.discarded - retried.filter(({ hasLetter }) => !hasLetter).length);
+    return isComplete;
+  }
+
+  /**
+   * Makes requeued jobs available, with a new history and within the limits for new records. No write may be in flight,
+   * so that a job runs again only after its retry is replicated.
+   */
+  admitRequeued(): void {
+    if (this.deadJobs.counts.requeued === 0 || this.deadJobs.isBehind) return;
+    const room = Math.min(this.freeLocks - this.#lists.available.offsetsCount, unfinishedMax - this.#all.offsetsCount);
+    for (const { offset, state } of this.deadJobs.takeRequeued(room)) {
+      const admitted = unlocked({ firstOffset: offset, lastOffset: offset, ...noHistory }, this.#rules);
+      assertTransition('admit', state, admitted.state);
+      // A coordinator of release 0.4.0 may have stored an earlier admission of the job without the change of its page.
+      if (this.#all.overlapping(admitted).length > 0) continue;
+      this.#add(admitted);
+      this.#changed.add(admitted);
     }
   }
 
-  /** A delivery has ended without an acknowledgement. A crash exhausts only a suspect, which had been isolated. */
-  #abandoned(range: Range, hasCrashed: boolean): Range | undefined {
-    const isLast = range.deliveryCount + 1 >= this.#rules.deliveryCountLimit;
-    if (hasCrashed && isLast && range.state === available) return { ...range, state: abandoned, lock: undefined };
-    return this.#failed(range, abandoned, 0);
+  /** Called when the state is discarded, so that the holders of its suspects can receive other records. */
+  close(): void {
+    for (const range of this.#lists.acquired.items.filter(({ lock }) => lock?.isSuspect)) this.#delete(range);
   }
 
-  #failed(range: Range, state: number, dueMs: number): Range | undefined {
-    if (range.state === exhausted) return { ...range, dueMs, lock: undefined };
-    const deliveryCount = range.deliveryCount + 1;
-    if (deliveryCount < this.#rules.deliveryCountLimit)
-      return { ...range, deliveryCount, state, dueMs, lock: undefined };
-    const getsLetter = this.#rules.deadLetterTopic !== undefined || range.lock?.holder.writesDeadLetters;
-    return getsLetter ? { ...range, deliveryCount, state: exhausted, lock: undefined } : this.#died(range, 'discarded');
+  #acknowledged(range: Range, name: AckName, delayMs: number | undefined, now: Now): Next {
+    const rules = this.#rules;
+    const lock = range.lock as Lock;
+    switch (name) {
+      case 'accept':
+        this.#counters.accepted += sizeOf(range);
+        return finished;
+      case 'gap':
+        return finished;
+      case 'renew':
+        this.#counters.renewed += sizeOf(range);
+        return { ...range, lock: { ...lock, untilMs: now.monotonicMs + rules.lockDurationMs } };
+      case 'isolate':
+        return { ...range, lock: { ...lock, isIsolated: true } };
+      case 'return':
+        return unlocked(range, rules);
+      case 'postpone':
+        return postponed(range, dueTime(now, delayMs ?? 0), rules);
+      case 'release':
+        this.#counters.released += sizeOf(range);
+        return released(range, dueTime(now, delayMs ?? retryDelayMs(range, rules)), rules);
+      case 'reject':
+      case 'deadLettered':
+        this.#counters.rejected += sizeOf(range);
+        return rejected(range, name === 'deadLettered', rules);
+    }
   }
 
-  #died(range: Range, outcome: 'deadLetters' | 'discarded'): undefined {
-    this.#deadCount += sizeOf(range);
-    this.#counters[outcome] += sizeOf(range);
-  }
-
-  /** Applies a change to the unfinished offsets of a span, and splits the ranges at its ends. */
-  #change(span: Span, change: Change): void {
+  /**
+   * Applies an event to the unfinished offsets of a span, and splits the ranges at its ends. `nextOf` returns its
+   * argument for a range that the event does not concern.
+   */
+  #apply(event: JobEvent, span: Span, nextOf: (range: Range) => Next): void {
     for (const range of this.#all.overlapping(span)) {
       const firstOffset = Math.max(span.firstOffset, range.firstOffset);
       const lastOffset = Math.min(span.lastOffset, range.lastOffset);
       const before = { ...range, firstOffset, lastOffset };
-      const after = change(before);
+      const after = nextOf(before);
       if (after === before) continue;
+      assertTransition(event, before.state, after.state);
       this.#delete(range);
       if (range.firstOffset < firstOffset) this.#add({ ...range, lastOffset: firstOffset - 1 });
-      if (after !== undefined) this.#add(after);
       if (lastOffset < range.lastOffset) this.#add({ ...range, firstOffset: lastOffset + 1 });
-      const isSame = after?.state === range.state && after.deliveryCount === range.deliveryCount;
-      if (!isSame || after.dueMs > range.dueMs) this.#changed.add(before);
+      if (after.state === 'dead') this.#recordDeath(before, after);
+      else if (after.state === 'finished' || after.state === 'undelivered') this.#changed.add(before);
+      else this.#replace(before, after);
     }
   }
 
+  #replace(before: Range, after: Range): void {
+    const deliveries = after.deliveryCount - before.deliveryCount;
+    const mayCount = before.state === 'acquired' && (needsLetter(after) || !isLastDelivery(before, this.#rules));
+    assert(deliveries === 0 || (deliveries === 1 && mayCount), 'Q4: a delivery counts once, and within the limit');
+    this.#add(after);
+    const isSame = deliveries === 0 && after.outcome === before.outcome && after.failureCount === before.failureCount;
+    if (!isSame || after.dueMs > before.dueMs) this.#changed.add(before);
+  }
+
+  #recordDeath(range: Range, { state, cause, hasLetter, deliveryCount }: Death): void {
+    assert(hasLetter || this.#rules.deadLetterTopic === undefined, 'Q5: a job has its letter before it is dead');
+    const totals = this.#totals;
+    const diedAtSeconds = Math.floor(this.#wallMs / 1_000);
+    for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
+      this.deadJobs.add({ offset, state, cause, hasLetter, deliveryCount, diedAtSeconds });
+    }
+    this.#changed.add(range);
+    this.#counters[hasLetter ? 'deadLetters' : 'discarded'] += sizeOf(range);
+    totals.dead += sizeOf(range);
+    if (hasLetter) totals.deadLetterTopic = range.lock?.holder.deadLetterTopic ?? totals.deadLetterTopic;
+    else totals.discarded += sizeOf(range);
+  }
+
   #add(range: Range): void {
+    assert((range.state === 'acquired') === (range.lock !== undefined), 'Q3: exactly the acquired jobs have a lock');
+    assert((range.state === 'delayed') === range.dueMs > 0, 'Q4, Q7: exactly the delayed jobs wait for a due time');
     this.#all.add(range);
-    this.#listOf(range).add(range);
+    this.#lists[range.state].add(range);
     if (range.lock?.isSuspect) range.lock.holder.suspect = range;
   }
 
   #delete(range: Range): void {
     this.#all.delete(range);
-    this.#listOf(range).delete(range);
+    this.#lists[range.state].delete(range);
     if (range.lock?.isSuspect) range.lock.holder.suspect = undefined;
   }
+}
 
-  /** Called when the state is discarded, so that the holders of its suspects can receive other records. */
-  close(): void {
-    for (const range of this.#locked.items.filter(({ lock }) => lock?.isSuspect)) this.#delete(range);
-  }
-
-  #listOf({ lock, dueMs, state, deliveryCount }: Range): RangeList {
-    if (lock !== undefined) return this.#locked;
-    if (dueMs > 0) return this.#delayed;
-    if (state >= rejected) return this.#dead;
-    return state === abandoned && deliveryCount + 2 >= this.#rules.deliveryCountLimit ? this.#suspects : this.#retries;
-  }
+function dueTime({ wallMs }: Now, delayMs: number): number {
+  return delayMs === 0 ? 0 : Math.ceil(wallMs + delayMs);
 }

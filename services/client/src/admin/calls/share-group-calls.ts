@@ -1,6 +1,7 @@
 import type { TopicPartition } from '../../topic-partition.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
+import type { DeadJob, DeadJobSelection, ListDeadJobsOptions, RetriedJobs } from '../dead-job-results.ts';
 import type {
   GroupOffsetOutcome,
   GroupOutcome,
@@ -48,6 +49,21 @@ export abstract class ShareGroupCalls {
   ): Outcomes<ShareTopicOutcome> {
     const { calls, shareOffsetAdmin } = partsOf(this);
     return calls.change('deleteShareGroupOffsets', options, (limit) => shareOffsetAdmin.delete(groupId, topics, limit));
+  }
+
+  /** Lists up to `limit` dead jobs of a share group, ordered by topic, partition and offset. Needs Naru's protocol. */
+  listDeadJobs(groupId: string, options: ListDeadJobsOptions = {}): Promise<DeadJob[]> {
+    const { calls, deadJobAdmin } = partsOf(this);
+    return calls.run('listDeadJobs', options, (limit) => deadJobAdmin.list(groupId, options, limit));
+  }
+
+  /**
+   * Returns the selected dead jobs, or all of them, to the queue of this group only. The group may have members. After
+   * an error, each job is either in the queue or still dead, so the call can be repeated. Needs Naru's protocol.
+   */
+  retryDeadJobs(groupId: string, selection: DeadJobSelection = {}): Outcomes<RetriedJobs> {
+    const { calls, deadJobAdmin } = partsOf(this);
+    return calls.change('retryDeadJobs', selection, (limit) => deadJobAdmin.retry(groupId, selection, limit));
   }
 
   /** An alias of `deleteGroups`, as in Java's Admin. */

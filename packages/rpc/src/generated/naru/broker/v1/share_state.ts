@@ -28,8 +28,12 @@ export interface ShareHead {
   nextOffset: number;
   /** The leader epoch of the last delivered batch, or -1. It locates the divergence after an unclean election. */
   lastBatchEpoch: number;
-  /** The records that were finished as rejected or exhausted. */
+  /** See ShareProgress for these fields. A write without one of them leaves it unchanged. */
   dead: number;
+  discarded?: number | undefined;
+  evicted?: number | undefined;
+  lost?: number | undefined;
+  deadLetterTopic?: string | undefined;
 }
 
 /** The unfinished ranges of the blocks of 256 offsets whose number, modulo 64, is `index`. */
@@ -50,6 +54,23 @@ export interface ShareRange {
   state: number;
   /** The wall-clock time before which the range is not delivered, or 0. */
   dueMs: number;
+  /** The deliveries that ended with a release. The default is `delivery_count` in state 0, and otherwise 0. */
+  failureCount?: number | undefined;
+}
+
+export interface ShareDeadJobs {
+  pages: ShareDeadJobPage[];
+}
+
+/** Up to 256 dead jobs. The offsets of different pages can interleave. */
+export interface ShareDeadJobPage {
+  index: number;
+  /**
+   * The jobs in ascending order. Each has three zigzag varints: its offset and its time of death in seconds, both
+   * relative to the previous job, and its delivery count. A byte of flags follows. 1: it has been retried, and waits to
+   * move into a slot. 2: it was exhausted, not rejected. 4: it has a dead letter.
+   */
+  jobs: Uint8Array;
 }
 
 export interface LoadShareStateRequest {
@@ -59,6 +80,7 @@ export interface LoadShareStateRequest {
   resetOffset: number;
   /** Where new state starts if the partition was added to a topic that the group already consumed. */
   logStartOffset: number;
+  wantsDeadJobs?: boolean | undefined;
 }
 
 export interface LoadShareStateResponse {
@@ -70,6 +92,8 @@ export interface LoadShareStateResponse {
   sequence: number;
   head: ShareHead | undefined;
   slots: ShareSlot[];
+  /** Set if they were requested, except by release 0.4.0. */
+  deadJobs?: ShareDeadJobs | undefined;
 }
 
 export interface WriteShareStateRequest {
@@ -87,6 +111,8 @@ export interface ShareStateWrite {
     | undefined;
   /** The changed slots. A slot without ranges is deleted. */
   slots: ShareSlot[];
+  /** The changed pages. A page without jobs is deleted. */
+  deadJobs?: ShareDeadJobs | undefined;
 }
 
 export interface WriteShareStateResponse {
@@ -95,6 +121,8 @@ export interface WriteShareStateResponse {
    * coordinator.
    */
   errorCodes: number[];
+  /** Not set by release 0.4.0, which ignores the pages of a write. */
+  storesDeadJobs?: boolean | undefined;
 }
 
 export interface DescribeSharePartitionsRequest {
@@ -115,7 +143,11 @@ export interface DescribedSharePartition {
   endOffset: number;
   /** These two fields are set if the leader has loaded the state. */
   stateEpoch: number;
-  progress: ShareProgress | undefined;
+  progress:
+    | ShareProgress
+    | undefined;
+  /** The offset below which no repair can bring records back. */
+  confirmedStartOffset?: number | undefined;
 }
 
 export interface AppendDeadLettersRequest {
@@ -197,7 +229,15 @@ export const SharePartitionKey: MessageFns<SharePartitionKey> = {
 };
 
 function createBaseShareHead(): ShareHead {
-  return { nextOffset: 0, lastBatchEpoch: 0, dead: 0 };
+  return {
+    nextOffset: 0,
+    lastBatchEpoch: 0,
+    dead: 0,
+    discarded: undefined,
+    evicted: undefined,
+    lost: undefined,
+    deadLetterTopic: undefined,
+  };
 }
 
 export const ShareHead: MessageFns<ShareHead> = {
@@ -210,6 +250,18 @@ export const ShareHead: MessageFns<ShareHead> = {
     }
     if (message.dead !== 0) {
       writer.uint32(24).int64(message.dead);
+    }
+    if (message.discarded !== undefined) {
+      writer.uint32(32).int64(message.discarded);
+    }
+    if (message.evicted !== undefined) {
+      writer.uint32(40).int64(message.evicted);
+    }
+    if (message.lost !== undefined) {
+      writer.uint32(48).int64(message.lost);
+    }
+    if (message.deadLetterTopic !== undefined) {
+      writer.uint32(58).string(message.deadLetterTopic);
     }
     return writer;
   },
@@ -249,6 +301,38 @@ export const ShareHead: MessageFns<ShareHead> = {
             }
 
             message.dead = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.discarded = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.evicted = longToNumber(reader.int64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.lost = longToNumber(reader.int64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.deadLetterTopic = reader.string();
             continue;
           }
         }
@@ -322,7 +406,7 @@ export const ShareSlot: MessageFns<ShareSlot> = {
 };
 
 function createBaseShareRange(): ShareRange {
-  return { firstOffset: 0, lastOffset: 0, deliveryCount: 0, state: 0, dueMs: 0 };
+  return { firstOffset: 0, lastOffset: 0, deliveryCount: 0, state: 0, dueMs: 0, failureCount: undefined };
 }
 
 export const ShareRange: MessageFns<ShareRange> = {
@@ -341,6 +425,9 @@ export const ShareRange: MessageFns<ShareRange> = {
     }
     if (message.dueMs !== 0) {
       writer.uint32(40).int64(message.dueMs);
+    }
+    if (message.failureCount !== undefined) {
+      writer.uint32(48).int32(message.failureCount);
     }
     return writer;
   },
@@ -398,6 +485,117 @@ export const ShareRange: MessageFns<ShareRange> = {
             message.dueMs = longToNumber(reader.int64());
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.failureCount = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseShareDeadJobs(): ShareDeadJobs {
+  return { pages: [] };
+}
+
+export const ShareDeadJobs: MessageFns<ShareDeadJobs> = {
+  encode(message: ShareDeadJobs, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.pages) {
+      ShareDeadJobPage.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ShareDeadJobs {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseShareDeadJobs();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.pages.push(ShareDeadJobPage.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseShareDeadJobPage(): ShareDeadJobPage {
+  return { index: 0, jobs: new Uint8Array(0) };
+}
+
+export const ShareDeadJobPage: MessageFns<ShareDeadJobPage> = {
+  encode(message: ShareDeadJobPage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.index !== 0) {
+      writer.uint32(8).int32(message.index);
+    }
+    if (message.jobs.length !== 0) {
+      writer.uint32(18).bytes(message.jobs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ShareDeadJobPage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseShareDeadJobPage();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.index = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.jobs = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -412,7 +610,7 @@ export const ShareRange: MessageFns<ShareRange> = {
 };
 
 function createBaseLoadShareStateRequest(): LoadShareStateRequest {
-  return { key: undefined, leaderEpoch: 0, resetOffset: 0, logStartOffset: 0 };
+  return { key: undefined, leaderEpoch: 0, resetOffset: 0, logStartOffset: 0, wantsDeadJobs: undefined };
 }
 
 export const LoadShareStateRequest: MessageFns<LoadShareStateRequest> = {
@@ -428,6 +626,9 @@ export const LoadShareStateRequest: MessageFns<LoadShareStateRequest> = {
     }
     if (message.logStartOffset !== 0) {
       writer.uint32(32).int64(message.logStartOffset);
+    }
+    if (message.wantsDeadJobs !== undefined) {
+      writer.uint32(40).bool(message.wantsDeadJobs);
     }
     return writer;
   },
@@ -477,6 +678,14 @@ export const LoadShareStateRequest: MessageFns<LoadShareStateRequest> = {
             message.logStartOffset = longToNumber(reader.int64());
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.wantsDeadJobs = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -491,7 +700,7 @@ export const LoadShareStateRequest: MessageFns<LoadShareStateRequest> = {
 };
 
 function createBaseLoadShareStateResponse(): LoadShareStateResponse {
-  return { errorCode: 0, stateEpoch: 0, sequence: 0, head: undefined, slots: [] };
+  return { errorCode: 0, stateEpoch: 0, sequence: 0, head: undefined, slots: [], deadJobs: undefined };
 }
 
 export const LoadShareStateResponse: MessageFns<LoadShareStateResponse> = {
@@ -510,6 +719,9 @@ export const LoadShareStateResponse: MessageFns<LoadShareStateResponse> = {
     }
     for (const v of message.slots) {
       ShareSlot.encode(v!, writer.uint32(42).fork()).join();
+    }
+    if (message.deadJobs !== undefined) {
+      ShareDeadJobs.encode(message.deadJobs, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -565,6 +777,14 @@ export const LoadShareStateResponse: MessageFns<LoadShareStateResponse> = {
             }
 
             message.slots.push(ShareSlot.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.deadJobs = ShareDeadJobs.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -627,7 +847,15 @@ export const WriteShareStateRequest: MessageFns<WriteShareStateRequest> = {
 };
 
 function createBaseShareStateWrite(): ShareStateWrite {
-  return { key: undefined, leaderEpoch: 0, stateEpoch: 0, sequence: 0, head: undefined, slots: [] };
+  return {
+    key: undefined,
+    leaderEpoch: 0,
+    stateEpoch: 0,
+    sequence: 0,
+    head: undefined,
+    slots: [],
+    deadJobs: undefined,
+  };
 }
 
 export const ShareStateWrite: MessageFns<ShareStateWrite> = {
@@ -649,6 +877,9 @@ export const ShareStateWrite: MessageFns<ShareStateWrite> = {
     }
     for (const v of message.slots) {
       ShareSlot.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.deadJobs !== undefined) {
+      ShareDeadJobs.encode(message.deadJobs, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -714,6 +945,14 @@ export const ShareStateWrite: MessageFns<ShareStateWrite> = {
             message.slots.push(ShareSlot.decode(reader, reader.uint32()));
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.deadJobs = ShareDeadJobs.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -728,7 +967,7 @@ export const ShareStateWrite: MessageFns<ShareStateWrite> = {
 };
 
 function createBaseWriteShareStateResponse(): WriteShareStateResponse {
-  return { errorCodes: [] };
+  return { errorCodes: [], storesDeadJobs: undefined };
 }
 
 export const WriteShareStateResponse: MessageFns<WriteShareStateResponse> = {
@@ -739,6 +978,9 @@ export const WriteShareStateResponse: MessageFns<WriteShareStateResponse> = {
         writer.int32(v);
       }
       writer.join();
+    }
+    if (message.storesDeadJobs !== undefined) {
+      writer.uint32(16).bool(message.storesDeadJobs);
     }
     return writer;
   },
@@ -773,6 +1015,14 @@ export const WriteShareStateResponse: MessageFns<WriteShareStateResponse> = {
             }
 
             break;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.storesDeadJobs = reader.bool();
+            continue;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
@@ -891,7 +1141,14 @@ export const DescribeSharePartitionsResponse: MessageFns<DescribeSharePartitions
 };
 
 function createBaseDescribedSharePartition(): DescribedSharePartition {
-  return { errorCode: 0, logStartOffset: 0, endOffset: 0, stateEpoch: 0, progress: undefined };
+  return {
+    errorCode: 0,
+    logStartOffset: 0,
+    endOffset: 0,
+    stateEpoch: 0,
+    progress: undefined,
+    confirmedStartOffset: undefined,
+  };
 }
 
 export const DescribedSharePartition: MessageFns<DescribedSharePartition> = {
@@ -910,6 +1167,9 @@ export const DescribedSharePartition: MessageFns<DescribedSharePartition> = {
     }
     if (message.progress !== undefined) {
       ShareProgress.encode(message.progress, writer.uint32(42).fork()).join();
+    }
+    if (message.confirmedStartOffset !== undefined) {
+      writer.uint32(48).int64(message.confirmedStartOffset);
     }
     return writer;
   },
@@ -965,6 +1225,14 @@ export const DescribedSharePartition: MessageFns<DescribedSharePartition> = {
             }
 
             message.progress = ShareProgress.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.confirmedStartOffset = longToNumber(reader.int64());
             continue;
           }
         }

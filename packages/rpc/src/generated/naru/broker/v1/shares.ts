@@ -14,8 +14,9 @@ export const protobufFileName = "naru/broker/v1/shares.proto";
 
 /**
  * Share groups (KIP-932), on a broker's client port (9092). Semantics and error codes are those of Kafka's APIs of the
- * same names; 0 is success, -1 means unknown. Every call except ShareFetch is sent to the coordinator, as described
- * in groups.proto. ListGroups and DeleteGroups also apply to share groups.
+ * same names; 0 is success, -1 means unknown. ShareFetch and the calls for dead jobs are sent to the leader of a
+ * partition, and the others to the coordinator, as described in groups.proto. ListGroups and DeleteGroups also apply to
+ * share groups.
  */
 
 export interface ShareGroupHeartbeatRequest {
@@ -119,8 +120,30 @@ export interface ShareProgress {
   locked: number;
   delayed: number;
   awaitingDeadLetter: number;
-  /** The records that were finished as rejected or exhausted since the last reset. */
+  /** The records that were rejected or exhausted since the last reset, and have not been retried. */
   dead: number;
+  /** Release 0.4.0 does not report the following fields. The part of `dead` that has no dead letter. */
+  discarded?:
+    | number
+    | undefined;
+  /** The part of `discarded` that can no longer be retried because the partition had too many dead jobs. */
+  evicted?:
+    | number
+    | undefined;
+  /** The part of `dead` that can be listed and retried. */
+  retryable?:
+    | number
+    | undefined;
+  /** The records that were deleted from the log before they were finished, since the last reset. */
+  lost?:
+    | number
+    | undefined;
+  /** The topic of the last dead letter that a worker has written. Empty unless the client may describe it. */
+  deadLetterTopic?:
+    | string
+    | undefined;
+  /** Why the letters of `awaiting_dead_letter` cannot be written. */
+  deadLetterProblem?: string | undefined;
 }
 
 export interface ShareFetchRequest {
@@ -146,6 +169,19 @@ export interface ShareSessionStart {
    * a session with this flag, which writes the dead letter and then rejects the record.
    */
   writesDeadLetters: boolean;
+  /**
+   * With 1, a record is exhausted only when its failures reach the delivery limit, or when the member crashes in the
+   * record's last delivery after it has isolated the record. An orderly end of the session counts no delivery.
+   */
+  revision?:
+    | number
+    | undefined;
+  /** Unless the group sets share.isolation.level, the session's partitions deliver only committed records to any member. */
+  readCommitted?:
+    | boolean
+    | undefined;
+  /** The topic to which the member writes dead letters. It only appears in descriptions of the group. */
+  deadLetterTopic?: string | undefined;
 }
 
 export interface ShareDemand {
@@ -157,6 +193,8 @@ export interface ShareDemand {
   held: HeldBatch[];
   /** The member holds a suspect record of another leader, or may be about to receive one. */
   refusesSuspect: boolean;
+  /** Undelivered records come before the records that were delivered earlier. */
+  prefersNew?: boolean | undefined;
 }
 
 export interface HeldBatch {
@@ -178,9 +216,11 @@ export interface ShareAcknowledgement {
   /**
    * 0 is a gap, 1 accepts, 2 releases, 3 rejects and 4 renews, as in Kafka. 5 returns records that the member has not
    * started to process, and does not count their delivery. 6 rejects records whose dead letter the member has written.
+   * Revision 1 adds two types. 7 postpones records, and counts neither a delivery nor a failure. 8 isolates a record: it
+   * keeps its lock, and now runs alone in the member's process.
    */
   type: number;
-  /** Replaces the group's backoff for a release. At most 12 hours. */
+  /** The delay of a postponement, or the replacement of the group's backoff for a release. At most 12 hours. */
   delayMs?: number | undefined;
 }
 
@@ -195,6 +235,12 @@ export interface ShareFetchResponse {
   lockDurationMs: number;
   /** Further records could be acquired now. */
   hasMore: boolean;
+  /** The highest revision of sessions that the leader supports. */
+  revision?:
+    | number
+    | undefined;
+  /** The session receives only committed records. */
+  readCommitted?: boolean | undefined;
 }
 
 export interface SharePartitionResult {
@@ -217,6 +263,56 @@ export interface AcquiredRecords {
   isSuspect: boolean;
   /** The record has no deliveries left, and is handed over only for its dead letter. */
   isExhausted: boolean;
+  /** The earlier deliveries that ended with a release. */
+  failureCount?:
+    | number
+    | undefined;
+  /** The record is a suspect in its last delivery. */
+  isLast?: boolean | undefined;
+}
+
+export interface ListDeadJobsRequest {
+  groupId: string;
+  topic: string;
+  partition: number;
+  /** Up to 2,000. Empty: all offsets. */
+  offsets: number[];
+  fromOffset: number;
+  /** From 1 to 2,000. A response with fewer jobs is the last one. */
+  maxJobs: number;
+  diedSinceMs: number;
+}
+
+export interface ListDeadJobsResponse {
+  errorCode: number;
+  errorMessage: string;
+  /** In ascending order. */
+  jobs: DeadJob[];
+  /** The first offset that has not been delivered. */
+  endOffset: number;
+}
+
+export interface DeadJob {
+  offset: number;
+  /** False if a member has rejected it. */
+  isExhausted: boolean;
+  deliveryCount: number;
+  hasLetter: boolean;
+  /** Rounded down to a second. */
+  diedAtMs: number;
+}
+
+export interface RetryDeadJobsRequest {
+  groupId: string;
+  topic: string;
+  partition: number;
+  /** Up to 2,000. An offset without a dead job is not an error, so that a request can be repeated. */
+  offsets: number[];
+}
+
+export interface RetryDeadJobsResponse {
+  errorCode: number;
+  errorMessage: string;
 }
 
 function createBaseShareGroupHeartbeatRequest(): ShareGroupHeartbeatRequest {
@@ -1162,7 +1258,21 @@ export const ShareOffsetResult: MessageFns<ShareOffsetResult> = {
 };
 
 function createBaseShareProgress(): ShareProgress {
-  return { startOffset: 0, leaderEpoch: 0, lag: 0, locked: 0, delayed: 0, awaitingDeadLetter: 0, dead: 0 };
+  return {
+    startOffset: 0,
+    leaderEpoch: 0,
+    lag: 0,
+    locked: 0,
+    delayed: 0,
+    awaitingDeadLetter: 0,
+    dead: 0,
+    discarded: undefined,
+    evicted: undefined,
+    retryable: undefined,
+    lost: undefined,
+    deadLetterTopic: undefined,
+    deadLetterProblem: undefined,
+  };
 }
 
 export const ShareProgress: MessageFns<ShareProgress> = {
@@ -1187,6 +1297,24 @@ export const ShareProgress: MessageFns<ShareProgress> = {
     }
     if (message.dead !== 0) {
       writer.uint32(56).int64(message.dead);
+    }
+    if (message.discarded !== undefined) {
+      writer.uint32(64).int64(message.discarded);
+    }
+    if (message.evicted !== undefined) {
+      writer.uint32(72).int64(message.evicted);
+    }
+    if (message.retryable !== undefined) {
+      writer.uint32(80).int64(message.retryable);
+    }
+    if (message.lost !== undefined) {
+      writer.uint32(88).int64(message.lost);
+    }
+    if (message.deadLetterTopic !== undefined) {
+      writer.uint32(98).string(message.deadLetterTopic);
+    }
+    if (message.deadLetterProblem !== undefined) {
+      writer.uint32(106).string(message.deadLetterProblem);
     }
     return writer;
   },
@@ -1258,6 +1386,54 @@ export const ShareProgress: MessageFns<ShareProgress> = {
             }
 
             message.dead = longToNumber(reader.int64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.discarded = longToNumber(reader.int64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.evicted = longToNumber(reader.int64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.retryable = longToNumber(reader.int64());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.lost = longToNumber(reader.int64());
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.deadLetterTopic = reader.string();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.deadLetterProblem = reader.string();
             continue;
           }
         }
@@ -1375,7 +1551,15 @@ export const ShareFetchRequest: MessageFns<ShareFetchRequest> = {
 };
 
 function createBaseShareSessionStart(): ShareSessionStart {
-  return { groupId: "", memberId: "", clientId: "", writesDeadLetters: false };
+  return {
+    groupId: "",
+    memberId: "",
+    clientId: "",
+    writesDeadLetters: false,
+    revision: undefined,
+    readCommitted: undefined,
+    deadLetterTopic: undefined,
+  };
 }
 
 export const ShareSessionStart: MessageFns<ShareSessionStart> = {
@@ -1391,6 +1575,15 @@ export const ShareSessionStart: MessageFns<ShareSessionStart> = {
     }
     if (message.writesDeadLetters !== false) {
       writer.uint32(32).bool(message.writesDeadLetters);
+    }
+    if (message.revision !== undefined) {
+      writer.uint32(40).int32(message.revision);
+    }
+    if (message.readCommitted !== undefined) {
+      writer.uint32(48).bool(message.readCommitted);
+    }
+    if (message.deadLetterTopic !== undefined) {
+      writer.uint32(58).string(message.deadLetterTopic);
     }
     return writer;
   },
@@ -1440,6 +1633,30 @@ export const ShareSessionStart: MessageFns<ShareSessionStart> = {
             message.writesDeadLetters = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.revision = reader.int32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.readCommitted = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.deadLetterTopic = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1454,7 +1671,7 @@ export const ShareSessionStart: MessageFns<ShareSessionStart> = {
 };
 
 function createBaseShareDemand(): ShareDemand {
-  return { maxRecords: 0, maxBytes: 0, maxWaitMs: 0, held: [], refusesSuspect: false };
+  return { maxRecords: 0, maxBytes: 0, maxWaitMs: 0, held: [], refusesSuspect: false, prefersNew: undefined };
 }
 
 export const ShareDemand: MessageFns<ShareDemand> = {
@@ -1473,6 +1690,9 @@ export const ShareDemand: MessageFns<ShareDemand> = {
     }
     if (message.refusesSuspect !== false) {
       writer.uint32(40).bool(message.refusesSuspect);
+    }
+    if (message.prefersNew !== undefined) {
+      writer.uint32(48).bool(message.prefersNew);
     }
     return writer;
   },
@@ -1528,6 +1748,14 @@ export const ShareDemand: MessageFns<ShareDemand> = {
             }
 
             message.refusesSuspect = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.prefersNew = reader.bool();
             continue;
           }
         }
@@ -1767,6 +1995,8 @@ function createBaseShareFetchResponse(): ShareFetchResponse {
     partitions: [],
     lockDurationMs: 0,
     hasMore: false,
+    revision: undefined,
+    readCommitted: undefined,
   };
 }
 
@@ -1792,6 +2022,12 @@ export const ShareFetchResponse: MessageFns<ShareFetchResponse> = {
     }
     if (message.hasMore !== false) {
       writer.uint32(56).bool(message.hasMore);
+    }
+    if (message.revision !== undefined) {
+      writer.uint32(64).int32(message.revision);
+    }
+    if (message.readCommitted !== undefined) {
+      writer.uint32(72).bool(message.readCommitted);
     }
     return writer;
   },
@@ -1863,6 +2099,22 @@ export const ShareFetchResponse: MessageFns<ShareFetchResponse> = {
             }
 
             message.hasMore = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.revision = reader.int32();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.readCommitted = reader.bool();
             continue;
           }
         }
@@ -2011,7 +2263,15 @@ export const SharePartitionResult: MessageFns<SharePartitionResult> = {
 };
 
 function createBaseAcquiredRecords(): AcquiredRecords {
-  return { firstOffset: 0, lastOffset: 0, deliveryCount: 0, isSuspect: false, isExhausted: false };
+  return {
+    firstOffset: 0,
+    lastOffset: 0,
+    deliveryCount: 0,
+    isSuspect: false,
+    isExhausted: false,
+    failureCount: undefined,
+    isLast: undefined,
+  };
 }
 
 export const AcquiredRecords: MessageFns<AcquiredRecords> = {
@@ -2030,6 +2290,12 @@ export const AcquiredRecords: MessageFns<AcquiredRecords> = {
     }
     if (message.isExhausted !== false) {
       writer.uint32(40).bool(message.isExhausted);
+    }
+    if (message.failureCount !== undefined) {
+      writer.uint32(48).int32(message.failureCount);
+    }
+    if (message.isLast !== undefined) {
+      writer.uint32(56).bool(message.isLast);
     }
     return writer;
   },
@@ -2085,6 +2351,467 @@ export const AcquiredRecords: MessageFns<AcquiredRecords> = {
             }
 
             message.isExhausted = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.failureCount = reader.int32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isLast = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListDeadJobsRequest(): ListDeadJobsRequest {
+  return { groupId: "", topic: "", partition: 0, offsets: [], fromOffset: 0, maxJobs: 0, diedSinceMs: 0 };
+}
+
+export const ListDeadJobsRequest: MessageFns<ListDeadJobsRequest> = {
+  encode(message: ListDeadJobsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.groupId !== "") {
+      writer.uint32(10).string(message.groupId);
+    }
+    if (message.topic !== "") {
+      writer.uint32(18).string(message.topic);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(24).int32(message.partition);
+    }
+    if (message.offsets.length !== 0) {
+      writer.uint32(34).fork();
+      for (const v of message.offsets) {
+        writer.int64(v);
+      }
+      writer.join();
+    }
+    if (message.fromOffset !== 0) {
+      writer.uint32(40).int64(message.fromOffset);
+    }
+    if (message.maxJobs !== 0) {
+      writer.uint32(48).int32(message.maxJobs);
+    }
+    if (message.diedSinceMs !== 0) {
+      writer.uint32(56).int64(message.diedSinceMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListDeadJobsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListDeadJobsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.groupId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.partition = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag === 32) {
+              message.offsets.push(longToNumber(reader.int64()));
+
+              continue;
+            }
+
+            if (tag === 34) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.offsets.push(longToNumber(reader.int64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.fromOffset = longToNumber(reader.int64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.maxJobs = reader.int32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.diedSinceMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListDeadJobsResponse(): ListDeadJobsResponse {
+  return { errorCode: 0, errorMessage: "", jobs: [], endOffset: 0 };
+}
+
+export const ListDeadJobsResponse: MessageFns<ListDeadJobsResponse> = {
+  encode(message: ListDeadJobsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.errorCode !== 0) {
+      writer.uint32(8).int32(message.errorCode);
+    }
+    if (message.errorMessage !== "") {
+      writer.uint32(18).string(message.errorMessage);
+    }
+    for (const v of message.jobs) {
+      DeadJob.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.endOffset !== 0) {
+      writer.uint32(32).int64(message.endOffset);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListDeadJobsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListDeadJobsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.errorCode = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.errorMessage = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.jobs.push(DeadJob.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.endOffset = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDeadJob(): DeadJob {
+  return { offset: 0, isExhausted: false, deliveryCount: 0, hasLetter: false, diedAtMs: 0 };
+}
+
+export const DeadJob: MessageFns<DeadJob> = {
+  encode(message: DeadJob, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.offset !== 0) {
+      writer.uint32(8).int64(message.offset);
+    }
+    if (message.isExhausted !== false) {
+      writer.uint32(16).bool(message.isExhausted);
+    }
+    if (message.deliveryCount !== 0) {
+      writer.uint32(24).int32(message.deliveryCount);
+    }
+    if (message.hasLetter !== false) {
+      writer.uint32(32).bool(message.hasLetter);
+    }
+    if (message.diedAtMs !== 0) {
+      writer.uint32(40).int64(message.diedAtMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeadJob {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeadJob();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.offset = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isExhausted = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.deliveryCount = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.hasLetter = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.diedAtMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRetryDeadJobsRequest(): RetryDeadJobsRequest {
+  return { groupId: "", topic: "", partition: 0, offsets: [] };
+}
+
+export const RetryDeadJobsRequest: MessageFns<RetryDeadJobsRequest> = {
+  encode(message: RetryDeadJobsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.groupId !== "") {
+      writer.uint32(10).string(message.groupId);
+    }
+    if (message.topic !== "") {
+      writer.uint32(18).string(message.topic);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(24).int32(message.partition);
+    }
+    if (message.offsets.length !== 0) {
+      writer.uint32(34).fork();
+      for (const v of message.offsets) {
+        writer.int64(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RetryDeadJobsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRetryDeadJobsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.groupId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.partition = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag === 32) {
+              message.offsets.push(longToNumber(reader.int64()));
+
+              continue;
+            }
+
+            if (tag === 34) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.offsets.push(longToNumber(reader.int64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRetryDeadJobsResponse(): RetryDeadJobsResponse {
+  return { errorCode: 0, errorMessage: "" };
+}
+
+export const RetryDeadJobsResponse: MessageFns<RetryDeadJobsResponse> = {
+  encode(message: RetryDeadJobsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.errorCode !== 0) {
+      writer.uint32(8).int32(message.errorCode);
+    }
+    if (message.errorMessage !== "") {
+      writer.uint32(18).string(message.errorMessage);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RetryDeadJobsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRetryDeadJobsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.errorCode = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.errorMessage = reader.string();
             continue;
           }
         }
@@ -2161,6 +2888,24 @@ export const SharesDefinition = {
       requestStream: true,
       responseType: ShareFetchResponse as typeof ShareFetchResponse,
       responseStream: true,
+      options: {},
+    },
+    /** Lists the rejected and exhausted records that can be delivered again. Kafka has neither of these two calls. */
+    listDeadJobs: {
+      name: "ListDeadJobs",
+      requestType: ListDeadJobsRequest as typeof ListDeadJobsRequest,
+      requestStream: false,
+      responseType: ListDeadJobsResponse as typeof ListDeadJobsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Delivers dead jobs to this group again, with new delivery counts. It succeeds when the change is replicated. */
+    retryDeadJobs: {
+      name: "RetryDeadJobs",
+      requestType: RetryDeadJobsRequest as typeof RetryDeadJobsRequest,
+      requestStream: false,
+      responseType: RetryDeadJobsResponse as typeof RetryDeadJobsResponse,
+      responseStream: false,
       options: {},
     },
   },

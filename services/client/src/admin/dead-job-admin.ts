@@ -1,0 +1,166 @@
+import { errorCodes } from '@naru/kafka-protocol';
+import { shareMethods, type shares, type UnaryMethod } from '@naru/rpc';
+import type { Cluster } from '../cluster/cluster.ts';
+import { KafkaError } from '../errors.ts';
+import { errorFromCode } from '../errors-from-wire.ts';
+import type { TopicPartition } from '../topic-partition.ts';
+import { checkOptions, isCount, isListOf, isPartition, isText, mustBe } from '../usage.ts';
+import { checkGroup } from './admin-usage.ts';
+import type { TimeLimit } from './call-runner.ts';
+import { readRecordsAt } from './dead-job-records.ts';
+import type { DeadJob, DeadJobSelection, ListDeadJobsOptions, RetriedJobs } from './dead-job-results.ts';
+import { type GroupAdmin, toError } from './group-admin.ts';
+import { ShareOffsetAdmin } from './share-offset-admin.ts';
+
+/** The limit of the brokers. */
+const jobsPerRequest = 2_000;
+const selectionOptions = ['topic', 'partition', 'offsets', 'since', 'timeoutMs', 'signal'];
+
+/** The selected jobs of one partition. */
+interface Scan {
+  readonly groupId: string;
+  readonly place: TopicPartition;
+  readonly selection: DeadJobSelection;
+  readonly deadlineMs: number;
+}
+
+/** Lists and retries the dead jobs of share groups at the leaders of their partitions. */
+export class DeadJobAdmin {
+  readonly #cluster: Cluster;
+  readonly #groups: GroupAdmin;
+
+  constructor(cluster: Cluster, groups: GroupAdmin) {
+    this.#cluster = cluster;
+    this.#groups = groups;
+  }
+
+  async list(groupId: string, options: ListDeadJobsOptions, limit: TimeLimit): Promise<DeadJob[]> {
+    checkSelection('listDeadJobs', groupId, options, [...selectionOptions, 'after', 'limit', 'includeRecords']);
+    const { after, limit: countMax = 1_000, includeRecords } = options;
+    mustBe(isCount(countMax) && countMax > 0, "listDeadJobs's option 'limit' must be a positive integer");
+    const isJob = after === undefined || (isPartition(after) && isOffset(after.offset));
+    mustBe(isJob, "listDeadJobs's option 'after' takes the last job of the previous page");
+    const jobs: DeadJob[] = [];
+    for (const scan of await this.#scans(groupId, options, limit)) {
+      const { place, deadlineMs } = scan;
+      const order = after === undefined ? 1 : compare(place, after);
+      if (order < 0) continue;
+      for await (const page of this.#pages(scan, order === 0 ? Number(after?.offset) + 1 : 0, countMax - jobs.length)) {
+        const offsets = includeRecords ? page.map(({ offset }) => offset) : [];
+        const records = await readRecordsAt(this.#cluster, place, offsets, deadlineMs);
+        for (const { offset, isExhausted, deliveryCount, diedAtMs: diedAt, hasLetter } of page) {
+          const cause = isExhausted ? 'exhausted' : 'rejected';
+          const record = records.get(offset);
+          jobs.push({ ...place, offset: BigInt(offset), cause, deliveryCount, diedAt, hasLetter, record });
+        }
+      }
+    }
+    return jobs;
+  }
+
+  async retry(groupId: string, selection: DeadJobSelection, limit: TimeLimit): Promise<RetriedJobs[]> {
+    checkSelection('retryDeadJobs', groupId, selection, selectionOptions);
+    const scans = await this.#scans(groupId, selection, limit);
+    return Promise.all(scans.map((scan) => this.#retryIn(scan)));
+  }
+
+  async #retryIn(scan: Scan): Promise<RetriedJobs> {
+    const { groupId, place, selection } = scan;
+    const notDead = new Set(selection.offsets?.map(BigInt));
+    let retried = 0;
+    try {
+      for await (const page of this.#pages(scan, 0, Number.POSITIVE_INFINITY)) {
+        const offsets = page.map(({ offset }) => offset);
+        await this.#atLeader(scan, shareMethods.retryDeadJobs, { groupId, ...place, offsets });
+        retried += offsets.length;
+        for (const offset of offsets) notDead.delete(BigInt(offset));
+      }
+      return { ...place, retried, notDead: [...notDead], error: undefined };
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      return { ...place, retried, notDead: [], error };
+    }
+  }
+
+  /** Passes once over the offsets that were delivered when it began, so it ends even if jobs keep dying. */
+  async *#pages(scan: Scan, firstOffset: number, countMax: number): AsyncGenerator<shares.DeadJob[]> {
+    const { groupId, place, selection } = scan;
+    const named = selection.offsets && [...new Set(selection.offsets.map(Number))].sort((a, b) => a - b);
+    const diedSinceMs = Number(selection.since ?? 0);
+    let endOffset = Number.POSITIVE_INFINITY;
+    for (let fromOffset = firstOffset, left = countMax; fromOffset < endOffset && left > 0; ) {
+      const offsets = named?.filter((offset) => offset >= fromOffset).slice(0, jobsPerRequest) ?? [];
+      if (named !== undefined && offsets.length === 0) return;
+      const maxJobs = Math.min(left, jobsPerRequest);
+      const request = { groupId, ...place, fromOffset: offsets[0] ?? fromOffset, maxJobs, offsets, diedSinceMs };
+      const response = await this.#atLeader(scan, shareMethods.listDeadJobs, request);
+      endOffset = Math.min(endOffset, response.endOffset);
+      const jobs = response.jobs.filter(({ offset }) => offset < endOffset);
+      if (jobs.length > 0) yield jobs;
+      left -= jobs.length;
+      fromOffset = (jobs[maxJobs - 1]?.offset ?? offsets.at(-1) ?? endOffset) + 1;
+    }
+  }
+
+  /** Returns the selected partitions in order. A misspelled name must not look like a queue without dead jobs. */
+  async #scans(groupId: string, selection: DeadJobSelection, limit: TimeLimit): Promise<Scan[]> {
+    const { topic, partition } = selection;
+    const places = (await new ShareOffsetAdmin(this.#groups).list(groupId, {}, limit))
+      .filter((one) => one.topic === (topic ?? one.topic) && one.partition === (partition ?? one.partition))
+      .map((one) => ({ topic: one.topic, partition: one.partition }));
+    if (places.length === 0) {
+      const [group] = await this.#groups.describeShares([groupId], limit);
+      if (group?.error !== undefined) throw group.error;
+    }
+    if (places.length === 0 && topic !== undefined) {
+      const name = partition === undefined ? topic : `${topic}-${partition}`;
+      const message = `the group ${groupId} has not read ${name}, or the client may not describe that topic`;
+      throw errorFromCode(errorCodes.UNKNOWN_TOPIC_OR_PARTITION, message, { topic });
+    }
+    return places.sort(compare).map((place) => ({ groupId, place, selection, deadlineMs: limit.deadlineMs() }));
+  }
+
+  async #atLeader<Request, Response extends shares.RetryDeadJobsResponse>(
+    { place, selection, deadlineMs }: Scan,
+    method: UnaryMethod<Request, Response>,
+    request: Request,
+  ): Promise<Response> {
+    const { metadata, calls } = this.#cluster;
+    const { topic, partition } = place;
+    await metadata.topic(topic, deadlineMs, { partitionsMin: partition + 1 });
+    selection.signal?.throwIfAborted();
+    return calls.send(
+      ({ brokers }) => brokers.get(metadata.partition(topic, partition)?.leaderId ?? -1),
+      method,
+      request,
+      {
+        deadlineMs,
+        check: (response) => toError(response, place),
+      },
+    );
+  }
+}
+
+function compare(a: TopicPartition, b: TopicPartition): number {
+  if (a.topic === b.topic) return a.partition - b.partition;
+  return a.topic < b.topic ? -1 : 1;
+}
+
+function isOffset(value: unknown): boolean {
+  return isCount(typeof value === 'bigint' ? Number(value) : value);
+}
+
+/** An unknown option is an error, because ignoring it would select more jobs than intended. */
+function checkSelection(call: string, groupId: string, selection: DeadJobSelection, known: readonly string[]): void {
+  checkGroup(`${call}('mailers')`, groupId);
+  checkOptions(call, selection);
+  const { topic, partition, offsets, since } = selection;
+  const unknown = Object.keys(selection).find((name) => !known.includes(name));
+  mustBe(unknown === undefined, `${call} has no option '${unknown}'; its options are ${known.join(', ')}`);
+  const usage = `${call} selects a topic, its partition and offsets in it: { topic: 'emails', partition: 0, offsets: [7n] }`;
+  mustBe(topic === undefined || isText(topic), usage);
+  mustBe(partition === undefined || (isCount(partition) && topic !== undefined), usage);
+  mustBe(offsets === undefined || (isListOf(isOffset, offsets) && partition !== undefined), usage);
+  const isTime = since === undefined || isCount(since instanceof Date ? since.getTime() : since);
+  mustBe(isTime, `${call}'s option 'since' takes a Date, or whole milliseconds since the epoch`);
+}
