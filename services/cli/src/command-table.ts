@@ -144,6 +144,10 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     load: () => import('./commands/connect.ts').then((m) => ({ command: m.connectCommand })),
   },
   verify: { summary: 'Compare a cluster or an SQL table with its copy', load: () => import('./commands/verify.ts') },
+  repair: {
+    summary: 'Copy a table of a connector again, and remove its stale rows',
+    load: () => import('./commands/repair.ts'),
+  },
   'schema-registry': {
     summary: 'Run one instance of the schema registry',
     load: () => import('./commands/connect.ts').then((m) => ({ command: m.schemaRegistryCommand })),
