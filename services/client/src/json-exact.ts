@@ -1,4 +1,5 @@
 // JSON for record keys and values. `JSON.stringify` and `JSON.parse` change some values without an error.
+import { jsonMark, reviveNumbers } from '@naru/config/exact-json';
 
 type Path = (string | number)[];
 
@@ -19,19 +20,13 @@ const hints: Readonly<Record<string, string>> = {
 };
 
 /**
- * Follows a `bigint` or a `Date` that must be read back with its type. It is white space, so the text has the same
- * value for every other parser, including those of earlier releases and of Java.
- */
-const typeMark = '\t \t';
-
-/**
  * Returns the JSON text of a value, with all digits of a `bigint`. Throws if a part of the value would be lost. With
- * `marksTypes`, `exactValue` restores each `bigint` and `Date`.
+ * `marksTypes`, `jsonMark` follows each `bigint` and `Date`, so that `exactValue` restores them.
  */
 export function exactText(value: unknown, conversions: Conversion[], marksTypes: boolean): string | undefined {
   check(value, [], conversions);
   const isPlain = !conversions.some((one) => marksTypes || typeof one.value === 'bigint');
-  return isPlain ? JSON.stringify(value) : textOf(value, '', marksTypes ? typeMark : '');
+  return isPlain ? JSON.stringify(value) : textOf(value, '', marksTypes ? jsonMark : '');
 }
 
 function check(value: unknown, path: Path, conversions: Conversion[]): void {
@@ -112,7 +107,6 @@ function placeOf(path: Readonly<Path>): string {
 
 /** Finds a number that may be too long or too large for a double. It may also match inside a string. */
 const longNumber = /(?:^|[\s:,[])-?(?:\d{16}|[\d.]+[eE]\+?\d{3})/;
-const tokens = new RegExp(String.raw`("[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*)(${typeMark})?`, 'g');
 
 /**
  * Parses JSON. An integer becomes a `bigint` if a number would be written with other digits, or if it belongs to one of
@@ -120,26 +114,11 @@ const tokens = new RegExp(String.raw`("[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*)($
  */
 export function exactValue(text: string, bigints: readonly string[]): unknown {
   const value: unknown = JSON.parse(text);
-  if (bigints.length === 0 && !longNumber.test(text) && !text.includes(typeMark)) return value;
-  // Node 20 does not pass the source text to a reviver, so the text is parsed again with its numbers in quotes.
-  const sources: unknown = JSON.parse(text.replace(tokens, sourceOf));
-  const restore = (part: unknown, source: unknown, name: string): unknown => {
-    if (Array.isArray(source) && typeof part === 'string') return new Date(part);
-    if (Array.isArray(source) && typeof part === 'number') return numberOf(part, source[0], true);
-    if (typeof part === 'number') return numberOf(part, source as string, bigints.includes(name));
-    if (typeof part !== 'object' || part === null) return part;
-    const members = part as Record<string, unknown>;
-    for (const key of Object.keys(members))
-      members[key] = restore(members[key], Object(source)[key], Array.isArray(part) ? name : key);
-    return part;
-  };
-  return restore(value, sources, '');
-}
-
-/** Puts a number in quotes, and a marked value in an array. */
-function sourceOf(_: string, token: string, mark: string | undefined): string {
-  const quoted = token[0] === '"' ? token : `"${token}"`;
-  return mark === undefined ? quoted : `[${quoted}]`;
+  if (bigints.length === 0 && !longNumber.test(text) && !text.includes(jsonMark)) return value;
+  return reviveNumbers(value, text, {
+    number: (number, source, name) => numberOf(number, source, bigints.includes(name)),
+    marked: (part, source) => (typeof part === 'string' ? new Date(part) : numberOf(part, source, true)),
+  });
 }
 
 function numberOf(value: number, source: string, isBigint: boolean): number | bigint {

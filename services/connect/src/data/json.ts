@@ -1,4 +1,5 @@
 // JSON without schemas. Unlike `JSON.parse` and `JSON.stringify`, these functions keep all digits of long numbers.
+import { reviveNumbers } from '@naru/config/exact-json';
 import { DataError } from '../api/errors.ts';
 import { Decimal } from './decimal.ts';
 import { dateMsMax, isSameNumber } from './physical.ts';
@@ -58,7 +59,6 @@ function textOf(value: unknown, depth: number): string {
 const longTokens = /(^|[\s:,[])(-?\d(?:[\d.]{15}|[\d.]{0,14}[eE][+-]?\d{3})[\d.eE+-]*)/g;
 /** A quick test for the same numbers. V8 matches the repeated class several times faster than one with a count. */
 const mayBeLong = new RegExp(`${'[\\d.]'.repeat(16)}|\\d[eE][+-]?\\d\\d\\d`);
-const stringsAndNumbers = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const numberLengthMax = 1_000;
 
 /**
@@ -80,19 +80,12 @@ export function parseJson(text: string, keepsDecimals = false): unknown {
   for (let match = longTokens.exec(text); match !== null; match = longTokens.exec(text)) {
     const number = Number(match[2]);
     if (keepsDecimals || String(number) !== match[2] || Math.abs(number) > Number.MAX_SAFE_INTEGER)
-      return withExactNumbers(value, parseQuoted(text), keepsDecimals);
+      return reviveNumbers(value, text, {
+        candidates: longTokens,
+        number: (one, source) => exactNumber(one, source, keepsDecimals),
+      });
   }
   return value;
-}
-
-/** Node 20 does not pass the source text to a reviver, so valid JSON is parsed again with long numbers in quotes. */
-function parseQuoted(text: string): unknown {
-  try {
-    return JSON.parse(text.replace(longTokens, '$1"$2"'));
-  } catch {
-    // A match inside a string always breaks the syntax. Skipping the strings is slower.
-    return JSON.parse(text.replace(stringsAndNumbers, (token) => (token[0] === '"' ? token : `"${token}"`)));
-  }
 }
 
 function checkNesting(value: unknown, depth: number): void {
@@ -102,19 +95,12 @@ function checkNesting(value: unknown, depth: number): void {
   else for (const name in value) checkNesting((value as Fields)[name], depth + 1);
 }
 
-function withExactNumbers(value: unknown, source: unknown, keepsDecimals: boolean): unknown {
-  if (typeof value === 'number' && typeof source === 'string' && (source.length > 15 || /e/i.test(source))) {
-    const digits = source.length + Math.abs(Number(source.split(/e/i)[1] ?? 0));
-    if (digits > numberLengthMax) throw new DataError(`a number has more than ${numberLengthMax} digits`);
-    if (/^-?\d+$/.test(source)) return int64(BigInt(source));
-    const decimal = Decimal.parse(source);
-    const isExact = Number.isFinite(value) && isSameNumber(Decimal.parse(String(value)), decimal);
-    return isExact && !(keepsDecimals && source.length > 15) ? value : decimal;
-  }
-  if (typeof value !== 'object' || value === null) return value;
-  const members = value as Fields;
-  for (const name of Object.keys(members)) {
-    members[name] = withExactNumbers(members[name], (source as Fields)[name], keepsDecimals);
-  }
-  return value;
+function exactNumber(value: number, source: string, keepsDecimals: boolean): number | bigint | Decimal {
+  if (source.length <= 15 && !/e/i.test(source)) return value;
+  const digits = source.length + Math.abs(Number(source.split(/e/i)[1] ?? 0));
+  if (digits > numberLengthMax) throw new DataError(`a number has more than ${numberLengthMax} digits`);
+  if (/^-?\d+$/.test(source)) return int64(BigInt(source));
+  const decimal = Decimal.parse(source);
+  const isExact = Number.isFinite(value) && isSameNumber(Decimal.parse(String(value)), decimal);
+  return isExact && !(keepsDecimals && source.length > 15) ? value : decimal;
 }

@@ -136,7 +136,7 @@ it("reports one error of a connector's file as one", async () => {
 });
 
 it('keeps the pattern of topics readable', () => {
-  expect(javaPattern('late-orders\\.v[1-9-].*').first.source).toBe('late-orders\\.v[[[1-9\\-]]].*');
+  expect(javaPattern('late-orders\\.v[1-9-].*').first.source).toBe('late-orders\\.v[[[1-9]\\u{2d}]].*');
 });
 
 it('finds a driver that is installed after it was missed', async () => {

@@ -1,3 +1,4 @@
+import { reviveNumbers } from '@naru/config/exact-json';
 import { SchemaError } from '../errors.ts';
 import { schemaLimits } from '../schema.ts';
 
@@ -43,18 +44,9 @@ export function checkNesting(value: unknown, depth = 1): void {
   for (const part of Object.values(value)) checkNesting(part, depth + 1);
 }
 
-const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-
 /** Like `parseJson`, but each number is a `JsonNumber`. */
 export function parseExactJson(text: string): unknown {
-  const restore = (value: unknown, source: unknown): unknown => {
-    if (typeof value === 'number') return new JsonNumber(source as string);
-    if (Array.isArray(value)) return value.map((item, index) => restore(item, (source as unknown[])[index]));
-    return isObject(value) ? mapValues(value, (part, key) => restore(part, (source as JsonObject)[key])) : value;
-  };
-  // Node 20 does not pass the source text to a reviver, so the text is parsed again with its numbers in quotes.
-  const quote = (token: string): string => (token.startsWith('"') ? token : `"${token}"`);
-  return restore(parseJson(text), JSON.parse(schemaText(text).replace(stringOrNumber, quote)));
+  return reviveNumbers(parseJson(text), schemaText(text), { number: (_, spelling) => new JsonNumber(spelling) });
 }
 
 /** Prints the result of `parseExactJson` without white space. */
