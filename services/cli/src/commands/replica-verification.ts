@@ -2,9 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Admin, TopicPartition } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
-import { type FlagValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { type FlagValues, parseFlags, wholeNumber } from '../flags.ts';
 import { PartitionVerifier } from '../replica-verification/partition-verifier.ts';
 import { ReplicaReader } from '../replica-verification/replica-reader.ts';
+import { topicPattern } from '../topic-pattern.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -56,7 +57,7 @@ function settingsOf(values: FlagValues<typeof flags>) {
   const pattern = values['topics-include'] ?? values['topic-white-list'] ?? '.*';
   return {
     pattern,
-    topics: topicExpression(pattern),
+    topics: topicPattern(values['topics-include'] === undefined ? 'topic-white-list' : 'topics-include', pattern),
     isOnce: values.once,
     time: wholeNumber('time', values.time ?? String(values.once ? earliest : latest), earliest),
     maxBytes: wholeNumber('fetch-size', values['fetch-size'], 1),
@@ -64,15 +65,6 @@ function settingsOf(values: FlagValues<typeof flags>) {
     reportIntervalMs: wholeNumber('report-interval-ms', values['report-interval-ms'], 0),
     timeoutMs: wholeNumber('timeout-ms', values['timeout-ms'], 1, 0x7fff_ffff),
   };
-}
-
-/** As in Kafka's tool, a comma separates alternatives. */
-function topicExpression(pattern: string): RegExp {
-  try {
-    return new RegExp(`^(?:${pattern.replaceAll(' ', '').replaceAll(',', '|')})$`);
-  } catch {
-    throw new UsageError(`'${pattern}' is not a regular expression`);
-  }
 }
 
 async function verify(admin: Admin, settings: Settings): Promise<number> {
