@@ -67,9 +67,9 @@ test('Avro has plain unions and decimals', async () => {
     price: { type: 'bytes', logicalType: 'decimal', scale: 2 },
     next: ['null', 'Item'],
   });
-  const { encode, decode } = await compileFormat('AVRO', sourceOf(JSON.stringify(schema)), options);
+  const { type, encode, decode } = await compileFormat('AVRO', sourceOf(JSON.stringify(schema)), options);
   const payload = encode({ price: Buffer.of(4, 0xe2), next: { 'shop.Item': { price: Buffer.of(0xff), next: null } } });
-  const { json } = printJson(readableAvro([schema])(decode(payload as Buffer)), 100);
+  const { json } = printJson(readableAvro(type, decode(payload as Buffer)), 100);
   expect(json).toBe('{"price":12.50,"next":{"price":-0.01,"next":null}}');
 });
 

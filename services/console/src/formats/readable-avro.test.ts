@@ -1,3 +1,4 @@
+import { compileFormat } from '@naru/schema-registry/codecs';
 import { expect, test } from 'vitest';
 import { printJson } from './json.ts';
 import { readableAvro } from './readable-avro.ts';
@@ -11,7 +12,9 @@ test.each([
   ['time-millis', 'int', 3_723_004, '"01:02:03.004"'],
   ['time-micros', 'long', -1, '-1'],
   ['timestamp-millis', 'long', 2n ** 63n - 1n, '9223372036854775807'],
-])('%s (%s) %s is shown as %s, and remains a number for programs', (logicalType, type, value, shown) => {
-  const converted = readableAvro([['null', { type, logicalType }]])({ [type]: value });
+])('%s (%s) %s is shown as %s, and remains a number for programs', async (logicalType, type, value, shown) => {
+  const text = JSON.stringify(['null', { type, logicalType }]);
+  const format = await compileFormat('AVRO', { text, dependencies: new Map() });
+  const converted = readableAvro(format.type, { [type]: value });
   expect([printJson(converted, 100, true).json, printJson(converted, 100).json]).toEqual([shown, String(value)]);
 });

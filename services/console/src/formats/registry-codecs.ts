@@ -89,12 +89,11 @@ export class RegistryCodecs {
     const known = this.#readers.get(reader);
     if (known !== undefined) return known;
     const { id, format, read } = reader;
-    const readable = 'resolve' in format ? readableAvro([...format.dependencies, format.json]) : undefined;
     const label = `${names[type]}, schema ${id}`;
     const adapted: SchemaReader = (bytes) => ({
       kind: 'value',
       format: label,
-      value: readable ? readable(read(bytes)) : read(bytes),
+      value: 'resolve' in format ? readableAvro(format.type, read(bytes)) : read(bytes),
     });
     this.#readers.set(reader, adapted);
     return adapted;

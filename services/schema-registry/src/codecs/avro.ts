@@ -12,8 +12,6 @@ export interface AvroFormat extends Format {
   readonly type: AvroType;
   /** The schema as JSON, in which each type is defined at its first use, including those of the references. */
   readonly json: unknown;
-  /** Always empty, because `json` is complete. */
-  readonly dependencies: readonly unknown[];
   /** Returns a function that decodes payloads of `writer` as values of this schema. */
   resolve(writer: AvroFormat): (payload: Buffer) => unknown;
 }
@@ -24,7 +22,6 @@ export function compile({ text, dependencies }: Source, options: FormatOptions):
   return {
     type,
     json: JSON.parse(printAvro(schema, { resolved: true })),
-    dependencies: [],
     name: isNamed(type) ? type.name : undefined,
     encode: encoderOf(type, options),
     decode: decoderOf(type, type, options),

@@ -1,4 +1,4 @@
-import type { JsonObject } from './json-text.ts';
+import { JsonNumber, type JsonObject } from './json-text.ts';
 
 export const primitives: readonly string[] = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'];
 export type Primitive = 'null' | 'boolean' | 'int' | 'long' | 'float' | 'double' | 'bytes' | 'string';
@@ -50,6 +50,13 @@ export function isNamed(type: AvroType): type is AvroNamed {
 /** Returns the branches of a union, or the type itself. */
 export function branchesOf(type: AvroType): readonly AvroType[] {
   return type.kind === 'union' ? type.branches : [type];
+}
+
+/** Returns undefined unless the type is a decimal with a valid scale. */
+export function decimalScaleOf({ kind, json }: AvroType): number | undefined {
+  if ((kind !== 'bytes' && kind !== 'fixed') || json.logicalType !== 'decimal') return undefined;
+  const scale = json.scale instanceof JsonNumber ? Number(json.scale.text) : (json.scale ?? 0);
+  return Number.isInteger(scale) ? (scale as number) : undefined;
 }
 
 export function splitName(name: string): [namespace: string, name: string] {

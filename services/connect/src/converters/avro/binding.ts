@@ -29,9 +29,8 @@ interface Scope {
   readonly namespace: string;
 }
 
-export function bindAvro({ json, dependencies }: AvroFormat, options: Partial<AvroOptions>): Binding {
+export function bindAvro({ json }: AvroFormat, options: Partial<AvroOptions>): Binding {
   const scope: Scope = { options, named: new Map(), entries: new Map(), namespace: '' };
-  for (const dependency of dependencies) bind(dependency, scope, '');
   return bind(json, scope, '');
 }
 
