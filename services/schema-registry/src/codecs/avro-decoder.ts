@@ -10,6 +10,7 @@ import {
 import { Input } from './avro-binary.ts';
 import { encodedDefault } from './avro-encoder.ts';
 import { isWrapped } from './avro-unions.ts';
+import { unitConversion } from './avro-units.ts';
 import type { FormatOptions } from './format.ts';
 
 type Read = (input: Input) => unknown;
@@ -58,7 +59,7 @@ class Readers {
       if (!target)
         return () => fail(`${place} was written as ${labelOf(source)}, but the given schema reads ${labelOf(reader)}`);
       const known = this.#known.get(target) ?? new Map<AvroType, Read>();
-      const read = known.get(source) ?? this.#create(target, source, place);
+      const read = known.get(source) ?? this.#converting(target, source, place);
       this.#known.set(target, known.set(source, read));
       return wraps && target.kind !== 'null'
         ? lazy(() => generate(`return { ${keyOf(target.name)}: reads[0](input) };`, [read]))
@@ -66,6 +67,12 @@ class Readers {
     });
     if (writer.kind !== 'union') return reads[0]!;
     return (input) => (reads[input.int()] ?? fail(`${place} has an invalid index of a branch`))(input);
+  }
+
+  #converting(reader: AvroType, writer: AvroType, place: string): Read {
+    const read = this.#create(reader, writer, place);
+    const convert = unitConversion(reader, writer, place, this.#options);
+    return convert ? (input) => convert(read(input)) : read;
   }
 
   /** The two types match, so they differ in kind only if the value is promoted. */
