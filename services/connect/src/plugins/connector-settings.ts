@@ -76,6 +76,12 @@ export const sinkSettings = {
 export const sourceSettings = {
   topic: { type: 'string', doc: 'Topic of the records for which the connector does not choose one' },
   'topic.creation.groups': { type: 'list', default: [], doc: 'Aliases of groups of topics with their own settings' },
+  'partition.by': {
+    type: 'string',
+    default: 'key.bytes',
+    oneOf: ['key.bytes', 'key.values'],
+    doc: 'What selects the partition of a record with a key. key.values: the partition stays when the schema changes',
+  },
   'exactly.once.support': {
     type: 'string',
     default: 'requested',

@@ -4,6 +4,7 @@ import type { Converter } from '../api/converter.ts';
 import { DataError } from '../api/errors.ts';
 import type { ConnectRecord, Header, SinkRecord, TopicOffset } from '../api/record.ts';
 import type { Predicate, Transform } from '../api/transform.ts';
+import { keyValues } from '../data/key-values.ts';
 import type { SchemaAndValue } from '../data/schema.ts';
 import type { Part, Plan } from '../plugins/plan.ts';
 
@@ -33,6 +34,8 @@ export interface EncodedRecord {
   readonly value: Uint8Array | null;
   readonly timestamp: number | undefined;
   readonly headers: readonly (readonly [string, Uint8Array | null])[] | undefined;
+  /** The bytes that select the partition, if those are not the key. */
+  readonly keyValues?: Uint8Array;
 }
 
 interface ConverterStage extends Stage {
@@ -78,8 +81,9 @@ export class Pipeline {
   }
 
   /** Transforms and converts a record of a source. */
-  encode(record: ConnectRecord): Awaitable<readonly EncodedRecord[]> {
-    const encoded = this.#steps.length === 0 ? [this.#encodeOne(record)] : this.#transform(record).map(this.#encodeOne);
+  encode(record: ConnectRecord, hasKeyValues = false): Awaitable<readonly EncodedRecord[]> {
+    const encode = hasKeyValues ? this.#encodeWithKeyValues : this.#encodeOne;
+    const encoded = this.#steps.length === 0 ? [encode(record)] : this.#transform(record).map(encode);
     return encoded.some(isPromise) ? Promise.all(encoded) : (encoded as EncodedRecord[]);
   }
 
@@ -136,6 +140,18 @@ export class Pipeline {
     return whenAll([key, value, ...headers.map(encodeHeader)], ([readyKey = null, readyValue = null, ...values]) => {
       const pairs = values.map((bytes, index) => [headers[index]?.key as string, bytes] as const);
       return { topic, partition, key: readyKey, value: readyValue, timestamp, headers: pairs };
+    });
+  };
+
+  readonly #encodeWithKeyValues = (record: ConnectRecord): Awaitable<EncodedRecord> => {
+    const { key = null, keySchema, partition } = record;
+    if (key === null || partition !== undefined) return this.#encodeOne(record);
+    return whenAll([this.#encodeOne(record)], ([encoded]) => {
+      try {
+        return { ...encoded!, keyValues: keyValues(key, keySchema) };
+      } catch (error) {
+        throw new StageFailure(this.#key, error);
+      }
     });
   };
 
