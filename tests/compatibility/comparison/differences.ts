@@ -327,4 +327,43 @@ export const differences: readonly Difference[] = [
     kind: 'addition',
     summary: 'Partition directories have empty `*.proof` files, and offset checkpoints have further checksum lines.',
   },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'In new versions of a Protobuf subject, a field keeps its number instead of taking that of its position.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'With `use.latest.version` or `use.schema.id`, a time is converted to the registered unit, and a logical type of another kind is refused.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      '`avroSerde` converts a decimal or a time of another version to the scale or unit of its schema, and fails if that is not exact.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'In an expanded payload of `EventRouter`, a number such as `30.00` is a `double`, as in Debezium.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: '`kafka-replica-verification.sh` reads the comma in `t{1,3}` as a part of the count.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary:
+      'Sources have `partition.by`, and converters have `subject.compatibility` and `wrapper.for.arrays`, and write a narrowed integer with its registered type.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary:
+      "Connect's regular expressions accept atomic groups, possessive quantifiers, back references and inner flags.",
+  },
 ];

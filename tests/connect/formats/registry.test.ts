@@ -1,11 +1,13 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { type SinkRecord, sink, source } from '@naru/connect';
-import { SchemaRegistryClient } from '@naru/schema-registry';
+import { Decimal, logicalSchemas, type Schema, type SinkRecord, sink, source } from '@naru/connect';
+import { avroSerde, SchemaRegistryClient } from '@naru/schema-registry';
 import { startCluster } from '@naru/testing';
 import { afterAll, describe, expect, test } from 'vitest';
 import { order, struct } from '../../../services/connect/src/converters/testing/samples.ts';
+import { schemaOf } from '../../../services/connect/src/data/types.ts';
 import { startTestWorker } from '../../../services/connect/src/testing/test-worker.ts';
+import { expandJson } from '../../../services/connect/src/transforms/expand-json.ts';
 import { ifAvailable, npmPackages, Unavailable } from '../../harness/installed.ts';
 import { record, startRegistry } from '../../schema-registry/harness.ts';
 import { configured } from './configured.ts';
@@ -145,4 +147,68 @@ test('reports a damaged record as a DataError, and an invalid URL as an error of
     await expect(async () => converter.toConnect('damaged', bytes)).rejects.toMatchObject({ name: 'DataError' });
   }
   await expect(avro({ 'schema.registry.url': 'not a URL' })).rejects.toMatchObject({ key: 'schema.registry.url' });
+});
+
+describe.each(['Avro', 'Protobuf', 'JsonSchema'])('migrations with %s', (format) => {
+  const start = (settings = {}) =>
+    configured(`${format}Converter`, { 'schema.registry.url': registry.url, ...settings });
+  const types: [Schema, unknown][] = [
+    [schemaOf('uuid'), '00000000-0000-0000-0000-000000000001'],
+    [{ type: 'boolean' }, true],
+    [{ type: 'int16' }, 1],
+    [schemaOf('variableDecimal'), { scale: 1, value: Buffer.of(5) }],
+    [schemaOf('microTimestamp'), 1_714_979_289_000_000],
+    [schemaOf('zonedTimestamp'), '2024-05-06T07:08:09Z'],
+    [{ type: 'bytes' }, Buffer.of(255)],
+    [{ type: 'array', items: { type: 'string' } }, ['a']],
+    [schemaOf('json'), '["a"]'],
+  ];
+
+  test('pass, and records that are repeated after a restart keep their values', async () => {
+    // Protobuf needs no setting.
+    const settings = format === 'Protobuf' ? {} : { 'subject.compatibility': 'NONE' };
+    for (const converter of [await start(settings), await start(settings)]) {
+      for (const [index, [type, content]] of types.entries()) {
+        const schema = struct({ [`c${index}`]: { type: 'string' }, altered: type }, { name: 'Row' });
+        const value = { [`c${index}`]: 'a', altered: content };
+        const bytes = await converter.fromConnect(`life-${format}`, { schema, value });
+        expect((await converter.toConnect('', bytes as Buffer)).value).toEqual(value);
+      }
+    }
+    expect(await client.versions(`life-${format}-value`)).toHaveLength(types.length);
+  });
+
+  test('need one schema for a number that is sometimes whole', async () => {
+    const converter = await start();
+    for (const text of ['{"total":30.00}', '{"total":30.5}', '{"total":30}']) {
+      const bytes = await converter.fromConnect(`totals-${format}`, expandJson(text, 'payload', false));
+      expect((await converter.toConnect('', bytes as Buffer)).value).toEqual(JSON.parse(text));
+    }
+    expect(await client.versions(`totals-${format}-value`)).toEqual([1]);
+  });
+});
+
+test('names the setting that permits a change, but never replaces the level of a subject', async () => {
+  const text = { schema: { type: 'string' }, value: 'a' } as const;
+  const [strict, lenient] = [await avro(), await avro({ 'subject.compatibility': 'NONE' })];
+  await strict.fromConnect('guarded', user);
+  await expect(strict.fromConnect('guarded', text)).rejects.toThrow('`set value.converter.subject.compatibility=NONE`');
+  await client.setCompatibility('FULL', 'guarded-value');
+  await expect(lenient.fromConnect('guarded', text)).rejects.toThrow('PUT to /config/guarded-value');
+  expect(await client.compatibility('guarded-value')).toBe('FULL');
+});
+
+test('a serde with the first version receives values in its own scale and unit', async () => {
+  const converter = await avro();
+  const write = async (price: string, unit: 'milliTimestamp' | 'microTimestamp', at: number) => {
+    const schema = struct({ price: logicalSchemas.decimal(Decimal.parse(price).scale), at: schemaOf(unit) });
+    return (await converter.fromConnect('prices', { schema, value: { price: Decimal.parse(price), at } })) as Buffer;
+  };
+  const first = await write('-19.99', 'milliTimestamp', 7);
+  const serde = avroSerde(client, { schema: (await client.version('prices-value')).schema });
+  const read = async (bytes: Buffer) => serde.deserialize(bytes, { topic: 'prices', part: 'value', headers: [] });
+  expect(await read(await write('-19.9900', 'microTimestamp', 7_000))).toEqual(await read(first));
+  expect(await read(await write('2', 'milliTimestamp', 7))).toEqual({ price: Buffer.of(0, 200), at: 7 });
+  await expect(read(await write('19.9901', 'milliTimestamp', 7))).rejects.toThrow('a decimal with the scale 4');
+  await expect(read(await write('19.99', 'microTimestamp', 7_001))).rejects.toThrow('MicroTimestamp');
 });

@@ -147,6 +147,17 @@ describe('Protobuf', () => {
     expect(data).toMatchObject({ schema: { name: 'a.M' }, value: { card: null, coins: 0, by_id: new Map([[-4, 1]]) } });
   });
 
+  test.each([[null], [[]], [[null]], [[null, new Decimal(1n, 2), null, new Decimal(0n, 2)]]])(
+    'keeps the array %j with wrapper.for.arrays, which a reader does not need',
+    async (all) => {
+      const array = { type: 'array', optional: true, items: { ...logicalSchemas.decimal(2), optional: true } } as const;
+      const data = { schema: struct({ all: array }), value: { all } };
+      const registry = new MemoryRegistry('PROTOBUF');
+      const bytes = await registry.converter({ 'wrapper.for.arrays': true }).fromConnect('t', data);
+      expect(await registry.converter().toConnect('t', bytes as Buffer)).toMatchObject(data);
+    },
+  );
+
   test('reads a recursive message without a schema', async () => {
     const data = await read('PROTOBUF', 'syntax = "proto3"; message L { L next = 1; }', { next: {} });
     expect(data).toEqual({ value: { next: { next: null } } });

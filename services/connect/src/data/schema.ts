@@ -54,6 +54,8 @@ export interface Field {
   readonly name: string;
   /** The schema of the property. */
   readonly schema: Schema;
+  /** The names that the field had before, from the newest. They let it keep its number in Protobuf. */
+  readonly formerNames?: readonly string[] | undefined;
 }
 
 /** A value with its schema, if it has one. */

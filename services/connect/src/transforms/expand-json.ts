@@ -1,9 +1,11 @@
+import { reviveNumbers } from '@naru/config/exact-json';
 import { DataError } from '../api/errors.ts';
 import { parseJson } from '../data/json.ts';
 import type { Field, Schema, SchemaAndValue, SchemaType } from '../data/schema.ts';
 import { checkDepth, isFields } from '../data/values.ts';
 
 const fieldsMax = 10_000;
+const mayHaveWholeDouble = /\d(?:\.0+|e[+-]?\d+)\s*[,\]}]/i;
 
 const scalars: readonly (readonly [SchemaType, (value: unknown) => boolean])[] = [
   ['string', (value) => typeof value === 'string'],
@@ -48,5 +50,9 @@ export function expandJson(text: string, name: string, keepsNulls: boolean): Sch
     return isComplete ? { type: 'struct', name: path, optional: true, fields } : undefined;
   };
   const value = parseJson(text);
-  return { value, schema: schemaOf([value], name, 0) };
+  const schema = schemaOf([value], name, 0);
+  if (schema === undefined || !mayHaveWholeDouble.test(text)) return { value, schema };
+  // JavaScript cannot tell `30.00` from an integer, so the schema is taken from a copy that has a fraction there.
+  const spelled = reviveNumbers(parseJson(text), text, { number: (one, digits) => (/[.e]/i.test(digits) ? 0.5 : one) });
+  return { value, schema: schemaOf([spelled], name, 0) ?? schema };
 }

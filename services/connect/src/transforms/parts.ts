@@ -140,10 +140,10 @@ export function editFields(edits: Edits): Change & { schemaOf(schema: Schema): S
       }
       return result;
     };
-    const struct = structLike(
-      schema,
-      [...kept, ...additions].map(({ name, schema }) => ({ name, schema })),
-    );
+    const struct = structLike(schema, [
+      ...kept.map(({ from, name, schema }) => ({ ...from, name, schema })),
+      ...additions.map(({ name, schema }) => ({ name, schema })),
+    ]);
     if (!edits.keepsOptional) return { copy, schema: struct };
     return {
       copy,

@@ -119,10 +119,13 @@ export class SchemaRegistryClient {
     return { isCompatible: response.is_compatible, messages: response.messages ?? [] };
   }
 
-  /** Returns the compatibility level that applies to a subject, or the global level. */
-  async compatibility(subject?: string): Promise<CompatibilityLevel> {
+  /**
+   * Returns the compatibility level that applies to a subject, or the global level. With `defaultToGlobal: false`, it
+   * fails with the status 404 unless the subject has a level of its own.
+   */
+  async compatibility(subject?: string, options: { defaultToGlobal?: boolean } = {}): Promise<CompatibilityLevel> {
     type Response = { compatibilityLevel: CompatibilityLevel };
-    const path = `${configPath(subject)}?defaultToGlobal=true`;
+    const path = `${configPath(subject)}?defaultToGlobal=${options.defaultToGlobal ?? true}`;
     return (await this.#transport.request<Response>('GET', path)).compatibilityLevel;
   }
 

@@ -181,7 +181,8 @@ function writerOf<T extends SchemaType>(id: number, format: Formats[T], subject:
   };
 }
 
-function subjectOf({ topic, part }: WriterRequest, name: string | undefined, config: SerializerConfig): string {
+/** Applies the subject name strategy. `name` is that of the schema's format. */
+export function subjectOf({ topic, part }: WriterRequest, name: string | undefined, config: SerializerConfig): string {
   const strategy = config[`${part}.subject.name.strategy`]?.split('.').at(-1) ?? 'TopicNameStrategy';
   if (strategy === 'TopicNameStrategy') return `${topic}-${part}`;
   if (name === undefined)

@@ -1,5 +1,6 @@
 import { converter } from '../../api/converter.ts';
-import { type Mapping, registryConverter, registrySettings, unsupportedByAll } from '../registry/converter.ts';
+import { registryConverter, registrySettings, unsupportedByAll } from '../registry/converter.ts';
+import type { Mapping } from '../registry/mapping.ts';
 import { anythingText } from './anything.ts';
 import { bindAvro } from './binding.ts';
 import { type AvroOptions, avroSchemaText, avroSettings } from './schema.ts';
@@ -12,7 +13,7 @@ export const AvroConverter = converter({
     'allow.optional.map.keys': 'a map with optional keys is always an array of entries; remove it',
     'flatten.singleton.unions': 'a union with one branch is always read as that branch; remove it',
   },
-  create: (config, part) => registryConverter(avroMapping(config), config, part),
+  create: (config, part, _, log) => registryConverter(avroMapping(config), config, part, log),
 });
 
 export function avroMapping(options: AvroOptions): Mapping<'AVRO'> {

@@ -5,7 +5,8 @@ import { jsonText, parseJson } from '../../data/json.ts';
 import { logicalTypes } from '../../data/schema.ts';
 import { byIdentity, problemOf } from '../../data/values.ts';
 import { textOf } from '../json/converter.ts';
-import { type Mapping, registryConverter, registrySettings, unsupportedByAll } from '../registry/converter.ts';
+import { registryConverter, registrySettings, unsupportedByAll } from '../registry/converter.ts';
+import type { Mapping } from '../registry/mapping.ts';
 import { bindJsonSchema } from './binding.ts';
 import { type JsonSchemaOptions, jsonSchemaSettings, jsonSchemaText } from './schema.ts';
 
@@ -17,7 +18,7 @@ export const JsonSchemaConverter = converter({
     'flatten.singleton.unions': 'a union with one branch is always read as that branch; remove it',
     'preserve.additional.properties': 'set additionalProperties to true in the schema to keep undeclared properties',
   },
-  create: (config, part) => registryConverter(jsonSchemaMapping(config), config, part),
+  create: (config, part, _, log) => registryConverter(jsonSchemaMapping(config), config, part, log),
 });
 
 /** The magic byte and the schema id. */

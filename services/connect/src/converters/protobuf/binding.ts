@@ -1,7 +1,7 @@
 import type { ProtobufFormat } from '@naru/schema-registry/codecs';
 import type { LossHandler } from '../../data/loss.ts';
 import { pathOf } from '../../data/physical.ts';
-import { type Fields, getField, int64, isFields, placeOf } from '../../data/values.ts';
+import { type Fields, getField, int64, placeOf } from '../../data/values.ts';
 import { enumParameters, precisionParameter } from '../registry/annotations.ts';
 import {
   annotated,
@@ -13,8 +13,9 @@ import {
   bindStruct,
   type Member,
 } from '../registry/binding.ts';
+import { bindWrappedArray, wrappedArray } from './array-wrapper.ts';
 import { type ProtobufOptions, protobufNames } from './schema.ts';
-import { logicalMessages, scalars, wrappers } from './well-known.ts';
+import { logicalMessages, parametersOf, scalars, wrappers } from './well-known.ts';
 
 type Message = ProtobufFormat['type'];
 type Field = Message['fieldsArray'][number];
@@ -75,8 +76,8 @@ function bindMessage(type: Message, scope: Scope, path: string): Binding {
 function checkingNulls(struct: Binding, type: Message, { options, onLoss }: Scope, path: string): Binding {
   const lossy = type.fieldsArray.flatMap(({ name, repeated, map, hasPresence, resolvedType }) => {
     const place = placeOf(pathOf(path, name));
-    if (repeated || map)
-      return { name, problem: `${place} is null, which Protobuf writes as empty: use another converter` };
+    const fix = map || resolvedType?.name.endsWith('Entry') ? 'use another converter' : 'set wrapper.for.arrays=true';
+    if (repeated || map) return { name, problem: `${place} is null, which Protobuf writes as empty: ${fix}` };
     if (hasPresence || (resolvedType && 'fields' in resolvedType) || options['optional.for.nullables'] === false)
       return [];
     return { name, problem: `${place} is null, which Protobuf writes as zero or empty: give it the label optional` };
@@ -140,18 +141,13 @@ function bindType(field: Field, scope: Scope, path: string): Binding {
   const { 'connect.type': narrow, scale = '0', precision } = parametersOf(field);
   if (!type) return bindScalar(field.type, path, narrow);
   if ('values' in type) return bindEnum(type, scope);
+  if (narrow === wrappedArray) return bindWrappedArray(bindMessage(type, scope, path), path);
   const logical = logicalMessages
     .find(({ message }) => `.${message}` === type.fullName)
     ?.bind(path, Number(scale), scope.onLoss);
   if (logical) return annotated(logical, { parameters: precision ? { [precisionParameter]: precision } : undefined });
   const unwraps = scope.options['wrapper.for.nullables'] || scope.options['wrapper.for.raw.primitives'];
   return (unwraps && bindWrapper(type, path, narrow)) || bindMessage(type, scope, path);
-}
-
-/** Returns the parameters in the option `confluent.field_meta`. */
-function parametersOf({ parsedOptions }: Field): Partial<Record<string, string>> {
-  const all = (parsedOptions ?? []).flatMap((option) => option['(confluent.field_meta)']?.params ?? []);
-  return Object.fromEntries(all.filter(isFields).map(({ key, value }) => [key, String(value)]));
 }
 
 function bindScalar(scalar: string, path: string, narrow?: string): Binding {

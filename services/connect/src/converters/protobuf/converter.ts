@@ -1,7 +1,8 @@
 import type { ClientLogger } from '@naru/client';
 import { converter } from '../../api/converter.ts';
 import { lossHandler } from '../../data/loss.ts';
-import { type Mapping, registryConverter, registrySettings, unsupportedByAll } from '../registry/converter.ts';
+import { registryConverter, registrySettings, unsupportedByAll } from '../registry/converter.ts';
+import type { Mapping } from '../registry/mapping.ts';
 import { bindProtobuf } from './binding.ts';
 import { type ProtobufOptions, protobufSettings, protobufText } from './schema.ts';
 
@@ -13,15 +14,25 @@ export const ProtobufConverter = converter({
     'generate.struct.for.nulls': 'a message that is not set is always read as null; remove it',
     'optional.for.proto2': 'an optional field that is not set is always read as null; remove it',
   },
-  create: (config, part, _, log) => registryConverter(protobufMapping(config, log), config, part),
+  create: (config, part, _, log) => registryConverter(protobufMapping(config, log), config, part, log),
 });
 
 export function protobufMapping(options: ProtobufOptions, log?: ClientLogger): Mapping<'PROTOBUF'> {
   const onLoss = lossHandler(options['lossy.conversions'], log);
+  const onRenumbered = (field: string): void =>
+    log?.warn({ field }, `the field ${field} has a new type and a new number: update the consumers that read it`);
   return {
     type: 'PROTOBUF',
     schemaText: (schema) => protobufText(schema, options),
-    plainText: (schema) => protobufText(schema, options, true),
+    plainText: (schema) => protobufText(schema, options, { isPlain: true }),
+    nextText(schema, earlier) {
+      // Records are repeated after a crash, also those from before a change.
+      const same = earlier.find(
+        ({ text, format }) => text === protobufText(schema, options, { versions: [format.type] }),
+      );
+      const versions = earlier.map(({ format }) => format.type);
+      return same?.text ?? protobufText(schema, options, { versions, onRenumbered });
+    },
     bind: (format) => bindProtobuf(format, options, onLoss),
   };
 }

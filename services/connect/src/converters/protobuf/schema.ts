@@ -7,7 +7,9 @@ import { type Field, logicalTypes, type Schema } from '../../data/schema.ts';
 import { logicalIdOf } from '../../data/types.ts';
 import { checkDepth } from '../../data/values.ts';
 import { entryFields, enumSymbols, precisionParameter, unusedName } from '../registry/annotations.ts';
-import { type ConformOptions, identifier, scrubSetting } from '../registry/conform.ts';
+import { type ConformOptions, conformedName, identifier, scrubSetting } from '../registry/conform.ts';
+import { arrayWrapper, wrappedArray } from './array-wrapper.ts';
+import { type Block, type Declaration, type FieldLine, type History, printMessage } from './printer.ts';
 import { logicalMessages, scalars, wrappers } from './well-known.ts';
 
 const flag = (byDefault: boolean, doc: string) => ({ type: 'boolean', default: byDefault, doc }) as const;
@@ -20,6 +22,10 @@ export const protobufSettings = {
   'wrapper.for.nullables': flag(
     false,
     'Whether optional fields have types such as `StringValue`, which preserve null.',
+  ),
+  'wrapper.for.arrays': flag(
+    false,
+    'Whether an array that may be null or contain null is a message, which preserves null.',
   ),
   'wrapper.for.raw.primitives': flag(true, 'Whether a message such as `StringValue` is read as its only field.'),
   'enhanced.protobuf.schema.support': flag(false, 'Whether the names of schemas include the package.'),
@@ -48,7 +54,11 @@ interface File {
 }
 
 /** With `isPlain`, the text is that of Confluent's converter, which loses nulls and the names of logical types. */
-export function protobufText(schema: Schema | undefined, options: ProtobufOptions, isPlain = false): string {
+export function protobufText(
+  schema: Schema | undefined,
+  options: ProtobufOptions,
+  { isPlain = false, versions = [], onRenumbered }: Partial<History> & { isPlain?: boolean } = {},
+): string {
   const start = 'syntax = "proto3";';
   if (schema === undefined) {
     throw new DataError(
@@ -64,7 +74,8 @@ export function protobufText(schema: Schema | undefined, options: ProtobufOption
   }
   const file: File = { options, imports: new Set(), isPlain, unnamed: 0 };
   const parts = namePartsOf(schema, file);
-  const message = block(`message ${parts.pop()}`, new MessageBody(schema.fields, file, 0).lines);
+  const body = new MessageBody(schema.fields, file, 0).declarations;
+  const message = printMessage({ keyword: 'message', name: parts.pop()!, body }, { versions, onRenumbered });
   const imports = Array.from(file.imports, (path) => `import "${path}";`);
   return [start, ...(parts.length > 0 ? [`package ${parts.join('.')};`] : []), ...imports, '', ...message, ''].join(
     '\n',
@@ -73,10 +84,6 @@ export function protobufText(schema: Schema | undefined, options: ProtobufOption
 
 function namePartsOf({ name }: Schema, file: File): string[] {
   return (name || `ConnectDefault${++file.unnamed}`).split('.').map((part) => identifier(part, file.options));
-}
-
-function block(head: string, lines: readonly string[]): string[] {
-  return [`${head} {`, ...lines.map((line) => `  ${line}`), '}'];
 }
 
 function scalarOf({ type, parameters }: Schema): string {
@@ -90,16 +97,12 @@ const tagOf = ({ parameters }: Schema): number => Number(parameters?.[protobufNa
 
 /** The fields of a message, followed by the types that they use. */
 class MessageBody {
-  readonly lines: readonly string[];
+  readonly declarations: readonly Declaration[];
   readonly #file: File;
   readonly #depth: number;
   readonly #names: Set<string>;
-  /** The numbers of fields that were read from Protobuf. Other fields are numbered around them. */
-  readonly #reserved: ReadonlySet<number>;
-  readonly #used = new Set<number>();
-  #lastTag = 0;
-  /** The nested types by their original text. */
-  readonly #nested = new Map<string, { name: string; lines: string[] }>();
+  /** The nested types by their content. */
+  readonly #nested = new Map<string, Block>();
 
   constructor(fields: readonly Field[], file: File, depth: number) {
     checkDepth(depth);
@@ -107,16 +110,19 @@ class MessageBody {
     this.#file = file;
     this.#depth = depth;
     this.#names = new Set(all.map(({ name }) => identifier(name, file.options)));
-    this.#reserved = new Set(all.map(({ schema }) => tagOf(schema)));
-    const own = fields.flatMap((field) => {
-      const branches = branchesOf(field.schema)?.map((branch) => this.#field(branch, true));
-      return branches ? block(`oneof ${namePartsOf(field.schema, file).pop()}`, branches) : this.#field(field, false);
+    const own = fields.map((field): Declaration => {
+      const body = branchesOf(field.schema)?.map((branch) => this.#field(branch, true));
+      return body
+        ? { keyword: 'oneof', name: namePartsOf(field.schema, file).pop()!, body }
+        : this.#field(field, false);
     });
-    this.lines = [...own, ...[...this.#nested.values()].flatMap(({ lines }) => lines)];
+    this.declarations = [...own, ...this.#nested.values()];
   }
 
-  #field({ name, schema }: Field, isBranch: boolean): string {
+  #field({ name, schema: given, formerNames = [] }: Field, isBranch: boolean): FieldLine {
     const { options } = this.#file;
+    const isWrapped = options['wrapper.for.arrays'] && given.items && (given.optional || given.items.optional);
+    const schema = isWrapped ? arrayWrapper(given) : given;
     const element = schema.items ?? schema;
     if (schema.type === 'array' && (element.type === 'array' || element.type === 'map')) {
       throw new DataError(`the field '${name}' is an array of ${element.type}s, which Protobuf cannot express`);
@@ -129,24 +135,24 @@ class MessageBody {
     // A field that was read from Protobuf is optional in Connect even if it cannot be null.
     const needsLabel = !isMessage && !usesDefault && !this.#file.isPlain && Number.isNaN(tagOf(schema));
     const isOptional = schema.optional && !isBranch && (options['optional.for.nullables'] ?? needsLabel);
-    const label = schema.type === 'array' || schema.type === 'map' ? 'repeated ' : isOptional ? 'optional ' : '';
+    const isRepeated = schema.type === 'array' || schema.type === 'map';
+    const label = isRepeated ? 'repeated ' : isOptional ? 'optional ' : '';
     const type = this.#type(element, element.optional === true && !isBranch && options['wrapper.for.nullables']);
-    return `${label}${type} ${identifier(name, options)} = ${this.#tag(schema)}${this.#annotation(element)};`;
-  }
-
-  #tag(schema: Schema): number {
-    let tag = tagOf(schema);
-    if (Number.isNaN(tag) || this.#used.has(tag)) {
-      do tag = ++this.#lastTag;
-      while (this.#reserved.has(tag));
-    }
-    this.#used.add(tag);
-    return tag;
+    return {
+      name: identifier(name, options),
+      formerNames: formerNames.map((former) => conformedName(former, options)),
+      label,
+      type,
+      isRepeated,
+      logicalName: element.name,
+      tag: tagOf(schema),
+      annotation: this.#annotation(element),
+    };
   }
 
   #type(schema: Schema, isWrapped: boolean): string {
     const file = this.#file;
-    const bodyOf = (fields: readonly Field[]) => new MessageBody(fields, file, this.#depth + 1).lines;
+    const bodyOf = (fields: readonly Field[]) => new MessageBody(fields, file, this.#depth + 1).declarations;
     const ownName = (): string => namePartsOf(schema, file).pop()!;
     if (schema.type === 'struct') return this.#define('message', ownName(), bodyOf(schema.fields!));
     if (schema.type === 'map') {
@@ -165,19 +171,20 @@ class MessageBody {
     return logical?.message ?? `google.protobuf.${wrappers.get(scalarOf(schema)) ?? wrappers.get(schema.type)}`;
   }
 
-  #define(keyword: string, wanted: string, body: readonly string[], suffix = ''): string {
-    const key = [keyword, wanted, suffix, ...body].join('\n');
+  #define(keyword: Block['keyword'], wanted: string, body: readonly Declaration[], suffix = ''): string {
+    const key = printMessage({ keyword, name: `${wanted} ${suffix}`, body }, { versions: [] }).join('\n');
     const name = this.#nested.get(key)?.name ?? unusedName(wanted, this.#names) + suffix;
-    this.#nested.set(key, { name, lines: block(`${keyword} ${name}`, body) });
+    this.#nested.set(key, { keyword, name, body });
     return name;
   }
 
   #annotation(schema: Schema): string {
     const precision = Number(schema.parameters?.[precisionParameter]);
     const id = this.#file.isPlain ? undefined : logicalIdOf(schema);
-    const { length, varying } = schema.parameters ?? {};
+    const { length, varying, 'connect.type': marker } = schema.parameters ?? {};
     const parameters = Object.entries({
       ...(id && !(id in logicalTypes) && { 'connect.name': schema.name }),
+      ...(marker === wrappedArray && { 'connect.type': marker }),
       ...(id === 'bits' && { length: Number(length), ...(varying && { varying: true }) }),
       ...((schema.type === 'int8' || schema.type === 'int16') && { 'connect.type': schema.type }),
       ...(schema.name === logicalTypes.decimal && { ...(precision > 0 && { precision }), scale: scaleOf(schema) }),

@@ -1,9 +1,11 @@
 // The types of Protobuf that have a direct counterpart in Connect.
+import type { ProtobufFormat } from '@naru/schema-registry/codecs';
 import { Decimal } from '../../data/decimal.ts';
 import type { LossHandler } from '../../data/loss.ts';
 import { dateMsMax, dayMs, decimalOfBytes, scaleOf, towardScale, unscaledBytes } from '../../data/physical.ts';
 import { logicalSchemas, logicalTypes, type Schema, type SchemaType } from '../../data/schema.ts';
-import { mismatch, placeOf } from '../../data/values.ts';
+import { isFields, mismatch, placeOf } from '../../data/values.ts';
+import type { ExactDate } from '../registry/adapt.ts';
 import { type Binding, bindSimple } from '../registry/binding.ts';
 
 export const scalars = new Map<string, SchemaType>([
@@ -20,6 +22,14 @@ export const wrappers: ReadonlyMap<string, string> = new Map(
     .map((name) => [name.toLowerCase(), `${name}Value`]),
 );
 
+/** Returns the parameters in the option `confluent.field_meta`. */
+export function parametersOf({
+  parsedOptions,
+}: ProtobufFormat['type']['fieldsArray'][number]): Partial<Record<string, string>> {
+  const all = (parsedOptions ?? []).flatMap((option) => option['(confluent.field_meta)']?.params ?? []);
+  return Object.fromEntries(all.filter(isFields).map(({ key, value }) => [key, String(value)]));
+}
+
 interface LogicalMessage {
   /** The name of Connect's logical type. */
   readonly name: string;
@@ -29,7 +39,12 @@ interface LogicalMessage {
 }
 
 /** `split` and `join` convert between the physical value and the fields of the message. */
-function time<Parts>(schema: Schema, message: string, split: (time: number) => Parts, join: (parts: Parts) => number) {
+function time<Parts>(
+  schema: Schema,
+  message: string,
+  split: (time: number, ns: number) => Parts,
+  join: (parts: Parts) => number,
+) {
   const limit = dateMsMax / (schema === logicalSchemas.date ? dayMs : 1);
   const bind: LogicalMessage['bind'] = (path, _, onLoss) => {
     const { read, write } = bindSimple(schema, path);
@@ -41,7 +56,8 @@ function time<Parts>(schema: Schema, message: string, split: (time: number) => P
         return read(join(parts as Parts));
       },
       // Infinity becomes the last or the first `Date`.
-      write: (value) => split(Math.max(-limit, Math.min(Number(write(value)), limit))),
+      write: (value) =>
+        split(Math.max(-limit, Math.min(Number(write(value)), limit)), (value as ExactDate).nanoseconds ?? 0),
     };
   };
   return { name: schema.name!, message, file: `${message.toLowerCase().replaceAll('.', '/')}.proto`, bind };
@@ -53,7 +69,7 @@ export const logicalMessages: readonly LogicalMessage[] = [
   time(
     logicalSchemas.timestamp,
     'google.protobuf.Timestamp',
-    (ms) => ({ seconds: floor(ms / 1000), nanos: (ms - floor(ms / 1000) * 1000) * 1e6 }),
+    (ms, ns) => ({ seconds: floor(ms / 1000), nanos: (ms - floor(ms / 1000) * 1000) * 1e6 + ns }),
     ({ seconds, nanos }) => Number(seconds) * 1000 + floor(nanos / 1e6),
   ),
   time(
@@ -69,11 +85,11 @@ export const logicalMessages: readonly LogicalMessage[] = [
   time(
     logicalSchemas.time,
     'google.type.TimeOfDay',
-    (ms) => ({
+    (ms, ns) => ({
       hours: floor(ms / 3_600_000),
       minutes: floor(ms / 60_000) % 60,
       seconds: floor(ms / 1000) % 60,
-      nanos: (ms % 1000) * 1e6,
+      nanos: (ms % 1000) * 1e6 + ns,
     }),
     ({ hours, minutes, seconds, nanos }) => ((hours * 60 + minutes) * 60 + seconds) * 1000 + floor(nanos / 1e6),
   ),

@@ -29,6 +29,11 @@ export function identifier(name: string, options: ConformOptions): string {
   return /^(\d|$|__proto__$)/.test(scrubbed) ? `x${scrubbed}` : scrubbed;
 }
 
+/** Returns the name that a field has in the result of `conformer`. */
+export function conformedName(name: string, options: ConformOptions): string {
+  return options['scrub.invalid.names'] ? identifier(name, options) : name;
+}
+
 /** Returns a function that checks a value against its own schema, fills in defaults, and scrubs the names of fields. */
 export function conformer(schema: Schema, options: ConformOptions, path = ''): Conversion {
   const usesDefault = !(schema.optional && options['ignore.default.for.nullables']);
@@ -53,7 +58,7 @@ function conformerOf(schema: Schema, options: ConformOptions, path: string): Con
   }
   const fields = schema.fields!.map(({ name, schema: part }) => ({
     name,
-    target: options['scrub.invalid.names'] ? identifier(name, options) : name,
+    target: conformedName(name, options),
     conform: conformer(part, options, pathOf(path, name)),
   }));
   return (value) => {

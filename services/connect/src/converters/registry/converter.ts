@@ -1,25 +1,27 @@
 // What the converters for Avro, Protobuf and JSON Schema have in common: settings, caches and errors.
+import type { ClientLogger } from '@naru/client';
 import { SchemaError, SchemaRegistryClient, SchemaRegistryError, type SchemaType } from '@naru/schema-registry';
 import {
   BoundedMap,
   Codecs,
-  type FormatOptions,
-  type Formats,
   LoadCache,
   type Reader,
   registryClientSettings,
   serializerSettings,
-  type Writer,
 } from '@naru/schema-registry/codecs';
 import type { Awaitable } from '../../api/connector.ts';
 import type { Converter } from '../../api/converter.ts';
 import { ConnectError, DataError, RetriableError } from '../../api/errors.ts';
 import type { PluginConfig } from '../../api/plugin.ts';
+import { lossHandler, lossSetting } from '../../data/loss.ts';
 import type { Conversion } from '../../data/physical.ts';
 import type { Schema, SchemaAndValue } from '../../data/schema.ts';
 import { byIdentity, bySchema, problemOf } from '../../data/values.ts';
-import { type Binding, describable, readPart } from './binding.ts';
+import { adapter } from './adapt.ts';
+import { describable, readPart } from './binding.ts';
 import { conformer } from './conform.ts';
+import type { Mapping } from './mapping.ts';
+import { Registrar } from './registrar.ts';
 
 const strictness = {
   type: 'boolean',
@@ -31,6 +33,12 @@ export const registrySettings = {
   ...registryClientSettings,
   'schema.registry.url': { ...registryClientSettings['schema.registry.url'], required: true, refuse: urlProblem },
   ...serializerSettings,
+  'subject.compatibility': {
+    type: 'string',
+    oneOf: ['NONE', 'BACKWARD', 'FORWARD', 'FULL', 'BACKWARD_TRANSITIVE', 'FORWARD_TRANSITIVE', 'FULL_TRANSITIVE'],
+    doc: 'The level that a subject without one of its own receives when the registry refuses a schema as incompatible.',
+  },
+  ...lossSetting,
   'latest.compatibility.strict': strictness,
   'id.compatibility.strict': strictness,
   'ignore.default.for.nullables': {
@@ -55,24 +63,17 @@ export const unsupportedByAll = {
   'rule.': 'the rules of data contracts are not executed; use a transform instead',
 };
 
-/** The mapping between Connect and one format. */
-export interface Mapping<T extends SchemaType> {
-  readonly type: T;
-  readonly options?: FormatOptions;
-  /** Returns the text to register for a schema, or for values without one. */
-  schemaText(schema: Schema | undefined): string;
-  /** Returns the text that Confluent's converter and version 0.3 register, where that is less exact. */
-  plainText?(schema: Schema | undefined): string;
-  bind(format: Formats[T]): Binding;
-  /** These replace the encoding of the codec. */
-  read?(reader: Reader<T>, bytes: Buffer): unknown;
-  write?(writer: Writer<T>, native: unknown): Buffer;
+/** A registered schema, as Connect describes it, and the encoding of its values. */
+interface Target {
+  readonly schema: Schema;
+  readonly encode: Conversion<Buffer>;
 }
 
 export function registryConverter<T extends SchemaType>(
   mapping: Mapping<T>,
   config: RegistryConfig,
   part: 'key' | 'value' | 'header',
+  log?: ClientLogger,
   client = clientOf(config),
 ): Converter {
   if (part === 'header') throw new ConnectError('headers have no subject in a registry: use SimpleHeaderConverter');
@@ -88,28 +89,29 @@ export function registryConverter<T extends SchemaType>(
     const schema = describable(binding.schema);
     return (bytes: Buffer): SchemaAndValue => ({ schema, value: readPart(binding, read(reader, bytes), '') });
   });
-  // A key keeps its registered schema, because another id would move it to another partition.
-  const keepsPlain = !usesStored && (part === 'key' || !config['auto.register.schemas']);
-  const lookUpOnly = { ...config, 'auto.register.schemas': false, 'use.latest.version': false, 'use.schema.id': -1 };
-  const load = async (topic: string, text: string, schema: Schema | undefined): Promise<Conversion<Buffer>> => {
-    const plain = (keepsPlain && mapping.plainText?.(schema)) || text;
-    const known =
-      plain !== text &&
-      (await codecs.writer({ topic, part, schema: { schema: plain } }, lookUpOnly).catch(unlessMissing));
-    const writer =
-      known || (await codecs.writer({ topic, part, schema: needsText ? { schema: text } : undefined }, config));
+  const registrar = new Registrar({ mapping, config, part, client, codecs, log });
+  const load = async (topic: string, text: string, schema: Schema | undefined): Promise<Target> => {
+    const writer = usesStored
+      ? await codecs.writer({ topic, part, schema: needsText ? { schema: text } : undefined }, config)
+      : await registrar.writer(topic, schema, text);
     const binding = mapping.bind(writer.format);
-    return (value) => write(writer, binding.write(value));
+    return { schema: binding.schema, encode: (value) => write(writer, binding.write(value)) };
   };
-  const byText = new BoundedMap<string, LoadCache<string, Conversion<Buffer>>>(capacity);
+  const onLoss = lossHandler(config['lossy.conversions'], log);
+  const adaptOptions = { ...config, onLoss, hasNanoseconds: mapping.type === 'PROTOBUF' };
+  const byText = new BoundedMap<string, LoadCache<string, Target>>(capacity);
   const encoder = (schema: Schema | undefined) => {
     const text = needsText ? mapping.schemaText(schema) : '';
     const byTopic = byText.get(text) ?? byText.set(text, new LoadCache(capacity));
     const conform = schema && conformer(schema, config);
+    const encodeFor = byIdentity((target: Target): Conversion<Buffer> => {
+      const adapt = usesStored && schema && adapter(schema, target.schema, adaptOptions);
+      return adapt ? (value) => target.encode(adapt(value)) : target.encode;
+    });
     return (topic: string, given: unknown): Awaitable<Buffer> => {
       const value = conform === undefined ? given : conform(given);
       const loaded = byTopic.get(topic, () => load(topic, text, schema));
-      return whenReady(loaded, (encode) => encode(value));
+      return whenReady(loaded, (target) => encodeFor(target)(value));
     };
   };
   const encoderOf = bySchema(encoder);
@@ -127,10 +129,6 @@ export function registryConverter<T extends SchemaType>(
         ? { value: null }
         : translating(() => whenReady(codecs.reader(bytes), (reader) => decoderOf(reader)(bytes))),
   };
-}
-
-function unlessMissing(error: unknown): undefined {
-  if (!(error instanceof SchemaRegistryError) || error.status !== 404) throw error;
 }
 
 function clientOf(config: RegistryConfig): SchemaRegistryClient {

@@ -1,10 +1,18 @@
+import type { ClientLogger } from '@naru/client';
 import { defineConfig, type Settings } from '@naru/config';
-import { type Schema, SchemaRegistryClient, SchemaRegistryError, type SchemaType } from '@naru/schema-registry';
+import {
+  type Schema,
+  SchemaRegistryClient,
+  SchemaRegistryError,
+  type SchemaType,
+  type SubjectVersion,
+} from '@naru/schema-registry';
 import type { Converter } from '../../api/converter.ts';
 import { AvroConverter, avroMapping } from '../avro/converter.ts';
 import { JsonSchemaConverter, jsonSchemaMapping } from '../json-schema/converter.ts';
 import { ProtobufConverter, protobufMapping } from '../protobuf/converter.ts';
-import { type Mapping, registryConverter } from '../registry/converter.ts';
+import { registryConverter } from '../registry/converter.ts';
+import type { Mapping } from '../registry/mapping.ts';
 
 const formats = {
   AVRO: [AvroConverter, avroMapping],
@@ -26,10 +34,10 @@ export class MemoryRegistry extends SchemaRegistryClient {
   }
 
   /** Returns a converter of values that uses this registry. */
-  converter(settings: Record<string, unknown> = {}): Converter {
+  converter(settings: Record<string, unknown> = {}, log?: ClientLogger): Converter {
     const [plugin, mapping] = formats[this.#type];
     const config = defineConfig(plugin.config as Settings).parse(settings) as never;
-    return registryConverter(mapping(config) as Mapping<SchemaType>, config, 'value', this);
+    return registryConverter(mapping(config) as Mapping<SchemaType>, config, 'value', log, this);
   }
 
   override async register(_subject: string, { schema }: Schema): Promise<number> {
@@ -42,8 +50,16 @@ export class MemoryRegistry extends SchemaRegistryClient {
     return { schemaType: this.#type, schema };
   }
 
-  override async version(subject: string): ReturnType<SchemaRegistryClient['version']> {
-    const id = this.texts.length;
+  override async lookup(subject: string, { schema }: Schema): Promise<SubjectVersion> {
+    return this.version(subject, this.texts.indexOf(schema) + 1);
+  }
+
+  override async versions(): Promise<number[]> {
+    return this.texts.map((_, index) => index + 1);
+  }
+
+  override async version(subject: string, version: number | 'latest' = 'latest'): Promise<SubjectVersion> {
+    const id = version === 'latest' ? this.texts.length : version;
     return { ...(await this.schema(id)), subject, id, version: id };
   }
 }
