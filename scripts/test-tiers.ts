@@ -22,6 +22,7 @@ const smoke = [
 
 /** The files that run every night, and when `.ci/run --since` selects them for a change. */
 const slow = [
+  'tests/**/*.slow.test.ts',
   'tests/simulation/exhaustive/exhaustive.test.ts',
   'tests/simulation/kafka-wire/share-requests.test.ts',
   'tests/simulation/queues/runs.test.ts',
@@ -97,7 +98,11 @@ export const tiers: Readonly<Record<string, Tier>> = {
   // The script selects the whole folder, so it also repeats the short test of the data formats.
   compatibility: { script: 'test:compatibility', include: ['tests/compatibility/**/*.test.ts'], exclude: smoke },
   // Workers and registries as processes, and connectors against their real servers.
-  connect: { script: 'test:connect', include: ['tests/{connect,schema-registry}/**/*.test.ts'], exclude: smoke },
+  connect: {
+    script: 'test:connect',
+    include: ['tests/{connect,schema-registry}/**/*.test.ts'],
+    exclude: [...smoke, ...slow],
+  },
   slow: { script: 'test:slow', include: slow, exclude: [] },
 };
 

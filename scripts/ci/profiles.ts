@@ -169,7 +169,7 @@ export const profiles: Readonly<Record<'pull-request' | 'nightly', readonly Stag
       name: 'slow',
       command: 'npm run test:slow',
       minutesMax: 120,
-      programs: ['chromium', 'nginx', ...java, ...faults],
+      programs: ['chromium', 'nginx', ...connectServers, ...java, ...faults],
     },
     {
       name: 'streams',
