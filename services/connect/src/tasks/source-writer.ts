@@ -3,6 +3,7 @@ import {
   InvalidRecordError,
   type KafkaError,
   type Producer,
+  partitionForKey,
   type RecordMetadata,
   RecordTooLargeError,
   type SendCallback,
@@ -47,7 +48,7 @@ export class SourceWriter {
     const { control, plan } = scope;
     this.#scope = scope;
     this.#producer = producer;
-    this.#encode = (record) => pipeline.encode(record);
+    this.#encode = (record) => pipeline.encode(record, plan.source['partition.by'] === 'key.values');
     this.#notices = isTransactional ? [] : undefined;
     const limit = plan.clients.producer['max.request.size'] ?? clientSettings.producer['max.request.size'].default;
     this.#recordBytesMax = Number(limit);
@@ -145,9 +146,15 @@ export class SourceWriter {
     let hasRoom = true;
     for (const record of records) {
       this.#scope.useTopic(record.topic);
-      hasRoom = this.#producer.send(record, callback) && hasRoom;
+      hasRoom = this.#producer.send(this.#placed(record), callback) && hasRoom;
     }
     return hasRoom ? undefined : this.#producer.ready();
+  }
+
+  #placed(record: EncodedRecord): EncodedRecord {
+    if (record.keyValues === undefined) return record;
+    const { topic, key, value, timestamp, headers, keyValues } = record;
+    return { topic, partition: partitionForKey(keyValues, this.#topics.get(topic)!), key, value, timestamp, headers };
   }
 
   readonly #onSent: SendCallback = (error) => {
