@@ -158,6 +158,15 @@ describe('Protobuf', () => {
     },
   );
 
+  test('reports a null array that becomes empty, with the setting that keeps it', async () => {
+    const converter = new MemoryRegistry('PROTOBUF').converter();
+    const losses: unknown[] = [];
+    converter.reportLosses!((loss) => losses.push(loss));
+    const all = { type: 'array', optional: true, items: { type: 'string' } } as const;
+    await converter.fromConnect('t', { schema: struct({ all }), value: { all: null } });
+    expect(losses).toMatchObject([{ topic: 't', setting: 'value.converter.wrapper.for.arrays=true' }]);
+  });
+
   test('reads a recursive message without a schema', async () => {
     const data = await read('PROTOBUF', 'syntax = "proto3"; message L { L next = 1; }', { next: {} });
     expect(data).toEqual({ value: { next: { next: null } } });

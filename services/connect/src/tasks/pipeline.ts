@@ -1,6 +1,6 @@
 import type { ClientLogger, ConsumerRecord } from '@naru/client';
 import type { Awaitable } from '../api/connector.ts';
-import type { Converter } from '../api/converter.ts';
+import type { ConversionLoss, Converter } from '../api/converter.ts';
 import { DataError } from '../api/errors.ts';
 import type { ConnectRecord, Header, SinkRecord, TopicOffset } from '../api/record.ts';
 import type { Predicate, Transform } from '../api/transform.ts';
@@ -78,6 +78,10 @@ export class Pipeline {
     this.#value = value;
     this.#header = header;
     this.#steps = steps;
+  }
+
+  reportLosses(report: (loss: ConversionLoss) => void): void {
+    for (const { converter } of [this.#key, this.#value]) converter.reportLosses?.(report);
   }
 
   /** Transforms and converts a record of a source. */
@@ -189,7 +193,7 @@ function isRecord(result: unknown): boolean {
   );
 }
 
-function convert<Method extends keyof Converter>(
+function convert<Method extends 'fromConnect' | 'toConnect'>(
   at: ConverterStage,
   method: Method,
   topic: string,

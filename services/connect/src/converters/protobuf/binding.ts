@@ -1,5 +1,4 @@
 import type { ProtobufFormat } from '@naru/schema-registry/codecs';
-import type { LossHandler } from '../../data/loss.ts';
 import { pathOf } from '../../data/physical.ts';
 import { type Fields, getField, int64, placeOf } from '../../data/values.ts';
 import { enumParameters, precisionParameter } from '../registry/annotations.ts';
@@ -13,6 +12,7 @@ import {
   bindStruct,
   type Member,
 } from '../registry/binding.ts';
+import type { LossReporter } from '../registry/mapping.ts';
 import { bindWrappedArray, wrappedArray } from './array-wrapper.ts';
 import { type ProtobufOptions, protobufNames } from './schema.ts';
 import { logicalMessages, parametersOf, scalars, wrappers } from './well-known.ts';
@@ -23,13 +23,13 @@ type Enum = Exclude<NonNullable<Field['resolvedType']>, Message>;
 
 interface Scope {
   readonly options: ProtobufOptions;
-  readonly onLoss: LossHandler;
+  readonly onLoss: LossReporter;
   readonly messages: Map<Message, Binding>;
   /** The maps, by the messages of their entries. */
   readonly entries: Map<Message, Binding>;
 }
 
-export function bindProtobuf({ type }: ProtobufFormat, options: ProtobufOptions, onLoss: LossHandler): Binding {
+export function bindProtobuf({ type }: ProtobufFormat, options: ProtobufOptions, onLoss: LossReporter): Binding {
   const unwrapped = options['wrapper.for.raw.primitives'] ? bindWrapper(type, '') : undefined;
   return unwrapped ?? bindMessage(type, { options, onLoss, messages: new Map(), entries: new Map() }, '');
 }
@@ -76,15 +76,20 @@ function bindMessage(type: Message, scope: Scope, path: string): Binding {
 function checkingNulls(struct: Binding, type: Message, { options, onLoss }: Scope, path: string): Binding {
   const lossy = type.fieldsArray.flatMap(({ name, repeated, map, hasPresence, resolvedType }) => {
     const place = placeOf(pathOf(path, name));
-    const fix = map || resolvedType?.name.endsWith('Entry') ? 'use another converter' : 'set wrapper.for.arrays=true';
-    if (repeated || map) return { name, problem: `${place} is null, which Protobuf writes as empty: ${fix}` };
+    const setting = !repeated || resolvedType?.name.endsWith('Entry') ? undefined : 'wrapper.for.arrays=true';
+    const fix = setting ? `set ${setting}` : 'use another converter';
+    if (repeated || map) return { name, setting, problem: `${place} is null, which Protobuf writes as empty: ${fix}` };
     if (hasPresence || (resolvedType && 'fields' in resolvedType) || options['optional.for.nullables'] === false)
       return [];
-    return { name, problem: `${place} is null, which Protobuf writes as zero or empty: give it the label optional` };
+    return {
+      name,
+      setting,
+      problem: `${place} is null, which Protobuf writes as zero or empty: give it the label optional`,
+    };
   });
   const write = (value: unknown): unknown => {
     const message = struct.write(value);
-    for (const { name, problem } of lossy) if ((value as Fields)[name] === null) onLoss(problem);
+    for (const { name, setting, problem } of lossy) if ((value as Fields)[name] === null) onLoss(problem, setting);
     return message;
   };
   return { ...struct, write };

@@ -1,6 +1,5 @@
 import type { ClientLogger } from '@naru/client';
 import { converter } from '../../api/converter.ts';
-import { lossHandler } from '../../data/loss.ts';
 import { registryConverter, registrySettings, unsupportedByAll } from '../registry/converter.ts';
 import type { Mapping } from '../registry/mapping.ts';
 import { bindProtobuf } from './binding.ts';
@@ -18,7 +17,6 @@ export const ProtobufConverter = converter({
 });
 
 export function protobufMapping(options: ProtobufOptions, log?: ClientLogger): Mapping<'PROTOBUF'> {
-  const onLoss = lossHandler(options['lossy.conversions'], log);
   const onRenumbered = (field: string): void =>
     log?.warn({ field }, `the field ${field} has a new type and a new number: update the consumers that read it`);
   return {
@@ -33,6 +31,6 @@ export function protobufMapping(options: ProtobufOptions, log?: ClientLogger): M
       const versions = earlier.map(({ format }) => format.type);
       return same?.text ?? protobufText(schema, options, { versions, onRenumbered });
     },
-    bind: (format) => bindProtobuf(format, options, onLoss),
+    bind: (format, onLoss) => bindProtobuf(format, options, onLoss),
   };
 }

@@ -10,17 +10,17 @@ import {
   serializerSettings,
 } from '@naru/schema-registry/codecs';
 import type { Awaitable } from '../../api/connector.ts';
-import type { Converter } from '../../api/converter.ts';
+import type { ConversionLoss, Converter } from '../../api/converter.ts';
 import { ConnectError, DataError, RetriableError } from '../../api/errors.ts';
 import type { PluginConfig } from '../../api/plugin.ts';
-import { lossHandler, lossSetting } from '../../data/loss.ts';
+import { type LossHandler, lossHandler, lossSetting } from '../../data/loss.ts';
 import type { Conversion } from '../../data/physical.ts';
 import type { Schema, SchemaAndValue } from '../../data/schema.ts';
 import { byIdentity, bySchema, problemOf } from '../../data/values.ts';
 import { adapter } from './adapt.ts';
 import { describable, readPart } from './binding.ts';
 import { conformer } from './conform.ts';
-import type { Mapping } from './mapping.ts';
+import type { LossReporter, Mapping } from './mapping.ts';
 import { Registrar } from './registrar.ts';
 
 const strictness = {
@@ -67,6 +67,7 @@ export const unsupportedByAll = {
 interface Target {
   readonly schema: Schema;
   readonly encode: Conversion<Buffer>;
+  readonly onLoss: LossHandler;
 }
 
 export function registryConverter<T extends SchemaType>(
@@ -78,34 +79,35 @@ export function registryConverter<T extends SchemaType>(
 ): Converter {
   if (part === 'header') throw new ConnectError('headers have no subject in a registry: use SimpleHeaderConverter');
   const codecs = new Codecs(client, mapping.type, mapping.options);
-  const { read = (reader, bytes) => reader.read(bytes), write = (writer, native) => writer.write(native) } = mapping;
+  const { write = (writer, native) => writer.write(native) } = mapping;
   const capacity = config['schemas.cache.config'];
   const usesStored = !config['auto.register.schemas'] && (config['use.latest.version'] || config['use.schema.id'] >= 0);
   // With a stored schema, the record's own schema matters only for the name of the subject.
   const needsText = !usesStored || !config[`${part}.subject.name.strategy`].endsWith('TopicNameStrategy');
-
-  const decoderOf = byIdentity((reader: Reader<T>) => {
-    const binding = mapping.bind(reader.format);
-    const schema = describable(binding.schema);
-    return (bytes: Buffer): SchemaAndValue => ({ schema, value: readPart(binding, read(reader, bytes), '') });
-  });
+  const handleLoss = lossHandler(config['lossy.conversions'], log);
+  let report: ((loss: ConversionLoss) => void) | undefined;
   const registrar = new Registrar({ mapping, config, part, client, codecs, log });
   const load = async (topic: string, text: string, schema: Schema | undefined): Promise<Target> => {
     const writer = usesStored
       ? await codecs.writer({ topic, part, schema: needsText ? { schema: text } : undefined }, config)
       : await registrar.writer(topic, schema, text);
-    const binding = mapping.bind(writer.format);
-    return { schema: binding.schema, encode: (value) => write(writer, binding.write(value)) };
+    const onLoss: LossReporter = (problem, setting) => {
+      handleLoss(problem);
+      // No setting changes a stored schema.
+      report?.({ topic, problem, setting: setting && !usesStored ? `${part}.converter.${setting}` : undefined });
+    };
+    const binding = mapping.bind(writer.format, onLoss);
+    return { schema: binding.schema, onLoss, encode: (value) => write(writer, binding.write(value)) };
   };
-  const onLoss = lossHandler(config['lossy.conversions'], log);
-  const adaptOptions = { ...config, onLoss, hasNanoseconds: mapping.type === 'PROTOBUF' };
+  const hasNanoseconds = mapping.type === 'PROTOBUF';
   const byText = new BoundedMap<string, LoadCache<string, Target>>(capacity);
   const encoder = (schema: Schema | undefined) => {
     const text = needsText ? mapping.schemaText(schema) : '';
     const byTopic = byText.get(text) ?? byText.set(text, new LoadCache(capacity));
     const conform = schema && conformer(schema, config);
     const encodeFor = byIdentity((target: Target): Conversion<Buffer> => {
-      const adapt = usesStored && schema && adapter(schema, target.schema, adaptOptions);
+      const adapt =
+        usesStored && schema && adapter(schema, target.schema, { ...config, onLoss: target.onLoss, hasNanoseconds });
       return adapt ? (value) => target.encode(adapt(value)) : target.encode;
     });
     return (topic: string, given: unknown): Awaitable<Buffer> => {
@@ -117,6 +119,9 @@ export function registryConverter<T extends SchemaType>(
   const encoderOf = bySchema(encoder);
   let withoutSchema: ReturnType<typeof encoder> | undefined;
   return {
+    reportLosses(listener) {
+      if (config['lossy.conversions'] === 'warn') report = listener;
+    },
     fromConnect: (topic, { schema, value }) =>
       translating(() => {
         if (value === null || value === undefined) return null;
@@ -124,11 +129,25 @@ export function registryConverter<T extends SchemaType>(
         withoutSchema ??= encoder(undefined);
         return withoutSchema(topic, value);
       }),
-    toConnect: (_topic, bytes) =>
-      bytes === null
-        ? { value: null }
-        : translating(() => whenReady(codecs.reader(bytes), (reader) => decoderOf(reader)(bytes))),
+    toConnect: decoder(mapping, codecs, handleLoss),
   };
+}
+
+function decoder<T extends SchemaType>(
+  mapping: Mapping<T>,
+  codecs: Codecs<T>,
+  onLoss: LossHandler,
+): Converter['toConnect'] {
+  const { read = (reader, bytes) => reader.read(bytes) } = mapping;
+  const decoderOf = byIdentity((reader: Reader<T>) => {
+    const binding = mapping.bind(reader.format, onLoss);
+    const schema = describable(binding.schema);
+    return (bytes: Buffer): SchemaAndValue => ({ schema, value: readPart(binding, read(reader, bytes), '') });
+  });
+  return (_topic, bytes) =>
+    bytes === null
+      ? { value: null }
+      : translating(() => whenReady(codecs.reader(bytes), (reader) => decoderOf(reader)(bytes)));
 }
 
 function clientOf(config: RegistryConfig): SchemaRegistryClient {

@@ -3,6 +3,9 @@ import type { FormatOptions, Formats, Reader, Writer } from '@naru/schema-regist
 import type { Schema } from '../../data/schema.ts';
 import type { Binding } from './binding.ts';
 
+/** A `LossHandler` that also receives the converter's setting that prevents the loss, as `KEY=VALUE`. */
+export type LossReporter = (problem: string, setting?: string) => void;
+
 export interface Version<T extends SchemaType> {
   readonly text: string;
   readonly format: Formats[T];
@@ -18,7 +21,7 @@ export interface Mapping<T extends SchemaType> {
   plainText?(schema: Schema | undefined): string;
   /** Returns the text of a new version, if that depends on the earlier versions. The newest of them is the first. */
   nextText?(schema: Schema, versions: readonly Version<T>[]): string;
-  bind(format: Formats[T]): Binding;
+  bind(format: Formats[T], onLoss: LossReporter): Binding;
   /** These replace the encoding of the codec. */
   read?(reader: Reader<T>, bytes: Buffer): unknown;
   write?(writer: Writer<T>, native: unknown): Buffer;

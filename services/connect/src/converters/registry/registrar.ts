@@ -73,7 +73,7 @@ export class Registrar<T extends SchemaType> {
         format: await this.#formats.get(stored.id, () => codecs.compile(stored)),
       });
     }
-    const widened = widenedLike(schema, versions[0] && mapping.bind(versions[0].format).schema);
+    const widened = widenedLike(schema, versions[0] && mapping.bind(versions[0].format, () => {}).schema);
     return mapping.nextText?.(widened, versions) ?? mapping.schemaText(widened);
   }
 
