@@ -41,6 +41,19 @@ describe.each(postgresVersions)('PostgreSQL %i', (version) => {
       expect([await summary('later', 4), await summary('later2', 1)]).toEqual(['r1 r2 r3 c4', 'r1']);
     });
 
+    it('are followed by the changes of a table that was published during its transaction', async () => {
+      for (const name of ['spans', 'spans2']) await create(name);
+      await captureAndStop('spans');
+      const slow = await stage.database.connect();
+      await slow.query('BEGIN; INSERT INTO spans2 VALUES (2)');
+      await capture('spans', { ...often, 'table.include.list': 'public.spans2?' });
+      await untilLogged('public.spans2 is captured from now on');
+      await slow.query('COMMIT').finally(() => slow.end());
+      await untilRead('spans2');
+      await query('INSERT INTO spans2 VALUES (3)');
+      expect(await summary('spans2', 3)).toBe('r1 r2 c3');
+    });
+
     it('leave out a new table whose rows have all been events', async () => {
       await query('CREATE PUBLICATION born FOR ALL TABLES');
       await follow('born');

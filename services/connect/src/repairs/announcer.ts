@@ -49,7 +49,7 @@ export class Announcer implements SourceRepairs {
     const topic = this.routeOf(ownTopic);
     // Without this, a restart could repeat older records after the start, although they have another key or schema.
     await this.#commit();
-    await warnings?.clear(`skipped:${topic ?? ownTopic}`);
+    for (const cause of ['skipped', 'late']) await warnings?.clear(`${cause}:${topic ?? ownTopic}`);
     const isWhole = topic !== undefined && !isPartial;
     const repair = isWhole ? await this.#announceStart(topic, tables) : undefined;
     const id = `unannounced:${topic ?? ownTopic}`;
@@ -72,6 +72,13 @@ export class Announcer implements SourceRepairs {
       repair: [topic],
     };
     context.warnings?.raise(warning).catch((error) => control.fail(error));
+  }
+
+  async noteLate(ownTopic: string): Promise<void> {
+    const topic = this.routeOf(ownTopic) ?? ownTopic;
+    const cause = 'a suspended worker may have written older events after those of its successor';
+    const message = `copies of ${topic} may have outdated rows, because ${cause}; exactly-once delivery prevents this`;
+    await this.#scope.context.warnings?.raise({ id: `late:${topic}`, message, repair: [topic] });
   }
 
   /** Returns undefined if the worker lacks the permission. */

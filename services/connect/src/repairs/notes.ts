@@ -1,8 +1,9 @@
 import type { Clock } from '@naru/runtime';
 import type { SourceFields } from '../api/record.ts';
-import type { RepairRequest } from '../api/repairs.ts';
+import { type RepairRequest, repairCommand } from '../api/repairs.ts';
 import type { Warning } from '../api/warnings.ts';
 import type { OffsetStore, StoredOffset } from '../offsets/store.ts';
+import { fieldsIn, isTexts } from './stored-json.ts';
 
 export interface StoredWarning extends Warning {
   readonly sinceMs: number;
@@ -15,17 +16,29 @@ export interface StoredRequest extends RepairRequest {
   readonly sinceMs: number;
 }
 
+/** Returns undefined unless the text is a warning. */
+export function parseWarning(text: string): Warning | undefined {
+  const fields = fieldsIn(text);
+  const { id, message, steps = [], repair = [] } = fields;
+  const stepTexts = Array.isArray(steps) && steps.flatMap((step) => [step?.kind, step?.text]);
+  return [[id, message], stepTexts, repair].every(isTexts) ? (fields as unknown as Warning) : undefined;
+}
+
+const isTime = (value: unknown): value is number => typeof value === 'number' && new Date(value).getTime() >= 0;
+
 /**
  * The warnings and the requests for repairs of one connector. They are stored beside its source offsets, because that
  * is the only durable state of a standalone worker, and because they must outlast the statuses of its tasks.
  */
 export class Notes {
   readonly #store: OffsetStore;
+  readonly #connector: string;
   readonly #owner: string;
   readonly #clock: Clock;
 
   constructor(store: OffsetStore, connector: string, clock: Clock) {
     this.#store = store;
+    this.#connector = connector;
     // The name of a connector has no control characters, so no connector receives these entries as its offsets.
     this.#owner = `${connector}\tnotes`;
     this.#clock = clock;
@@ -33,16 +46,18 @@ export class Notes {
 
   async read(): Promise<{ warnings: StoredWarning[]; requests: StoredRequest[] }> {
     const entries = await this.#store.read(this.#owner);
-    const warnings = entries
-      .filter(({ partition }) => 'warning' in partition)
-      .map(({ offset }) => ({
-        ...JSON.parse(String(offset?.text)),
-        sinceMs: offset?.sinceMs,
-        isDismissed: offset?.isDismissed,
-      }));
-    const requests = entries
-      .filter(({ partition }) => 'table' in partition)
-      .map(({ partition, offset }) => ({ ...partition, ...offset }) as unknown as StoredRequest);
+    const warnings = entries.flatMap(({ partition: { warning: id }, offset }) => {
+      if (typeof id !== 'string') return [];
+      const { text, sinceMs, isDismissed } = offset ?? {};
+      const warning = parseWarning(String(text)) ?? this.#damaged(id);
+      return { ...warning, id, sinceMs: isTime(sinceMs) ? sinceMs : 0, isDismissed: isDismissed === true };
+    });
+    // A request under another key could not be deleted, and would cause a repair at every start.
+    const requests = entries.flatMap(({ key, partition: { table, sinceMs }, offset }) =>
+      typeof table === 'string' && isTime(sinceMs) && key === this.#entry({ table, sinceMs }, null).key
+        ? { table, sinceMs, isOfAll: offset?.isOfAll === true }
+        : [],
+    );
     return { warnings, requests };
   }
 
@@ -79,6 +94,11 @@ export class Notes {
 
   async #warning(id: string): Promise<SourceFields | null | undefined> {
     return (await this.#store.read(this.#owner)).find(({ partition }) => partition.warning === id)?.offset;
+  }
+
+  #damaged(id: string): Warning {
+    const text = repairCommand(this.#connector, ['--dismiss', id]);
+    return { id, message: `the stored text of the warning ${id} is damaged`, steps: [{ kind: 'command', text }] };
   }
 
   #entry(partition: SourceFields, offset: SourceFields | null): StoredOffset {

@@ -1,9 +1,10 @@
 import { type Admin, type Consumer, type ConsumerRecord, type Producer, TopicAuthorizationError } from '@naru/client';
 import type { Repair } from '../api/repairs.ts';
 import { coalesced } from '../offsets/store.ts';
-import { unlessDefault } from '../plugins/topic-settings.ts';
+import { isTopicName, unlessDefault } from '../plugins/topic-settings.ts';
 import type { TaskScope } from '../tasks/task.ts';
 import { ensureTopic, partitionCount } from '../tasks/topics.ts';
+import { fieldsIn, isCounts, isTexts } from './stored-json.ts';
 
 type Scope = Pick<TaskScope, 'client' | 'environment' | 'log'>;
 
@@ -11,23 +12,13 @@ const pollMs = 50;
 /** Each refusal is an entry in the audit log of a broker. */
 const forbiddenMs = 60_000;
 
-/** Throws unless the text is an announcement. */
-export function parseRepair(text: string): Repair {
-  const repair: Repair = JSON.parse(text);
-  const isOffsets = (list: unknown): boolean =>
-    Array.isArray(list) && list.every((offset) => Number.isSafeInteger(offset) && offset >= 0);
-  const isNamed = Array.isArray(repair?.tables) && [repair.topic, repair.connector, ...repair.tables].every(isText);
-  if (
-    isNamed &&
-    isOffsets([repair.id]) &&
-    isOffsets(repair.start) &&
-    (repair.end === undefined || isOffsets(repair.end))
-  )
-    return repair;
-  throw new TypeError('the value is not a repair');
+/** Returns undefined unless the text is an announcement. */
+export function parseRepair(text: string): Repair | undefined {
+  const fields = fieldsIn(text);
+  const { topic, topicId = '', id, connector, tables, start, end = [] } = fields;
+  const isValid = [[topic, topicId, connector], tables].every(isTexts) && [[id], start, end].every(isCounts);
+  return isValid && isTopicName(topic as string) ? (fields as unknown as Repair) : undefined;
 }
-
-const isText = (value: unknown): boolean => typeof value === 'string';
 
 /**
  * The compacted topic in which sources announce repairs to sinks. Markers in the topics of the tables would reach
@@ -102,11 +93,9 @@ export class RepairLog {
   }
 
   #parse({ value, offset }: ConsumerRecord): void {
-    try {
-      if (value !== null) this.#unchecked.push(parseRepair(String(value)));
-    } catch {
-      this.#scope.log.warn({ topic: this.topic, offset }, 'skipped a record that is not a repair');
-    }
+    const repair = value && parseRepair(String(value));
+    if (repair) this.#unchecked.push(repair);
+    else if (value) this.#scope.log.warn({ topic: this.topic, offset }, 'skipped a record that is not a repair');
   }
 
   /** The offsets mean nothing in a topic that was created again, or in the copy that a mirror has made. */

@@ -9,6 +9,7 @@ import { offsetRecord } from '../offsets/topic-store.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
 import { Announcer } from '../repairs/announcer.ts';
 import type { StoredRequest } from '../repairs/notes.ts';
+import { SuspensionGuard } from '../repairs/suspension-guard.ts';
 import { interrupted } from './control.ts';
 import { createPipeline, type Pipeline, StageFailure } from './pipeline.ts';
 import { SourceWriter } from './source-writer.ts';
@@ -72,6 +73,7 @@ class SourceRun {
   readonly #parts: SourceParts;
   readonly #writer: SourceWriter;
   readonly #repairs: Announcer | undefined;
+  readonly #guard: SuspensionGuard | undefined;
   readonly #listeners: ((position: SourcePosition) => Awaitable<void>)[] = [];
   readonly #commit = coalesced(() => this.#commitNow());
   #positions = new Map<string, Noted>();
@@ -88,8 +90,10 @@ class SourceRun {
     this.#scope = scope;
     this.#parts = parts;
     this.#writer = new SourceWriter(scope, parts.pipeline, parts.producer, parts.boundary !== undefined);
-    this.#repairs = parts.requests && new Announcer(scope, parts.requests, () => this.#commitYielded());
-    this.#writer.onSkipped = (topic) => this.#repairs?.noteSkipped(topic);
+    const repairs = parts.requests && new Announcer(scope, parts.requests, () => this.#commitYielded());
+    this.#repairs = repairs;
+    this.#writer.onSkipped = (topic) => repairs?.noteSkipped(topic);
+    if (repairs && !repairs.isExactlyOnce) this.#guard = new SuspensionGuard(scope, (topic) => repairs.noteLate(topic));
   }
 
   async run(intervalMs: number): Promise<void> {
@@ -146,6 +150,7 @@ class SourceRun {
     const { control } = this.#scope;
     const { boundary } = this.#parts;
     while (boundary !== undefined && this.#committing !== undefined) await this.#committing;
+    if (this.#guard !== undefined) await this.#guard.isCurrent();
     if (control.isStopping) return;
     this.#isInPoll = true;
     let count = 0;
@@ -163,6 +168,7 @@ class SourceRun {
       if ('value' in item) {
         if (boundary !== undefined && !this.#isInTransaction) await this.#begin();
         const room = this.#writer.write(item);
+        this.#guard?.noteRecord(item.topic ?? '');
         if (room !== undefined) await room;
       }
       if (item.partition !== undefined) this.#note(item as Noted);
@@ -243,8 +249,9 @@ class SourceRun {
     this.#positions = new Map();
     this.#last = undefined;
     if (boundary === undefined) {
-      await producer.flush();
-      if (this.#writer.hasLostRecord || offsets.length === 0) return;
+      const flush = (): Promise<void> => producer.flush();
+      const isReplaced = (await (this.#guard?.flush(flush) ?? flush())) === false;
+      if (isReplaced || this.#writer.hasLostRecord || offsets.length === 0) return;
       await host.writeOffsets(offsets);
     } else {
       if (!this.#isInTransaction && offsets.length === 0) return;

@@ -43,8 +43,10 @@ export class Tolerance {
     this.#scope.count(counter.errors);
     const position = subject !== undefined && 'offset' in subject ? subject : undefined;
     if (errors['errors.tolerance'] === 'none') {
-      const fix = 'correct the cause, or set errors.tolerance=all to skip such records';
-      throw new RecordFailure(`${nameOf(subject)} failed in ${at.stage} (${at.plugin}): ${messageOf(error)}; ${fix}`, {
+      // Skipping would make a copy wrong that a repair makes right.
+      const hasRepair = messageOf(error).includes('`naru repair ');
+      const fix = hasRepair ? '' : '; correct the cause, or set errors.tolerance=all to skip such records';
+      throw new RecordFailure(`${nameOf(subject)} failed in ${at.stage} (${at.plugin}): ${messageOf(error)}${fix}`, {
         cause: error,
       });
     }
