@@ -366,4 +366,54 @@ export const differences: readonly Difference[] = [
     summary:
       "Connect's regular expressions accept atomic groups, possessive quantifiers, back references and inner flags.",
   },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      '`naru verify` exits with status 2 instead of 0 if it could not compare a selected row, column, topic or share group.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      '`naru verify` fails under row-level security, requires text to be identical in a column of another type, and ignores the padding of `char(n)`.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'In a worker, crashes and lost locks do not count toward `retry.attempts`.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'The last delivery of a job that may have crashed a process runs alone in its process, and a worker that has lost locks lowers its concurrency for a while.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: "A client's explicit `isolationLevel: 'read_committed'` applies to its workers, or they warn.",
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'Retries and dead letters have the original record, and the size of a dead letter is limited by its topic instead of the client.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'A client asks the broker again about a topic for which it was not authorized.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'A reset of a share group to an offset below the log start stores the log start.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary:
+      'Dead jobs can be listed and retried, and `listShareGroupOffsets` has `unprocessed`, `deadLetterTopic` and `deadLetterProblem`.',
+  },
 ];
