@@ -1,6 +1,12 @@
 import { type broker, brokerMethods } from '@naru/rpc';
 import { sleep, type Timer } from '@naru/runtime';
-import { AuthenticationError, type KafkaError, TimeoutError, UnknownTopicOrPartitionError } from '../errors.ts';
+import {
+  AuthenticationError,
+  AuthorizationError,
+  type KafkaError,
+  TimeoutError,
+  UnknownTopicOrPartitionError,
+} from '../errors.ts';
 import { errorFromCode, errorFromRpc } from '../errors-from-wire.ts';
 import type { BrokerConnections } from './broker-connections.ts';
 import { type ClusterContext, closedError } from './cluster-context.ts';
@@ -137,7 +143,10 @@ export class MetadataCache {
       const hasResponse = this.#image.topicErrors.has(name) || this.#image.topics.has(name);
       return hasResponse ? `${this.#missingTopic(name, partitionsMin).message}; waiting for it` : undefined;
     };
+    const cached = this.#image;
     const check = (): TopicInfo | undefined => {
+      // The permission may have been granted since an earlier call was refused.
+      if (this.#image === cached && this.#denial(name) !== undefined) return undefined;
       const found = this.#checkTopic(name, partitionsMin);
       if (found === undefined) this.#context.problems.report(problem, describe);
       return found;
@@ -148,7 +157,7 @@ export class MetadataCache {
 
   /** Explains why `topic` has not resolved yet. */
   topicError(name: string, partitionsMin = 1): KafkaError {
-    return this.#lastError ?? this.#missingTopic(name, partitionsMin);
+    return this.#lastError ?? this.#denial(name) ?? this.#missingTopic(name, partitionsMin);
   }
 
   /** Resolves after the next refresh, successful or not. Fails at the deadline or when the client is closed. */
@@ -252,6 +261,12 @@ export class MetadataCache {
     const error = errorFromCode(code, '', { topic: name });
     if (!error.retriable) throw error;
     return undefined;
+  }
+
+  #denial(name: string): KafkaError | undefined {
+    const code = this.#image.topicErrors.get(name);
+    const error = code === undefined ? undefined : errorFromCode(code, '', { topic: name });
+    return error instanceof AuthorizationError ? error : undefined;
   }
 
   #missingTopic(name: string, partitionsMin: number): KafkaError {

@@ -140,8 +140,9 @@ export class Fetcher<K, V> {
     const { topic } = state;
     const code = this.#cluster.metadata.image.topicErrors.get(topic);
     const error = code === undefined ? undefined : errorFromCode(code, '', { topic });
+    // Also after a refusal, because the permission may have been granted since.
+    this.#cluster.metadata.requestRefresh();
     if (error === undefined || error.retriable) {
-      this.#cluster.metadata.requestRefresh();
       const describe = (): string | undefined => this.#cluster.metadata.unavailableReason(topic, state.partition);
       this.#cluster.problems.report(problemKey(state), describe);
     } else {

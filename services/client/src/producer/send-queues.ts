@@ -1,6 +1,12 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ProducerConfig } from '../config.ts';
-import { BufferExhaustedError, KafkaError, SerializationError, UnknownTopicOrPartitionError } from '../errors.ts';
+import {
+  AuthorizationError,
+  BufferExhaustedError,
+  KafkaError,
+  SerializationError,
+  UnknownTopicOrPartitionError,
+} from '../errors.ts';
 import { errorFromRpc } from '../errors-from-wire.ts';
 import { partitionKey } from '../topic-partition.ts';
 import type { Accumulator, OutgoingRecord } from './accumulator.ts';
@@ -210,6 +216,9 @@ export class SendQueues {
         } catch (error) {
           // The first send has timed out, or its topic will never be available. Later sends may have time left.
           if (sends.peek() === head) sends.take()?.callback?.(asSendError(error, topic), undefined);
+          // One refusal answers all waiting sends, each of which would otherwise wait for its own request.
+          const refusedCount = error instanceof AuthorizationError ? sends.size : 0;
+          for (let i = 0; i < refusedCount; i++) sends.take()?.callback?.(asSendError(error, topic), undefined);
         }
       }
     }
