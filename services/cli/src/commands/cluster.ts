@@ -55,7 +55,10 @@ const flags = {
   secure: { kind: 'switch', doc: 'With start: enable TLS and client authentication; only for a new data directory' },
   connect: { kind: 'switch', doc: 'With start: also run a Connect worker, on port 8083' },
   'schema-registry': { kind: 'switch', doc: 'With start: also run a schema registry, on port 8081' },
-  rolling: { kind: 'switch', doc: 'With restart: every node, one at a time, without an interruption for clients' },
+  rolling: {
+    kind: 'switch',
+    doc: 'With restart: every node, one at a time. Clients continue, but the running jobs of workers start again',
+  },
   override: { kind: 'list', value: 'key=value', doc: 'With start: a setting of every broker' },
 } as const;
 
