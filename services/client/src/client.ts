@@ -10,6 +10,7 @@ import {
   type ConsumerConfig,
   type ConsumerConfigInput,
   hasBatchSize,
+  merged,
   type ProducerConfigInput,
   parseAdminConfig,
   parseCommonConfig,
@@ -19,7 +20,7 @@ import {
 } from './config.ts';
 import { BatchFetcher } from './consumer/batch-fetcher.ts';
 import { Consumer } from './consumer/consumer.ts';
-import { deadLetterWriter, omittingOversized } from './consumer/dead-letter.ts';
+import { deadLetterWriter, shrinkingOversized } from './consumer/dead-letter.ts';
 import {
   type DeserializationErrorHandler,
   type DeserializationPolicy,
@@ -175,21 +176,29 @@ export class Client {
     mustBe(isObject(options) && typeof handler === 'function', form);
     if (this.#isClosing) throw new IllegalStateError('the client is closed');
     checkWorkerOptions(options);
-    const { topics, concurrency, retry, deadLetter, jobTimeoutMs, key, value, onSettled, signal, ...given } = options;
+    const { topics, concurrency, retry, deadLetter, jobTimeoutMs, key, value, onSettled, signal, ...rest } = options;
+    const { pauseOnOutage, rateLimit, ...given } = rest;
     const settings = this.#used('consumer', given);
     const config = parseWorkerConfig(this.#settings, settings);
     this.#review.log('consumer', settings, this.#settings);
     const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
     const deserializers = this.#deserializers({ key, value }, config, 'fail');
-    let producer: Producer | undefined;
-    const deadLetterTo = (topic: string): DeadLetterWriter<unknown, unknown> => {
+    const producers: Producer[] = [];
+    const writerTo = (topic: string, own: ProducerConfigInput): DeadLetterWriter<unknown, unknown> => {
       // The worker may have its own brokers and credentials. It repeats failed writes, and reports their reason.
-      producer = this.producer({ ...settings, ...deadLetterSettings, maxBlockMs: 2_000 });
-      deserializers.keepBytes();
-      return omittingOversized(deadLetterWriter(producer, topic, (record) => deserializers.bytesOf(record)));
+      const producer = this.producer(merged(settings, { ...deadLetterSettings, maxBlockMs: 2_000, ...own }));
+      producers.push(producer);
+      return deadLetterWriter(producer, topic);
     };
-    const write = typeof deadLetter === 'string' ? deadLetterTo(deadLetter) : deadLetter;
-    const parts = { cluster, config, options, handler, deserializers, deadLetter: write, producer };
+    const write =
+      typeof deadLetter === 'string'
+        ? shrinkingOversized(
+            writerTo(deadLetter, {}),
+            writerTo(deadLetter, { compressionType: 'gzip' }),
+            cluster.logger,
+          )
+        : deadLetter;
+    const parts = { cluster, config, options, handler, deserializers, deadLetter: write, producers };
     return this.#opened(new Worker<K, V>(parts), cluster);
   }
 
@@ -264,8 +273,17 @@ export class Client {
   }
 }
 
+/** Just below the largest request that brokers accept by default, so that the topic limits the size of a letter. */
+const letterBytesMax = 100_000_000;
 /** Dead letters are written as bytes and must not be lost, whichever defaults the client has for its producers. */
-const deadLetterSettings = { acks: 'all', transactionalId: '', keySerializer: '', valueSerializer: '' } as const;
+const deadLetterSettings = {
+  acks: 'all',
+  transactionalId: '',
+  keySerializer: '',
+  valueSerializer: '',
+  maxRequestSize: letterBytesMax,
+  bufferMemory: letterBytesMax,
+} as const;
 
 function serdeOf<T>(setting: string, name: string): Serde<T> | undefined {
   return name === '' ? undefined : (serdeNamed(setting, name) as Serde<T>);

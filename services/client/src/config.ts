@@ -339,6 +339,7 @@ const workerKeys = [
   'group.id',
   'client.rack',
   'check.crcs',
+  'isolation.level',
   'max.partition.fetch.bytes',
   'key.deserializer',
   'value.deserializer',
@@ -461,20 +462,25 @@ export function parseConsumerConfig(client: CommonConfigInput, input: ConsumerCo
 }
 
 /** In a share group, these are settings of the group, with the prefix `share.`. */
-const ofShareGroup = ['auto.offset.reset', 'isolation.level', 'session.timeout.ms', 'heartbeat.interval.ms'];
+const ofShareGroup = ['auto.offset.reset', 'session.timeout.ms', 'heartbeat.interval.ms'];
 
-/** Checks a worker's settings as `parseProducerConfig` does. The client's defaults for consumers are no error. */
+/**
+ * Checks a worker's settings as `parseProducerConfig` does. The client's defaults for consumers are no error. Unlike a
+ * consumer, a worker has `read_committed` only if that is explicit.
+ */
 export function parseWorkerConfig(client: CommonConfigInput, input: WorkerConfigInput): ConsumerConfig {
   const own: readonly string[] = [...Object.keys(commonSettings), ...workerKeys];
   const keys = Object.keys(consumerSettings) as (keyof typeof consumerSettings)[];
   const foreign = keys.filter((key) => !own.includes(key) && consumer.isGiven(key, input));
-  return parsed('consumer', consumer, merged(client, input), (config) => [
+  const settings = merged(client, input);
+  const values = parsed('consumer', consumer, settings, (config) => [
     config['group.id'] === '' ? "a worker needs a 'groupId'" : undefined,
     ...foreign.map((key) => {
       const fix = ofShareGroup.includes(key) ? `set share.${key} for its group` : 'remove it';
       return `'${key}' does not apply to a worker: ${fix}`;
     }),
   ]);
+  return consumer.isGiven('isolation.level', settings) ? values : { ...values, 'isolation.level': 'read_uncommitted' };
 }
 
 /** Checks an admin's settings as `parseProducerConfig` does. */
@@ -526,7 +532,7 @@ export function compressionLevel(config: ProducerConfig): number | undefined {
 
 type Input = Readonly<Record<string, unknown>>;
 
-function merged(client: Input, given: Input): Input {
+export function merged(client: Input, given: Input): Input {
   const own = withKafkaNames(given);
   const ownKeys = new Set(Object.keys(own).map(camelCase));
   const inherited = Object.entries(withKafkaNames(client)).filter(([key]) => !ownKeys.has(camelCase(key)));

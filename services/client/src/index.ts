@@ -124,5 +124,6 @@ export * as serdes from './serialization/serdes.ts';
 export type { StandardSchema } from './serialization/standard-schema.ts';
 export type { SslFiles, SslOption } from './ssl-option.ts';
 export type { TopicPartition } from './topic-partition.ts';
+export { PostponeError } from './worker/postpone-error.ts';
 export { Worker, type WorkerHealth } from './worker/worker.ts';
-export type { JobOutcome, WorkerOptions } from './worker/worker-options.ts';
+export type { JobOutcome, OutageOptions, RateLimitOptions, WorkerOptions } from './worker/worker-options.ts';

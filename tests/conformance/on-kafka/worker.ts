@@ -1,7 +1,14 @@
 // The scenarios of `client.worker` that hold for Apache Kafka and for both protocols of Naru.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { type ConsumerRecord, type RecordHandler, serdes, UnrecoverableError, type WorkerOptions } from '@naru/client';
+import {
+  type ConsumerRecord,
+  PostponeError,
+  type RecordHandler,
+  serdes,
+  UnrecoverableError,
+  type WorkerOptions,
+} from '@naru/client';
 import { createTopic, eventually, numbers, type Scenario, type Stage, text } from './stage.ts';
 
 /** The brokers must have this `group.share.record.lock.duration.ms`. */
@@ -110,6 +117,43 @@ export const workerScenarios: Record<string, Scenario> = {
     const before = [...outcomes];
     await createTopic(stage, `${name}-missing`, 1);
     await settles(...before, 'dead rejected');
+  },
+
+  'a worker postpones a job more often than it has deliveries': async (stage, name) => {
+    await createQueue(stage, name, ['a']);
+    const runs: string[] = [];
+    const { outcomes } = startWorker(stage, name, { retry: { attempts: 1 } }, ({ value }, { attempt }) => {
+      if (runs.push(`${value} ${attempt}`) <= 12) throw new PostponeError(50);
+    });
+    await eventually(stage, () => assert.equal(outcomes.at(-1), 'a accepted'));
+    assert.deepEqual(runs, Array(13).fill('a 1'));
+  },
+
+  'a worker waits out an outage, although its jobs have one attempt': async (stage, name) => {
+    await createQueue(stage, name, numbers(30));
+    let [isDown, calls] = [true, 0];
+    const options = { concurrency: 10, retry: { attempts: 1 }, pauseOnOutage: { probeIntervalMs: 20 } };
+    const { worker } = startWorker(stage, name, options, () => assert.ok(!isDown, `call ${++calls} has failed`));
+    await eventually(stage, () => assert.ok(calls > 200));
+    assert.equal(worker.health().pausedBy, 'outage');
+    assert.match(worker.health().reason ?? '', /^all jobs fail.*call \d+ has failed/);
+    isDown = false;
+    await eventually(stage, () => assert.equal(worker.counters.accepted, 30));
+    assert.deepEqual([worker.counters.rejected, worker.health().pausedBy], [0, undefined]);
+  },
+
+  'a paused worker starts no job, and uses no delivery': async (stage, name) => {
+    await createQueue(stage, name, numbers(5));
+    const { worker, settles } = startWorker(stage, name, { concurrency: 5 }, ({ value }, { attempt }) => {
+      assert.equal(attempt, 1);
+      if (value === '0') worker.pause();
+    });
+    await settles('0 accepted');
+    await stage.pause(1.2 * lockMs);
+    await settles('0 accepted');
+    assert.equal(worker.health().pausedBy, 'application');
+    worker.resume();
+    await settles(...accepted(numbers(5)));
   },
 
   'a worker returns its jobs in a forced close, and finishes them in an orderly one': async (stage, name) => {

@@ -16,6 +16,7 @@ import { shareMutants } from './share-mutants.ts';
 import { stagedMutants } from './staged-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 import { trustMutants } from './trust-mutants.ts';
+import { workerMutants } from './worker-mutants.ts';
 
 const leaderState = 'services/broker/src/replication/core/leader-state.ts';
 const machine = 'services/broker/src/replication/core/partition-state-machine.ts';
@@ -408,6 +409,7 @@ export const mutants: readonly Mutant[] = [
   ...resourceMutants,
   ...electionMutants,
   ...shareMutants,
+  ...workerMutants,
 ];
 
 /** Throws a UsageError if there is no such mutant. */

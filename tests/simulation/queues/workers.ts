@@ -1,4 +1,4 @@
-import { Client, type ConsumerRecord, UnrecoverableError, type Worker } from '@naru/client';
+import { Client, type ConsumerRecord, PostponeError, UnrecoverableError, type Worker } from '@naru/client';
 import { sleep } from '@naru/runtime';
 import { SeededRandom, type SimulatedNode } from '@naru/runtime/simulated';
 import type { ShareChecker } from '../checkers/shares.ts';
@@ -20,7 +20,9 @@ export interface WorkerContext {
  * and a `hanging` job does not return (row 97).
  */
 const jobShares = { flaky: 0.08, failing: 0.015, invalid: 0.03, slow: 0.01, hanging: 0.002, stalling: 0.003 } as const;
-type JobKind = keyof typeof jobShares | 'poison' | 'plain';
+/** In their first run on a machine, these jobs postpone themselves, pause their worker or begin its one outage. */
+const waitingShares = { postponing: 0.03, pausing: 0.005, outage: 0.02 } as const;
+type JobKind = keyof typeof jobShares | keyof typeof waitingShares | 'poison' | 'plain';
 
 /** A machine that runs the SDK's worker. */
 export class QueueWorker {
@@ -29,6 +31,11 @@ export class QueueWorker {
   readonly atNextJob: (() => void)[] = [];
   readonly #context: WorkerContext;
   readonly #own: QueueParameters['workers'][number];
+  readonly #pausesOnOutage: boolean;
+  readonly #hasRateLimit: boolean;
+  /** The runs of each job on this machine, because a postponement does not raise `attempt`. */
+  readonly #runs = new Map<string, number>();
+  #outageUntilMs: number | undefined;
   #worker: Worker | undefined;
   /** The supervisor does not start the process before this time. */
   #downUntilMs = 0;
@@ -38,6 +45,9 @@ export class QueueWorker {
     this.#own = context.parameters.workers[index] as QueueParameters['workers'][number];
     this.node = context.world.node(context.world.workerHosts[index] as string);
     this.node.crash();
+    const random = new SeededRandom(`${context.world.parameters.seed} worker ${index}`);
+    this.#pausesOnOutage = random.chance(0.4);
+    this.#hasRateLimit = random.chance(0.3);
   }
 
   supervise(): void {
@@ -52,6 +62,8 @@ export class QueueWorker {
         topics,
         concurrency,
         retry: { backoffMs: parameters.backoffMs },
+        pauseOnOutage: this.#pausesOnOutage && { failedJobs: 3, probeIntervalMs: 30 },
+        rateLimit: this.#hasRateLimit ? { jobs: 10, perMs: 50 } : undefined,
         jobTimeoutMs: 2 * parameters.lockMs,
         'request.timeout.ms': 3_000,
         ...(parameters.workerWritesLetters && { deadLetter: lettersTopic }),
@@ -86,23 +98,43 @@ export class QueueWorker {
     const { checker, parameters, runLog } = this.#context;
     const { name, runtime } = this.node;
     const kind = this.#kindOf(record);
+    const job = `${record.topic}-${record.partition}@${record.offset}`;
+    const runs = (this.#runs.get(job) ?? 0) + 1;
+    this.#runs.set(job, runs);
     this.atNextJob.shift()?.();
     checker.started(record, kind === 'plain');
-    if (kind !== 'plain') runLog.write(name, `${record.topic}-${record.partition}@${record.offset} is ${kind}`);
+    if (kind !== 'plain') runLog.write(name, `${job} is ${kind}`);
     await sleep(runtime.timers, kind === 'slow' ? 1.3 * parameters.lockMs : 15 * runtime.random.nextInt(2));
     if (kind === 'poison') this.crash(0);
-    if (kind === 'poison' || (kind === 'hanging' && attempt === 1)) await new Promise(() => {});
-    if (kind === 'stalling' && attempt === 1 && parameters.hasStalls) this.pause(1.2 * parameters.lockMs);
+    const isFirst = attempt === 1 && runs === 1;
+    if (kind === 'poison' || (kind === 'hanging' && isFirst)) await new Promise(() => {});
+    if (kind === 'stalling' && isFirst && parameters.hasStalls) this.pause(1.2 * parameters.lockMs);
     if (kind === 'invalid') throw new UnrecoverableError('the job is invalid');
-    if (kind === 'failing' || (kind === 'flaky' && attempt === 1)) throw new Error('the job failed');
+    // With `pauseOnOutage`, the last jobs of a run would otherwise wait for a success forever.
+    const givesUp = this.#pausesOnOutage && runs > parameters.deliveryLimit;
+    if (kind === 'failing' && givesUp) throw new UnrecoverableError('the job has failed too often');
+    if (runs === 1) this.#beginWait(kind);
+    if (this.#context.world.sim.nowMs < (this.#outageUntilMs ?? 0)) throw new Error('the dependency is down');
+    if (kind === 'failing' || (kind === 'flaky' && isFirst)) throw new Error('the job failed');
     checker.completed(name, record);
+  }
+
+  #beginWait(kind: JobKind): void {
+    const { world, parameters } = this.#context;
+    const { random, timers } = this.node.runtime;
+    const durationMs = (): number => random.nextInt(Math.ceil(1.3 * parameters.lockMs));
+    if (kind === 'postponing') throw new PostponeError(durationMs());
+    if (kind === 'outage' && this.#pausesOnOutage) this.#outageUntilMs ??= world.sim.nowMs + durationMs();
+    if (kind !== 'pausing') return;
+    this.#worker?.pause();
+    timers.after(durationMs(), () => this.#worker?.resume());
   }
 
   /** The kind depends only on the record's position, so it is the same in every delivery. */
   #kindOf({ topic, partition, offset }: ConsumerRecord): JobKind {
     const { world, parameters } = this.#context;
     let left = new SeededRandom(`${world.parameters.seed} ${topic} ${partition} ${offset}`).nextFloat();
-    for (const [kind, share] of Object.entries({ ...jobShares, poison: parameters.poisonShare })) {
+    for (const [kind, share] of Object.entries({ ...jobShares, poison: parameters.poisonShare, ...waitingShares })) {
       left -= share;
       if (left < 0) return kind as JobKind;
     }

@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { Client, UnrecoverableError } from '@naru/client';
+import { UnrecoverableError } from '@naru/client';
 import { instrument, traced } from '@naru/client/opentelemetry';
-import type { SimulatedNode } from '@naru/runtime/simulated';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { HeldBatches } from '../../../services/client/src/worker/held-batches.ts';
-import { eventually, numbers, type Stage } from '../../conformance/on-kafka/stage.ts';
+import { eventually, numbers } from '../../conformance/on-kafka/stage.ts';
 import {
   accepted,
   createQueue,
@@ -18,27 +17,8 @@ import {
   startWorker,
   workerScenarios,
 } from '../../conformance/on-kafka/worker.ts';
-import { SimulatedCluster } from '../simulated-cluster.ts';
-import { sdkProtocols, stageOf } from './sdk-stage.ts';
-
-const brokerConfig = {
-  'offsets.topic.num.partitions': 1,
-  'transaction.state.log.num.partitions': 1,
-  'group.share.record.lock.duration.ms': lockMs,
-  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-  'allow.everyone.if.no.acl.found': true,
-};
-
-type Work = (stage: Stage, cluster: SimulatedCluster) => Promise<void>;
-
-async function play(brokers: number, work: Work, protocol: 'naru' | 'kafka' = 'naru'): Promise<void> {
-  const cluster = await SimulatedCluster.start({ seed: 1, brokers, coordinators: 1, brokerConfig });
-  await cluster.sim.complete(work(stageOf(protocol, cluster), cluster));
-}
-
-function on({ runtime }: SimulatedNode, stage: Stage): Stage {
-  return { ...stage, client: new Client({ bootstrapServers: 'b1:9092', runtime, logger: false }) };
-}
+import { sdkProtocols } from './sdk-stage.ts';
+import { on, play, type Work } from './worker-stage.ts';
 
 describe.each(sdkProtocols)('protocol %s', (protocol) => {
   test.each(Object.entries(workerScenarios))('%s', (_, scenario) => play(1, (stage) => scenario(stage, 'q'), protocol));
@@ -142,7 +122,7 @@ test('a worker does not start a delivery whose locks have expired while it was f
     await frozen.settles('before accepted', 'after accepted');
   }));
 
-test('a job whose letter fails survives its worker, and an oversized letter is written without content', () =>
+test('a job whose letter fails survives its worker, and an oversized error is shortened', () =>
   play(1, async (stage) => {
     await createQueue(stage, 'q', ['a']);
     const fail = (): Promise<never> => Promise.reject(new UnrecoverableError('x'.repeat(1_100_000)));
@@ -150,9 +130,7 @@ test('a job whose letter fails survives its worker, and an oversized letter is w
     await eventually(stage, () => assert.match(worker.health().reason ?? '', /^the dead letter of/));
     await worker.close();
     await startWorker(stage, 'q', { deadLetter: 'q-dead' }, fail).settles('a rejected');
-    expect(await lettersOf(stage, 'q', 1)).toMatchObject([
-      { value: 'null', 'dead-letter.omitted': expect.any(String) },
-    ]);
+    expect(await lettersOf(stage, 'q', 1)).toMatchObject([{ value: 'a', 'dead-letter.message': 'x'.repeat(500) }]);
   }));
 
 test('a damaged batch is fetched again, and ends as a dead letter only if it stays damaged', () =>

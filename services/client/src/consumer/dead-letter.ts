@@ -1,8 +1,9 @@
 import { RecordBatchTooLargeError, RecordTooLargeError, SerializationError } from '../errors.ts';
+import type { ClientLogger } from '../logger.ts';
 import type { Producer } from '../producer/producer.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { RecordBytes } from './deserialization.ts';
-import { type DeadLetterWriter, describeError } from './record-runner.ts';
+import { type DeadLetterWriter, describeError, placeOf } from './record-runner.ts';
 
 /**
  * Writes a record unchanged, with additional headers for its origin and the error. `bytesOf` returns the bytes of a
@@ -11,7 +12,7 @@ import { type DeadLetterWriter, describeError } from './record-runner.ts';
 export function deadLetterWriter<K, V>(
   producer: Producer,
   topic: string,
-  bytesOf: (record: ConsumerRecord<K, V>) => RecordBytes | undefined,
+  bytesOf?: (record: ConsumerRecord<K, V>) => RecordBytes | undefined,
 ): DeadLetterWriter<K, V> {
   return async (record, error, signal) => {
     const { name, message } = describeError(error);
@@ -22,7 +23,7 @@ export function deadLetterWriter<K, V>(
       'dead-letter.error': name,
       'dead-letter.message': message,
     });
-    const { key, value } = bytesOf(record) ?? record;
+    const { key, value } = bytesOf?.(record) ?? record;
     const letter = {
       topic,
       key: writable(key, record),
@@ -33,19 +34,43 @@ export function deadLetterWriter<K, V>(
   };
 }
 
-/** The length to which the error of a letter without content is cut. */
+/** The length to which the error of an oversized letter is cut. */
 const messageLengthMax = 500;
 
-/** Replaces a letter that is too large, and would be retried forever, by one with only the origin and the error. */
-export function omittingOversized<K, V>(write: DeadLetterWriter<K, V>): DeadLetterWriter<K, V> {
-  return (record, error, signal) =>
-    write(record, error, signal).catch((cause: unknown) => {
-      if (!(cause instanceof RecordTooLargeError || cause instanceof RecordBatchTooLargeError)) throw cause;
-      const { name, message } = describeError(error);
+/**
+ * A letter that is too large for its topic would be retried forever. Its error is shortened first. It is then
+ * compressed, as its record may have been, and finally written with only the origin and the error.
+ */
+export function shrinkingOversized<K, V>(
+  write: DeadLetterWriter<K, V>,
+  writeCompressed: DeadLetterWriter<K, V>,
+  logger: ClientLogger,
+): DeadLetterWriter<K, V> {
+  return (record, error, signal) => {
+    const { name, message } = describeError(error);
+    const shortened = { name, message: message.slice(0, messageLengthMax) };
+    const omitContent = async (cause: Error): Promise<void> => {
       const headers = [['dead-letter.omitted', Buffer.from(cause.message)] as const];
-      const shortened = { name, message: message.slice(0, messageLengthMax) };
-      return write({ ...record, key: null, value: null, headers }, shortened, signal);
-    });
+      await write({ ...record, key: null, value: null, headers }, shortened, signal);
+      const fields = { err: cause, ...placeOf(record) };
+      logger.error(fields, 'a dead letter was written without its content: raise the max.message.bytes of its topic');
+    };
+    return write(record, error, signal)
+      .catch(
+        ifOversized((cause) =>
+          shortened.message === message ? Promise.reject(cause) : write(record, shortened, signal),
+        ),
+      )
+      .catch(ifOversized(() => writeCompressed(record, shortened, signal)))
+      .catch(ifOversized(omitContent));
+  };
+}
+
+function ifOversized(next: (cause: Error) => Promise<unknown>): (cause: unknown) => Promise<unknown> {
+  return (cause) => {
+    if (cause instanceof RecordTooLargeError || cause instanceof RecordBatchTooLargeError) return next(cause);
+    throw cause;
+  };
 }
 
 function writable(

@@ -10,7 +10,7 @@ import {
 import { ackTypes, type shares } from '@naru/rpc';
 import { ConsumerRecord } from '../consumer/read-record.ts';
 import { CorruptRecordError } from '../errors.ts';
-import type { Job } from './job.ts';
+import type { AcquiredRecord } from './job.ts';
 
 interface Batch extends shares.HeldBatch {
   readonly header: Pick<BatchHeader, 'lastOffset' | 'crc' | 'timestampType' | 'partitionLeaderEpoch'>;
@@ -110,7 +110,7 @@ export class HeldBatches {
 }
 
 interface Acquired {
-  readonly records: Pick<Job, 'record' | 'delivery' | 'undecodable'>[];
+  readonly records: AcquiredRecord[];
   readonly gaps: shares.ShareAcknowledgement[];
 }
 

@@ -1,6 +1,10 @@
 import { ackTypes } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
+import { CrashIsolation, type Neighbour } from './crash-isolation.ts';
 import type { Job } from './job.ts';
+import type { OutageDetector } from './outage-detector.ts';
+import type { RateLimit } from './rate-limit.ts';
+import type { StallLimit } from './stall-limit.ts';
 
 /** Records are acquired ahead only if they are expected to start within this time. */
 const soonMs = 100;
@@ -8,113 +12,138 @@ const soonMs = 100;
 const waitingMsMax = 250;
 /** A worker acquires at most one record ahead for each handler, or this many if that is more. */
 const aheadMin = 16;
-/** How long a worker lets its handlers finish in order to run a suspect alone. */
-const drainMsMax = 5_000;
 
 interface QueueParts {
   readonly cluster: Cluster;
-  readonly concurrency: number;
+  readonly stallLimit: StallLimit;
+  readonly rateLimit: RateLimit | undefined;
+  readonly outages: OutageDetector | undefined;
   deliveryLimit(): number;
-  /** Resolves when the job no longer occupies a handler, with true if the job has been acknowledged. */
-  run(job: Job): Promise<boolean>;
+  /** Resolves when the job no longer occupies a handler. */
+  run(job: Job, isAlone: boolean): Promise<void>;
   wake(): void;
 }
 
-/**
- * Decides how many records a worker acquires and when they start. The last delivery of a suspect runs alone, because
- * any other job might be the one that crashes the process.
- */
-export class JobQueue {
+/** Decides how many records a worker acquires and when they start. */
+export class JobQueue implements Neighbour {
   runningCount = 0;
+  /** Set by the application. */
+  isPaused = false;
   readonly #parts: QueueParts;
+  readonly #isolation: CrashIsolation;
   readonly #waiting: { readonly job: Job; readonly sinceMs: number }[] = [];
+  /** The latest suspect. A worker holds one at a time. */
   #suspect: Job | undefined;
-  #alone: Job | undefined;
-  #drainUntilMs: number | undefined;
   /** An estimate of a job's duration, which rises at once and falls slowly. */
   #jobMs: number | undefined;
   #isClosing = false;
 
   constructor(parts: QueueParts) {
     this.#parts = parts;
+    this.#isolation = CrashIsolation.of(parts.cluster.runtime);
+    this.#isolation.neighbours.add(this);
+    parts.cluster.closing.addEventListener('abort', () => this.#isolation.neighbours.delete(this));
   }
 
-  get hasSuspect(): boolean {
-    return this.#suspect?.isEnded === false;
+  get refusesSuspect(): boolean {
+    return this.#suspect?.isEnded === false || this.#isolation.refusesSuspects;
   }
 
-  /** Whether the last delivery contained a suspect that the worker has returned until its handlers have finished. */
+  /** Whether the process has become idle for a suspect that this worker has returned. */
   get expectsSuspect(): boolean {
-    return this.#drainUntilMs !== undefined;
+    return this.#isolation.isDrainedFor(this);
+  }
+
+  get isProbing(): boolean {
+    return this.#parts.outages?.probes !== undefined;
+  }
+
+  /** The earliest time at which the rates of jobs and of probes allow a start. */
+  get nextStartMs(): number {
+    const { rateLimit, outages } = this.#parts;
+    return Math.max(rateLimit?.nextStartMs ?? -Infinity, outages?.probes?.nextStartMs ?? -Infinity);
+  }
+
+  wake(): void {
+    this.#parts.wake();
   }
 
   /** Returns the number of records to acquire. */
   room(hasBacklog: boolean): number {
-    const { concurrency } = this.#parts;
-    if (this.#alone?.isEnded === false || this.#isDraining || (this.expectsSuspect && this.hasSuspect)) return 0;
+    const { cluster, stallLimit, rateLimit, outages } = this.#parts;
+    const { concurrency } = stallLimit;
+    const mayAcquire = this.expectsSuspect ? !this.refusesSuspect : this.#isolation.isOpen;
+    if (this.isPaused || !mayAcquire) return 0;
     const startsSoon = hasBacklog && this.#canReturn ? (concurrency * soonMs) / (this.#jobMs ?? Infinity) : 0;
     const ahead = Math.min(Math.floor(startsSoon), Math.max(concurrency, aheadMin));
-    return Math.min(0x7fffffff, Math.max(0, concurrency + ahead - this.runningCount - this.#waiting.length));
+    let wanted = concurrency + ahead - this.runningCount;
+    const leadMs = this.#canReturn ? soonMs : 0;
+    for (const limit of [rateLimit, outages?.probes])
+      wanted = limit?.allowedBy(cluster.nowMs() + leadMs, wanted) ?? wanted;
+    return Math.min(0x7fffffff, Math.max(0, wanted - this.#waiting.length));
   }
 
   add(jobs: readonly Job[], isStale: boolean): void {
     const sinceMs = this.#parts.cluster.nowMs();
-    const suspect = jobs.find(({ delivery }) => delivery.isSuspect && !delivery.isExhausted);
-    const isLast = suspect !== undefined && suspect.delivery.deliveryCount >= this.#parts.deliveryLimit();
-    this.#suspect = suspect ?? this.#suspect;
-    if (isLast) this.#drainUntilMs ??= sinceMs + drainMsMax;
-    if (isLast && !this.#isDraining) this.#alone = suspect;
-    if (jobs.length > 0 && !this.#isDraining) this.#drainUntilMs = undefined;
-    for (const job of jobs) this.#waiting.push({ job, sinceMs });
-    if (this.#isClosing || isStale) this.#returnWaiting();
-    else if (isLast || this.#alone?.isEnded === false) this.#returnWaiting(this.#alone);
-    this.#start();
+    const isUnwanted = this.#canReturn && (isStale || this.#isClosing || this.isPaused);
+    for (const job of jobs) {
+      const { isSuspect, isLast, deliveryCount } = job.delivery;
+      if (isSuspect) this.#suspect = job;
+      const mustRunAlone = isSuspect && (isLast ?? deliveryCount >= this.#parts.deliveryLimit());
+      if (isUnwanted || (mustRunAlone && !this.#isolation.admit(this, job, sinceMs))) job.acknowledge(ackTypes.return);
+      else if (mustRunAlone) this.#waiting.unshift({ job, sinceMs });
+      else this.#waiting.push({ job, sinceMs });
+    }
+    if (jobs.length > 0) this.#isolation.onOtherRecords(this);
+    this.advance();
   }
 
-  tick(nowMs: number): void {
-    if (nowMs - (this.#waiting[0]?.sinceMs ?? nowMs) >= waitingMsMax) this.#returnWaiting();
+  /** Starts the waiting jobs that may start, and returns those that should not wait any longer. */
+  advance(): void {
+    const { cluster, stallLimit } = this.#parts;
+    for (;;) {
+      // After a handler that has blocked the event loop, the waiting records may have lost their locks.
+      const nowMs = cluster.nowMs();
+      this.#isolation.advance(nowMs);
+      const next = this.#waiting[0];
+      if (next === undefined) return;
+      const isAlone = this.#isolation.isAlone(next.job);
+      const isStopped = this.isPaused || !(this.#isolation.isOpen || isAlone);
+      const mayStart = !isStopped && nowMs >= this.nextStartMs;
+      const shouldReturn = this.#canReturn
+        ? this.#isClosing || isStopped || nowMs - next.sinceMs >= waitingMsMax
+        : this.#isClosing && !mayStart;
+      if (shouldReturn) this.#returnWaiting();
+      if (shouldReturn || !mayStart || this.runningCount >= stallLimit.concurrency) return;
+      this.#waiting.shift();
+      if (!next.job.isEnded) this.#start(next.job, isAlone, nowMs);
+    }
   }
 
   close(): void {
     this.#isClosing = true;
-    this.#returnWaiting();
   }
 
-  /** Kafka's protocol counts every acquisition as a delivery, so the worker runs whatever it has acquired. */
+  /** Kafka's protocol counts every acquisition as a delivery, so the worker keeps whatever it has acquired. */
   get #canReturn(): boolean {
     return this.#parts.cluster.connections.protocol !== 'kafka';
   }
 
-  get #isDraining(): boolean {
-    return this.runningCount > 0 && this.#parts.cluster.nowMs() < (this.#drainUntilMs ?? -Infinity);
-  }
-
-  #returnWaiting(except?: Job): void {
+  #returnWaiting(): void {
     this.#jobMs = undefined;
-    for (const entry of this.#canReturn ? this.#waiting.splice(0) : []) {
-      if (entry.job === except) this.#waiting.push(entry);
-      else entry.job.acknowledge(ackTypes.return);
-    }
+    for (const { job } of this.#waiting.splice(0)) job.acknowledge(ackTypes.return);
   }
 
-  #start(): void {
-    const { cluster, concurrency, run, wake } = this.#parts;
-    while (this.runningCount < concurrency) {
-      const startMs = cluster.nowMs();
-      // After a handler that has blocked the event loop, the waiting records may have lost their locks.
-      this.tick(startMs);
-      const job = this.#waiting.shift()?.job;
-      if (job === undefined) return;
-      if (job.isEnded) continue;
-      this.runningCount++;
-      void run(job).then((isAcknowledged) => {
-        const tookMs = cluster.nowMs() - startMs;
-        this.#jobMs = Math.max(tookMs, 0.9 * (this.#jobMs ?? 0));
-        this.runningCount--;
-        if (job === this.#alone && !isAcknowledged) this.#alone = undefined;
-        this.#start();
-        wake();
-      });
-    }
+  #start(job: Job, isAlone: boolean, startMs: number): void {
+    const { cluster, rateLimit, outages, run, wake } = this.#parts;
+    rateLimit?.onStart(startMs);
+    outages?.probes?.onStart(startMs);
+    this.runningCount++;
+    void run(job, isAlone).then(() => {
+      this.#jobMs = Math.max(cluster.nowMs() - startMs, 0.9 * (this.#jobMs ?? 0));
+      this.runningCount--;
+      this.advance();
+      wake();
+    });
   }
 }

@@ -60,7 +60,7 @@ export class Leaders {
       if (session.isClosed && sessions.delete(id)) this.#parts.cluster.metadata.requestRefresh();
     }
     const open = [...sessions.values()].flatMap((session) => session.acquiring ?? []);
-    const refusesSuspect = queue.hasSuspect || open.some((demand) => demand.isOverdue && !demand.refusesSuspect);
+    const refusesSuspect = queue.refusesSuspect || open.some((demand) => demand.isOverdue && !demand.refusesSuspect);
     // The leaders have not reported the suspects that the worker refused.
     if (this.#refusedSuspect && !refusesSuspect) for (const session of sessions.values()) session.hasMore = true;
     this.#refusedSuspect = refusesSuspect;
@@ -73,7 +73,7 @@ export class Leaders {
       const { isReady, hasMore } = session;
       const maxRecords = mayAcquire && isReady && (hasMore || waits) ? queue.room(hasMore) : 0;
       const isWatching = isReady && !hasMore && !waits && !session.hasDemand;
-      const demand = { maxRecords, maxWaitMs: hasMore ? 0 : demandWaitMs, refusesSuspect };
+      const demand = { maxRecords, maxWaitMs: hasMore ? 0 : demandWaitMs, refusesSuspect, prefersNew: queue.isProbing };
       session.send(maxRecords > 0 || isWatching ? demand : undefined);
       if (maxRecords === 0) continue;
       mayAcquire = false;

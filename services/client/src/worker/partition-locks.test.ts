@@ -30,6 +30,13 @@ test('the result of an earlier delivery is not applied to a later one', () => {
   expect([locks.take(), ended]).toEqual([undefined, ['0 unconfirmed']]);
 });
 
+test('an acknowledged job can neither start nor be acknowledged again', () => {
+  const job = setUp().add(0n);
+  job.acknowledge(ackTypes.return);
+  expect(() => job.start()).toThrow(/cannot go from acknowledged to running/);
+  expect(() => job.acknowledge(ackTypes.accept)).toThrow(/one final acknowledgement/);
+});
+
 test('a retry may arrive before the confirmation of its release', () => {
   const { ended, locks, add } = setUp();
   add(0n).acknowledge(ackTypes.release);

@@ -1,20 +1,9 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { ackTypes, type shares } from '@naru/rpc';
+import { assert } from '@naru/runtime';
 import { type KafkaError, LockLostError } from '../errors.ts';
-import { Job } from './job.ts';
+import { type AcquiredRecord, Job, type LockHolder } from './job.ts';
 import type { JobOutcome } from './worker-options.ts';
-
-interface Lock {
-  readonly job: Job;
-  /** The monotonic time of the acquisition, or of the request for the last confirmed renewal. */
-  sinceMs: number;
-  isRenewing: boolean;
-  /** The final acknowledgement. */
-  type: number | undefined;
-  delayMs: number | undefined;
-  /** While the final acknowledgement is in flight, only its response determines the outcome. */
-  isSent: boolean;
-}
 
 /** Acknowledgements of one partition, which the leader applies together or not at all. */
 export interface Acknowledgements extends shares.SharePartitionAcknowledgements {
@@ -40,12 +29,15 @@ export interface SharedPartition {
 const renewedPart = 1 / 3;
 
 /** The locks that one session holds in one partition, and the acknowledgements that it has yet to send. */
-export class PartitionLocks {
+export class PartitionLocks implements LockHolder {
   readonly place: SharedPartition;
+  isExtended = false;
   readonly #events: LockEvents;
-  readonly #byOffset = new Map<number, Lock>();
-  readonly #finished: Lock[] = [];
-  /** Renewals, gaps and repetitions, each of which needs a request of its own. */
+  /** The latest delivery of each record. An earlier one can only be `sent` or `ended`. */
+  readonly #byOffset = new Map<number, Job>();
+  readonly #renewing = new Set<Job>();
+  readonly #acknowledged: Job[] = [];
+  /** Renewals, isolations, gaps and repetitions, each of which needs a request of its own. */
   readonly #separate: (() => Acknowledgements)[] = [];
 
   constructor(place: SharedPartition, events: LockEvents) {
@@ -57,100 +49,128 @@ export class PartitionLocks {
     return this.#byOffset.size + this.#separate.length === 0;
   }
 
-  add(parts: ConstructorParameters<typeof Job>[0], sinceMs: number): Job {
-    const job = new Job(parts, (type, delayMs) => {
-      if (lock.type !== undefined) return;
-      lock.type = type;
-      lock.delayMs = delayMs;
-      this.#finished.push(lock);
-      this.#events.wake();
-    });
-    const lock: Lock = { job, sinceMs, isRenewing: false, type: undefined, delayMs: undefined, isSent: false };
+  add(record: AcquiredRecord, nowMs: number): Job {
+    const job = new Job(record, this, nowMs);
     const earlier = this.#byOffset.get(job.offset);
-    if (earlier?.isSent === false) this.#lose(earlier, 'the record was delivered again');
-    this.#byOffset.set(job.offset, lock);
+    if (earlier !== undefined && earlier.phase !== 'sent') this.#lose(earlier, 'the record was delivered again');
+    this.#byOffset.set(job.offset, job);
     return job;
   }
 
   addGaps(ranges: shares.ShareAcknowledgement[]): void {
-    if (ranges.length > 0) this.#separate.push(() => ({ ...this.#acknowledgements([], false), ranges }));
+    if (ranges.length > 0) this.#separate.push(() => ({ ...this.#request([], () => {}), ranges }));
+  }
+
+  onAcknowledged(job: Job): void {
+    this.#acknowledged.push(job);
+    this.#events.wake();
+  }
+
+  isolate(job: Job): Promise<void> {
+    return new Promise((resolve) => {
+      const onResult = (error: KafkaError | undefined): void => {
+        if (error !== undefined && job.phase !== 'sent') this.#lose(job, error.message, error);
+        resolve();
+      };
+      this.#separate.push(() => this.#request(job.phase === 'running' ? [job] : [], onResult, ackTypes.isolate));
+      this.#events.wake();
+    });
   }
 
   /** Ends the locks that have expired, and renews those that are due. */
   check(nowMs: number, durationMs: number): void {
-    for (const lock of this.#byOffset.values()) {
-      if (!lock.isSent && nowMs >= lock.sinceMs + durationMs) this.#lose(lock, 'it was not renewed in time');
+    for (const job of this.#byOffset.values()) {
+      if (job.phase !== 'sent' && nowMs >= job.lockedMs + durationMs) this.#lose(job, 'it was not renewed in time');
     }
     this.renew(nowMs - renewedPart * durationMs);
   }
 
   /** Renews the locks from before this time. The response also shows whether they still exist. */
   renew(beforeMs = Number.POSITIVE_INFINITY): void {
-    const due = [...this.#byOffset.values()].filter((lock) => !lock.isRenewing && lock.sinceMs <= beforeMs);
-    for (const lock of due) lock.isRenewing = true;
-    if (due.length > 0) this.#separate.push(() => this.#acknowledgements(due, true));
+    const due = [...this.#byOffset.values()].filter((job) => job.lockedMs <= beforeMs && !this.#renewing.has(job));
+    for (const job of due) this.#renewing.add(job);
+    if (due.length > 0) this.#separate.push(() => this.#renewals(due));
   }
 
   /** Returns the acknowledgements for the next request. */
   take(): Acknowledgements | undefined {
-    while (this.#separate.length + this.#finished.length > 0) {
-      const next = this.#separate.shift()?.() ?? this.#acknowledgements(this.#finished.splice(0), false);
+    while (this.#separate.length + this.#acknowledged.length > 0) {
+      const next = this.#separate.shift()?.() ?? this.#finals(this.#acknowledged.splice(0));
       if (next.ranges.length > 0) return next;
     }
     return undefined;
   }
 
   loseAll(cause: KafkaError): void {
-    for (const lock of this.#byOffset.values()) this.#lose(lock, cause.message, cause);
+    for (const job of this.#byOffset.values()) this.#lose(job, cause.message, cause);
   }
 
-  #acknowledgements(candidates: readonly Lock[], isRenewal: boolean): Acknowledgements {
-    const locks = candidates.filter(({ job, type }) => !job.isEnded && isRenewal === (type === undefined));
-    const ranges: shares.ShareAcknowledgement[] = [];
-    for (const lock of locks.sort((a, b) => a.job.offset - b.job.offset)) {
-      const { job, type = ackTypes.renew, delayMs } = lock;
-      const last = ranges.at(-1);
-      if (last?.lastOffset === job.offset - 1 && last.type === type && last.delayMs === delayMs) last.lastOffset++;
-      else ranges.push({ firstOffset: job.offset, lastOffset: job.offset, type, delayMs });
-      lock.isSent = !isRenewal;
-    }
+  #renewals(candidates: readonly Job[]): Acknowledgements {
+    const jobs = candidates.filter((job) => !job.isEnded && job.acknowledgement === undefined);
     const onResult = (error: KafkaError | undefined, sentMs: number): void => {
       // In a group that forbids renewals, the locks last until they expire. No error code is specific to that.
-      if (isRenewal && /renew/i.test(error?.message ?? '')) return;
-      // One lost lock fails the whole request, and must not make the other jobs run again.
-      const isRepeated = error?.code === errorCodes.INVALID_RECORD_STATE && locks.length > 1;
-      for (const lock of locks) {
-        if (isRenewal && lock.isSent) continue;
-        lock.isSent = false;
-        if (isRepeated && this.#isCurrent(lock)) this.#separate.push(() => this.#acknowledgements([lock], isRenewal));
-        else if (error !== undefined) this.#lose(lock, error.message, error);
-        else if (isRenewal) Object.assign(lock, { sinceMs: sentMs, isRenewing: false });
-        else this.#end(lock, outcomeOf(lock));
+      if (/renew/i.test(error?.message ?? '')) return;
+      for (const job of jobs.filter(({ phase }) => phase !== 'sent')) {
+        if (error === undefined) {
+          job.lockedMs = sentMs;
+          this.#renewing.delete(job);
+        } else if (this.#mayStillHold(job, jobs, error)) this.#separate.push(() => this.#renewals([job]));
+        else this.#lose(job, error.message, error);
       }
     };
-    return { ...this.place, ranges, recordsCount: locks.length, onResult };
+    return this.#request(jobs, onResult, ackTypes.renew);
   }
 
-  #isCurrent(lock: Lock): boolean {
-    return this.#byOffset.get(lock.job.offset) === lock;
+  #finals(candidates: readonly Job[]): Acknowledgements {
+    const jobs = candidates.filter((job) => !job.isEnded);
+    for (const job of jobs) job.moveTo('sent');
+    return this.#request(jobs, (error) => {
+      for (const job of jobs) {
+        if (error === undefined) this.#end(job, outcomeOf(job));
+        else if (this.#mayStillHold(job, jobs, error)) {
+          job.moveTo('acknowledged');
+          this.#separate.push(() => this.#finals([job]));
+        } else this.#lose(job, error.message, error);
+      }
+    });
   }
 
-  #lose(lock: Lock, reason: string, cause?: KafkaError): void {
-    this.#end(lock, 'unconfirmed', new LockLostError(`${lock.job} lost its lock: ${reason}`, { ...this.place, cause }));
+  /** `interimType` applies to jobs that have no final acknowledgement. */
+  #request(jobs: Job[], onResult: Acknowledgements['onResult'], interimType?: number): Acknowledgements {
+    const ranges: shares.ShareAcknowledgement[] = [];
+    for (const { offset, acknowledgement } of jobs.sort((a, b) => a.offset - b.offset)) {
+      const { type, delayMs } = acknowledgement ?? { type: interimType as number };
+      const last = ranges.at(-1);
+      if (last?.lastOffset === offset - 1 && last.type === type && last.delayMs === delayMs) last.lastOffset++;
+      else ranges.push({ firstOffset: offset, lastOffset: offset, type, delayMs });
+    }
+    return { ...this.place, ranges, recordsCount: jobs.length, onResult };
   }
 
-  #end(lock: Lock, outcome: JobOutcome, error?: KafkaError): void {
-    if (lock.job.isEnded) return;
-    lock.job.isEnded = true;
-    const current = this.#byOffset.get(lock.job.offset);
+  /** One lost lock fails the whole request, and must not make the other jobs run again. */
+  #mayStillHold(job: Job, request: readonly Job[], { code }: KafkaError): boolean {
+    return code === errorCodes.INVALID_RECORD_STATE && request.length > 1 && this.#byOffset.get(job.offset) === job;
+  }
+
+  #lose(job: Job, reason: string, cause?: KafkaError): void {
+    this.#end(job, 'unconfirmed', new LockLostError(`${job} lost its lock: ${reason}`, { ...this.place, cause }));
+  }
+
+  #end(job: Job, outcome: JobOutcome, error?: KafkaError): void {
+    if (job.isEnded) return;
+    assert(outcome === 'unconfirmed' || job.phase === 'sent', 'only a response confirms the outcome of a job');
+    job.moveTo('ended');
+    this.#renewing.delete(job);
+    const current = this.#byOffset.get(job.offset);
     const isFinished = outcome === 'accepted' || outcome === 'rejected';
-    if (current === lock) this.#byOffset.delete(lock.job.offset);
+    if (current === job) this.#byOffset.delete(job.offset);
     else if (current !== undefined && isFinished) this.#lose(current, 'an earlier delivery has finished the record');
-    this.#events.onEnded(lock.job, outcome, error);
+    this.#events.onEnded(job, outcome, error);
   }
 }
 
-function outcomeOf({ type }: Lock): JobOutcome {
+function outcomeOf({ acknowledgement }: Job): JobOutcome {
+  const type = acknowledgement?.type;
   if (type === ackTypes.accept) return 'accepted';
-  return type === ackTypes.release || type === ackTypes.return ? 'released' : 'rejected';
+  return type === ackTypes.reject || type === ackTypes.deadLettered ? 'rejected' : 'released';
 }

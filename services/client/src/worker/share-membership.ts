@@ -31,7 +31,9 @@ export class ShareMembership {
   }
 
   /** Sends heartbeats until the member leaves. Throws the errors that a retry cannot correct. */
-  async run(onResponse: (response: shares.ShareGroupHeartbeatResponse) => void): Promise<void> {
+  async run(
+    onResponse: (response: shares.ShareGroupHeartbeatResponse, coordinatorId: number) => Promise<void>,
+  ): Promise<void> {
     const cluster = this.#cluster;
     const { signal } = this.#left;
     for (let failures = 0, unassigned = 0; !signal.aborted; ) {
@@ -46,7 +48,7 @@ export class ShareMembership {
         const isIncomplete = this.assignment.length < this.#member.subscribedTopics.length;
         if (isIncomplete) pauseMs = backoffMs(unassigned++, firstIntervalMs, pauseMs);
         cluster.problems.clear('group');
-        onResponse(response);
+        await onResponse(response, this.#link.nodeId);
       }
       await sleep(cluster.runtime.timers, pauseMs, signal).catch(() => undefined);
     }

@@ -19,11 +19,13 @@ export interface SessionParts extends LockEvents {
   readonly start: shares.ShareSessionStart;
   /** A stale delivery has taken so long, as in a stalled process, that other workers may have run its jobs. */
   onJobs(jobs: readonly Job[], isStale: boolean): void;
+  /** Called with what each delivery reveals about the group's settings. */
+  onSettings(settings: Pick<shares.ShareFetchResponse, 'lockDurationMs' | 'readCommitted'>): void;
   /** The session has ended, or a partition has left it. */
   onError(error: KafkaError): void;
 }
 
-export type Demand = Pick<shares.ShareDemand, 'maxRecords' | 'maxWaitMs' | 'refusesSuspect'>;
+export type Demand = Pick<shares.ShareDemand, 'maxRecords' | 'maxWaitMs' | 'refusesSuspect' | 'prefersNew'>;
 
 interface Pending {
   readonly sentMs: number;
@@ -31,6 +33,8 @@ interface Pending {
   lateMs: number;
 }
 
+/** The revision of the share protocol that the worker implements. */
+export const sessionRevision = 1;
 /** After this time without a due response, the worker turns to other leaders and checks the metadata. */
 const overdueMs = 1_000;
 /** Limits the finished jobs that run again if the leader cannot store their acknowledgements. */
@@ -195,17 +199,20 @@ export class ShareSession {
     }
   }
 
-  #onDelivery({ requestId, partitions, hasMore }: shares.ShareFetchResponse): void {
+  #onDelivery(response: shares.ShareFetchResponse): void {
+    const { requestId, partitions, hasMore, revision = 0 } = response;
     const { cluster, start } = this.#parts;
     const { held = [], sentMs = 0 } = this.#demands.get(requestId) ?? {};
     const nowMs = cluster.nowMs();
     const jobs: Job[] = [];
     this.#demands.delete(requestId);
     this.hasMore = hasMore;
+    this.#parts.onSettings(response);
     for (const result of partitions) {
       const key = keyOf(result);
       const locks = this.#locks.get(key);
       if (locks === undefined) continue;
+      locks.isExtended = revision >= sessionRevision;
       const { records, gaps } = this.#batches.read(locks.place.topic, result, held);
       for (const record of records) jobs.push(locks.add(record, nowMs));
       locks.addGaps(gaps);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { ScriptedGroups } from '../testing/scripted-groups.ts';
+import { PostponeError } from './postpone-error.ts';
 
 const valid = { groupId: 'g', topics: ['t'] };
 
@@ -13,6 +14,10 @@ test.each([
   [{ retry: { retries: 3 } }, /^ConfigError: 'retry' has the form/],
   [{ retry: { attempts: 0, backoffMs: -1 } }, /^ConfigError: 'retry.attempts'.*'retry.backoffMs'/],
   [{ jobTimeoutMs: 2 ** 31 }, /^ConfigError: 'jobTimeoutMs'/],
+  [{ rateLimit: 10 }, /^ConfigError: 'rateLimit' has the form/],
+  [{ rateLimit: { jobs: 0, perMs: 1 } }, /^ConfigError: 'rateLimit' has the form/],
+  [{ pauseOnOutage: { after: 3 } }, /^ConfigError: 'pauseOnOutage' is true, or/],
+  [{ pauseOnOutage: { failedJobs: 1, probeIntervalMs: 0 } }, /^ConfigError.*failedJobs'.*probeIntervalMs'/],
   [{ deadLetter: { topic: 'd' } }, /^ConfigError: 'deadLetter' must be a topic/],
   [{ deadLetter: 't' }, /^ConfigError: 'deadLetter' must not be one of/],
   [{ deadLetter: '' }, /^InvalidTopicError/],
@@ -24,6 +29,10 @@ test.each([
   const client = (await ScriptedCluster.start(1)).client();
   const start = async (): Promise<unknown> => client.worker({ ...valid, ...(options as object) }, () => {});
   expect(await start().catch(String)).toMatch(expected);
+});
+
+test.each([-1, Number.NaN, 13 * 3_600_000, '5'])('a job cannot be postponed by %o', (delayMs) => {
+  expect(() => new PostponeError(delayMs as number)).toThrow(/at most 12 hours/);
 });
 
 test('a worker fails on a release without share groups', async () => {

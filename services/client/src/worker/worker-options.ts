@@ -5,12 +5,29 @@ import type { DeadLetterFunction, RetryOptions } from '../consumer/record-runner
 import { ConfigError } from '../errors.ts';
 import type { AsyncDeserializer } from '../serialization/serde.ts';
 import { isCount, isListOf, isObject, isText } from '../usage.ts';
+import { delayMsMax } from './postpone-error.ts';
 
 /**
  * How a delivery has ended. The leader has confirmed the first three outcomes. `unconfirmed` means that the lock or the
  * response was lost, so the job may run again.
  */
 export type JobOutcome = 'accepted' | 'released' | 'rejected' | 'unconfirmed';
+
+/** At most `jobs` attempts start in any period of `perMs`. */
+export interface RateLimitOptions {
+  /** The number of attempts, which may all start at once. */
+  readonly jobs: number;
+  /** The period in milliseconds. */
+  readonly perMs: number;
+}
+
+/** Determines when a worker assumes that a dependency is down, and how often it probes. */
+export interface OutageOptions {
+  /** The number of different jobs that must fail in a row; at least 2, default: 10. */
+  readonly failedJobs?: number | undefined;
+  /** The time in milliseconds between the jobs that the paused worker tries; default: 1,000. */
+  readonly probeIntervalMs?: number | undefined;
+}
 
 /** A worker's topics, deserializers, failure handling and settings. `groupId` names its share group. */
 export interface WorkerOptions<K, V> extends WorkerConfigInput {
@@ -25,18 +42,26 @@ export interface WorkerOptions<K, V> extends WorkerConfigInput {
    * be deserialized. Without this option, the job is logged and rejected.
    */
   readonly deadLetter?: string | DeadLetterFunction<K | Buffer, V | Buffer> | undefined;
+  /**
+   * Pauses the worker while all its jobs fail, and tries single jobs until one succeeds. These failures use no attempt,
+   * and a job uses its last attempt only if another job has succeeded since it first failed. Default: `false`.
+   */
+  readonly pauseOnOutage?: boolean | OutageOptions | undefined;
+  /** Limits the attempts that this worker starts; default: no limit. */
+  readonly rateLimit?: RateLimitOptions | undefined;
   /** The time in milliseconds after which an attempt fails with `JobTimeoutError`; default: 5 minutes. */
   readonly jobTimeoutMs?: number | undefined;
   /** Deserializer of keys, instead of `key.deserializer`. Default: keys are bytes. */
   readonly key?: AsyncDeserializer<K> | undefined;
   /** Deserializer of values, instead of `value.deserializer`. Default: values are bytes. */
   readonly value?: AsyncDeserializer<V> | undefined;
-  /** Called once for each attempt. A record that could not be deserialized has bytes and an `error`. */
+  /** Called once for each started delivery. A record that could not be deserialized has bytes and an `error`. */
   readonly onSettled?: ((record: ConsumerRecord<K, V>, outcome: JobOutcome) => unknown) | undefined;
   /** Aborting closes the worker. */
   readonly signal?: AbortSignal | undefined;
 }
 
+export const defaultJobTimeoutMs = 300_000;
 /** The longest delay of a timer in Node.js. */
 const timerMsMax = 2 ** 31 - 1;
 
@@ -44,7 +69,6 @@ const timerMsMax = 2 ** 31 - 1;
 export function checkWorkerOptions<K, V>(options: WorkerOptions<K, V>): void {
   const { topics, concurrency = 1, retry = {}, deadLetter, jobTimeoutMs = 1, onSettled, signal } = options;
   const { attempts = 1, backoffMs = 0, ...unknown }: RetryOptions = Object(retry);
-  const isPositive = (value: number): boolean => isCount(value) && value > 0 && value <= timerMsMax;
   const hasTopics = isListOf(isText, topics) && topics.length > 0;
   const problems = [
     hasTopics || "'topics' must be a list of names: ['emails']",
@@ -57,7 +81,31 @@ export function checkWorkerOptions<K, V>(options: WorkerOptions<K, V>): void {
     !(hasTopics && topics.includes(deadLetter as string)) || "'deadLetter' must not be one of the worker's 'topics'",
     ['undefined', 'function'].includes(typeof onSettled) || "'onSettled' must be a function",
     signal === undefined || typeof signal?.addEventListener === 'function' || "'signal' must be an AbortSignal",
+    ...rateLimitChecks(options.rateLimit),
+    ...outageChecks(options.pauseOnOutage),
   ].filter(isText);
   if (problems.length > 0) throw new ConfigError(problems.join('; '));
   checkTopics(isText(deadLetter) ? [...topics, deadLetter] : topics);
+}
+
+function rateLimitChecks(rateLimit: RateLimitOptions | undefined): (true | string)[] {
+  const { jobs, perMs, ...unknown }: RateLimitOptions = Object(rateLimit);
+  const isValid =
+    rateLimit === undefined || (isPositive(jobs) && isPositive(perMs) && Object.keys(unknown).length === 0);
+  return [isValid || "'rateLimit' has the form { jobs: 10, perMs: 1_000 }, with positive integers"];
+}
+
+function outageChecks(option: boolean | OutageOptions = false): (true | string)[] {
+  const { failedJobs = 2, probeIntervalMs = 1, ...unknown }: OutageOptions = Object(option);
+  const hasForm = typeof option === 'boolean' || (isObject(option) && Object.keys(unknown).length === 0);
+  return [
+    hasForm || "'pauseOnOutage' is true, or has the form { failedJobs: 10, probeIntervalMs: 1_000 }",
+    (isPositive(failedJobs) && failedJobs >= 2) || "'pauseOnOutage.failedJobs' must be an integer of at least 2",
+    (isPositive(probeIntervalMs) && probeIntervalMs <= delayMsMax) ||
+      `'pauseOnOutage.probeIntervalMs' must be an integer from 1 to ${delayMsMax}`,
+  ];
+}
+
+function isPositive(value: number): boolean {
+  return isCount(value) && value > 0 && value <= timerMsMax;
 }

@@ -5,14 +5,19 @@ import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { until } from '../consumer/groups/processed-commits.ts';
 import { callingHandlerMs } from '../consumer/record-runner.ts';
 import { channels } from '../diagnostics/channels.ts';
-import { AuthorizationError, ConfigError, IllegalStateError, type KafkaError } from '../errors.ts';
+import { AuthorizationError, IllegalStateError, type KafkaError } from '../errors.ts';
 import type { CloseOptions } from '../producer/producer-options.ts';
 import { checkOptions } from '../usage.ts';
+import { GroupSettings } from './group-settings.ts';
 import type { Job } from './job.ts';
 import { JobQueue } from './job-queue.ts';
 import { JobRunner, type JobRunnerParts } from './job-runner.ts';
 import { Leaders } from './leaders.ts';
+import { OutageDetector } from './outage-detector.ts';
+import { RateLimit } from './rate-limit.ts';
 import { ShareMembership } from './share-membership.ts';
+import { sessionRevision } from './share-session.ts';
+import { StallLimit } from './stall-limit.ts';
 import type { JobOutcome } from './worker-options.ts';
 
 /** The state of a worker, for health checks. */
@@ -21,16 +26,18 @@ export interface WorkerHealth {
   readonly memberId: string;
   readonly assignedPartitions: number;
   readonly runningJobs: number;
+  /** Present while the worker is paused by `pause()` or by `pauseOnOutage`. */
+  readonly pausedBy?: 'application' | 'outage';
   /** Describes a problem that the worker is retrying. */
   readonly reason: string | undefined;
   /** The error that has ended the worker. */
   readonly error: KafkaError | undefined;
 }
 
-interface WorkerParts<K, V> extends JobRunnerParts<K, V> {
+interface WorkerParts<K, V> extends Omit<JobRunnerParts<K, V>, 'outages' | 'deliveryLimit' | 'requeue'> {
   readonly config: ConsumerConfig;
-  /** The producer of dead letters. */
-  readonly producer: { close(options: CloseOptions): Promise<void> } | undefined;
+  /** The producers of dead letters. */
+  readonly producers: readonly { close(options: CloseOptions): Promise<void> }[];
 }
 
 /** The interval at which locks and open requests are checked. */
@@ -39,8 +46,6 @@ const tickMs = 250;
 const stallMsMin = 1_000;
 /** After its time limit, `close` waits this long for the leaders, and as long for the coordinator. */
 const closeGraceMs = 1_000;
-/** Kafka's default, for brokers that do not reveal the group's limit. */
-const defaultDeliveryLimit = 5;
 
 /**
  * Runs the records of topics as jobs, which it shares with the other members of a share group. Each job runs at least
@@ -58,12 +63,13 @@ export class Worker<K = Buffer, V = Buffer> {
   readonly #runner: JobRunner<K, V>;
   readonly #queue: JobQueue;
   readonly #leaders: Leaders;
+  readonly #stallLimit: StallLimit;
   readonly #alarm: Alarm;
   readonly #closed: Promise<void>;
   readonly #counters = { accepted: 0, released: 0, rejected: 0, unconfirmed: 0 };
   /** The reasons of the locks that were lost since the last check. */
   readonly #losses: KafkaError[] = [];
-  #deliveryLimit = 0;
+  #lockDurationMs = Number.POSITIVE_INFINITY;
   #tickedMs: number;
   #isAwake = false;
   #closeByMs: number | undefined;
@@ -74,21 +80,45 @@ export class Worker<K = Buffer, V = Buffer> {
   /** @internal Created by `Client.worker`. */
   constructor(parts: WorkerParts<K, V>) {
     const { cluster, config, options } = parts;
-    const { topics, concurrency = 1, signal } = options;
+    const { topics, concurrency = 1, pauseOnOutage, signal } = options;
     const wake = (): void => this.#wake();
-    const deliveryLimit = (): number => this.#deliveryLimit;
+    const settings = new GroupSettings(cluster, config['group.id'], options.retry?.attempts);
+    const deliveryLimit = (): number => settings.deliveryLimit;
+    const outages = pauseOnOutage
+      ? new OutageDetector(cluster, pauseOnOutage === true ? {} : pauseOnOutage)
+      : undefined;
+    const readCommitted = config['isolation.level'] === 'read_committed';
     const memberId = randomUuid(cluster.runtime.random);
     this.#parts = parts;
     this.#name = { clientId: config['client.id'], groupId: config['group.id'], memberId };
     this.#tickedMs = cluster.nowMs();
     this.#alarm = new Alarm(cluster.runtime.clock, cluster.runtime.timers, wake);
-    this.#runner = new JobRunner(parts, deliveryLimit);
-    this.#queue = new JobQueue({ cluster, concurrency, deliveryLimit, wake, run: (job) => this.#runner.run(job) });
+    this.#stallLimit = new StallLimit(concurrency);
+    this.#runner = new JobRunner({ ...parts, outages, deliveryLimit, requeue: (job) => this.#queue.add([job], false) });
+    this.#queue = new JobQueue({
+      cluster,
+      stallLimit: this.#stallLimit,
+      rateLimit: options.rateLimit && new RateLimit(options.rateLimit),
+      outages,
+      deliveryLimit,
+      wake,
+      run: (job, isAlone) => this.#runner.run(job, isAlone),
+    });
     this.#leaders = new Leaders({
       cluster,
       config,
       wake,
-      start: { ...this.#name, writesDeadLetters: parts.deadLetter !== undefined },
+      start: {
+        ...this.#name,
+        revision: sessionRevision,
+        readCommitted,
+        writesDeadLetters: parts.deadLetter !== undefined,
+        deadLetterTopic: typeof options.deadLetter === 'string' ? options.deadLetter : undefined,
+      },
+      onSettings: (applied) => {
+        this.#lockDurationMs = applied.lockDurationMs || this.#lockDurationMs;
+        if (readCommitted && !applied.readCommitted) void settings.checkIsolation();
+      },
       onJobs: (jobs, isStale) => this.#queue.add(jobs, isStale),
       onEnded: (job, outcome, error) => this.#onEnded(job, outcome, error),
       onError: (error) => this.#onError(error),
@@ -96,10 +126,13 @@ export class Worker<K = Buffer, V = Buffer> {
     const subscribedTopics = [...new Set(topics)];
     this.#membership = new ShareMembership(cluster, { ...this.#name, rackId: config['client.rack'], subscribedTopics });
     this.#membership
-      .run((response) => this.#onHeartbeat(response.deliveryCountLimit))
+      .run(async ({ deliveryCountLimit }, coordinatorId) => {
+        await settings.onHeartbeat(deliveryCountLimit, coordinatorId);
+        this.#route();
+      })
       .catch((error) => this.#fail(error));
     for (const topic of topics) cluster.metadata.track(topic);
-    cluster.metadata.onRefresh(() => this.#route());
+    cluster.metadata.onRefresh(() => deliveryLimit() > 0 && this.#route());
     cluster.metadata.requestRefresh();
     this.#closed = this.#closeWhenDrained();
     this.done = this.#closed.then(() => this.#error && Promise.reject(this.#error));
@@ -116,6 +149,7 @@ export class Worker<K = Buffer, V = Buffer> {
   health(): WorkerHealth {
     const { isClosed, problems } = this.#parts.cluster;
     const { epoch, assignment } = this.#membership;
+    const { isPaused, isProbing } = this.#queue;
     let status: WorkerHealth['status'] = epoch > 0 ? 'stable' : 'joining';
     if (this.#closeByMs !== undefined) status = isClosed ? 'closed' : 'closing';
     return {
@@ -123,9 +157,22 @@ export class Worker<K = Buffer, V = Buffer> {
       memberId: this.#name.memberId,
       assignedPartitions: isClosed ? 0 : assignment.reduce((sum, { partitions }) => sum + partitions.length, 0),
       runningJobs: this.#queue.runningCount,
+      ...(isPaused || isProbing ? { pausedBy: isPaused ? 'application' : 'outage' } : {}),
       reason: problems.reason,
       error: this.#error,
     };
+  }
+
+  /** Starts no further jobs until `resume`. Running jobs continue, and the worker remains in its group. */
+  pause(): void {
+    this.#queue.isPaused = true;
+    this.#wake();
+  }
+
+  /** Reverses `pause`. It does not end the pause of `pauseOnOutage`, which lasts until a job succeeds. */
+  resume(): void {
+    this.#queue.isPaused = false;
+    this.#wake();
   }
 
   /**
@@ -147,16 +194,6 @@ export class Worker<K = Buffer, V = Buffer> {
     return this.close();
   }
 
-  #onHeartbeat(limit: number): void {
-    const attempts = this.#parts.options.retry?.attempts;
-    if (this.#deliveryLimit === 0 && limit > 0 && (attempts ?? 0) > limit) {
-      const allowed = `group ${this.#name.groupId} allows ${limit} deliveries`;
-      throw new ConfigError(`'retry.attempts' is ${attempts}, but ${allowed}: raise its share.delivery.count.limit`);
-    }
-    this.#deliveryLimit = limit || this.#deliveryLimit || (attempts ?? defaultDeliveryLimit);
-    this.#route();
-  }
-
   #route(): void {
     if (this.#closeByMs === undefined) this.#leaders.route(this.#membership.assignment);
   }
@@ -169,31 +206,36 @@ export class Worker<K = Buffer, V = Buffer> {
       const nowMs = this.#parts.cluster.nowMs();
       this.#isAwake = false;
       if (nowMs >= this.#tickedMs + tickMs) this.#tick(nowMs);
+      this.#queue.advance();
       if (this.#closeByMs !== undefined) this.#continueClose(nowMs, this.#closeByMs);
       this.#leaders.send(this.#queue);
       this.#alarm.by(this.#tickedMs + tickMs);
+      if (this.#queue.nextStartMs > nowMs) this.#alarm.by(this.#queue.nextStartMs);
     });
   }
 
   #tick(nowMs: number): void {
     const stalledMs = nowMs - this.#tickedMs - tickMs;
     this.#tickedMs = nowMs;
-    this.#queue.tick(nowMs);
     for (const session of this.#leaders.sessions.values()) session.tick(tickMs);
-    const { 0: err, length: jobs } = this.#losses.splice(0);
+    const losses = this.#losses.splice(0);
+    const jobs = losses.length;
+    this.#stallLimit.tick(nowMs, stalledMs, jobs, this.#lockDurationMs);
     if (jobs === 0) return;
     let message = 'jobs have lost their locks and may run again';
     if (stalledMs >= stallMsMin) {
       message += `, because the event loop was blocked for ${formatMs(stalledMs)}: move long computations to a thread`;
       channels.stall.publish({ ...this.#name, stalledMs, lostLocks: jobs });
     }
-    this.#parts.cluster.logger.warn({ err, jobs }, message);
+    if (this.#stallLimit.isReduced) message += `; the concurrency is ${this.#stallLimit.concurrency} for now`;
+    this.#parts.cluster.logger.warn({ err: losses[0], jobs }, message);
   }
 
   #onEnded(job: Job, outcome: JobOutcome, error: KafkaError | undefined): void {
-    if (!job.isStarted) return;
+    if (!job.hasStarted) return;
     this.#counters[outcome]++;
-    if (error !== undefined) {
+    if (error === undefined) this.#stallLimit.onConfirmed();
+    else {
       this.#losses.push(error);
       this.#runner.onLockLost(job, error);
     }
@@ -246,7 +288,7 @@ export class Worker<K = Buffer, V = Buffer> {
   }
 
   async #closeWhenDrained(): Promise<void> {
-    const { cluster, producer } = this.#parts;
+    const { cluster, producers } = this.#parts;
     await new Promise<void>((resolve) => {
       this.#onDrained = resolve;
     });
@@ -254,7 +296,7 @@ export class Worker<K = Buffer, V = Buffer> {
     this.#tick(cluster.nowMs());
     await this.#membership.leave(Math.min(this.#closeByMs ?? 0, cluster.nowMs() + 4 * closeGraceMs) + closeGraceMs);
     // A letter that is still unsent belongs to a job that the group will deliver again.
-    await producer?.close({ timeoutMs: 0 }).catch(() => undefined);
+    await Promise.allSettled(producers.map((producer) => producer.close({ timeoutMs: 0 })));
     await cluster.close();
   }
 }

@@ -1,0 +1,169 @@
+import { ackTypes } from '@naru/rpc';
+import { backoffMs, formatMs, sleep } from '@naru/runtime';
+import { abortable } from '../abortable.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { ConsumerRecord, Deserializers } from '../consumer/consumer-record.ts';
+import { type DeadLetterWriter, describeError, placeOf } from '../consumer/record-runner.ts';
+import type { KafkaError } from '../errors.ts';
+import type { Attempt, Failure } from './attempt.ts';
+import type { Job } from './job.ts';
+import type { OutageDetector } from './outage-detector.ts';
+import { delayMsMax, PostponeError } from './postpone-error.ts';
+import { defaultJobTimeoutMs, type WorkerOptions } from './worker-options.ts';
+
+export interface FailedJobsParts<K, V> {
+  readonly cluster: Cluster;
+  readonly options: WorkerOptions<K, V>;
+  readonly deserializers: Deserializers<K, V>;
+  readonly deadLetter: DeadLetterWriter<K | Buffer, V | Buffer> | undefined;
+  readonly outages: OutageDetector | undefined;
+  deliveryLimit(): number;
+  /** Runs a job again within the same delivery. */
+  requeue(job: Job): void;
+}
+
+const defaultBackoffMs = 1_000;
+
+/** Postpones, retries or rejects the jobs whose attempts have failed. */
+export class FailedJobs<K, V> {
+  readonly #parts: FailedJobsParts<K, V>;
+  /** Ends the waits of the jobs that are `delayed` or `dead`, which have a lock but no handler. */
+  readonly #waits = new Map<Job, AbortController>();
+  #isClosing = false;
+
+  constructor(parts: FailedJobsParts<K, V>) {
+    this.#parts = parts;
+  }
+
+  get heldCount(): number {
+    return this.#waits.size;
+  }
+
+  add(attempt: Attempt, { error, isFinal = false }: Failure): void {
+    const { cluster, options, deadLetter, outages, deliveryLimit } = this.#parts;
+    const { job, serial } = attempt;
+    const { deliveryCount, failureCount, isSuspect } = job.delivery;
+    // Older leaders count only deliveries. Those of a suspect include crashes, which must not use its attempts.
+    const failures = failureCount === undefined ? deliveryCount : failureCount + 1;
+    const attempts = failureCount === undefined && isSuspect ? undefined : options.retry?.attempts;
+    const isLast = isFinal || failures >= Math.min(attempts ?? Infinity, deliveryLimit());
+    const fields = { err: error, ...placeOf(job.record), attempt: deliveryCount };
+    let postponedMs: number | undefined;
+    if (error instanceof PostponeError) postponedMs = error.delayMs;
+    else if (!isFinal) postponedMs = outages?.onFailure(`${job}`, serial, error, isLast);
+
+    if (postponedMs !== undefined) {
+      cluster.logger.debug({ ...fields, delayMs: postponedMs }, 'job postponed');
+      void this.#postpone(job, postponedMs, error instanceof PostponeError ? undefined : outages);
+    } else if (!isLast) {
+      const delayMs = backoffMs(failures - 1, options.retry?.backoffMs ?? defaultBackoffMs, delayMsMax);
+      cluster.logger.warn(fields, 'job failed, retrying');
+      void this.#retry(job, Math.ceil(delayMs));
+    } else {
+      cluster.logger.error(fields, `job failed, ${deadLetter ? 'writing its dead letter' : 'rejecting it'}`);
+      void this.#reject(attempt, error);
+    }
+  }
+
+  onLockLost(job: Job, error: KafkaError): void {
+    this.#waits.get(job)?.abort(error);
+  }
+
+  /** Ends the delays. Dead letters get one more attempt. */
+  close(): void {
+    this.#isClosing = true;
+    for (const [job, wait] of this.#waits) if (job.phase === 'delayed') wait.abort();
+  }
+
+  abort(reason: KafkaError): void {
+    for (const wait of this.#waits.values()) wait.abort(reason);
+  }
+
+  get #isKafka(): boolean {
+    return this.#parts.cluster.connections.protocol === 'kafka';
+  }
+
+  async #postpone(job: Job, delayMs: number, excusedBy: OutageDetector | undefined): Promise<void> {
+    if (job.holder.isExtended) return job.acknowledge(ackTypes.postpone, delayMs);
+    await this.#delay(job, delayMs, excusedBy);
+    if (!this.#isKafka || this.#isClosing || job.isEnded) return job.acknowledge(ackTypes.return);
+    // Kafka's protocol cannot return a record without using a delivery.
+    job.moveTo('waiting');
+    this.#parts.requeue(job);
+  }
+
+  async #retry(job: Job, delayMs: number): Promise<void> {
+    if (!this.#isKafka) return job.acknowledge(ackTypes.release, delayMs);
+    await this.#delay(job, delayMs);
+    job.acknowledge(ackTypes.release);
+  }
+
+  async #reject(attempt: Attempt, error: unknown): Promise<void> {
+    const { job } = attempt;
+    if (this.#parts.deadLetter === undefined) return job.acknowledge(ackTypes.reject);
+    job.acknowledge(await this.#hold(job, 'dead', (signal) => this.#writeDeadLetter(attempt, error, signal)));
+  }
+
+  async #delay(job: Job, delayMs: number, excusedBy?: OutageDetector): Promise<void> {
+    if (this.#isClosing) return;
+    await this.#hold(job, 'delayed', async (signal) => {
+      for (let heldMs = delayMs; !signal.aborted; heldMs += delayMs) {
+        await this.#sleep(delayMs, signal);
+        if (!excusedBy?.prolongs(heldMs)) return;
+      }
+    });
+  }
+
+  #hold<T>(job: Job, phase: 'delayed' | 'dead', wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const controller = new AbortController();
+    job.moveTo(phase);
+    this.#waits.set(job, controller);
+    return wait(controller.signal).finally(() => this.#waits.delete(job));
+  }
+
+  /** Retries while it holds the lock, because a release could exhaust the record. Returns the acknowledgement. */
+  async #writeDeadLetter(attempt: Attempt, error: unknown, signal: AbortSignal): Promise<number> {
+    const { cluster } = this.#parts;
+    const { job } = attempt;
+    for (let tries = 1; !signal.aborted; tries++) {
+      try {
+        await this.#withTimeLimit(abortable(this.#writeOnce(attempt, error, signal), signal));
+        cluster.problems.clear('dead letter');
+        return ackTypes.deadLettered;
+      } catch (cause) {
+        const problem = `the dead letter of ${job} cannot be written: ${describeError(cause).message}`;
+        cluster.problems.report('dead letter', () => problem, { logAfterMs: 0 });
+        if (this.#isClosing) break;
+        await this.#sleep(cluster.retryPauseMs(tries), signal);
+      }
+    }
+    cluster.logger.error(placeOf(job.record), 'a failed job is left to the group without its dead letter');
+    return ackTypes.return;
+  }
+
+  /** A topic receives the original bytes, and a function receives what the handler has received. */
+  async #writeOnce({ job, isDeserialized }: Attempt, error: unknown, signal: AbortSignal): Promise<void> {
+    const { options, deserializers, deadLetter } = this.#parts;
+    let record: ConsumerRecord = job.originalRecord();
+    if (typeof options.deadLetter === 'function') {
+      if (isDeserialized) await deserializers.apply(record);
+      // The application may recognise its job by the object.
+      record = Object.assign(job.record, record);
+    }
+    await deadLetter?.(record, error, signal);
+  }
+
+  /** A function that never settles would otherwise keep the job locked without any report. */
+  #withTimeLimit(written: Promise<void>): Promise<void> {
+    const { cluster, options } = this.#parts;
+    const limitMs = Math.max(options.jobTimeoutMs ?? defaultJobTimeoutMs, cluster.config['request.timeout.ms']);
+    return new Promise((resolve, reject) => {
+      const timer = cluster.runtime.timers.after(limitMs, () => reject(new Error(`it took ${formatMs(limitMs)}`)));
+      void written.then(resolve, reject).finally(() => timer.cancel());
+    });
+  }
+
+  #sleep(delayMs: number, signal: AbortSignal): Promise<void> {
+    return sleep(this.#parts.cluster.runtime.timers, delayMs, signal).catch(() => undefined);
+  }
+}
