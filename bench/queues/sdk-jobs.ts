@@ -22,6 +22,8 @@ export interface Work {
   readonly jobs: number;
   /** Each worker has its own client and connections. */
   readonly workers?: number;
+  /** The SDK of another checkout. */
+  readonly sdk?: { readonly Client: typeof Client; readonly serdes: typeof serdes };
   readonly concurrency: number;
   readonly backoffMs?: number;
   readonly handle?: (offset: bigint, context: { attempt: number; signal: AbortSignal }) => unknown;
@@ -30,7 +32,7 @@ export interface Work {
 /** Runs the workers of a new group in this process. */
 export async function work(
   { bootstrapServers, pids }: Pick<System, 'bootstrapServers' | 'pids'>,
-  { topic, jobs, workers: length = 1, concurrency, backoffMs = 0, handle }: Work,
+  { topic, jobs, workers: length = 1, concurrency, backoffMs = 0, handle, sdk = { Client, serdes } }: Work,
 ): Promise<Reading> {
   const meter = new Meter(pids);
   const { promise, resolve, reject } = Promise.withResolvers<Reading>();
@@ -44,12 +46,12 @@ export async function work(
     topics: [topic],
     concurrency,
     retry: { backoffMs },
-    value: serdes.json(),
+    value: sdk.serdes.json(),
     onSettled,
   };
   await using clients = new AsyncDisposableStack();
   const workers = Array.from({ length }, () =>
-    clients.use(new Client({ bootstrapServers, logger: false })).worker(options, async (record, context) => {
+    clients.use(new sdk.Client({ bootstrapServers, logger: false })).worker(options, async (record, context) => {
       meter.start();
       if (handle) await handle(record.offset, context);
     }),

@@ -1,4 +1,5 @@
 // The SDK's worker: beside BullMQ, with slow and failing jobs, and with a long backlog.
+import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '@naru/client';
 import { ifAvailable, Unavailable } from '../../tests/harness/installed.ts';
@@ -46,21 +47,43 @@ export async function benchBesideBullMq({ scale, runs }: LoadOptions): Promise<F
   };
   await mediansOf(1, measurements);
   const { own, other } = await mediansOf(runs, measurements);
+  return compared(own, other, 'BullMQ', { aim: atLeast(2, 'limit'), note: bullMq.versions });
+}
+
+function compared(own: Reading, other: Reading, otherName: string, ofRate: Pick<Figure, 'aim' | 'note'>): Figure[] {
   const figure = (name: string, unit: string, key: keyof Reading): Figure => ({
     name,
     unit,
     value: own[key],
-    limit: { name: 'BullMQ', value: other[key] },
+    limit: { name: otherName, value: other[key] },
   });
   return [
-    { ...figure('Empty jobs, concurrency 100', 'jobs/s', 'rate'), aim: atLeast(2, 'limit'), note: bullMq.versions },
+    { ...figure('Empty jobs, concurrency 100', 'jobs/s', 'rate'), ...ofRate },
     figure('CPU of the server per job', 'µs', 'cpu'),
     figure('CPU of the worker per job', 'µs', 'clientCpu'),
   ];
 }
 
+/** Each checkout runs its own worker on its own cluster. */
+async function benchBesideBaseline({ scale, runs, overrides }: LoadOptions, checkout: string): Promise<Figure[]> {
+  const sdk = await import(resolve(checkout, 'services/client/src/index.ts'));
+  await using system = await startNaru({ settings: overrides });
+  await using baseline = await startNaru({ checkout });
+  const jobs = Math.ceil(100_000 * scale);
+  for (const target of [system, baseline]) await createQueue(target, jobs, 3);
+  const measurements = {
+    own: () => work(system, { topic, jobs, concurrency }),
+    other: () => work(baseline, { topic, jobs, concurrency, sdk }),
+  };
+  await mediansOf(2, measurements);
+  const { own, other } = await mediansOf(runs, measurements);
+  return compared(own, other, 'baseline', { aim: atLeast(0.95, 'limit') });
+}
+
 /** One partition with three replicas. */
-export async function benchWorkers({ scale, runs, overrides }: LoadOptions): Promise<Figure[]> {
+export async function benchWorkers(options: LoadOptions): Promise<Figure[]> {
+  const { scale, runs, overrides, baseline } = options;
+  if (baseline !== undefined) return benchBesideBaseline(options, baseline);
   await using system = await startNaru({ settings: overrides });
   const hundreds = Math.ceil(1_000 * scale);
   await createQueue(system, 100 * hundreds, 3);
