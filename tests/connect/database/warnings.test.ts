@@ -133,6 +133,15 @@ it('warns of a skipped row until a repair has written it', async () => {
   await expectRepaired('public.skips');
 });
 
+it('warns of a changed value, with the setting that keeps it', async () => {
+  await create('months', "interval DEFAULT '1 month'");
+  await capture('months');
+  const { steps } = await untilWarned('months', /db.public.months differ.*public.months.v/);
+  await repair('months', 'public.months', Object.fromEntries([steps[0]!.text.split('=')]));
+  await untilQuiet('months');
+  expect((await repaired('db.public.months'))[0].after.v).toMatch(/^P(0Y)?1M/);
+});
+
 it('lets the application write to tables that never had a key or have lost it', async () => {
   await create('own');
   await capture('own', { ...automatic, 'publication.autocreate.mode': 'all_tables' });

@@ -1,3 +1,5 @@
+import type { ConversionLoss } from './converter.ts';
+
 /**
  * Announces that the tables of a topic are copied again. The records from `start` on, applied to an empty table, give
  * the right copy as soon as every partition has reached `end`.
@@ -48,6 +50,8 @@ export interface SourceRepairs {
   end(repair: Repair): Promise<void>;
   /** Warns that the topic lacks a record, until its next repair begins. */
   noteSkipped(topic: string): void;
+  /** Warns in the same way of a value that its representation has changed. Unlike above, the topic is a routed one. */
+  noteChanged(loss: ConversionLoss): void;
 }
 
 /** Returns the shell command that repairs tables or topics of a connector, by default all of them. */

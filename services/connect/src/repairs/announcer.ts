@@ -1,6 +1,7 @@
 import { type Admin, TopicAuthorizationError } from '@naru/client';
+import type { ConversionLoss } from '../api/converter.ts';
 import { type Repair, type RepairRequest, repairCommand, type SourceRepairs } from '../api/repairs.ts';
-import type { Warning } from '../api/warnings.ts';
+import type { RepairStep, Warning } from '../api/warnings.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
 import { isTopicName } from '../plugins/topic-settings.ts';
 import type { TaskScope } from '../tasks/task.ts';
@@ -18,6 +19,8 @@ export class Announcer implements SourceRepairs {
   readonly #commit: () => Promise<void>;
   readonly #log: RepairLog;
   readonly #admin: Admin;
+  /** The topics that have a warning about changed values. */
+  readonly #changed = new Set<string>();
 
   /** `commit` resolves when all yielded records are acknowledged and their offsets are stored. */
   constructor(scope: TaskScope<SourcePlan>, requests: readonly StoredRequest[], commit: () => Promise<void>) {
@@ -49,7 +52,8 @@ export class Announcer implements SourceRepairs {
     const topic = this.routeOf(ownTopic);
     // Without this, a restart could repeat older records after the start, although they have another key or schema.
     await this.#commit();
-    for (const cause of ['skipped', 'late']) await warnings?.clear(`${cause}:${topic ?? ownTopic}`);
+    this.#changed.delete(topic ?? ownTopic);
+    for (const cause of ['changed', 'late', 'skipped']) await warnings?.clear(`${cause}:${topic ?? ownTopic}`);
     const isWhole = topic !== undefined && !isPartial;
     const repair = isWhole ? await this.#announceStart(topic, tables) : undefined;
     const id = `unannounced:${topic ?? ownTopic}`;
@@ -71,6 +75,18 @@ export class Announcer implements SourceRepairs {
       steps: [{ kind: 'manual', text: "Correct the cause, which the worker's log names." }],
       repair: [topic],
     };
+    context.warnings?.raise(warning).catch((error) => control.fail(error));
+  }
+
+  noteChanged({ topic, problem, setting }: ConversionLoss): void {
+    if (this.#changed.has(topic)) return;
+    this.#changed.add(topic);
+    const { context, control } = this.#scope;
+    const step: RepairStep = setting
+      ? { kind: 'setting', text: setting }
+      : { kind: 'manual', text: 'Correct the cause, or dismiss this warning to accept the change.' };
+    const message = `copies of ${topic} differ, because ${problem}`;
+    const warning = { id: `changed:${topic}`, message, steps: [step], repair: [topic] };
     context.warnings?.raise(warning).catch((error) => control.fail(error));
   }
 

@@ -93,6 +93,7 @@ class SourceRun {
     const repairs = parts.requests && new Announcer(scope, parts.requests, () => this.#commitYielded());
     this.#repairs = repairs;
     this.#writer.onSkipped = (topic) => repairs?.noteSkipped(topic);
+    if (repairs) parts.pipeline.reportLosses((loss) => repairs.noteChanged(loss));
     if (repairs && !repairs.isExactlyOnce) this.#guard = new SuspensionGuard(scope, (topic) => repairs.noteLate(topic));
   }
 

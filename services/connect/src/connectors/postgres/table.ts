@@ -3,11 +3,11 @@ import type { Awaitable, SourceItem } from '../../api/connector.ts';
 import { ConnectError, DataError } from '../../api/errors.ts';
 import type { Header } from '../../api/record.ts';
 import { repairCommand } from '../../api/repairs.ts';
-import { lossHandler } from '../../data/loss.ts';
 import { adjustedName, adjustedNamespace } from '../../data/name-adjustment.ts';
 import { placeholderOf } from '../../data/placeholder.ts';
 import type { Schema } from '../../data/schema.ts';
 import { type Fields, problemOf, setField } from '../../data/values.ts';
+import { tableLossHandler } from '../table-losses.ts';
 import type { Capture } from './capture.ts';
 import { readTypes } from './catalog.ts';
 import { envelope, envelopeSchema, type Origin, sourceOf } from './envelope.ts';
@@ -79,7 +79,7 @@ export class CapturedTable {
     const catalog = new Map(current?.columns.map((column) => [positionOf(versions, column), column]));
     const previous = state.memory.fields && new Map(state.memory.fields);
     const columns = relation.columns.map(({ name, isIdentity }, index): Column => {
-      const onLoss = lossHandler(config['lossy.conversions'], capture.log, `the column ${state.name}.${name}`);
+      const onLoss = tableLossHandler(capture, () => state.route, `the column ${state.name}.${name}`);
       const type = columnType(types[index] as CatalogType, config, { moneyScale: capture.moneyScale, onLoss });
       const isRequired = unique.includes(index) || (catalog.get(index)?.isRequired ?? previous?.get(name) ?? false);
       const fieldOf = (text: string): string => adjustedName(text, config['field.name.adjustment.mode']);

@@ -5,6 +5,7 @@ import { lossHandler } from '../../../data/loss.ts';
 import { TimeZone } from '../../../data/time-zone.ts';
 import { problemOf } from '../../../data/values.ts';
 import { parseInt64 } from '../../postgres/text.ts';
+import { tableLossHandler } from '../../table-losses.ts';
 import { parseUrl } from '../connection.ts';
 import { type Database, findColumn, parameters, quoteTable, type Rows, type TableName } from '../database.ts';
 import { tableId, whyRestarted, witnessOf } from './continuity.ts';
@@ -46,7 +47,7 @@ export class Poller {
       config,
       zone: new TimeZone(config['db.timezone']),
       zeroDate: address.product === 'mysql' ? address.zeroDate : undefined,
-      onLoss: lossHandler(config['lossy.conversions'], log),
+      onLoss: tableLossHandler(context, () => String(this.#marks.__topic)),
     };
     this.#warn = lossHandler('warn', log);
     this.#hasTableIds = address.product === 'postgresql';
