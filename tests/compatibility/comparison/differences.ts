@@ -416,4 +416,41 @@ export const differences: readonly Difference[] = [
     summary:
       'Dead jobs can be listed and retried, and `listShareGroupOffsets` has `unprocessed`, `deadLetterTopic` and `deadLetterProblem`.',
   },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'Without `publication.autocreate.mode`, a new publication has only the selected tables, so that writes to other tables cannot fail.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'Change capture fails if a failover or a restore has left a gap in its changes.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      '`snapshot.on.schema.change` also reads a table again after a partition is reattached, its publication is altered, or it is rewritten without being published by name.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'A change of the key in a partition whose root has no replica identity is a delete and a create.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'A task of change capture or polling that was replaced while it was suspended stores no offsets.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary: 'The status of a connector can have `warnings`, and `naru repair` copies a table again.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary: "A dropped table keeps an offset with `gone`, and change capture leaves out the SQL sink's own tables.",
+  },
 ];
