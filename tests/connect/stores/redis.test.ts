@@ -124,7 +124,7 @@ it('keeps the contract with hashes', { timeout: contractTimeoutMs }, async () =>
     keeps: 'latest',
     server,
     count: () => client.dbsize(),
-    read: async () => Promise.all((await client.keys('*')).map(itemOf)),
+    read: async () => Promise.all((await client.keys('hashes:*')).map(itemOf)),
   });
 });
 

@@ -2,6 +2,15 @@ import type { ConsumerRecord, TopicPartition } from '@naru/client';
 import { partitionKey } from '../api/partition-key.ts';
 import type { TopicOffset } from '../api/record.ts';
 
+/** Returns the offset after the last record of each partition. */
+export function endsOf(records: readonly TopicOffset[]): TopicOffset[] {
+  const lasts = records.filter(
+    ({ topic, partition }, i) => records[i + 1]?.partition !== partition || records[i + 1]?.topic !== topic,
+  );
+  const ends = new Map(lasts.map((last) => [partitionKey(last), last]));
+  return Array.from(ends.values(), ({ topic, partition, offset }) => ({ topic, partition, offset: offset + 1n }));
+}
+
 /** Tracks how far a sink has received each partition, until that offset is committed. */
 export class SinkOffsets {
   readonly #delivered = new Map<string, TopicOffset>();
@@ -21,15 +30,11 @@ export class SinkOffsets {
     return this.#delivered.size === 0;
   }
 
-  /** Marks the first `count` records as delivered, and calls `onTopic` for each run of records of a partition. */
-  advance(records: readonly ConsumerRecord[], count: number, onTopic: (topic: string) => void): void {
-    for (let index = 0; index < count; index++) {
-      const { topic, partition, offset } = records[index] as ConsumerRecord;
-      const next = index + 1 < count ? records[index + 1] : undefined;
-      if (next?.partition === partition && next.topic === topic) continue;
-      this.set({ topic, partition, offset: offset + 1n });
-      this.#received.set(partitionKey({ topic, partition }), offset + 1n);
-      onTopic(topic);
+  /** Marks the records before these offsets as delivered. */
+  advance(ends: readonly TopicOffset[]): void {
+    for (const end of ends) {
+      this.set(end);
+      this.#received.set(partitionKey(end), end.offset);
     }
   }
 

@@ -5,22 +5,27 @@ import {
   RebalanceInProgressError,
   type TopicPartition,
 } from '@naru/client';
-import type { Awaitable, SinkTask } from '../api/connector.ts';
+import type { Awaitable } from '../api/connector.ts';
 import { RetriableError } from '../api/errors.ts';
+import { type KeyedContext, type KeyedTask, keyed } from '../api/keyed-sink.ts';
 import { partitionKey } from '../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../api/record.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
 import { connectionOf } from '../worker/task-settings.ts';
 import { interrupted } from './control.ts';
 import { DeadLetters, Origin } from './dead-letters.ts';
+import { KeyedDelivery } from './keyed-delivery.ts';
 import { createPipeline, isPromise, type Pipeline, StageFailure } from './pipeline.ts';
-import { SinkOffsets } from './sink-offsets.ts';
+import { confirmMembership } from './sink-claims.ts';
+import { endsOf, SinkOffsets } from './sink-offsets.ts';
 import { counter, isRetriable, sinkGroupId, type TaskScope } from './task.ts';
 import { recordsPerYield } from './task-clock.ts';
 import { Tolerance } from './tolerance.ts';
 import { recreatedTopic, withTopicIds } from './topics.ts';
 
 const idleMs = 1_000;
+/** A task that has stood still for this long may have been replaced. */
+const stallMs = 2_000;
 /** The number of calls into which the records are divided that may have caused a permanent error. */
 const searchSteps = 500;
 
@@ -41,7 +46,10 @@ class SinkRun {
   readonly #tolerance: Tolerance;
   readonly #consumer: Consumer;
   readonly #offsets = new SinkOffsets();
-  #task!: SinkTask;
+  #task!: KeyedTask;
+  #keyed: KeyedDelivery | undefined;
+  #activeAtMs = Number.POSITIVE_INFINITY;
+  #hasStalled = false;
   /** The records that were polled and are not delivered yet. */
   #batch: readonly ConsumerRecord[] = [];
   /** Counts revocations, each of which ends the retries of the current call. */
@@ -68,15 +76,9 @@ class SinkRun {
   }
 
   async run(): Promise<void> {
-    const { plan, context, control, host } = this.#scope;
+    const { plan, control, host } = this.#scope;
     this.#scheduleCommit();
-    this.#task = await plan.connector.start({
-      ...context,
-      errors: { report: (record, error) => this.#report(record, error), flush: async () => this.#deadLetters?.flush() },
-      requestCommit: () => {
-        this.#commitAtMs = 0;
-      },
-    });
+    await this.#startTask();
     if (this.#scope.spec.suspects && !this.#task.isRepeatable) this.#searchStepsLeft = searchSteps;
     const guarded = (work: Promise<unknown>): Promise<unknown> => work.catch((error) => control.fail(error));
     const unlessClosed = (listener: (partitions: readonly TopicPartition[]) => Promise<void>) => {
@@ -98,6 +100,26 @@ class SinkRun {
     await Promise.all([left, this.#stopTask()]);
   }
 
+  async #startTask(): Promise<void> {
+    const delivery = new KeyedDelivery(this.#scope, {
+      consumer: this.#consumer,
+      positionOf: async (partition) => this.#firstOf(partition)?.offset ?? this.#consumer.position(partition),
+      moveTo: (next, keepsEarlier) => this.#moveTo(next, keepsEarlier),
+      applyPause: () => this.#applyPause(),
+    });
+    const context: KeyedContext<SinkPlan['config']> = {
+      ...this.#scope.context,
+      host: delivery.host,
+      errors: { report: (record, error) => this.#report(record, error), flush: async () => this.#deadLetters?.flush() },
+      requestCommit: () => {
+        this.#commitAtMs = 0;
+      },
+    };
+    this.#task = await this.#scope.plan.connector.start(context);
+    if (this.#task[keyed]) this.#keyed = delivery;
+    await this.#keyed?.start(this.#task);
+  }
+
   async #stopTask(): Promise<void> {
     try {
       await this.#task.stop?.();
@@ -111,13 +133,16 @@ class SinkRun {
     let hasDelivered = false;
     while (!control.isStopping) {
       try {
-        this.#batch = await this.#poll(Math.max(1, Math.min(idleMs, this.#commitAtMs - this.#nowMs())));
+        const waitMs = Math.min(idleMs, this.#keyed?.pollMs ?? idleMs, this.#commitAtMs - this.#nowMs());
+        this.#batch = await this.#poll(Math.max(1, waitMs));
         if (control.isStopping) return;
         if (this.#batch.length > 0) {
           await this.#deliverBatch();
           if (!hasDelivered && !control.hasFailed) host.onEvent('delivered');
           hasDelivered = true;
         } else if (this.#task.idle !== undefined && !control.isPaused) await this.#retrying(() => this.#task.idle?.());
+        if (this.#keyed && !control.isPaused && !control.isStopping)
+          await this.#retrying(() => this.#keyed?.maintain());
         if (this.#nowMs() >= this.#commitAtMs) await this.#retrying(() => this.#commit());
       } catch (error) {
         if (error !== interrupted) throw error;
@@ -135,6 +160,7 @@ class SinkRun {
       host.onEvent(this.#isPaused ? 'paused' : 'started');
       this.#applyPause();
     }
+    this.#noteActivity();
     const signal = control.changed;
     try {
       return await this.#consumer.poll(timeoutMs, { signal });
@@ -146,7 +172,45 @@ class SinkRun {
 
   #applyPause(): void {
     if (this.#isPaused || this.#isWaiting) this.#consumer.pause();
-    else this.#consumer.resume();
+    else {
+      this.#consumer.resume();
+      this.#consumer.pause(this.#keyed?.held ?? []);
+    }
+  }
+
+  #firstOf({ topic, partition }: TopicPartition): ConsumerRecord | undefined {
+    return this.#batch.find((record) => record.partition === partition && record.topic === topic);
+  }
+
+  #moveTo({ topic, partition, offset }: TopicOffset, keepsEarlier: boolean): void {
+    const next = { topic, partition, offset };
+    this.#batch = this.#batch.filter(
+      (one) => one.partition !== partition || one.topic !== topic || (keepsEarlier && one.offset < offset),
+    );
+    this.#consumer.seek(next, offset);
+    this.#offsets.forget([next]);
+    this.#offsets.set({ ...next, offset: this.#firstOf(next)?.offset ?? offset });
+  }
+
+  #noteActivity(): void {
+    this.#hasStalled ||= this.#nowMs() - this.#activeAtMs > stallMs;
+    this.#activeAtMs = this.#nowMs();
+  }
+
+  /**
+   * A resumed worker still has the records that it fetched before it lost their partitions, so it asks the group first.
+   * That commits the earlier records, which a sink that buffers may not have written. Returns false as `write` does.
+   */
+  async #put(records: readonly SinkRecord[], ends: readonly TopicOffset[]): Promise<boolean> {
+    this.#noteActivity();
+    if (this.#hasStalled && this.#task.flush === undefined) {
+      const positions = ends.map((end) => ({ ...end, offset: this.#firstOf(end)!.offset }));
+      await confirmMembership(this.#consumer, this.#keyed?.stamp(positions) ?? positions);
+      this.#hasStalled = false;
+    }
+    if (this.#keyed) return this.#keyed.write(records, ends);
+    if (records.length > 0) await this.#task.put(records);
+    return true;
   }
 
   /**
@@ -155,7 +219,7 @@ class SinkRun {
    */
   async #deliverBatch(): Promise<void> {
     const { control, spec } = this.#scope;
-    const rewound = this.#task.open && this.#offsets.firstRewound(this.#batch);
+    const rewound = (this.#task.open || this.#keyed) && this.#offsets.firstRewound(this.#batch);
     if (rewound !== undefined) {
       // The restart gives `open` the id of the new topic.
       this.#offsets.forget([rewound]);
@@ -167,7 +231,10 @@ class SinkRun {
       await this.#deliver(this.#batch.slice(0, Math.ceil((spec.suspects as number) / searchSteps)));
       if (this.#task.flush !== undefined) await this.#retrying(() => this.#commit());
     }
-    if (this.#batch.length > 0 && !control.isStopping) await this.#deliver(this.#batch);
+    while (this.#batch.length > 0 && !control.isStopping) {
+      if (this.#keyed) await this.#retrying(() => this.#keyed?.claim(endsOf(this.#batch)));
+      await this.#deliver(this.#batch);
+    }
   }
 
   /** Delivers the first records of `#batch`. If one is not tolerated, those before it are delivered and committed. */
@@ -192,12 +259,14 @@ class SinkRun {
     }
     this.#scope.count(counter.read, count);
     this.#scope.count(counter.uncommitted, count);
-    if (records.length > 0) await this.#retrying(() => this.#task.put(records));
+    const ends = endsOf(batch.slice(0, count));
+    if (count > 0 && !(await this.#retrying(() => this.#put(records, ends)))) return;
     await this.#deadLetters?.flush();
     // The sink may have caught the error of `errors.report`, or of an aborted call.
     if (this.#scope.control.hasFailed) return;
     this.#scope.count(counter.written, records.length);
-    this.#offsets.advance(batch, count, this.#scope.useTopic);
+    this.#offsets.advance(ends);
+    for (const { topic } of ends) this.#scope.useTopic(topic);
     this.#batch = this.#batch.slice(batch.length);
     if (this.#task.flush === undefined) counters[counter.uncommitted] = 0;
     if (refusal === undefined) return;
@@ -224,12 +293,12 @@ class SinkRun {
     }
   }
 
-  async #retrying(call: () => Awaitable<void>): Promise<void> {
+  async #retrying<T>(call: () => Awaitable<T>): Promise<T> {
     for (let attempt = 0; ; attempt++) {
       try {
-        await call();
+        const result = await call();
         if (attempt > 0) this.#scope.host.onEvent('delivered');
-        return;
+        return result;
       } catch (error) {
         if (!isRetriable(error)) throw error;
         await this.#tolerance.backOff(error, attempt);
@@ -261,7 +330,8 @@ class SinkRun {
     // After a failure, it is unknown which of its records a buffering sink still has.
     const mayFlush = (): boolean => !control.hasFailed || this.#task.flush === undefined;
     if (!mayFlush()) return;
-    const offsets = this.#offsets.toCommit((await this.#task.flush?.()) ?? undefined);
+    const flushed = this.#offsets.toCommit((await this.#task.flush?.()) ?? undefined);
+    const offsets = this.#keyed?.stamp(flushed) ?? flushed;
     await this.#deadLetters?.flush();
     if (offsets.length === 0 || !mayFlush()) return;
     try {
@@ -279,12 +349,13 @@ class SinkRun {
   async #open(partitions: readonly TopicPartition[]): Promise<void> {
     this.#applyPause();
     const { control, client, plan, environment } = this.#scope;
-    if (partitions.length === 0 || control.isStopping || this.#task.open === undefined) return;
+    if (partitions.length === 0 || control.isStopping || !(this.#task.open || this.#keyed)) return;
     // The consumer's user may describe its topics, whereas the worker's user may have no access to them.
     const admin = client.admin(connectionOf({ ...environment.connection, ...plan.clients.consumer }));
     const assigned = await withTopicIds(admin, partitions).finally(() => admin.close());
     const added = new Map(assigned.map((one) => [partitionKey(one), one.topicId]));
-    for (const next of (await this.#task.open(assigned)) ?? []) {
+    this.#keyed?.open(assigned);
+    for (const next of (await this.#task.open?.(assigned)) ?? []) {
       if (!added.has(partitionKey(next))) continue;
       const topicId = added.get(partitionKey(next));
       if (next.topicId && topicId && next.topicId !== topicId) throw recreatedTopic(next);
@@ -307,6 +378,7 @@ class SinkRun {
       this.#scope.log.warn({ err }, 'the sink could not flush; the records since the last commit will be read again');
     } finally {
       this.#offsets.forget(partitions);
+      this.#keyed?.close(partitions);
     }
     await this.#task.close?.(partitions);
   }

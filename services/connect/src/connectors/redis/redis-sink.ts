@@ -1,11 +1,13 @@
 import { type SinkConnector, sink } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
+import { fencingSetting, type KeyedContext, type KeyedTask, keyed, notBeyond } from '../../api/keyed-sink.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
-import type { SinkRecord } from '../../api/record.ts';
+import type { SinkRecord, TopicOffset } from '../../api/record.ts';
 import { entriesOf, mismatch } from '../../data/values.ts';
 import { keyBytes, valueBytes } from '../key-bytes.ts';
 import { UnavailableValues, unavailableSettings } from '../unavailable-values.ts';
 import { Connection, connectionSettings } from './connection.ts';
+import { type Command, Fence } from './fence.ts';
 
 const topicPlaceholder = `\${topic}`;
 const typeOfCommand = { HSET: 'hash', SET: 'string', XADD: 'stream' } as const;
@@ -40,10 +42,10 @@ const settings = {
   },
   'redis.stream.maxlen': { type: 'long', min: 1, doc: 'Trims streams to about this number of entries.' },
   ...unavailableSettings,
+  ...fencingSetting,
 } as const satisfies PluginSettings;
 
 type Config = PluginConfig<typeof settings>;
-type Command = [name: string, argv: (Buffer | string | number)[]];
 
 /** Deletes all fields of a hash except the arguments, and returns how many of these are missing. */
 const keepOnly = `local kept, missing = {}, #ARGV
@@ -57,37 +59,52 @@ return missing`;
 /** Writes records to hashes, strings or streams. */
 export const RedisSink: SinkConnector = sink({
   config: settings,
-  async start(context) {
-    const { config, signal, errors } = context;
+  async start(context: KeyedContext<Config>): Promise<KeyedTask> {
+    const { config, signal, errors, host } = context;
     const unavailable = new UnavailableValues(context);
     const connection = new Connection(config, signal);
+    const fence = new Fence(connection);
     await connection.prepare();
-    return {
-      isRepeatable: typeOf(config) !== 'stream',
-      async put(records) {
-        const refused = new Map<SinkRecord, DataError>();
-        const queued = records.flatMap((record) => {
-          try {
-            return commandsOf(record, config, unavailable).map((command) => ({ record, command }));
-          } catch (error) {
-            if (!(error instanceof DataError)) throw error;
-            refused.set(record, error);
-            return [];
-          }
-        });
-        // In a transaction, no reader sees a hash half replaced, and a full server refuses all records or none.
-        const replies = await connection.run(async (redis) => {
-          const all = await queued.reduce((multi, { command }) => multi.call(...command), redis.multi()).exec();
-          // Redis accepts any bytes, so a refusal is caused by its state, such as a key of another type.
-          for (const [error] of all ?? []) if (error) throw error;
-          return all;
-        });
-        for (const [index, { record, command }] of queued.entries()) {
-          if (command[0] === 'eval' && replies?.[index]?.[1] !== 0) unavailable.warnOfMissing(record);
+    const write = async (records: readonly SinkRecord[], ends: readonly TopicOffset[]): Promise<SinkRecord[]> => {
+      const refused = new Map<SinkRecord, DataError>();
+      const queued = records.flatMap((record) => {
+        try {
+          return commandsOf(record, config, unavailable).map((command) => ({ record, command }));
+        } catch (error) {
+          if (!(error instanceof DataError)) throw error;
+          refused.set(record, error);
+          return [];
         }
-        for (const [record, error] of refused) errors.report(record, error);
-      },
+      });
+      // The dead letters of converters must be stored before the offsets pass them.
+      await errors.flush();
+      // In a transaction, no reader sees a hash half replaced, and a full server refuses all records or none.
+      const replies = await fence.write(
+        queued.map(({ command }) => command),
+        notBeyond(ends, [...refused.keys()]),
+      );
+      for (const [index, { record, command }] of queued.entries()) {
+        if (command[0] === 'eval' && replies[index] !== 0) unavailable.warnOfMissing(record);
+      }
+      if (refused.size === 0) return [];
+      // The offsets pass the refused records only when these have been skipped.
+      for (const [record, error] of refused) errors.report(record, error);
+      await errors.flush();
+      if (ends.length > 0) await fence.write([], ends);
+      return [];
+    };
+    const task = {
+      put: async (records: readonly SinkRecord[]) => void (await write(records, [])),
       stop: () => connection.close(),
+    };
+    if (typeOf(config) === 'stream') return task;
+    return {
+      ...task,
+      [keyed]: true,
+      isRepeatable: true,
+      write,
+      claim: config['fencing.enabled'] ? (claims) => fence.claim(claims, host!) : undefined,
+      copyOf: (topic) => `the keys of ${topic} in Redis`,
     };
   },
 });

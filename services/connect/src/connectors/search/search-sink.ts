@@ -1,11 +1,6 @@
-import {
-  type AssignedPartition,
-  type SinkConnector,
-  type SinkContext,
-  type SinkTask,
-  sink,
-} from '../../api/connector.ts';
+import { type AssignedPartition, type SinkConnector, type SinkContext, sink } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
+import { type KeyedTask, keyed } from '../../api/keyed-sink.ts';
 import type { SinkRecord } from '../../api/record.ts';
 import { UnavailableValues } from '../unavailable-values.ts';
 import { type Action, actionOf, indexOf } from './documents.ts';
@@ -34,8 +29,10 @@ export const SearchSink: SinkConnector = sink({
   start: (context) => new SearchTask(context),
 });
 
-class SearchTask implements SinkTask {
+class SearchTask implements KeyedTask {
   readonly isRepeatable = true;
+  readonly [keyed]: boolean;
+  readonly copyOf = (topic: string): string => `the index of ${topic}`;
   readonly #context: SinkContext<SearchConfig>;
   readonly #client: SearchClient;
   /** The mappings of the indexes, by topic. */
@@ -49,6 +46,7 @@ class SearchTask implements SinkTask {
     this.#client = new SearchClient(context.config, context.signal);
     this.#unavailable = new UnavailableValues(context);
     const { config, log } = context;
+    this[keyed] = config['behavior.on.null.values'] === 'delete' && !config['key.ignore'];
     const usesOffsets =
       config['write.method'] === 'insert' || config['key.ignore'] || config['topic.key.ignore'].length > 0;
     this.#origins = usesOffsets && config['external.version.enable'] ? new IndexOrigins(this.#client, log) : undefined;

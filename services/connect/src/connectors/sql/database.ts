@@ -53,6 +53,8 @@ export interface ColumnType {
   readonly isFixed?: boolean;
   readonly byteLength?: number;
   readonly labels?: readonly string[];
+  /** What the text of a value must be, if the kind does not say it. */
+  readonly syntax?: 'uuid' | 'json';
   /** How many of years, months, days, hours, minutes and seconds are kept. */
   readonly intervalFields?: number;
 }
@@ -69,9 +71,12 @@ export interface TableColumn {
   readonly isRequired: boolean | undefined;
   /** The type in the words of the database. */
   readonly declared: string;
+  readonly collation?: string;
   readonly type: ColumnType;
   /** An identity accepts a value only in a new row, and an expression never. */
   readonly generation?: 'identity' | 'expression' | undefined;
+  /** Whether a change of the type would discard something else, such as a domain or a comment. */
+  readonly isCustom?: boolean | undefined;
   /** Returns the clause of ALTER TABLE that changes the type and nothing else, if there is one. */
   readonly widen?: ((type: ValueType) => string | undefined) | undefined;
   /** The clause after which a key no longer ignores trailing spaces. */
@@ -84,11 +89,39 @@ export interface TableColumn {
   readonly exact?: ((sql: string) => string) | undefined;
 }
 
+export interface NewColumn {
+  readonly name: string;
+  readonly type: ValueType;
+}
+
+/** A change of a table that drops no column. */
+export interface Alteration {
+  /** The columns that receive another type, or are added. */
+  readonly typed: readonly NewColumn[];
+  /** The columns that may then be null. */
+  readonly optional: readonly TableColumn[];
+  /** The primary key, which may be empty, if its columns or their types change. It shares its objects with `typed`. */
+  readonly key?: readonly NewColumn[] | undefined;
+}
+
+/** Reads and changes the constraints of tables. */
+export interface Constraints {
+  /** Returns the name of an index and of a column for each column of each unique index. */
+  uniqueColumns(table: TableName): Promise<unknown[][]>;
+  /** Whether a foreign key refers to the table. */
+  isReferenced(table: TableName): Promise<boolean>;
+  /** Returns the statements for a change, or none if the database cannot make it. They cast the stored values. */
+  statementsFor(table: TableName, columns: readonly TableColumn[], change: Alteration): Promise<string[]>;
+}
+
 /** A row refers to a row that is missing, or another row refers to a deleted one. */
 export class ForeignKeyError extends DataError {}
 
+/** Another row has the same values in a unique index. */
+export class UniqueError extends DataError {}
+
 /** An upsert conflicts with a row that has another key. */
-export class OtherKeyError extends DataError {}
+export class OtherKeyError extends UniqueError {}
 
 /** A column that must have a value has none. */
 export class NullError extends DataError {
@@ -109,6 +142,7 @@ export interface Rows {
 /** A session. It throws a `DataError` if a row is refused, and a `RetriableError` if a new session may succeed. */
 export interface Database {
   readonly dialect: Dialect;
+  readonly constraints: Constraints;
   /** The zone of the sessions of other clients, as a name or an offset. This session is in UTC. */
   readonly timeZone?: string;
   /** Returns the number of rows that the statement has matched. */
@@ -132,6 +166,12 @@ export interface Dialect {
   /** The placeholder of a parameter, counted from 1. */
   parameter(number: number): string;
   typeName(type: ValueType, isKey: boolean): string;
+  /** The types of the columns of a primary key, if they must share a limited size. */
+  keyTypeNames?(types: readonly ValueType[]): string[];
+  /** The clause with which an UPDATE or a DELETE changes only one of the rows that meet a condition. */
+  whereFirst(table: string, condition: string): string;
+  /** A condition that holds if a column of any type has exactly the value of a parameter. */
+  identical(column: TableColumn, mark: string): string;
   /** The clause that makes an INSERT update an existing row. `isExact` refuses a row with another key. */
   onConflict(keys: readonly TableColumn[], columns: readonly TableColumn[], isExact: boolean): string;
   /** The words before the rows of an INSERT. */
@@ -141,7 +181,10 @@ export interface Dialect {
   readonly hasNegativeZero: boolean;
   /** Whether a column keeps values of other types than its own. */
   readonly hasDynamicTypes?: boolean;
-  readonly begin: string;
+  /** The statements around a transaction that the server ends after it was idle for so long. 0 sets no limit. */
+  transaction(idleMs: number): { readonly begin: readonly string[]; readonly after?: string };
+  /** Selects the user of the session in the form that GRANT takes. */
+  readonly currentUser?: string;
   /** The clause that locks the selected rows. */
   readonly forUpdate: string;
   /** Selects the schema, the name, and `TABLE` or `VIEW` for the tables of users. */
@@ -154,7 +197,7 @@ export interface Dialect {
   readonly now: string;
 }
 
-export function quoteTable({ quote }: Dialect, { schema, name }: TableName): string {
+export function quoteTable({ quote }: Pick<Dialect, 'quote'>, { schema, name }: TableName): string {
   return schema === undefined ? quote(name) : `${quote(schema)}.${quote(name)}`;
 }
 
@@ -166,6 +209,14 @@ export function findColumn<Column extends { readonly name: string }>(
   return (
     columns.find((one) => one.name === name) ?? columns.find((one) => one.name.toLowerCase() === name.toLowerCase())
   );
+}
+
+export function primaryKeyOf(columns: readonly TableColumn[]): TableColumn[] {
+  return columns.filter(({ isKey }) => isKey);
+}
+
+export function haveSameNames(some: readonly { name: string }[], others: readonly { name: string }[]): boolean {
+  return some.length === others.length && some.every(({ name }) => findColumn(others, name));
 }
 
 /** Collects the parameters of a statement. `bind` must be called in the order of the text. */

@@ -34,6 +34,24 @@ export function typeName({ kind, scale }: ValueType, isKey: boolean, flavor: Fla
   return scale === undefined ? name : `DECIMAL(${precisionMax},${Math.min(Math.max(scale, 0), scaleMax(flavor))})`;
 }
 
+const keyBytesMax = 3_072;
+/** The sizes of the fixed types that do not have 8 bytes. */
+const keyBytes: Partial<Record<ValueKind, number>> = {
+  ...{ int8: 2, int16: 2, int32: 4, boolean: 1, float: 4, decimal: 30, uuid: 144, date: 3, time: 6 },
+};
+
+/** Divides the size of an index equally among the columns of a key that have a variable length. */
+export function keyTypeNames(types: readonly ValueType[], flavor: Flavor, lengthMax = keyBytesMax): string[] {
+  const names = types.map((type) => typeName(type, true, flavor));
+  let [free, bytesPerUnit] = [keyBytesMax, 0];
+  for (const [i, name] of names.entries()) {
+    if (name.startsWith('VAR')) bytesPerUnit += name.startsWith('VARCHAR') ? 4 : 1;
+    else free -= keyBytes[types[i]!.kind] ?? 8;
+  }
+  const length = Math.min(lengthMax, Math.floor(free / bytesPerUnit));
+  return names.map((name) => name.replace('(255)', `(${length})`));
+}
+
 export const columnsSql = `
   SELECT column_name, column_type, column_key, is_nullable, extra, collation_name, character_maximum_length,
     CONCAT(extra, column_comment, IF(column_default <> 'NULL', 'default', ''))
@@ -60,7 +78,7 @@ export function tableColumn(row: readonly unknown[], flavor: Flavor): TableColum
   };
   const isVarying = declared.startsWith('varchar');
   return {
-    ...{ name, declared, type, isKey: key === 'PRI', isRequired },
+    ...{ name, declared, collation, type, isKey: key === 'PRI', isRequired, isCustom: attributes !== '' },
     generation: /(?:VIRTUAL|STORED) GENERATED/.test(extra) ? 'expression' : undefined,
     widen: (wider) => modify(widerName(wider)),
     unpad:

@@ -2,9 +2,18 @@ import type mysql from 'mysql2';
 import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
 import { loadDriver } from '../../driver.ts';
 import { connectTimeoutMs, type Login, tlsOptions } from '../../postgres/client.ts';
-import { type Database, type Dialect, ForeignKeyError, NullError, OtherKeyError, type Rows } from '../database.ts';
+import {
+  type Database,
+  type Dialect,
+  ForeignKeyError,
+  NullError,
+  OtherKeyError,
+  type Rows,
+  UniqueError,
+} from '../database.ts';
 import { batchesOf, timeText } from './common.ts';
-import { columnsSql, type Flavor, quote, resultColumn, tableColumn, typeName } from './mysql-types.ts';
+import { constraintsOf } from './mysql-constraints.ts';
+import { columnsSql, type Flavor, keyTypeNames, quote, resultColumn, tableColumn, typeName } from './mysql-types.ts';
 
 const dialect: Omit<Dialect, 'typeName' | 'hasNegativeZero'> = {
   quote,
@@ -21,7 +30,17 @@ const dialect: Omit<Dialect, 'typeName' | 'hasNegativeZero'> = {
   },
   values: 'VALUES',
   ignoreForeignKeys: 'SET foreign_key_checks = 0',
-  begin: 'BEGIN',
+  whereFirst: (_, condition) => `WHERE ${condition} LIMIT 1`,
+  identical({ name, type, exact = String }, mark) {
+    const cast = type.kind === 'decimal' ? `DECIMAL(65,${type.scale})` : type.kind === 'json' && 'JSON';
+    return `${exact(quote(name))} = ${cast ? `CAST(${mark} AS ${cast})` : exact(mark)}`;
+  },
+  // MySQL has a limit only for idle sessions, so it is lifted between transactions.
+  transaction: (idleMs) =>
+    idleMs === 0
+      ? { begin: ['BEGIN'] }
+      : { begin: [`SET wait_timeout = ${Math.ceil(idleMs / 1_000)}`, 'BEGIN'], after: 'SET wait_timeout = DEFAULT' },
+  currentUser: `SELECT REPLACE(QUOTE(CURRENT_USER()), '@', '''@''')`,
   forUpdate: 'FOR UPDATE',
   tables: `SELECT table_schema, table_name, IF(table_type = 'VIEW', 'VIEW', 'TABLE')
     FROM information_schema.tables WHERE table_schema = DATABASE()`,
@@ -40,7 +59,7 @@ const sessionSql = `SET time_zone = '+00:00', autocommit = 1,
 const refusals = new Set([1060, 1110, 1117, 1118, 1166, 1265, 1300, 1366, 1525, 3819, 3854, 3988, 6136]);
 /** A full disk, a lack of memory or connections, a lock timeout, a read-only server, a killed query or connection. */
 const transients = new Set([1021, 1114, 1037, 1041, 1203, 1226, 1205, 1290, 1792, 1836, 1317, 1927, 4031]);
-const [exhaustedCounter, foreignKeys, nulls] = [167, [1216, 1217, 1451, 1452], [1048, 1364]];
+const [exhaustedCounter, duplicate, foreignKeys, nulls] = [167, 1062, [1216, 1217, 1451, 1452], [1048, 1364]];
 
 function failure(error: unknown): ConnectError {
   const { message, code = '', errno = 0, sqlState = '' } = error as mysql.QueryError;
@@ -49,6 +68,7 @@ function failure(error: unknown): ConnectError {
     return new ConnectError(text);
   if (/^(?:$|08|40)/.test(sqlState) || transients.has(errno)) return new RetriableError(text);
   if (sqlState === '22003' && message.includes("'exp(if(")) return new OtherKeyError(text);
+  if (errno === duplicate) return new UniqueError(text);
   if (foreignKeys.includes(errno)) return new ForeignKeyError(text);
   if (nulls.includes(errno)) return new NullError(text, /'(.*)' /s.exec(message)?.[1]);
   return /^(?:2[23]|4[45])/.test(sqlState) || refusals.has(errno) ? new DataError(text) : new ConnectError(text);
@@ -114,7 +134,9 @@ export async function openMysql(
       ...dialect,
       hasNegativeZero: !flavor.isMariaDb,
       typeName: (type, isKey) => typeName(type, isKey, flavor),
+      keyTypeNames: (types) => keyTypeNames(types, flavor, 255),
     },
+    constraints: constraintsOf(flavor, query),
     timeZone,
     describe: (sql) =>
       promises.query(sql).then(

@@ -46,7 +46,7 @@ export function tableColumn(row: readonly string[], moneyScale: number): TableCo
     return `ALTER ${quoteName(name)} TYPE ${target}${needsText ? ` USING ${quoteName(name)}::text::${target}` : ''}`;
   };
   return {
-    ...{ name, declared, type, isKey, isRequired },
+    ...{ name, declared, type, isKey, isRequired, isCustom },
     generation: isComputed ? 'expression' : isIdentity ? 'identity' : undefined,
     widen: isCustom ? undefined : widen,
     round: (mark) => `${mark}::${declared}`,
@@ -96,7 +96,8 @@ const plainTypes = new Map<string, ColumnType>([
   ['float4', { kind: 'float' }],
   ['float8', { kind: 'double' }],
   ['text', { kind: 'string' }],
-  ['json', { kind: 'string' }],
+  ['json', { kind: 'string', syntax: 'json' }],
+  ['uuid', { kind: 'other', syntax: 'uuid' }],
   ['name', { kind: 'string', byteLength: 63 }],
   ['char', { kind: 'string', byteLength: 1 }],
   ['jsonb', { kind: 'json' }],

@@ -3,8 +3,9 @@ import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts'
 import { connect, isTransient, type Login } from '../../postgres/client.ts';
 import { readDefaults } from '../../postgres/defaults.ts';
 import { mapArrayText, parseBytes, parseMoney } from '../../postgres/text.ts';
-import { type Database, type Dialect, ForeignKeyError, NullError, quoteTable } from '../database.ts';
+import { type Database, type Dialect, ForeignKeyError, NullError, quoteTable, UniqueError } from '../database.ts';
 import { onConflict, quoted, timeText } from './common.ts';
+import { constraintsOf } from './postgresql-constraints.ts';
 import { columnsSql, oids, resultColumn, tableColumn, typeName } from './postgresql-types.ts';
 
 const dialect: Dialect = {
@@ -16,8 +17,19 @@ const dialect: Dialect = {
   values: 'OVERRIDING SYSTEM VALUE VALUES',
   ignoreForeignKeys: 'SET session_replication_role = replica',
   onConflict,
-  // A deferred constraint would fail the commit without identifying its row.
-  begin: 'BEGIN; SET CONSTRAINTS ALL IMMEDIATE',
+  whereFirst: (table, condition) =>
+    `WHERE (tableoid, ctid) = (SELECT tableoid, ctid FROM ${table} WHERE ${condition} LIMIT 1)`,
+  // Some types have no equality, and others equate different values. The rest can use an index.
+  identical: ({ name, declared, type }, mark) =>
+    type.kind === 'integer' || type.syntax === 'uuid'
+      ? `${dialect.quote(name)} = ${mark}`
+      : `${dialect.quote(name)}::text = ${mark}::${declared}::text`,
+  transaction(idleMs) {
+    const limit = idleMs === 0 ? '' : `; SET LOCAL idle_in_transaction_session_timeout = ${idleMs}`;
+    // A deferred constraint would fail the commit without identifying its row.
+    return { begin: [`BEGIN; SET CONSTRAINTS ALL IMMEDIATE${limit}`] };
+  },
+  currentUser: 'SELECT quote_ident(current_user)',
   forUpdate: 'FOR UPDATE',
   tables: `SELECT nspname, relname, CASE WHEN relkind IN ('v', 'm') THEN 'VIEW' ELSE 'TABLE' END
     FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
@@ -31,6 +43,7 @@ const dialect: Dialect = {
 const refusal = /^(?:2[123]|44|P0001|54|42701)/;
 /** These routines use the same codes for a missing partition and for exhausted sequences and transaction ids. */
 const targetFault = /^(?:ExecFindPartition|nextval_internal|GetNewTransactionId|GetNewMultiXactId|mdextend)$/;
+const idleTimeout = '25P03';
 const [moneyOid, moneyArrayOid] = [790, 791];
 
 /** The error is not kept as the cause, because its detail has the whole row. */
@@ -39,7 +52,8 @@ function fail(error: pg.DatabaseError): never {
   const text = `PostgreSQL: ${error.message}`;
   // The input functions of some types report a violation of the protocol or a syntax error.
   if (/^(?:08P01|42|0A|XX000)/.test(code) && /^[^\n"]*\$\d+(?: = |$)/.test(where)) throw new DataError(text);
-  if (isTransient(error)) throw new RetriableError(text);
+  if (isTransient(error) || code === idleTimeout) throw new RetriableError(text);
+  if (code === '23505' || code === '23P01') throw new UniqueError(text);
   if (code === '23503' || code === '23001') throw new ForeignKeyError(text);
   if (code === '23502') throw new NullError(text, error.column);
   throw refusal.test(code) && !targetFault.test(routine) ? new DataError(text) : new ConnectError(text);
@@ -63,12 +77,14 @@ export async function openPostgresql(
     parsers.set(moneyOid, amount).set(moneyArrayOid, (text) => mapArrayText(text, amount));
   }
   if (searchPath) await query("SELECT set_config('search_path', $1, false)", [searchPath]);
+  const select: Database['select'] = async (sql, values) => (await query(sql, values)).rows;
   return {
     dialect,
+    constraints: constraintsOf(dialect, select),
     timeZone,
     describe: async (sql) => (await query(sql)).fields.map(resultColumn),
     run: async (sql, values) => (await query(sql, values)).rowCount ?? 0,
-    select: async (sql, values) => (await query(sql, values)).rows,
+    select,
     async *stream(sql, values, batchRows) {
       await query('BEGIN READ ONLY');
       await query(`DECLARE result NO SCROLL CURSOR FOR ${sql}`, values);

@@ -10,8 +10,10 @@ import {
   type Kind,
   NullError,
   type TableColumn,
+  UniqueError,
 } from '../database.ts';
 import { batchesOf, onConflict, quoted } from './common.ts';
+import { constraintsOf } from './sqlite-constraints.ts';
 
 /** A numeric column would round a decimal to 15 digits. */
 export const typeNames: Readonly<Record<ValueKind, string>> = {
@@ -47,7 +49,9 @@ const dialect: Dialect = {
   values: 'VALUES',
   ignoreForeignKeys: 'PRAGMA foreign_keys = OFF',
   onConflict,
-  begin: 'BEGIN IMMEDIATE',
+  whereFirst: (table, condition) => `WHERE _rowid_ = (SELECT _rowid_ FROM ${table} WHERE ${condition} LIMIT 1)`,
+  identical: ({ name }, mark) => `${quoted(name, '"')} = ${mark} COLLATE BINARY`,
+  transaction: () => ({ begin: ['BEGIN IMMEDIATE'] }),
   forUpdate: '',
   tables: "SELECT 'main', name, upper(type) FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'",
   timeOf: (column) =>
@@ -77,6 +81,7 @@ export async function openSqlite(path: string, readOnly: boolean): Promise<Datab
     const { message, errcode = 0 } = error as Error & { errcode?: number };
     const text = `SQLite (${path}): ${message}`;
     if (message.startsWith('FOREIGN KEY')) return new ForeignKeyError(text);
+    if (message.startsWith('UNIQUE')) return new UniqueError(text);
     if (message.startsWith('NOT NULL')) return new NullError(text, message.slice(message.indexOf('.') + 1));
     const isRefusal = refusals.includes(errcode & 0xff) || /^(?:duplicate column|too many)/.test(message);
     const Failure = isRefusal ? DataError : transients.includes(errcode & 0xff) ? RetriableError : ConnectError;
@@ -100,6 +105,7 @@ export async function openSqlite(path: string, readOnly: boolean): Promise<Datab
     attempt(() => prepare(sql).all(...bound(values)) as unknown as unknown[][]);
   return {
     dialect,
+    constraints: constraintsOf(dialect, select),
     run: (sql, values) => attempt(() => Number(prepare(sql).run(...bound(values)).changes)),
     select,
     async *stream(sql, values, batchRows) {

@@ -6,7 +6,7 @@ import { parseJson } from '../../../data/json.ts';
 import { bufferOf } from '../../../data/values.ts';
 import { mapArrayText, parseBytes } from '../../postgres/text.ts';
 import type { ColumnType } from '../database.ts';
-import { inferred } from './cells.ts';
+import { type Encoding, inferred } from './cells.ts';
 import { fitAffinity, fitBits, fitDecimal, fitFloat, fitInteger, fitYear } from './fit-numbers.ts';
 import { fitInterval, fitMoment, fitTime } from './fit-times.ts';
 import { type Fit, finerFraction, Misfit, notA, textOf } from './misfit.ts';
@@ -87,8 +87,26 @@ const fits: Readonly<Record<ColumnType['kind'], Fit>> = {
     given instanceof Uint8Array ? bufferOf(given) : encoding.encode(given, zone),
 };
 
-export const fit: Fit = (given, encoding, column, scope) =>
-  (column.isArray ? fitArray : fits[column.kind])(given, encoding, column, scope);
+const uuid = /^\{?(?:[\da-f]{4}-?){8}\}?$/i;
+
+/** The database would refuse such a value too, but without saying which column has the wrong type. */
+function syntaxProblem(given: unknown, { kind }: Encoding, column: ColumnType): string | undefined {
+  if (column.syntax === 'uuid')
+    return kind === 'uuid' || kind === 'bytes' || uuid.test(String(given)) ? undefined : 'a UUID';
+  if (column.kind === 'boolean') return /^int/.test(kind) && Number(given) >>> 1 !== 0 ? 'a boolean' : undefined;
+  if (kind !== 'string' || (column.syntax ?? column.kind) !== 'json') return undefined;
+  try {
+    return void JSON.parse(given as string);
+  } catch {
+    return 'JSON';
+  }
+}
+
+export const fit: Fit = (given, encoding, column, scope) => {
+  if (column.isArray) return fitArray(given, encoding, column, scope);
+  const expected = scope.isEvent && syntaxProblem(given, encoding, column);
+  return expected ? notA(expected, given, encoding, scope) : fits[column.kind](given, encoding, column, scope);
+};
 
 /** The polling source has an array as PostgreSQL's text. */
 const fitArray: Fit = (given, encoding, column, scope) => {

@@ -1,11 +1,13 @@
-import { ConnectError, DataError } from '../../../api/errors.ts';
+import { type ConnectError, DataError } from '../../../api/errors.ts';
+import { CopyError } from '../../../api/keyed-sink.ts';
 import type { SinkRecord } from '../../../api/record.ts';
+import type { RepairStep } from '../../../api/warnings.ts';
 import { placeholderTest } from '../../../data/placeholder.ts';
 import type { Schema, SchemaAndValue } from '../../../data/schema.ts';
 import { type Fields, getField, isFields, kindOf } from '../../../data/values.ts';
-import type { TableName } from '../database.ts';
+import type { Dialect, TableName } from '../database.ts';
 import { type Cell, cellOf } from './cells.ts';
-import { type Config, namePlaceholder } from './settings.ts';
+import { type Config, keepsCopies, namePlaceholder } from './settings.ts';
 
 /** What a record does to a table. */
 export interface Row {
@@ -18,22 +20,26 @@ export interface Row {
   readonly isEvent: boolean;
   /** Whether the key is only a part of the table's primary key. */
   hasPartialKey: boolean;
+  /** Whether the source table has no key, so that a delete identifies its row by all of its cells. */
+  readonly isKeyless: boolean;
+  /** Where a running repair collects the keys of the table. */
+  seenTable: TableName | undefined;
 }
 
 /** If a table does not match a schema or the table of a change event, it fails all records alike and is at fault. */
-export function mismatchOf({ record, isEvent }: Row, message: string): ConnectError {
+export function mismatchOf({ record, isEvent }: Row, message: string, steps: readonly RepairStep[] = []): ConnectError {
   const schema = record.value === null ? record.keySchema : record.valueSchema;
-  return isEvent || schema?.type === 'struct' ? new ConnectError(message) : new DataError(message);
+  return isEvent || schema?.type === 'struct' ? new CopyError(message, steps) : new DataError(message);
 }
 
 const coordinateNames = ['__connect_topic', '__connect_partition', '__connect_offset'];
 
-/** Returns a function that maps a record to its row, or to undefined if the settings skip it. It throws `DataError`. */
-export function rowMapper(config: Config, warn: (message: string) => void): (record: SinkRecord) => Row | undefined {
+/** Returns a function that maps a record to its rows, which are none if the settings skip it. It throws `DataError`. */
+export function rowMapper(config: Config): (record: SinkRecord) => Row[] {
   const { 'fields.whitelist': included, 'field.exclude.list': excluded } = config;
   const isPlaceholder = placeholderTest(config['unavailable.value.placeholder']);
-  // The format is split first, so that a topic cannot select another schema.
-  const [nameFormat = '', schemaFormat] = config['table.name.format'].split(/(?<!\$\{source)\./).reverse();
+  const [nameFormat, schemaFormat] = formatsOf(config);
+  const allowsKeyless = keepsCopies(config) && config['pk.fields'].length === 0;
   return (record) => {
     const { topic, value, valueSchema } = record;
     const event = isChangeEvent(value) ? value : undefined;
@@ -43,39 +49,74 @@ export function rowMapper(config: Config, warn: (message: string) => void): (rec
     const action = event?.op === 't' ? 'truncate' : content.value === null ? 'delete' : config['insert.mode'];
     if (action === 'delete' && config['delete.enabled'] === undefined)
       throw new DataError('the record deletes a row: set delete.enabled to true, or to false to skip such records');
-    if (action === 'truncate' && !config['truncate.enabled'])
-      warn(`the source of ${topic} was truncated, but its copy keeps its rows unless truncate.enabled=true`);
-    if ((action === 'delete' || action === 'truncate') && !config[`${action}.enabled`]) return undefined;
+    if ((action === 'delete' || action === 'truncate') && !config[`${action}.enabled`]) return [];
     // The delete event before this tombstone has named the table and deleted the row.
-    if (value === null && config['table.name.format'].includes('{source.')) return undefined;
+    if (value === null && config['table.name.format'].includes('{source.')) return [];
 
     const table = {
       schema: schemaFormat && expand(schemaFormat, topic, event),
       name: expand(nameFormat, topic, event),
     };
-    const rowOf = (keys: Cell[], cells: Cell[]): Row => ({
+    const isKeyless = allowsKeyless && record.key === null && event !== undefined && action !== 'truncate';
+    const rowOf = (kind: Row['action'], keys: Cell[], cells: Cell[]): Row => ({
       record,
-      action,
+      action: kind,
       table,
       keys,
       cells,
       isEvent: event !== undefined,
       hasPartialKey: false,
+      isKeyless,
+      seenTable: undefined,
     });
-    if (action === 'truncate') return rowOf([], []);
-    const keys = keyCells(record, content, config);
-    if (action === 'delete') return rowOf(keys, []);
+    if (action === 'truncate') return [rowOf(action, [], [])];
+    const keys = isKeyless ? [] : keyCells(record, content, config);
+    if (action === 'delete' && !isKeyless) return [rowOf(action, keys, [])];
     const isIn = (list: readonly string[], name: string): boolean =>
       list.length > 0 && (list.includes(name) || list.includes(`${topic}:${name}`));
     const isWritten = (name: string): boolean =>
       (included.length === 0 || isIn(included, name)) &&
       !isIn(excluded, name) &&
       !keys.some((key) => key.name === name);
-    return rowOf(keys, cellsOf(content, isWritten, isPlaceholder));
+    if (!isKeyless) return [rowOf(action, keys, cellsOf(content, isWritten, isPlaceholder))];
+    const added = action === 'delete' ? [] : [rowOf('insert', [], cellsOf(content, isWritten, isPlaceholder))];
+    if (event.op === 'c' || event.op === 'r') return added;
+    if (!event.before) throw new DataError('the record has no key and no old row: give the source table a primary key');
+    return [rowOf('delete', [], cellsOf({ ...content, value: event.before }, isWritten)), ...added];
   };
 }
 
-function isChangeEvent(value: unknown): value is Fields {
+/** The format is split before it is expanded, so that a topic cannot select another schema. */
+function formatsOf(config: Config): [name: string, schema?: string] {
+  return config['table.name.format'].split(/(?<!\$\{source)\./).reverse() as [string, string?];
+}
+
+export function foldedTable(table: TableName, config: Config, { fold }: Dialect): TableName {
+  if (config['quote.sql.identifiers'] === 'always') return table;
+  return { schema: table.schema && fold(table.schema), name: fold(table.name) };
+}
+
+/** Returns the schema of all tables, if the format names one. */
+export function fixedSchema(config: Config, dialect: Dialect): string | undefined {
+  const [name, schema] = formatsOf(config);
+  return schema?.includes('${') ? undefined : foldedTable({ schema, name }, config, dialect).schema;
+}
+
+/** Returns the table of a topic without a record of it. Change capture names a topic after its schema and table. */
+export function likelyTable(topic: string, routed: string, config: Config, dialect: Dialect): TableName | undefined {
+  const [table, schema] = topic.split('.').reverse();
+  try {
+    const [name = '', ownSchema] = formatsOf(config).map((format) =>
+      expand(format!, routed, { source: { schema, table } }),
+    );
+    return foldedTable({ schema: ownSchema, name }, config, dialect);
+  } catch (error) {
+    if (error instanceof DataError) return undefined;
+    throw error;
+  }
+}
+
+export function isChangeEvent(value: unknown): value is Fields {
   return (
     isFields(value) &&
     'before' in value &&

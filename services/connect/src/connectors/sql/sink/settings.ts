@@ -1,4 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: table formats have such placeholders.
+import { fencingSetting } from '../../../api/keyed-sink.ts';
 import type { PluginConfig, PluginSettings, Properties } from '../../../api/plugin.ts';
 import { lossSetting } from '../../../data/loss.ts';
 import { defaultPlaceholder } from '../../postgres/settings.ts';
@@ -47,7 +48,11 @@ export const settings = {
     doc: 'Whether a truncate event deletes all rows or is skipped.',
   },
   'auto.create': { type: 'boolean', default: false, doc: 'Whether missing tables are created.' },
-  'auto.evolve': { type: 'boolean', default: false, doc: 'Whether columns are added and widened.' },
+  'auto.evolve': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether columns are added and widened, and a repair changes types and keys.',
+  },
   'auto.evolve.time.zone': {
     type: 'boolean',
     default: false,
@@ -76,10 +81,17 @@ export const settings = {
     doc: 'With `never`, names are in lower case in PostgreSQL. They are still quoted.',
   },
   'batch.size': { type: 'int', default: 3_000, min: 0, doc: 'The maximum number of rows in one statement.' },
+  ...fencingSetting,
+  'transaction.idle.timeout.ms': {
+    type: 'int',
+    default: 15_000,
+    min: 0,
+    doc: 'The time after which the server ends the transaction of a suspended task, and frees its locks. 0 sets no limit.',
+  },
   'exactly.once': {
     type: 'boolean',
     default: false,
-    doc: 'Whether offsets are stored in the transaction of their rows.',
+    doc: "Whether the offsets in `offsets.table` are required, and override any change of the group's offsets.",
   },
   'offsets.table': { type: 'string', default: 'naru_connect_offsets', doc: 'The table for these offsets.' },
   'unavailable.value.placeholder': {
@@ -102,6 +114,11 @@ export const settings = {
 } as const satisfies PluginSettings;
 
 export type Config = PluginConfig<typeof settings>;
+
+/** Whether the tables follow their topics in all respects, so that a repair may delete rows. */
+export function keepsCopies(config: Config): boolean {
+  return config['delete.enabled'] === true && config['insert.mode'] === 'upsert';
+}
 
 /** Moves Debezium's settings to Confluent's names. Debezium's class name also selects its defaults. */
 export function unified(config: Config, properties: Properties): Config {

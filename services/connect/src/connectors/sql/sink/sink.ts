@@ -1,24 +1,31 @@
+import type { TopicPartition } from '@naru/client';
+import { type AssignedPartition, type SinkConnector, sink, type TargetOffset } from '../../../api/connector.ts';
+import { ConnectError, RetriableError } from '../../../api/errors.ts';
 import {
-  type AssignedPartition,
-  type SinkConnector,
-  type SinkContext,
-  type SinkTask,
-  sink,
-  type TargetOffset,
-} from '../../../api/connector.ts';
-import { ConnectError, DataError } from '../../../api/errors.ts';
+  type Claim,
+  CopyError,
+  FencedError,
+  type Grant,
+  type KeyedContext,
+  type KeyedTask,
+  keyed,
+  notBeyond,
+} from '../../../api/keyed-sink.ts';
 import { partitionKey } from '../../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../../api/record.ts';
+import type { Repair } from '../../../api/repairs.ts';
 import { lossHandler } from '../../../data/loss.ts';
 import { TimeZone } from '../../../data/time-zone.ts';
 import { connectTimeoutMs } from '../../postgres/client.ts';
 import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
-import { type Database, ForeignKeyError, NullError, OtherKeyError } from '../database.ts';
+import { Batch, StaleConflict } from './batch.ts';
 import { ColumnFormats } from './column-formats.ts';
+import { type Fence, openFence } from './fence.ts';
 import { OffsetsTable } from './offsets.ts';
-import { mismatchOf, type Row, rowMapper } from './rows.ts';
-import { type Config, settings, unified, validate } from './settings.ts';
-import { writeRows } from './statements.ts';
+import { Refusals } from './refusals.ts';
+import { type Row, rowMapper } from './rows.ts';
+import { Session } from './session.ts';
+import { type Config, keepsCopies, settings, unified, validate } from './settings.ts';
 import { type SinkScope, Tables } from './tables.ts';
 
 /** Writes records to the tables of PostgreSQL, MySQL or SQLite. */
@@ -51,29 +58,39 @@ export const SqlSink: SinkConnector<typeof settings> = sink({
 });
 
 /** Each batch is one transaction, so a task that fails again and again on a record does not repeat those before it. */
-class SqlSinkTask implements SinkTask {
+class SqlSinkTask implements KeyedTask {
   readonly isRepeatable = true;
+  readonly [keyed] = true;
+  readonly claim: KeyedTask['claim'];
+  readonly copyOf: KeyedTask['copyOf'];
   readonly #scope: SinkScope;
-  readonly #context: SinkContext<Config>;
-  readonly #rowOf: (record: SinkRecord) => Row | undefined;
+  readonly #context: KeyedContext<Config>;
+  readonly #session: Session;
+  readonly #refusals: Refusals;
+  readonly #rowsOf: (record: SinkRecord) => Row[];
   /** With `exactly.once`, the offsets from which the consumer reads. */
   readonly #positions = new Map<string, bigint>();
   readonly #topicIds = new Map<string, string | undefined>();
-  #database: Database | undefined;
-  readonly #counts = { unmatched_records: 0, incomplete_records: 0 };
+  #fence: Fence | undefined;
 
-  constructor(context: SinkContext<Config>) {
+  constructor(context: KeyedContext<Config>) {
     this.#context = context;
     const { config, log } = context;
     const [onLoss, warn] = [lossHandler(config['lossy.conversions'] ?? 'fail', log), lossHandler('warn', log)];
     const [zone, formats] = [new TimeZone(config['db.timezone']), new ColumnFormats(config, warn)];
     this.#scope = { config, log, zone, onLoss, warn, formats, refusedChanges: new Set(), localColumns: new Set() };
-    this.#rowOf = rowMapper(config, warn);
+    this.#session = new Session(config, context.signal);
+    this.#refusals = new Refusals(context, warn);
+    this.#rowsOf = rowMapper(config);
+    if (config['fencing.enabled']) this.claim = (claims) => this.#session.connected(() => this.#claim(claims));
+    if (keepsCopies(config)) this.copyOf = (topic) => `the rows of ${topic} in its table`;
   }
 
   /** Connects even without `exactly.once`, so that a wrong password is reported before the first record. */
   open(partitions: readonly AssignedPartition[]): Promise<TargetOffset[]> {
-    return this.#connected(async (_, offsets) => {
+    return this.#session.connected(async () => {
+      await this.#refusals.clearAccepted();
+      const offsets = this.#offsets();
       const hasIds = await offsets?.ensure();
       if (hasIds === false)
         this.#scope.warn('the table of offsets needs the text column topic_id to notice a recreated topic');
@@ -89,44 +106,81 @@ class SqlSinkTask implements SinkTask {
     });
   }
 
-  put(records: readonly SinkRecord[]): Promise<void> {
-    return this.#connected(async (database, offsets) => {
-      const ends = offsets ? this.#endsOf(records) : [];
-      const rows = await this.#prepare(database, records);
-      await database.run(database.dialect.begin);
-      // Records are already written if the answer to a commit was lost, or if the partition's previous task was slow.
-      const written = new Map<string, bigint | undefined>();
-      for (const end of ends)
-        written.set(partitionKey(end), await offsets?.advance(end, this.#topicIds.get(end.topic)));
-      const isNew = ({ record: { origin } }: Row): boolean =>
-        origin.offset >= (written.get(partitionKey(origin)) ?? 0n);
-      await this.#write(database, offsets ? rows.filter(isNew) : rows);
-      await this.#context.errors.flush();
-      await database.run('COMMIT');
-      for (const end of ends) this.#positions.set(partitionKey(end), end.offset);
+  async put(records: readonly SinkRecord[]): Promise<void> {
+    await this.write(records, [], false);
+  }
+
+  write(records: readonly SinkRecord[], ends: readonly TopicOffset[], mayPostpone: boolean): Promise<SinkRecord[]> {
+    return this.#session.connected(async () => {
+      for (;;) {
+        try {
+          return await this.#write(records, ends, mayPostpone);
+        } catch (error) {
+          if (!(error instanceof StaleConflict)) throw error;
+          const { record, table } = error.row;
+          await this.#fence?.staleRows?.sweep(record.origin, table).catch((cause) => {
+            throw cause instanceof RetriableError || cause instanceof FencedError
+              ? cause
+              : new CopyError(cause.message, cause.steps ?? [], record.origin);
+          });
+        }
+      }
     });
   }
 
-  async stop(): Promise<void> {
-    const database = this.#database;
-    this.#database = undefined;
-    await database?.close();
+  finishRepair(own: TopicPartition, repair: Repair): Promise<boolean> {
+    return this.#session.connected(async () => this.#fence?.staleRows?.finish(own, repair) ?? true);
   }
 
-  async #connected<T>(work: (database: Database, offsets: OffsetsTable | undefined) => Promise<T>): Promise<T> {
-    const { config, signal, connector } = this.#context;
-    const isNew = this.#database === undefined;
-    this.#database ??= await openDatabase(config, 'write', signal);
-    try {
-      if (isNew && !config['foreign.key.checks']) await this.#database.run(this.#database.dialect.ignoreForeignKeys);
-      const offsets = config['exactly.once']
-        ? new OffsetsTable(this.#database, config['offsets.table'], connector)
-        : undefined;
-      return await work(this.#database, offsets);
-    } catch (error) {
-      await this.stop();
-      throw error;
+  stop(): Promise<void> {
+    return this.#session.close();
+  }
+
+  async #claim(claims: readonly Claim[]): Promise<Grant[] | undefined> {
+    this.#fence ??= await openFence(this.#context, this.#context.host!, this.#session);
+    if (this.#fence === undefined) return undefined;
+    const grants: Grant[] = [];
+    for (const claim of claims) {
+      const grant = await this.#fence.writers.claim(claim, async () => this.#offsets()?.forget(claim));
+      if (grant.offset < claim.offset || grant.repairId) this.#positions.delete(partitionKey(claim));
+      grants.push(grant);
     }
+    return grants;
+  }
+
+  async #write(
+    records: readonly SinkRecord[],
+    ends: readonly TopicOffset[],
+    mayPostpone: boolean,
+  ): Promise<SinkRecord[]> {
+    const offsets = this.#offsets();
+    const exactEnds = offsets ? this.#endsOf(records) : [];
+    // Partitions that were read before a privilege was granted have no claim yet.
+    if (this.#fence && ends.some(({ topic }) => !this.#fence?.writers.topics.has(topic))) throw new FencedError(ends);
+    const rows = await this.#prepare(records);
+    const batch = new Batch(this.#session.database, this.#context.config, this.#refusals, mayPostpone && !offsets);
+    let postponed: SinkRecord[] = [];
+    const work = async (): Promise<readonly TopicOffset[]> => {
+      // Records are already written if the answer to a commit was lost, or if the partition's previous task was slow.
+      const written = new Map<string, bigint | undefined>();
+      for (const end of exactEnds)
+        written.set(partitionKey(end), await offsets?.advance(end, this.#topicIds.get(end.topic)));
+      const isNew = ({ record: { origin } }: Row): boolean =>
+        origin.offset >= (written.get(partitionKey(origin)) ?? 0n);
+      postponed = await batch.write(offsets ? rows.filter(isNew) : rows);
+      await this.#context.errors.flush();
+      return postponed.length === 0 ? ends : notBeyond(ends, postponed);
+    };
+    await (this.#fence?.writers.advance(ends, work) ?? this.#session.transaction(work));
+    for (const end of exactEnds) this.#positions.set(partitionKey(end), end.offset);
+    return postponed;
+  }
+
+  #offsets(): OffsetsTable | undefined {
+    const { config, connector } = this.#context;
+    return config['exactly.once']
+      ? new OffsetsTable(this.#session.database, config['offsets.table'], connector)
+      : undefined;
   }
 
   #endsOf(records: readonly SinkRecord[]): TopicOffset[] {
@@ -142,26 +196,27 @@ class SqlSinkTask implements SinkTask {
     return [...last.values()].map(({ topic, partition, offset }) => ({ topic, partition, offset: offset + 1n }));
   }
 
-  async #prepare(database: Database, records: readonly SinkRecord[]): Promise<Row[]> {
-    const tables = new Tables(database, this.#scope);
+  async #prepare(records: Iterable<SinkRecord>): Promise<Row[]> {
+    const { guard, writers, staleRows } = this.#fence ?? {};
+    const tables = new Tables(this.#session.database, this.#scope, guard);
     const rows: Row[] = [];
     for (const record of records) {
+      const { length } = rows;
       try {
-        const row = this.#rowOf(record);
-        if (row === undefined || !(await tables.fit(row, rows))) continue;
-        if (row.action === 'truncate') await this.#checkOrder(record.origin.topic);
-        rows.push(row);
+        const own = this.#rowsOf(record);
+        if (own.length === 0 || (own[0]!.isEvent && !record.valueSchema)) await this.#refusals.checkEvent(record);
+        for (const row of own) {
+          if (!(await tables.fit(row, rows))) continue;
+          if (row.action === 'truncate') await this.#checkOrder(record.origin.topic);
+          if (writers?.topics.get(record.origin.topic)?.isRepairing) row.seenTable = await staleRows?.seenTableOf(row);
+          rows.push(row);
+        }
       } catch (error) {
-        if (!(error instanceof DataError)) throw error;
-        this.#context.errors.report(record, error);
+        rows.length = length;
+        await this.#refusals.ofRecord(record, error);
       }
     }
-    return tables.changes === 0
-      ? rows
-      : this.#prepare(
-          database,
-          rows.map(({ record }) => record),
-        );
+    return tables.changes === 0 ? rows : this.#prepare(new Set(rows.map(({ record }) => record)));
   }
 
   /** A truncate event is in one partition, and would delete the newer rows of the others. */
@@ -174,58 +229,7 @@ class SqlSinkTask implements SinkTask {
     if (count === 1) return;
     throw new ConnectError(
       `a truncate event has no order among the ${count} partitions of ${topic}: ` +
-        'use a topic with one partition, or set truncate.enabled=false and delete the old rows yourself',
+        'use a topic with one partition, or repair the table',
     );
   }
-
-  #count({ action, table, cells }: Row): void {
-    const gauge = action === 'update' ? 'unmatched_records' : 'incomplete_records';
-    this.#context.gauge(gauge, ++this.#counts[gauge]);
-    const absent = cells.filter(({ isUnchanged }) => isUnchanged);
-    const result = absent.some(({ column }) => column?.isRequired) ? 'is skipped' : 'has null there';
-    this.#scope.warn(
-      action === 'update'
-        ? 'insert.mode=update skips records whose row is missing'
-        : `a new row of ${table.name} lacks the unchanged large value of ${absent.map(({ name }) => name)}, ` +
-            `and ${result}: set REPLICA IDENTITY FULL on the source table`,
-    );
-  }
-
-  /** Halves refused rows until the single rows that cause it are found. */
-  async #write(database: Database, rows: readonly Row[]): Promise<void> {
-    await database.run('SAVEPOINT part');
-    const result = await writeRows(database, rows, this.#context.config).catch(async (error) => {
-      if (!(error instanceof DataError)) throw error;
-      await database.run('ROLLBACK TO SAVEPOINT part');
-      return error;
-    });
-    await database.run('RELEASE SAVEPOINT part');
-    if (Array.isArray(result)) {
-      for (const row of result) this.#count(row);
-      return;
-    }
-    if (rows.length === 1) {
-      const error = explained(rows[0]!, result);
-      if (!(error instanceof DataError)) throw error;
-      return this.#context.errors.report(rows[0]!.record, error);
-    }
-    await this.#write(database, rows.slice(0, rows.length >> 1));
-    await this.#write(database, rows.slice(rows.length >> 1));
-  }
-}
-
-/** Adds the fix to a refusal, and turns one that is not the fault of its record into a permanent error. */
-function explained(row: Row, error: DataError): ConnectError {
-  if (error instanceof ForeignKeyError) {
-    const message = `${error.message}; topics have no order among each other, so a copy needs foreign.key.checks=false`;
-    return mismatchOf(row, message);
-  }
-  if (error instanceof OtherKeyError)
-    return new DataError(
-      `the record would overwrite a row of ${row.table.name} that differs in the column ` +
-        `${row.keys.map(({ name }) => name).join(' or ')}: give a text key a binary collation without padding, ` +
-        'and check the other unique indexes',
-    );
-  if (!(error instanceof NullError) || error.column === undefined) return error;
-  return row.cells.some(({ name }) => name === error.column) ? error : mismatchOf(row, error.message);
 }

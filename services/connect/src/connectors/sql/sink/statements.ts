@@ -10,7 +10,7 @@ const limits = { parameters: 32_766, deletes: 500, bytes: 1_000_000 };
 
 /**
  * Writes rows in their order. Consecutive rows of the same form share a statement. Returns the rows that are
- * not complete: those for which `insert.mode=update` has found no row, and new rows that lack an unchanged value.
+ * not complete: updates and deletes without a key that have found no row, and new rows that lack an unchanged value.
  */
 export async function writeRows(database: Database, rows: readonly Row[], config: Config): Promise<Row[]> {
   const batchSize = config['batch.size'];
@@ -56,7 +56,7 @@ function needsUpdate({ action, cells }: Row): boolean {
 }
 
 function isAlone(row: Row): boolean {
-  return row.action === 'delete' ? row.hasPartialKey : needsUpdate(row);
+  return row.action === 'delete' ? row.hasPartialKey || row.isKeyless : needsUpdate(row);
 }
 
 function canShare(one: Row, other: Row): boolean {
@@ -91,6 +91,15 @@ async function writeRun({ dialect, run, select }: Database, rows: readonly Row[]
       `the key of the record is only a part of the primary key of ${table}, and matches ${count} rows`,
     );
   };
+  if (action === 'delete' && first.isKeyless) {
+    const identical = (cell: Cell): string => {
+      if (cell.given === null) return `${dialect.quote(cell.name)} IS NULL`;
+      return cell.isRounded ? same(cell) : dialect.identical(cell.column!, mark(cell));
+    };
+    return (
+      (await run(`DELETE FROM ${table} ${dialect.whereFirst(table, cells.map(identical).join(' AND '))}`, values)) > 0
+    );
+  }
   if (action === 'delete' || action === 'truncate') {
     await (action === 'delete' ? change : run)(`DELETE FROM ${table}`);
     return true;

@@ -1,14 +1,15 @@
 import type { ClientLogger } from '@naru/client';
-import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
+import { DataError, RetriableError } from '../../../api/errors.ts';
+import { CopyError } from '../../../api/keyed-sink.ts';
 import type { LossHandler } from '../../../data/loss.ts';
 import type { TimeZone } from '../../../data/time-zone.ts';
-import { type Database, findColumn, quoteTable, type TableColumn } from '../database.ts';
+import { type Database, findColumn, primaryKeyOf, quoteTable, type TableColumn } from '../database.ts';
 import type { Cell } from './cells.ts';
 import type { ColumnFormats } from './column-formats.ts';
 import { earlierFormat, inMicroseconds } from './earlier-formats.ts';
 import { fit } from './fit.ts';
 import { finerFraction, Misfit, type Scope } from './misfit.ts';
-import { mismatchOf, type Row } from './rows.ts';
+import { foldedTable, mismatchOf, type Row } from './rows.ts';
 import type { Config } from './settings.ts';
 
 /** What the batches of a task share. */
@@ -26,6 +27,31 @@ export interface SinkScope {
   readonly localColumns: Set<string>;
 }
 
+/** Takes part in the changes of tables. Each method may throw to end the batch. */
+export interface TableGuard {
+  /** Sees each row before it is placed in its table. */
+  inspect?(row: Row, columns: readonly TableColumn[]): Promise<void> | undefined;
+  beforeChange(row: Row, altersKey: boolean): Promise<void>;
+  /** Sees a value that no wider column would hold. */
+  onUnfit?(row: Row, cell: Cell, columns: readonly TableColumn[]): Promise<void>;
+}
+
+export class UnfitError extends DataError {
+  readonly #cell: Cell;
+
+  constructor(message: string, cell: Cell) {
+    super(message);
+    this.#cell = cell;
+  }
+
+  /** A property would bring the value into the log. */
+  get cell(): Cell {
+    return this.#cell;
+  }
+}
+
+export const evolveStep = { kind: 'setting', text: 'auto.evolve=true' } as const;
+
 /** A value that has a single format in this type has one in every type, so its column need not be looked up. */
 const anyText = { kind: 'string' } as const;
 
@@ -35,11 +61,13 @@ export class Tables {
   changes = 0;
   readonly #database: Database;
   readonly #scope: SinkScope;
+  readonly #guard: TableGuard | undefined;
   readonly #columns = new Map<string, readonly TableColumn[]>();
   /** The statements without which a time is only rounded, or stored in UTC. */
   readonly #optionalChanges = new Set<string>();
 
-  constructor(database: Database, scope: SinkScope) {
+  constructor(database: Database, scope: SinkScope, guard?: TableGuard) {
+    this.#guard = guard;
     this.#database = database;
     this.#scope = scope;
   }
@@ -54,14 +82,22 @@ export class Tables {
     const { config, formats } = this.#scope;
     const all = [...row.keys, ...row.cells];
     if (config['quote.sql.identifiers'] === 'never') {
-      row.table = { schema: row.table.schema && dialect.fold(row.table.schema), name: dialect.fold(row.table.name) };
+      row.table = foldedTable(row.table, config, dialect);
       for (const cell of all) cell.name = dialect.fold(cell.name);
     }
     const table = quoteTable(dialect, row.table);
     let columns = this.#columns.get(table) ?? (await this.#describe(table, row));
-    if (columns.length === 0 && !config['auto.create'])
-      throw new ConnectError(`the table ${table} does not exist: create it, or set auto.create=true`);
+    if (columns.length === 0 && !config['auto.create']) {
+      const message = `the table ${table} does not exist: create it, or set auto.create=true`;
+      throw row.isKeyless
+        ? new DataError(message)
+        : new CopyError(message, [{ kind: 'setting', text: 'auto.create=true' }]);
+    }
     if (columns.length === 0 && (row.action === 'delete' || row.action === 'truncate')) return false;
+    const inspection = this.#guard?.inspect?.(row, columns);
+    if (inspection) await inspection;
+    if (row.isKeyless && primaryKeyOf(columns).some(({ name }) => findColumn(row.cells, name)))
+      throw new DataError(`the record has no key, which pk.mode=record_key needs for the primary key of ${table}`);
     for (const { name, encoding, given } of all) {
       if (given === null || !encoding || !earlierFormat(encoding, anyText, dialect)) continue;
       const column = findColumn(columns, name);
@@ -73,14 +109,12 @@ export class Tables {
         .startsWith(column.declared.toLowerCase());
       await formats.examine(this.#database, { table, column, columns, format, hasCurrentType, pending });
     }
-    for (let sql = this.#place(table, columns, row, all); sql !== undefined; ) {
-      const failure = await this.#change(sql);
-      if (columns.length > 0 && failure === undefined) this.changes++;
-      // The statement fails harmlessly if another task has just made the same change.
-      columns = await this.#describe(table, row);
-      const next = this.#place(table, columns, row, all);
-      if (next === sql) throw failure ?? new DataError(`the table does not fit the record after ${sql}`);
-      sql = next;
+    try {
+      const sql = this.#place(table, columns, row, all);
+      if (sql !== undefined) columns = await this.#evolve(table, row, sql);
+    } catch (error) {
+      if (error instanceof UnfitError) await this.#guard?.onUnfit?.(row, error.cell, this.#columns.get(table)!);
+      throw error;
     }
     const used = new Set<TableColumn>();
     const present = all.filter((cell) => {
@@ -98,6 +132,22 @@ export class Tables {
     row.hasPartialKey =
       row.keys.every(({ column }) => column?.isKey) && columns.filter(({ isKey }) => isKey).length > row.keys.length;
     return true;
+  }
+
+  /** Runs the statement and those that must follow it, and returns the new columns. */
+  async #evolve(table: string, row: Row, sql: string): Promise<readonly TableColumn[]> {
+    const exists = this.#columns.get(table)!.length > 0;
+    const altersKey = row.keys.some(({ value }) => value instanceof Misfit);
+    await this.#guard?.beforeChange(row, altersKey);
+    const failure = await this.#change(sql);
+    if (exists && (failure === undefined || altersKey)) this.changes++;
+    // The statement fails harmlessly if another task has just made the same change.
+    const columns = await this.#describe(table, row);
+    const next = this.#place(table, columns, row, [...row.keys, ...row.cells]);
+    if (next !== sql) return next === undefined ? columns : this.#evolve(table, row, next);
+    if (failure === undefined) throw new DataError(`the table does not fit the record after ${sql}`);
+    if (failure instanceof DataError || failure instanceof RetriableError) throw failure;
+    throw new CopyError(failure.message, [{ kind: 'sql', text: sql }]);
   }
 
   /** Runs a statement that changes a table, and returns its error. */
@@ -124,9 +174,12 @@ export class Tables {
 
   /** Places each cell in its column, or returns the statement that must run first. */
   #place(table: string, columns: readonly TableColumn[], row: Row, all: readonly Cell[]): string | undefined {
-    const { quote, typeName } = this.#database.dialect;
+    const { quote, typeName, keyTypeNames } = this.#database.dialect;
     const { keys } = row;
-    const define = (cell: Cell): string => `${quote(cell.name)} ${typeName(cell.encoding!.type, keys.includes(cell))}`;
+    const define = (cell: Cell): string => {
+      const inKey = keyTypeNames?.(keys.map(({ encoding }) => encoding!.type))[keys.indexOf(cell)];
+      return `${quote(cell.name)} ${inKey ?? typeName(cell.encoding!.type, keys.includes(cell))}`;
+    };
     if (columns.length === 0) {
       // A null without a schema has no type, so its column is added with its first value.
       const typed = all.filter(({ encoding }) => encoding !== undefined);
@@ -140,12 +193,18 @@ export class Tables {
       cell.column = findColumn(columns, cell.name);
       if (cell.encoding === undefined) continue;
       if (cell.column !== undefined) {
-        const clause = this.#bind(table, cell, cell.column, scope);
-        change ??= clause;
+        try {
+          const clause = this.#bind(table, cell, cell.column, scope);
+          change ??= clause;
+        } catch (error) {
+          throw error instanceof DataError ? new UnfitError(error.message, cell) : error;
+        }
       } else if (keys.includes(cell)) throw mismatchOf(row, `the table ${table} has no key column ${quote(cell.name)}`);
       else if (this.#scope.config['auto.evolve']) change ??= `ADD COLUMN ${define(cell)}`;
       else
-        throw mismatchOf(row, `the table ${table} has no column ${quote(cell.name)}: add it, or set auto.evolve=true`);
+        throw mismatchOf(row, `the table ${table} has no column ${quote(cell.name)}: add it, or set auto.evolve=true`, [
+          evolveStep,
+        ]);
     }
     return change && `ALTER TABLE ${table} ${change}`;
   }

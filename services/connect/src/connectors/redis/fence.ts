@@ -1,0 +1,96 @@
+import { randomUUID } from 'node:crypto';
+import { ConnectError, RetriableError } from '../../api/errors.ts';
+import { type Claim, FencedError, type Grant, type KeyedHost } from '../../api/keyed-sink.ts';
+import { partitionKey } from '../../api/partition-key.ts';
+import type { TopicOffset } from '../../api/record.ts';
+import type { Connection } from './connection.ts';
+
+export type Command = [name: string, argv: (Buffer | string | number)[]];
+
+const prefix = 'naru-connect:';
+
+/**
+ * Stores the owner and the next offset of each partition in a key. A transaction watches these keys, so the server
+ * discards it if another task has claimed a partition, however late it arrives.
+ */
+export class Fence {
+  readonly #connection: Connection;
+  readonly #owner = randomUUID();
+  readonly #claimed = new Map<string, { readonly key: string; readonly lineage: string; offset: bigint }>();
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
+
+  async claim(claims: readonly Claim[], host: KeyedHost): Promise<Grant[] | undefined> {
+    const entries = claims.map(({ topic, topicId = '', partition, lineage, offset }) => ({
+      key: `${prefix}${host.group}:${topic}:${topicId}:${partition}`,
+      lineage,
+      offset,
+    }));
+    // A wrong password is not a missing permission.
+    await this.#connection.run(async () => {});
+    try {
+      const replies = await this.#watching(entries, (stored) =>
+        entries.map((entry, i) => {
+          const [, lineage, offset] = /^\S+ (\S+) (\d+)$/.exec(stored[i] ?? '') ?? [];
+          if (lineage === entry.lineage) entry.offset = BigInt(offset!);
+          return ['set', [entry.key, this.#textOf(entry)]];
+        }),
+      );
+      if (replies === undefined) throw new RetriableError('another task is still writing');
+    } catch (error) {
+      if (error instanceof RetriableError || !(error instanceof ConnectError)) throw error;
+      for (const claim of claims) this.#claimed.delete(partitionKey(claim));
+      const text = `Allow the user of Redis the commands WATCH, GET and SET on the keys ${prefix}*.`;
+      await host.warnOfNoFence(error.message, [{ kind: 'manual', text }]);
+      return undefined;
+    }
+    for (const [i, claim] of claims.entries()) this.#claimed.set(partitionKey(claim), entries[i]!);
+    return entries.map(({ offset }) => ({ offset }));
+  }
+
+  /** Runs the commands and stores the offsets in one transaction, and returns the replies. */
+  async write(commands: readonly Command[], ends: readonly TopicOffset[]): Promise<unknown[]> {
+    const fenced = ends.filter((end) => this.#claimed.has(partitionKey(end)));
+    const entries = fenced.map((end) => this.#claimed.get(partitionKey(end))!);
+    const advances = entries.map(
+      (entry, i): Command => ['set', [entry.key, this.#textOf({ ...entry, offset: fenced[i]!.offset })]],
+    );
+    const replies = await this.#watching(entries, (stored) =>
+      entries.every((entry, i) => stored[i] === this.#textOf(entry)) ? [...commands, ...advances] : undefined,
+    );
+    if (replies === undefined) throw new FencedError(fenced);
+    for (const [i, entry] of entries.entries()) entry.offset = fenced[i]!.offset;
+    return replies;
+  }
+
+  /** Returns undefined if there are no commands for the stored values, or if one of these has changed since. */
+  #watching(
+    entries: readonly { readonly key: string }[],
+    commandsFor: (stored: readonly (string | null)[]) => readonly Command[] | undefined,
+  ): Promise<unknown[] | undefined> {
+    const keys = entries.map(({ key }) => key);
+    return this.#connection.run(async (redis) => {
+      const [, ...stored] = await Promise.all([
+        keys.length > 0 && redis.watch(keys),
+        ...keys.map((key) => redis.get(key)),
+      ]);
+      const commands = commandsFor(stored);
+      // An empty transaction also ends the watch.
+      const replies = await (commands ?? []).reduce((multi, command) => multi.call(...command), redis.multi()).exec();
+      // Redis accepts any bytes, so a refusal is caused by its state, such as a key of another type.
+      const refusal = replies?.find(([error]) => error)?.[0];
+      if (refusal) {
+        // The other commands have taken effect. Without its stored offset, a partition continues at the group's.
+        for (const key of keys) await redis.set(key, '');
+        throw refusal;
+      }
+      return commands && replies?.map(([, reply]) => reply);
+    });
+  }
+
+  #textOf({ lineage, offset }: { readonly lineage: string; readonly offset: bigint }): string {
+    return `${this.#owner} ${lineage} ${offset}`;
+  }
+}

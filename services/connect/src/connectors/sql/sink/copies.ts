@@ -1,0 +1,133 @@
+import type { ClientLogger } from '@naru/client';
+import type { KeyedHost } from '../../../api/keyed-sink.ts';
+import type { TableName, ValueType } from '../database.ts';
+import { type Entry, InternalTable, idOf } from './internal-table.ts';
+import { likelyTable, type Row } from './rows.ts';
+import type { Session } from './session.ts';
+import type { Config } from './settings.ts';
+import type { TopicState, Writers } from './writers.ts';
+
+const columns = {
+  consumer_group: 'string',
+  topic: 'string',
+  topic_id: 'string',
+  schema_name: 'string',
+  table_name: 'string',
+  /** Stands for the settings that have led the topic to the table. */
+  routing: 'string',
+  /** A `Shape` as JSON. */
+  shape: 'string',
+  begun_repair: 'int64',
+  /** The table with the keys that this repair has written. It is empty if no stale row is left. */
+  seen_table: 'string',
+} as const;
+
+/** A table that a topic is copied to. */
+export type Copy = Entry<typeof columns>;
+
+/** The key and the types of the records for which a table is known to be right. Its own types may be the user's. */
+export interface Shape {
+  readonly key?: readonly { name: string }[];
+  readonly types?: readonly [string, ValueType][];
+}
+
+export const tableOf = (copy: Copy): TableName => ({ schema: copy.schema_name || undefined, name: copy.table_name });
+
+/** What the parts of a sink that keeps copies share. */
+export interface CopyScope {
+  readonly config: Config;
+  readonly log: ClientLogger;
+  readonly host: KeyedHost;
+  readonly session: Session;
+  readonly writers: Writers;
+  /** The schema of the sink's own tables. */
+  readonly schema: string | undefined;
+}
+
+/** Notes in the database which topic is copied to which table. */
+export class Copies {
+  readonly table: InternalTable<typeof columns>;
+  readonly #scope: CopyScope;
+  readonly #routing: string;
+  /** A claim replaces the state of its topic, after which the entries are read again. */
+  readonly #cache = new WeakMap<TopicState, Copy[]>();
+
+  constructor(scope: CopyScope) {
+    this.table = new InternalTable(scope.session, { schema: scope.schema, name: 'naru_connect_tables' }, columns);
+    this.#scope = scope;
+    this.#routing = idOf(scope.config['table.name.format'], scope.host.routing);
+  }
+
+  cached({ record, table }: Row): Copy | undefined {
+    return this.#cache.get(this.#stateOf(record.origin.topic))?.find((copy) => isCopyIn(copy, table));
+  }
+
+  /** Adds the entry if it is missing. It must run outside of a transaction. */
+  async load(topic: string, table: TableName): Promise<Copy> {
+    const state = this.#stateOf(topic);
+    const id = `${state.id}-${idOf(table.schema, table.name)}`;
+    const [copy] = await this.table.select(`id = '${id}'`);
+    if (copy === undefined) {
+      await this.table.insert({
+        ...{ id, consumer_group: this.#scope.host.group, topic, topic_id: state.topicId },
+        ...{ schema_name: table.schema ?? '', table_name: table.name },
+        ...{ routing: this.#routing, shape: '{}', begun_repair: 0n, seen_table: '' },
+      });
+      return this.load(topic, table);
+    }
+    if (copy.routing !== this.#routing) await this.update(copy, { routing: this.#routing });
+    this.#cache.set(state, [copy, ...(this.#cache.get(state) ?? []).filter((one) => one.id !== id)]);
+    return copy;
+  }
+
+  /** The entry is read again at its next use, because the transaction of this change can fail. */
+  async update(copy: Copy, changes: Partial<Copy>): Promise<void> {
+    this.#cache.delete(this.#stateOf(copy.topic));
+    await this.table.update(`id = '${copy.id}'`, changes);
+  }
+
+  async forgetRepair(topic: string): Promise<void> {
+    this.#cache.delete(this.#stateOf(topic));
+    await this.table.update(`id LIKE '${this.#stateOf(topic).id}-%'`, { begun_repair: 0n });
+  }
+
+  /** Returns the tables of a topic. An earlier release may have filled one without noting it. */
+  async of(topic: string): Promise<Copy[]> {
+    const { id, repairId } = this.#stateOf(topic);
+    const noted = await this.table.select(
+      `id LIKE '${id}-%' AND (routing = '${this.#routing}' OR begun_repair = ${repairId})`,
+    );
+    const likely = noted.length === 0 && this.#likelyTables().get(topic);
+    return likely ? [await this.load(topic, likely)] : noted;
+  }
+
+  /** Returns another topic that has rows in the same table. A topic that was created again counts as the same one. */
+  async otherTopicIn(copy: Copy): Promise<string | undefined> {
+    const table = tableOf(copy);
+    for (const one of await this.table.select(`id LIKE '%-${idOf(table.schema, table.name)}'`))
+      if (one.topic !== copy.topic || (one.topic_id !== copy.topic_id && one.consumer_group !== copy.consumer_group))
+        return one.topic;
+    return [...this.#likelyTables()].find(
+      ([topic, likely]) => topic !== copy.topic && likely && isCopyIn(copy, likely),
+    )?.[0];
+  }
+
+  #likelyTables(): Map<string, TableName | undefined> {
+    const { host, config, session } = this.#scope;
+    const { dialect } = session.database;
+    return new Map(
+      Array.from(host.routes(), ([topic, routed]) => [
+        topic,
+        routed === undefined ? undefined : likelyTable(topic, routed, config, dialect),
+      ]),
+    );
+  }
+
+  #stateOf(topic: string): TopicState {
+    return this.#scope.writers.topics.get(topic) as TopicState;
+  }
+}
+
+function isCopyIn(copy: Copy, { schema = '', name }: TableName): boolean {
+  return copy.table_name === name && copy.schema_name === schema;
+}

@@ -1,0 +1,180 @@
+import { randomUUID } from 'node:crypto';
+import type { TopicPartition } from '@naru/client';
+import { RetriableError } from '../../../api/errors.ts';
+import { CopyError } from '../../../api/keyed-sink.ts';
+import type { Repair } from '../../../api/repairs.ts';
+import { type Database, quoteTable, type TableName } from '../database.ts';
+import { type Copies, type Copy, type CopyScope, tableOf } from './copies.ts';
+import { idOf } from './internal-table.ts';
+import type { Row } from './rows.ts';
+
+/**
+ * Removes the rows that a repair does not write again. The written keys are collected in a table of the database, so
+ * that the copy stays readable and the memory of the task does not grow. Removing the other rows before the end is
+ * always right, because each row that should exist is still to come.
+ */
+export class StaleRows {
+  readonly #scope: CopyScope;
+  readonly #copies: Copies;
+
+  constructor(scope: CopyScope, copies: Copies) {
+    this.#scope = scope;
+    this.#copies = copies;
+  }
+
+  /** Returns where the key of a row must be noted. It must run outside of a transaction. */
+  async seenTableOf(row: Row): Promise<TableName | undefined> {
+    const { origin } = row.record;
+    const copy = this.#copies.cached(row) ?? (await this.#copies.load(origin.topic, row.table));
+    if (copy.begun_repair >= this.#repairIdOf(copy)) return copy.seen_table ? this.#named(copy.seen_table) : undefined;
+    await this.#begin(
+      origin,
+      copy,
+      row.keys.map(({ name }) => name),
+    );
+    return this.seenTableOf(row);
+  }
+
+  /** Deletes the rows that the running repair has not written so far. */
+  async sweep(own: TopicPartition, table: TableName): Promise<void> {
+    const { session, writers } = this.#scope;
+    const { dialect, run, columns } = session.database;
+    const copy = await this.#copies.load(own.topic, table);
+    if (copy.seen_table === '' || copy.begun_repair < this.#repairIdOf(copy)) return;
+    const [target, seen] = [table, this.#named(copy.seen_table)].map((name) => quoteTable(dialect, name));
+    const keys = (await columns(this.#named(copy.seen_table))).map(({ name }) => dialect.quote(name));
+    const same = keys.map((key) => `${seen}.${key} = ${target}.${key}`).join(' AND ');
+    const stale = `FROM ${target} WHERE NOT EXISTS (SELECT 1 FROM ${seen} WHERE ${same})`;
+    const deletes = (await hasRows(session.database, table)) && !(await this.#isShared(copy));
+    if (deletes) await this.#checkReferences(copy, stale);
+    await writers.exclusively(own, async () => {
+      const rows = deletes ? await run(`DELETE ${stale}`) : 0;
+      await this.#copies.update(copy, { seen_table: '' });
+      this.#scope.log.info({ table: target, rows }, 'removing the rows that a repair has not written');
+    });
+    await this.#drop(copy.seen_table);
+  }
+
+  /** Starts the running repair again. `erasure` is a statement that discards what the repair will write again. */
+  async restart(own: TopicPartition, copy: Copy, erasure?: string): Promise<void> {
+    const { session, writers } = this.#scope;
+    if (erasure !== undefined) {
+      if (await this.#isShared(copy))
+        throw new CopyError(`the rows of ${copy.table_name} do not fit its new key or types`, [ownTable]);
+      await this.#checkReferences(copy);
+    }
+    await writers.exclusively(own, async () => {
+      await writers.rewind(own);
+      await this.#copies.forgetRepair(own.topic);
+      if (erasure !== undefined) await session.database.run(erasure);
+    });
+  }
+
+  async finish(own: TopicPartition, { id, start, end }: Repair): Promise<boolean> {
+    const { writers, host } = this.#scope;
+    const state = writers.topics.get(own.topic);
+    if (!state?.isRepairing) return true;
+    if (state.repairId !== id || end === undefined || !(await writers.hasReached(own, end))) return false;
+    const copies = await this.#copies.of(own.topic);
+    let isComplete = copies.length > 0 || start.every((offset) => offset === 0);
+    for (const copy of copies) {
+      if (copy.begun_repair >= id) await this.sweep(own, tableOf(copy));
+      // The only table of a topic has received nothing if its source is empty. One of several may be an archive.
+      else if (copies.length === 1) await this.#begin(own, copy, []);
+      else isComplete = false;
+    }
+    if (!isComplete)
+      await host.warn(own.topic, {
+        id: 'unknown-tables',
+        message: `stale rows of ${own.topic} remain in the tables to which the repair has written no row`,
+        steps: [{ kind: 'manual', text: `Empty these tables, and write ${own.topic} to a single table.` }],
+      });
+    await writers.finishRepair(own);
+    return true;
+  }
+
+  /** Without a key, or without the privilege to create a table, all rows are deleted at once. */
+  async #begin(own: TopicPartition, copy: Copy, keys: readonly string[]): Promise<void> {
+    const { session, writers } = this.#scope;
+    const table = quoteTable(session.database.dialect, tableOf(copy));
+    const mayBeStale = (await hasRows(session.database, tableOf(copy))) && !(await this.#isShared(copy));
+    const seen = mayBeStale && keys.length > 0 ? await this.#createSeenTable(table, keys) : '';
+    const empties = mayBeStale && seen === '';
+    if (empties) await this.#checkReferences(copy);
+    await writers
+      .exclusively(own, async () => {
+        await this.#copies.update(copy, { begun_repair: BigInt(this.#repairIdOf(copy)), seen_table: seen });
+        if (empties) await session.database.run(`DELETE FROM ${table}`);
+      })
+      .catch(async (error) => {
+        // After a transient failure, the transaction may have been committed.
+        if (!(error instanceof RetriableError)) await this.#drop(seen);
+        throw error;
+      });
+    await this.#drop(copy.seen_table);
+  }
+
+  async #createSeenTable(table: string, keys: readonly string[]): Promise<string> {
+    const { dialect, run } = this.#scope.session.database;
+    const name = `naru_connect_seen_${idOf(randomUUID())}`;
+    const [seen, columns] = [quoteTable(dialect, this.#named(name)), keys.map(dialect.quote)];
+    try {
+      await run(`CREATE TABLE ${seen} AS SELECT ${columns} FROM ${table} WHERE 1 = 0`);
+      await run(`CREATE INDEX ${name}_key ON ${seen} (${columns})`);
+      return name;
+    } catch (err) {
+      await this.#drop(name);
+      if (err instanceof RetriableError) throw err;
+      this.#scope.log.warn({ err, table }, 'the repair cannot collect its keys, so it starts by emptying the table');
+      return '';
+    }
+  }
+
+  async #drop(name: string): Promise<void> {
+    const { dialect, run } = this.#scope.session.database;
+    if (name === '') return;
+    await run(`DROP TABLE IF EXISTS ${quoteTable(dialect, this.#named(name))}`).catch((err) =>
+      this.#scope.log.warn({ err, table: name }, 'a table that a repair no longer needs could not be dropped'),
+    );
+  }
+
+  /** Warns if the rows of the topic cannot be told from those of another. */
+  async #isShared(copy: Copy): Promise<boolean> {
+    const other = await this.#copies.otherTopicIn(copy);
+    if (other === undefined) return false;
+    await this.#scope.host.warn(copy.topic, {
+      id: 'shared',
+      message: `stale rows of ${copy.topic} remain in ${copy.table_name}, because that table also has rows of ${other}`,
+      steps: [ownTable],
+    });
+    return true;
+  }
+
+  /** A delete could cascade to rows of other tables, which the repair would not restore. */
+  async #checkReferences(copy: Copy, rows?: string): Promise<void> {
+    const { constraints, select } = this.#scope.session.database;
+    if (!this.#scope.config['foreign.key.checks'] || !(await constraints.isReferenced(tableOf(copy)))) return;
+    if (rows !== undefined && (await select(`SELECT 1 ${rows} LIMIT 1`)).length === 0) return;
+    throw new CopyError(`the repair must delete rows of ${copy.table_name}, to which a foreign key refers`, [
+      { kind: 'setting', text: 'foreign.key.checks=false' },
+    ]);
+  }
+
+  #repairIdOf({ topic }: Copy): number {
+    return this.#scope.writers.topics.get(topic)?.repairId ?? 0;
+  }
+
+  #named(name: string): TableName {
+    return { schema: this.#scope.schema, name };
+  }
+}
+
+const ownTable = {
+  kind: 'manual',
+  text: 'Give each topic its own table, and delete the entries of naru_connect_tables that no longer apply.',
+} as const;
+
+export async function hasRows({ dialect, columns, select }: Database, table: TableName): Promise<boolean> {
+  if ((await columns(table)).length === 0) return false;
+  return (await select(`SELECT 1 FROM ${quoteTable(dialect, table)} LIMIT 1`)).length > 0;
+}

@@ -1,0 +1,42 @@
+import type { Dialect, TableColumn, ValueType } from '../database.ts';
+import type { Config } from './settings.ts';
+
+/** Reduces the names that a catalog and a statement have for a type to one, without sizes and collations. */
+const spellings: readonly (readonly [RegExp, string])[] = [
+  [/^tinyint\(1\)/, 'boolean'],
+  [/\(.*\)| without time zone| character set .*| collate .*/g, ''],
+  [/ with time zone/, 'tz'],
+  [/^bit varying/, 'varbit'],
+  [/^jsonb/, 'json'],
+  [/^(?:character varying|varchar|\w+text\b)/, 'text'],
+  [/^(?:varbinary|\w+blob\b)/, 'blob'],
+];
+
+const plain = (name: string): string =>
+  spellings.reduce((text, [from, to]) => text.replace(from, to), name.toLowerCase());
+
+/** Whether the sink would create the column with its present type, apart from the size. */
+export function hasType({ declared, isKey }: TableColumn, type: ValueType, { typeName }: Dialect): boolean {
+  const name = typeName(type, isKey);
+  // In MariaDB, JSON is another name for text.
+  return plain(declared) === plain(name) || (name === 'JSON' && declared === 'longtext');
+}
+
+const families = [/^(?:int\d+|float|double|decimal)$/, /^(?:date|timestamp|instant)$/, /^(?:time|zonedTime)$/];
+
+/** Whether a value of the new type that fits a column for the old one keeps its meaning there. */
+export function areRelated(old: ValueType, next: ValueType): boolean {
+  const [from, to] = [old.items ?? old.kind, next.items ?? next.kind];
+  if ((old.items === undefined) !== (next.items === undefined)) return false;
+  return (
+    (to === 'string' && from !== 'bytes' && from !== 'array') || families.some((one) => one.test(from) && one.test(to))
+  );
+}
+
+/** Whether a numeric column receives the number that represents a time, although no setting has asked for that. */
+export function receivesCount({ type }: TableColumn, { kind, items }: ValueType, config: Config): boolean {
+  if (config['lossy.conversions'] === 'allow' || config['column.format'] === '0.3.0') return false;
+  return (
+    /^(?:integer|decimal|float|double)$/.test(type.kind) && /^(?:date|time|timestamp|duration)$/.test(items ?? kind)
+  );
+}

@@ -1,0 +1,261 @@
+import type { Consumer, TopicPartition } from '@naru/client';
+import type { AssignedPartition } from '../api/connector.ts';
+import { CopyError, FencedError, type KeyedHost, type KeyedTask, notBeyond } from '../api/keyed-sink.ts';
+import { partitionKey } from '../api/partition-key.ts';
+import type { SinkRecord, TopicOffset } from '../api/record.ts';
+import type { SinkPlan } from '../plugins/plan.ts';
+import { messageOf } from '../plugins/secrets.ts';
+import { topicRouter } from '../repairs/routes.ts';
+import { SinkClaims } from './sink-claims.ts';
+import { SinkRepairs } from './sink-repairs.ts';
+import { isRetriable, RecordFailure, sinkGroupId, type TaskScope } from './task.ts';
+
+/** The intervals of `maintain`, while something waits for it and otherwise. */
+const [busyMs, quietMs] = [250, 1_000];
+/** The pause before a refused record is tried again. A source needs less than this to announce a repair. */
+const holdMs = 5_000;
+/** How long, and how many, records may wait for a conflicting row to change. */
+const [postponeMs, postponedMax] = [30_000, 1_000];
+
+/** The consumer of a sink, with the records that it has polled and not delivered. */
+export interface Reader {
+  readonly consumer: Consumer;
+  /** Returns the offset of the first record that is not delivered. */
+  positionOf(partition: TopicPartition): Promise<bigint>;
+  /** Continues at the offset. The polled records before it are delivered only with `keepsEarlier`. */
+  moveTo(next: TopicOffset, keepsEarlier: boolean): void;
+  applyPause(): void;
+}
+
+interface Partition extends AssignedPartition {
+  /** The repair that was known at the last claim, or 0. Undefined before the first claim. */
+  repairId?: number;
+  isClaimed?: boolean;
+  isRepairing?: boolean;
+  finishAtMs?: number;
+  /** The record that the target has refused, and until when the partition is paused for it. */
+  hold?: { readonly offset: bigint; untilMs: number | undefined } | undefined;
+}
+
+/** Serves a sink that replaces rows: it claims partitions, follows repairs, and holds up refused records. */
+export class KeyedDelivery {
+  readonly #scope: TaskScope<SinkPlan>;
+  readonly #reader: Reader;
+  readonly #claims: SinkClaims;
+  readonly #repairs: SinkRepairs;
+  readonly #partitions = new Map<string, Partition>();
+  /** The records that the sink has left out, and since when. */
+  #postponed = new Map<SinkRecord, number>();
+  #task!: KeyedTask;
+  #maintainAtMs = 0;
+
+  constructor(scope: TaskScope<SinkPlan>, reader: Reader) {
+    this.#scope = scope;
+    this.#reader = reader;
+    this.#claims = new SinkClaims(scope, reader.consumer);
+    this.#repairs = new SinkRepairs(scope, reader.consumer);
+  }
+
+  get host(): KeyedHost {
+    const { plan, spec, context } = this.#scope;
+    return {
+      group: sinkGroupId(spec.connector, plan.clients),
+      skipsRecords: plan.errors['errors.tolerance'] === 'all',
+      routing: JSON.stringify(plan.transforms.map(({ name, properties }) => [name, properties])),
+      routes: () => {
+        const route = topicRouter(plan.transforms);
+        return new Map(this.#reader.consumer.subscription().map((topic) => [topic, route(topic)]));
+      },
+      hasRepair: (topic) => this.#repairs.of({ topic }) !== undefined,
+      warn: (topic, difference) => this.#repairs.warn(topic, difference),
+      warnOfNoFence: async (cause, steps) =>
+        context.warnings?.raise({
+          id: 'fencing',
+          message: `the target cannot reject late or repeated writes (${cause}); fencing.enabled=false accepts this`,
+          steps: [...steps, { kind: 'manual', text: 'Restart the tasks of this connector.' }],
+        }),
+    };
+  }
+
+  get held(): TopicPartition[] {
+    return [...this.#partitions.values()].filter(({ hold }) => hold?.untilMs !== undefined);
+  }
+
+  /** The longest time for which a poll may delay `maintain`. */
+  get pollMs(): number {
+    const isBusy =
+      this.#postponed.size > 0 || [...this.#partitions.values()].some((one) => one.isRepairing || one.hold);
+    return isBusy ? busyMs : quietMs;
+  }
+
+  async start(task: KeyedTask): Promise<void> {
+    this.#task = task;
+    if (task.copyOf) await this.#repairs.refresh();
+  }
+
+  open(partitions: readonly AssignedPartition[]): void {
+    for (const one of partitions) this.#partitions.set(partitionKey(one), { ...one });
+  }
+
+  close(partitions: readonly TopicPartition[]): void {
+    for (const { topic, partition } of partitions) {
+      this.#partitions.delete(partitionKey({ topic, partition }));
+      this.#claims.forget({ topic, partition });
+      this.#dropPostponed({ topic, partition, offset: 0n });
+    }
+  }
+
+  /** Prepares the offsets of a commit. */
+  stamp(offsets: readonly TopicOffset[]): TopicOffset[] {
+    return this.#claims.stamp(notBeyond(offsets, [...this.#postponed.keys()]));
+  }
+
+  /** Claims those of the partitions, and of the postponed records, that need it. This can move the reader. */
+  async claim(wanted: readonly TopicPartition[]): Promise<void> {
+    const partitions = this.#withPostponed(wanted).filter((one) => !one.isClaimed || this.#hasNewRepair(one));
+    if (partitions.length === 0) return;
+    const repairs = partitions.map((one) => this.#repairs.of(one));
+    const readable = new Set();
+    for (const repair of new Set(repairs)) if (repair && (await this.#repairs.isReadable(repair))) readable.add(repair);
+    const positions = await this.#positionsOf(partitions);
+    const requests = notBeyond(positions, [...this.#postponed.keys()]).map((one, i) => ({
+      ...one,
+      repair: readable.has(repairs[i]) ? repairs[i] : undefined,
+    }));
+    const outcomes = await this.#claims.claim(this.#task, requests);
+    const isFirst = partitions.some(({ repairId }) => repairId === undefined);
+    for (const [i, outcome] of outcomes.entries()) {
+      const [one, repairId] = [partitions[i]!, repairs[i]?.id ?? 0];
+      const moves = outcome.offset !== positions[i]!.offset;
+      this.#dropPostponed({ ...outcome, offset: 0n });
+      if (moves) this.#reader.moveTo(outcome, false);
+      if (moves || one.repairId !== repairId) one.hold = undefined;
+      Object.assign(one, { isClaimed: true, repairId, isRepairing: outcome.grant?.isRepairing });
+    }
+    this.#reader.applyPause();
+    const { claim, copyOf } = this.#task;
+    if (isFirst && (claim === undefined || outcomes[0]?.grant)) await this.#scope.context.warnings?.clear('fencing');
+    if (copyOf === undefined) return;
+    for (const [i, outcome] of outcomes.entries())
+      await this.#repairs.onClaimed(outcome, repairs[i], copyOf(outcome.topic));
+    await this.#repairs.review(outcomes);
+  }
+
+  /** Returns false if nothing was written, and the reader's records must be claimed and delivered again. */
+  async write(records: readonly SinkRecord[], ends: readonly TopicOffset[]): Promise<boolean> {
+    if (this.#task.write === undefined) {
+      if (records.length > 0) await this.#task.put(records);
+      return true;
+    }
+    const [nowMs, waiting] = [this.#nowMs(), this.#postponed];
+    const mayPostpone = waiting.size <= postponedMax && [...waiting.values()].every((ms) => nowMs - ms < postponeMs);
+    const all = [...ends, ...(await this.#positionsOf(this.#withPostponed(ends).slice(ends.length)))];
+    try {
+      const postponed = await this.#task.write([...waiting.keys(), ...records], all, mayPostpone);
+      this.#postponed = new Map(postponed.map((record) => [record, waiting.get(record) ?? nowMs]));
+    } catch (error) {
+      if (error instanceof FencedError) this.#release(error);
+      else if (error instanceof CopyError && error.origin) await this.#hold(error, error.origin);
+      else throw error;
+      return false;
+    }
+    for (const end of records.length + waiting.size > 0 ? notBeyond(all, [...this.#postponed.keys()]) : []) {
+      const one = this.#partitions.get(partitionKey(end))!;
+      if (one.hold !== undefined && end.offset <= one.hold.offset) continue;
+      one.hold = undefined;
+      await this.#repairs.clear(end.topic, `held-${end.partition}`);
+    }
+    return true;
+  }
+
+  /** Runs between batches. It ends holds, retries postponed records, and moves repairs on while no records arrive. */
+  async maintain(): Promise<void> {
+    if (this.#nowMs() < this.#maintainAtMs) return;
+    const partitions = [...this.#partitions.values()];
+    for (const { hold } of partitions)
+      if (hold?.untilMs !== undefined && hold.untilMs <= this.#nowMs()) hold.untilMs = undefined;
+    this.#reader.applyPause();
+    // An outage of the topic of repairs must not delay the records of the others.
+    if (this.#task.copyOf) void this.#repairs.refresh();
+    await this.claim(partitions.filter((one) => one.isRepairing || this.#hasNewRepair(one)));
+    const repairing = partitions.filter(({ isRepairing }) => isRepairing);
+    // The write stores the positions after transaction markers, and fails if another task has restarted the repair.
+    if (repairing.length + this.#postponed.size > 0 && (await this.write([], await this.#positionsOf(repairing))))
+      for (const one of repairing)
+        if (one.isRepairing && (one.finishAtMs ?? 0) <= this.#nowMs()) await this.#finish(one);
+    this.#maintainAtMs = this.#nowMs() + this.pollMs;
+  }
+
+  async #finish(own: Partition): Promise<void> {
+    const { topic } = own;
+    const repair = this.#repairs.of(own);
+    const siblings = [...this.#partitions.values()].filter((one) => one.topic === topic);
+    try {
+      if (repair === undefined || !(await this.#task.finishRepair?.(own, repair))) return;
+      for (const one of siblings) one.isRepairing = false;
+      await this.#repairs.clear(topic, 'repair');
+    } catch (error) {
+      if (error instanceof FencedError) return this.#release(error);
+      if (isRetriable(error) || this.#scope.control.isStopping) throw error;
+      for (const one of siblings) one.finishAtMs = this.#nowMs() + holdMs;
+      const message = `the stale rows of ${topic} cannot be removed: ${messageOf(error)}`;
+      await this.#repairs.warn(topic, { id: 'repair', message, steps: error instanceof CopyError ? error.steps : [] });
+    }
+  }
+
+  /** Pauses the partition of a refused record, so that the others continue. */
+  async #hold(error: CopyError, origin: TopicOffset): Promise<void> {
+    const { topic, partition, offset } = origin;
+    const one = this.#partitions.get(partitionKey(origin))!;
+    const { plan, spec } = this.#scope;
+    const id = `held-${partition}`;
+    const message = `the record at offset ${offset} of ${topic}-${partition} cannot be written: ${error.message}`;
+    const isRepeated = one.hold?.offset === offset || Boolean(spec.suspects);
+    // Each attempt would repeat the dead letters after the record, and a limit on restarts asks for a failure.
+    const mayLast =
+      this.#reader.consumer.subscription().length > 1 &&
+      !plan.sink['errors.deadletterqueue.topic.name'] &&
+      plan.errors['errors.restart.max'] < 0;
+    if (isRepeated) await this.#repairs.warn(topic, { id, message, steps: error.steps });
+    else await this.#repairs.notify(topic, id, `${message}; the sink waits for a repair by the source`);
+    if (isRepeated && !mayLast) throw new RecordFailure(`${message}; ${this.#repairs.advice(origin, error.steps)}`);
+    one.hold = { offset, untilMs: this.#nowMs() + holdMs };
+    this.#dropPostponed(origin);
+    this.#reader.moveTo({ topic, partition, offset }, true);
+    this.#reader.applyPause();
+  }
+
+  #release({ partitions }: FencedError): void {
+    const topics = new Set(partitions.map(({ topic }) => topic));
+    for (const one of this.#partitions.values()) if (topics.has(one.topic)) one.isClaimed = false;
+  }
+
+  #hasNewRepair(one: Partition): boolean {
+    return (this.#repairs.of(one)?.id ?? 0) > (one.repairId ?? 0);
+  }
+
+  /** Returns these partitions in their order, and then the others that have postponed records. */
+  #withPostponed(partitions: readonly TopicPartition[]): Partition[] {
+    const keys = new Set(
+      [...partitions, ...Array.from(this.#postponed.keys(), ({ origin }) => origin)].map(partitionKey),
+    );
+    return Array.from(keys, (key) => this.#partitions.get(key)!);
+  }
+
+  #dropPostponed(from: TopicOffset): void {
+    for (const record of this.#postponed.keys())
+      if (partitionKey(record.origin) === partitionKey(from) && record.origin.offset >= from.offset)
+        this.#postponed.delete(record);
+  }
+
+  async #positionsOf(partitions: readonly Partition[]): Promise<(AssignedPartition & TopicOffset)[]> {
+    const positions = [];
+    for (const { topic, topicId, partition } of partitions)
+      positions.push({ topic, topicId, partition, offset: await this.#reader.positionOf({ topic, partition }) });
+    return positions;
+  }
+
+  #nowMs(): number {
+    return this.#scope.environment.runtime.clock.monotonicMs();
+  }
+}

@@ -1,0 +1,130 @@
+import type { Consumer, TopicPartition } from '@naru/client';
+import type { AssignedPartition } from '../api/connector.ts';
+import type { Difference } from '../api/keyed-sink.ts';
+import { type Repair, repairCommand } from '../api/repairs.ts';
+import type { RepairStep } from '../api/warnings.ts';
+import type { SinkPlan } from '../plugins/plan.ts';
+import { RepairLog } from '../repairs/repair-log.ts';
+import type { Outcome } from './sink-claims.ts';
+import type { TaskScope } from './task.ts';
+
+/** The repairs that a sink task knows of, and its warnings about copies. Each warning ends with the next repair. */
+export class SinkRepairs {
+  readonly #scope: TaskScope<SinkPlan>;
+  readonly #consumer: Consumer;
+  #log: RepairLog | undefined;
+  #reading: Promise<void> | undefined;
+  #announced: ReadonlyMap<string, Repair> = new Map();
+  /** The repair of each topic under which the task writes. */
+  readonly #ids = new Map<string, number>();
+  /** The ids of the warnings that may be in the status. */
+  readonly #raised = new Set<string>();
+
+  constructor(scope: TaskScope<SinkPlan>, consumer: Consumer) {
+    this.#scope = scope;
+    this.#consumer = consumer;
+  }
+
+  /** Never fails. A sink that learns of a repair late returns to its start. */
+  refresh(): Promise<void> {
+    const { log, control } = this.#scope;
+    this.#log ??= new RepairLog(this.#scope);
+    this.#reading ??= this.#log
+      .latest()
+      .then((repairs) => {
+        this.#announced = repairs;
+      })
+      .catch((err) => void (control.isStopping || log.warn({ err }, 'the announced repairs could not be read')))
+      .finally(() => {
+        this.#reading = undefined;
+      });
+    return this.#reading;
+  }
+
+  of({ topic, topicId }: Pick<AssignedPartition, 'topic' | 'topicId'>): Repair | undefined {
+    const repair = this.#announced.get(topic);
+    return topicId && repair?.topicId && repair.topicId !== topicId ? undefined : repair;
+  }
+
+  /** A repair of which retention has deleted records would remove rows that still exist. */
+  async isReadable({ topic, start }: Repair): Promise<boolean> {
+    const firsts =
+      start.length === 0
+        ? []
+        : await this.#consumer.beginningOffsets(start.map((_, partition) => ({ topic, partition })));
+    return firsts.every(({ partition, offset }) => offset <= start[partition]!);
+  }
+
+  /** Says in the status whether a claimed partition takes part in the repair of its topic. */
+  async onClaimed(
+    { topic, partition, grant, repairId }: Outcome,
+    repair: Repair | undefined,
+    copy: string,
+  ): Promise<void> {
+    this.#ids.set(topic, Math.max(repairId, repair?.id ?? 0));
+    if (grant?.isRepairing) await this.notify(topic, 'repair', `the copy of ${topic} is being repaired`);
+    if (!repair?.start[partition] || repairId >= repair.id) return;
+    if (grant?.repairId !== undefined)
+      return this.warn(topic, {
+        id: 'stale',
+        message: `records of the repair of ${topic} were deleted before this sink read them`,
+      });
+    const id = this.#idOf(topic, 'stale');
+    const steps: RepairStep[] = [
+      { kind: 'manual', text: `Stop this connector, delete ${copy}, reset the offsets, and resume the connector.` },
+    ];
+    await this.#scope.context.warnings?.raise({
+      id,
+      message: `${topic} was copied again, but this sink cannot remove its stale rows`,
+      steps,
+    });
+  }
+
+  /** Ends the warnings of earlier repairs, of finished ones, and of topics that the connector no longer reads. */
+  async review(outcomes: readonly Outcome[]): Promise<void> {
+    const {
+      context,
+      plan: { subscription },
+    } = this.#scope;
+    for (const { id } of (await context.warnings?.list()) ?? []) {
+      const [, topic, repairId, kind] = /^copy:([^:]+):(\d+):(.*)/s.exec(id) ?? [];
+      if (topic === undefined) continue;
+      const isRead = subscription instanceof RegExp ? subscription.test(topic) : subscription.includes(topic);
+      const grant = outcomes.find((one) => one.topic === topic)?.grant;
+      const isOver =
+        grant?.repairId === Number(repairId) && (kind === 'stale' || (kind === 'repair' && !grant.isRepairing));
+      if (!isRead || isOver || Number(repairId) < (this.#ids.get(topic) ?? 0)) await context.warnings?.clear(id);
+      else this.#raised.add(id);
+    }
+  }
+
+  async warn(topic: string, { id, message, steps = [] }: Difference): Promise<void> {
+    const access = `Allow the worker's user to read the topic ${this.#log?.topic}.`;
+    const all: readonly RepairStep[] = this.#log?.isForbidden ? [...steps, { kind: 'manual', text: access }] : steps;
+    this.#raised.add(this.#idOf(topic, id));
+    await this.#scope.context.warnings?.raise({ id: this.#idOf(topic, id), message, steps: all, repair: [topic] });
+  }
+
+  /** Raises a warning that is expected to end by itself. */
+  async notify(topic: string, id: string, message: string): Promise<void> {
+    this.#raised.add(this.#idOf(topic, id));
+    await this.#scope.context.warnings?.raise({ id: this.#idOf(topic, id), message });
+  }
+
+  async clear(topic: string, id: string): Promise<void> {
+    if (this.#raised.delete(this.#idOf(topic, id))) await this.#scope.context.warnings?.clear(this.#idOf(topic, id));
+  }
+
+  /** Returns the steps and the command of a repair as the end of an error's text. */
+  advice({ topic }: TopicPartition, steps: readonly RepairStep[]): string {
+    const all = [...steps, { kind: 'command', text: repairCommand(this.#scope.spec.connector, [topic]) }];
+    const texts = all.map(({ kind, text }) =>
+      kind === 'manual' ? text : kind === 'setting' ? `\`set ${text}\`` : `run \`${text}\``,
+    );
+    return `to repair the copy, ${texts.join(', then ')}`;
+  }
+
+  #idOf(topic: string, id: string): string {
+    return `copy:${topic}:${this.#ids.get(topic) ?? 0}:${id}`;
+  }
+}
