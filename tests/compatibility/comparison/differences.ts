@@ -453,4 +453,37 @@ export const differences: readonly Difference[] = [
     kind: 'addition',
     summary: "A dropped table keeps an offset with `gone`, and change capture leaves out the SQL sink's own tables.",
   },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'The SQL and Redis sinks reject the writes of a task that has lost its partitions.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'The database ends a transaction of the SQL sink that is idle for 15 seconds, and the batch is written again.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'In the SQL sink, an upsert that violates a unique index gives way to a later record of its key.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'A sink without `flush` that has stood still for 2 seconds commits before it writes again.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary:
+      'With upserts and `delete.enabled`, the other topics of the SQL sink continue while a change event does not fit its table.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary:
+      'The SQL sink writes change events without a key, evolves `uuid` and `json` columns to text, and creates keys of many text columns in MySQL.',
+  },
 ];
