@@ -5,22 +5,16 @@
  * some random runs with the record cache. Requires Java and Maven.
  */
 import { existsSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { mavenClassPath } from '../harness/installed.ts';
-import { run } from '../harness/processes.ts';
 import { runsOf } from './golden-file.ts';
+import { withOracle } from './oracle/java.ts';
 import { randomRuns } from './random-runs.ts';
 import { topologyNamed, topologyNames } from './topologies.ts';
 
-const version = '4.3.0';
 const golden = join(import.meta.dirname, 'golden');
-const sources = ['Oracle.java', 'Topologies.java', 'LookupTopologies.java', 'OptionTopologies.java'].map((name) =>
-  join(import.meta.dirname, 'oracle', name),
-);
-const timeoutMs = 1_800_000;
+const sources = ['Oracle.java', 'Topologies.java', 'LookupTopologies.java', 'OptionTopologies.java'];
 /** The number of random runs of each topology. */
 const runsEach = 10;
 /** The number of runs of each file that are repeated with the cache. */
@@ -42,26 +36,13 @@ const { values } = parseArgs({
   },
 });
 const only = new RegExp(values.only);
-const artifacts = ['org.apache.kafka:kafka-streams-test-utils', 'org.slf4j:slf4j-nop'];
-const jars = await mavenClassPath(`streams-${version}`, [`${artifacts[0]}:${version}`, `${artifacts[1]}:1.7.36`]);
-const temporary = await mkdtemp(join(tmpdir(), 'naru-golden-'));
-try {
-  const [classes, outputs] = [join(temporary, 'classes'), join(temporary, 'outputs')];
-  await java('javac', ['-J-XX:TieredStopAtLevel=1', '-nowarn', '-d', classes, '-cp', jars, ...sources]);
+await withOracle(sources, async (directory, java) => {
+  const outputs = join(directory, 'outputs');
   await cp(golden, outputs, { recursive: true });
   if (values.random !== undefined) await drawRuns(join(outputs, 'random'), Number(values.random));
   await repeatWithCache(outputs);
   const names = (await filesIn(outputs)).filter((name) => only.test(name));
-  // For a short run the optimising compiler costs more than it saves.
-  const options = [
-    '-Xmx400m',
-    '-XX:TieredStopAtLevel=1',
-    '-XX:+UseSerialGC',
-    `-Djava.io.tmpdir=${temporary}`,
-    '-cp',
-    `${classes}:${jars}`,
-  ];
-  await java('java', [...options, 'Oracle', ...names.map((name) => join(outputs, name))]);
+  await java('Oracle', ...names.map((name) => join(outputs, name)));
   const read = (folder: string, name: string): Promise<string> => readFile(join(folder, name), 'utf8');
   for (const name of names) {
     if (existsSync(join(golden, name)) && (await read(golden, name)) === (await read(outputs, name))) continue;
@@ -69,9 +50,7 @@ try {
     if (values.check) process.exitCode = 1;
     else await cp(join(outputs, name), join(golden, name));
   }
-} finally {
-  await rm(temporary, { recursive: true, force: true });
-}
+});
 
 async function drawRuns(folder: string, seed: number): Promise<void> {
   for (const name of topologyNames.filter((one) => !withoutRandomRuns.has(one) && only.test(`random/${one}.txt`)))
@@ -93,9 +72,4 @@ async function repeatWithCache(folder: string): Promise<void> {
     await mkdir(dirname(path), { recursive: true });
     await writeFile(path, inputs.replace(/^topology .*/gm, '$& cached'));
   }
-}
-
-async function java(program: string, argv: readonly string[]): Promise<void> {
-  const { status, stderr } = await run(program, argv, { timeoutMs });
-  if (status !== 0) throw new Error(`${program} failed: ${stderr.slice(0, 2_000)}`);
 }
