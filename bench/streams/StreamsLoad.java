@@ -14,9 +14,14 @@ import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.Topology;
+import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.JoinWindows;
 import org.apache.kafka.streams.kstream.KStream;
+import org.apache.kafka.streams.kstream.KTable;
 import org.apache.kafka.streams.kstream.Materialized;
+import org.apache.kafka.streams.kstream.Suppressed;
+import org.apache.kafka.streams.kstream.TimeWindows;
+import org.apache.kafka.streams.kstream.Windowed;
 import org.apache.kafka.streams.processor.StateRestoreListener;
 
 public class StreamsLoad implements StateRestoreListener {
@@ -87,6 +92,18 @@ public class StreamsLoad implements StateRestoreListener {
                 .to(output);
             case "stream-join" ->
                 counting(builder, "left").join(counting(builder, "right"), StreamsLoad::halves, near).to(output);
+            case "left-join" -> counting(builder, "left")
+                .leftJoin(counting(builder, "right"), (left, right) -> left,
+                    JoinWindows.ofTimeDifferenceAndGrace(Duration.ofSeconds(1), Duration.ofSeconds(1)))
+                .to(output);
+            case "final-counts" -> counts(builder, "left", 0)
+                .suppress(Suppressed.untilWindowCloses(Suppressed.BufferConfig.unbounded()))
+                .toStream()
+                .to(output);
+            case "window-join" -> counts(builder, "left", 300_000)
+                .join(counts(builder, "right", 300_000), (left, right) -> left + "/" + right)
+                .toStream()
+                .to(output);
             case "table-join" ->
                 counting(builder, "left").join(builder.<String, String>table("right"), StreamsLoad::halves).to(output);
             case "restore" -> builder.table("left", Materialized.as("rows"));
@@ -97,6 +114,13 @@ public class StreamsLoad implements StateRestoreListener {
 
     private KStream<String, String> counting(StreamsBuilder builder, String topic) {
         return builder.<String, String>stream(topic).peek((key, value) -> count());
+    }
+
+    private KTable<Windowed<String>, Long> counts(StreamsBuilder builder, String topic, long graceMs) {
+        return counting(builder, topic)
+            .groupByKey(Grouped.with(Serdes.String(), Serdes.String()))
+            .windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofSeconds(10), Duration.ofMillis(graceMs)))
+            .count();
     }
 
     private static String halves(String left, String right) {

@@ -10,6 +10,8 @@ import { topologyOf } from './topologies.ts';
 import { restoringId, type StreamsWorkload } from './workloads.ts';
 
 export interface Load extends Pick<StreamsWorkload, 'topology' | 'count' | 'cacheMaxBytes'> {
+  /** The application id and the output topic. */
+  readonly name: string;
   readonly servers: string;
   readonly directory: string;
   /** The duration of the warm-up, in which other applications in the same process read the same input. */
@@ -62,5 +64,5 @@ async function run(id: string, output: string, limitMs: number): Promise<Measure
 }
 
 for (let leftMs = load.warmUpMs, round = 0; leftMs > 0; round++)
-  leftMs -= (await run(`naru-${round}`, 'warm-up', leftMs)).wallMs;
-console.log(JSON.stringify(await run('naru', 'naru', Number.POSITIVE_INFINITY)));
+  leftMs -= (await run(`${load.name}-warm-up-${round}`, 'warm-up', leftMs)).wallMs;
+console.log(JSON.stringify(await run(load.name, load.name, Number.POSITIVE_INFINITY)));

@@ -1,5 +1,5 @@
 /** Runs a part of `npm run bench -- --only streams`, for tuning. */
-import { parseOptions, positiveNumber, runCommand, UsageError } from '../../tests/harness/command-line.ts';
+import { parseOptions, positiveNumber, runCommand, UsageError, wholeNumber } from '../../tests/harness/command-line.ts';
 import { formatTable } from '../report.ts';
 import { benchStreams } from '../workloads/streams.ts';
 import { type StreamsWorkload, streamsWorkloads } from './workloads.ts';
@@ -10,6 +10,8 @@ const usage = `usage: node bench/streams/main.ts [options]
   --workload NAME        ${names.join(', ')}; may be repeated
   --scale N              N times as many records (default 1)
   --without-java         measure only Naru
+  --baseline DIRECTORY   also measure the Streams of another checkout, in which npm install has run
+  --runs N               alternate N times between Naru and the baseline, and report the medians (default 1)
   --cpu-prof DIRECTORY   write a profile of Naru's process there, with its warm-up`;
 
 function workloadNamed(name: string): StreamsWorkload {
@@ -22,6 +24,8 @@ await runCommand(async () => {
     workload: { type: 'string', multiple: true },
     scale: { type: 'string', default: '1' },
     'without-java': { type: 'boolean' },
+    baseline: { type: 'string' },
+    runs: { type: 'string', default: '1' },
     'cpu-prof': { type: 'string' },
     help: { type: 'boolean' },
   });
@@ -33,6 +37,8 @@ await runCommand(async () => {
     workloads: (values.workload ?? names).map(workloadNamed),
     scale: positiveNumber('scale', values.scale),
     withJava: !values['without-java'],
+    baseline: values.baseline,
+    runs: wholeNumber('runs', values.runs),
     nodeOptions: values['cpu-prof'] === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values['cpu-prof']}`],
   });
   console.log(formatTable(figures));

@@ -15,6 +15,11 @@ const halves = (left: string, right: string): string => left.slice(50) + right.s
 export function topologyOf(name: StreamsWorkload['topology'], output: string, { begin, count }: Marks): Topology {
   const builder = new StreamsBuilder();
   const stream = (topic: string, mark: () => void) => builder.stream(topic, texts).peek(mark);
+  const counts = (topic: string, grace: number) =>
+    stream(topic, count)
+      .groupByKey()
+      .windowedBy(windows.tumbling({ size: '10s', grace }))
+      .count();
   switch (name) {
     case 'filter-map':
       stream('left', count)
@@ -37,6 +42,21 @@ export function topologyOf(name: StreamsWorkload['topology'], output: string, { 
       stream('left', count)
         .join(stream('right', count), halves, { windows: windows.join({ difference: '1s', grace: '1m' }) })
         .to(output, texts);
+      break;
+    case 'left-join':
+      stream('left', count)
+        .leftJoin(stream('right', count), (left) => left, { windows: windows.join({ difference: '1s', grace: '1s' }) })
+        .to(output, texts);
+      break;
+    case 'final-counts':
+      counts('left', 0).suppress({ until: 'window-closes' }).toStream().to(output);
+      break;
+    case 'window-join':
+      // With a shorter grace period, release 0.4.0 would skip most of the work by losing windows.
+      counts('left', 300_000)
+        .join(counts('right', 300_000), (left, right) => `${left}/${right}`)
+        .toStream()
+        .to(output, { value: texts.value });
       break;
     case 'table-join':
       stream('left', count).join(builder.table('right', texts), halves).to(output, texts);

@@ -3,7 +3,15 @@
 export interface StreamsWorkload {
   readonly title: string;
   /** The name of the topology in topologies.ts and in StreamsLoad.java. */
-  readonly topology: 'filter-map' | 'word-count' | 'stream-join' | 'table-join' | 'restore';
+  readonly topology:
+    | 'filter-map'
+    | 'word-count'
+    | 'stream-join'
+    | 'left-join'
+    | 'final-counts'
+    | 'window-join'
+    | 'table-join'
+    | 'restore';
   /** The unit in which throughput is counted. */
   readonly unit: 'record' | 'word';
   readonly count: number;
@@ -71,6 +79,39 @@ export const streamsWorkloads: Readonly<Record<string, StreamsWorkload>> = {
       for (const topic of ['left', 'right']) yield* records(topic, count / 2, (n) => scattered(n % 10_000));
     },
     output: (count) => exactly(count / 2),
+  },
+  'left-join': {
+    ...defaults,
+    title: 'stream-stream left join, half unmatched',
+    topology: 'left-join',
+    count: 150_000,
+    aim: 0.5,
+    *input(count) {
+      yield* records('left', count / 2, scattered);
+      yield* records('right', count / 2, (n) => (n % 2 === 0 ? scattered(n) : -n));
+    },
+    output: (count) => [count / 4, count / 2],
+  },
+  'final-counts': {
+    ...defaults,
+    title: 'windowed count with suppress',
+    topology: 'final-counts',
+    count: 500_000,
+    aim: 0.5,
+    input: (count) => records('left', count, (n) => scattered(n % 1_000)),
+    // A window has ten records of each key, and the last window stays open.
+    output: (count) => [count / 10 - 1_000, count / 10 + 1_000],
+  },
+  'window-join': {
+    ...defaults,
+    title: 'join of two windowed counts',
+    topology: 'window-join',
+    count: 500_000,
+    aim: 0.5,
+    *input(count) {
+      for (const topic of ['left', 'right']) yield* records(topic, count / 2, (n) => scattered(n % 1_000));
+    },
+    output: (count) => [count / 20, count],
   },
   'table-join': {
     ...defaults,

@@ -1,12 +1,12 @@
 import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Client } from '@naru/client';
 import { Unavailable } from '../../tests/harness/installed.ts';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { run } from '../../tests/harness/processes.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
 import { release } from '../kafka/apache-cluster.ts';
-import type { Figure } from '../report.ts';
+import { type Figure, median } from '../report.ts';
 import type { Load, Measured } from '../streams/load.ts';
 import { type InputRecord, restoredTopic, type StreamsWorkload, streamsWorkloads } from '../streams/workloads.ts';
 
@@ -15,13 +15,16 @@ export interface StreamsBenchOptions {
   /** Multiplies the number of records. A value below 1 also shortens the warm-up. */
   readonly scale?: number;
   readonly withJava?: boolean;
+  /** Another checkout, whose Streams runs the same workloads on the same broker. */
+  readonly baseline?: string | undefined;
+  /** How often Naru and the baseline run, in alternating order. */
+  readonly runs?: number;
   /** Node.js options for the process of Naru's application. */
   readonly nodeOptions?: readonly string[];
 }
 
-/** The name of a side is also that of its output topic. */
 interface Side {
-  readonly name: 'naru' | 'java';
+  readonly name: 'naru' | 'baseline' | 'java';
   readonly program: string;
   readonly argv: readonly string[];
 }
@@ -38,7 +41,14 @@ const brokerSettings = { 'flush.before.ack': 'false', 'group.initial.rebalance.d
  */
 export async function benchStreams(options: StreamsBenchOptions = {}): Promise<Figure[]> {
   const { workloads = Object.values(streamsWorkloads), scale = 1, withJava = true, nodeOptions = [] } = options;
-  const sides: Side[] = [{ name: 'naru', program: process.execPath, argv: [...nodeOptions, join(sources, 'load.ts')] }];
+  const program = join(sources, 'load.ts');
+  const pair: Side[] = [{ name: 'naru', program: process.execPath, argv: [...nodeOptions, program] }];
+  if (options.baseline !== undefined) {
+    const hook = new URL('../streams/use-baseline.ts', import.meta.url);
+    hook.searchParams.set('checkout', resolve(options.baseline));
+    pair.push({ name: 'baseline', program: process.execPath, argv: ['--import', hook.href, program] });
+  }
+  const sides = Array.from({ length: options.runs ?? 1 }, (_, i) => (i % 2 === 0 ? pair : pair.toReversed())).flat();
   const classes = withJava ? await compileJava() : undefined;
   if (classes !== undefined) {
     const argv = ['-Xms1g', '-Xmx1g', '-XX:+UseParallelGC', '-cp', `${classes}:${await release.classPath()}`];
@@ -47,13 +57,20 @@ export async function benchStreams(options: StreamsBenchOptions = {}): Promise<F
   try {
     const figures: Figure[] = [];
     for (const workload of workloads) {
-      const [naru, java] = await measure(workload, sides, scale);
-      figures.push(...figuresOf(workload, naru as Measured, java));
+      const results = await measure(workload, sides, scale);
+      const of = (name: Side['name']): Measured | undefined =>
+        medianOf(results.filter((_, i) => sides[i]?.name === name));
+      figures.push(...figuresOf(workload, of('naru') as Measured, of('baseline'), of('java')));
     }
     return figures;
   } finally {
     if (classes !== undefined) rmSync(classes, { recursive: true, force: true });
   }
+}
+
+function medianOf(runs: readonly Measured[]): Measured | undefined {
+  const of = (field: keyof Measured): number => median(runs.map((one) => one[field]));
+  return runs.length === 0 ? undefined : { count: of('count'), wallMs: of('wallMs'), cpuMs: of('cpuMs') };
 }
 
 async function compileJava(): Promise<string | undefined> {
@@ -69,11 +86,11 @@ async function compileJava(): Promise<string | undefined> {
 async function measure(workload: StreamsWorkload, sides: readonly Side[], scale: number): Promise<Measured[]> {
   await using cluster = await startLocalCluster({ brokers: 1, coordinators: 1, brokerSettings });
   await using client = new Client({ bootstrapServers: cluster.bootstrapServers });
-  for (const name of ['left', 'right', 'warm-up', 'naru', 'java']) await createTopic(client, { name, partitions: 1 });
+  for (const name of ['left', 'right', 'warm-up']) await createTopic(client, { name, partitions: 1 });
   await createTopic(client, { name: restoredTopic, partitions: 1, configs: { 'cleanup.policy': 'compact' } });
   const count = 10 * Math.ceil((workload.count * scale) / 10);
   await write(client, workload.input(count));
-  const load: Load = {
+  const load: Omit<Load, 'name'> = {
     servers: cluster.bootstrapServers,
     directory: join(cluster.dataDirectory, 'state'),
     topology: workload.topology,
@@ -82,8 +99,10 @@ async function measure(workload: StreamsWorkload, sides: readonly Side[], scale:
     warmUpMs: warmUpMs * Math.min(1, scale),
   };
   const results: Measured[] = [];
-  for (const { name, program, argv } of sides) {
-    const { status, stdout, stderr } = await run(program, [...argv, JSON.stringify(load)], { timeoutMs });
+  for (const [i, { name: side, program, argv }] of sides.entries()) {
+    const name = side === 'java' ? side : `${side}-${i}`;
+    await createTopic(client, { name, partitions: 1 });
+    const { status, stdout, stderr } = await run(program, [...argv, JSON.stringify({ ...load, name })], { timeoutMs });
     if (status !== 0) throw new Error(`${workload.title}: ${name} failed: ${stderr}`);
     const measured: Measured = JSON.parse(stdout);
     const [end] = await client.admin().listOffsets([{ topic: name, partition: 0, spec: 'latest' }]);
@@ -111,24 +130,31 @@ async function write(client: Client, records: Iterable<InputRecord>): Promise<vo
   if (failure !== null) throw failure;
 }
 
-function figuresOf({ title, unit, aim }: StreamsWorkload, naru: Measured, java: Measured | undefined): Figure[] {
+function figuresOf(
+  { title, unit, aim }: StreamsWorkload,
+  naru: Measured,
+  baseline?: Measured,
+  java?: Measured,
+): Figure[] {
   const rate = (name: string, { count, wallMs, cpuMs }: Measured): Figure => ({
     name,
     value: (1_000 * count) / wallMs,
     unit: `${unit}s/s`,
     note: `${((1_000 * cpuMs) / count).toFixed(1)} µs of CPU a ${unit}; ${count.toLocaleString('en-US')} ${unit}s`,
   });
-  const ours = rate(`streams: ${title}`, naru);
-  if (java === undefined) return [ours];
-  return [
-    ours,
-    rate(`  Kafka Streams ${release.version}`, java),
+  const beside = (other: Measured, name: string, ratioUnit: string, least: number): Figure[] => [
+    rate(`  ${name}`, other),
     {
       name: "  Naru's rate",
-      value: java.wallMs / naru.wallMs,
-      unit: "of Java's",
-      aim: { value: aim, bound: 'at least' },
-      note: `${(java.cpuMs / naru.cpuMs).toFixed(2)} by CPU time`,
+      value: other.wallMs / naru.wallMs,
+      unit: ratioUnit,
+      aim: { value: least, bound: 'at least' },
+      note: `${(other.cpuMs / naru.cpuMs).toFixed(2)} by CPU time`,
     },
+  ];
+  return [
+    rate(`streams: ${title}`, naru),
+    ...(baseline ? beside(baseline, 'baseline', "of the baseline's", 0.95) : []),
+    ...(java ? beside(java, `Kafka Streams ${release.version}`, "of Java's", aim) : []),
   ];
 }
