@@ -32,8 +32,14 @@ public final class Generated {
         ObjectMapper json = new ObjectMapper();
         File file = new File(arguments[0]);
         ArrayNode outputs = json.createArrayNode();
-        for (JsonNode given : json.readTree(file))
-            new Generated(Duration.ofMillis(Long.parseLong(arguments[1]))).run(given, outputs.addArray());
+        for (JsonNode given : json.readTree(file)) {
+            ArrayNode output = outputs.addArray();
+            try {
+                new Generated(Duration.ofMillis(Long.parseLong(arguments[1]))).run(given, output);
+            } catch (RuntimeException failure) {
+                output.addObject().put("key", "failure").put("value", failure + ", caused by " + failure.getCause());
+            }
+        }
         json.writeValue(file, outputs);
     }
 
@@ -92,7 +98,8 @@ public final class Generated {
     private KTable<Object, String> table(JsonNode plan) {
         String op = plan.get("op").asText();
         if (op.equals("table")) return builder.table(plan.get("topic").asText(), Consumed.with(KEY, TEXT));
-        if (op.equals("aggregate")) return (KTable<Object, String>) aggregate(plan);
+        if (op.equals("aggregate"))
+            return ((KTable<Object, String>) aggregate(plan)).mapValues((value) -> value, stored(plan));
         KTable<Object, String> first = table(plan.at("/of/0"));
         KTable<Object, String> second = plan.get("of").has(1) ? table(plan.at("/of/1")) : null;
         String type = plan.path("type").asText();
@@ -152,13 +159,25 @@ public final class Generated {
         }
     }
 
+    /** Stores and cogroups do not inherit the serde of windowed keys. */
+    private static Serde<?> keySerde(JsonNode plan) {
+        JsonNode aggregate = plan.findParent("windows");
+        if (aggregate == null) return KEY;
+        long size = time(aggregate, "size").plus(time(aggregate, "difference")).toMillis();
+        return size == 0
+            ? WindowedSerdes.sessionWindowedSerdeFrom(String.class)
+            : WindowedSerdes.timeWindowedSerdeFrom(String.class, size);
+    }
+
     private <S extends StateStore> Materialized<Object, String, S> retained(JsonNode plan) {
         var store = Materialized.<Object, String, S>with(KEY, TEXT).withRetention(retention);
         return plan.path("isUncached").asBoolean() ? store.withCachingDisabled() : store;
     }
 
     private <S extends StateStore> Materialized<Object, String, S> stored(JsonNode plan) {
-        return plan.path("isStored").asBoolean() ? Materialized.as("store" + stores++) : Materialized.with(null, TEXT);
+        Serde<Object> key = (Serde<Object>) keySerde(plan);
+        if (!plan.path("isStored").asBoolean()) return Materialized.with(key, TEXT);
+        return Materialized.<Object, String, S>as("store" + stores++).withKeySerde(key);
     }
 
     private static Duration time(JsonNode plan, String name) {

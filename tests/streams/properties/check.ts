@@ -6,7 +6,10 @@ import { type Output, run, type Schedule } from './run.ts';
 /** The first schedule judges the others where there is no definition. */
 export const schedules = {
   'without a cache': { isCaching: false, interruptionOf: () => undefined },
-  'as a backlog with one commit': { isCaching: true, interruptionOf: () => undefined },
+  'as a backlog': {
+    isCaching: true,
+    interruptionOf: ({ key, interruption }) => (key === closingKey ? interruption : undefined),
+  },
   'with commits and restarts': { isCaching: true, interruptionOf: ({ interruption }) => interruption },
 } satisfies Record<string, Schedule>;
 
@@ -16,17 +19,22 @@ export interface Failure {
   readonly detail: string;
 }
 
-/** Runs a case under every schedule. */
 export function check(given: Case): Failure | undefined {
-  const { plan } = given;
-  const mustClose = operatorsOf(plan).some((one) => one.op === 'suppress' && !suppressesAggregate(one));
-  const complete = mustClose ? closed(given) : given;
-  const isDefined = hasDefinition(given);
-  let expected = isDefined ? comparable(resultsByDefinition(complete)) : undefined;
+  const suppressions = operatorsOf(given.plan).filter((one) => one.op === 'suppress');
+  if (suppressions.every(suppressesAggregate)) return compare(given, hasDefinition(given));
+  // The definitions do not say when these suppressions emit, but only a time limit may let the cache decide that.
+  const hasTimeLimit = suppressions.some(({ after }) => after !== undefined);
+  return compare(closed(given), hasDefinition(given)) ?? (hasTimeLimit ? undefined : compare(given, false));
+}
+
+/** Runs a case under every schedule. */
+function compare(given: Case, isDefined: boolean): Failure | undefined {
+  const { plan, inputs } = given;
+  let expected = isDefined ? comparable(resultsByDefinition(given)) : undefined;
   try {
-    const topology = topologyOf(complete);
+    const topology = topologyOf(given);
     for (const [name, schedule] of Object.entries(schedules)) {
-      const outputs = run(topology, complete.inputs, schedule);
+      const outputs = run(topology, inputs, schedule);
       const repeated = outputs.find(({ key }, i) => emitsOnce(plan) && outputs.findIndex((one) => one.key === key) < i);
       if (repeated !== undefined) return { kind: `a final result is repeated ${name}`, detail: repeated.key };
       const results = resultsOf(plan, outputs);

@@ -89,9 +89,10 @@ function joinedStreams({ type, windows }: Plan & { op: 'joinStreams' }, lefts: E
   const pairs = lefts.flatMap((left) =>
     rights.flatMap((right) => {
       if (left.key !== right.key || right.time < left.time - before || right.time > left.time + after) return [];
+      // In a join of a stream with itself, a record reaches the left side first.
       const [earlier, side, { index }] = left.index <= right.index ? [left, lefts, right] : [right, rights, left];
       // This excludes a pair only if its second record arrives after its own window has closed.
-      return streamTime(side, index) - earlier.time > before + after + grace ? [] : { left, right, index };
+      return streamTime(side, index) - earlier.time > before + after + grace ? [] : { left, right, earlier, index };
     }),
   );
   const all = [...lefts, ...rights];
@@ -99,7 +100,7 @@ function joinedStreams({ type, windows }: Plan & { op: 'joinStreams' }, lefts: E
     (side === 'left' ? lefts : rights).filter((event) => {
       const isClosed = (index?: number): boolean => streamTime(all, index) > event.time + reach + grace;
       const matches = pairs.filter((pair) => pair[side] === event);
-      return isClosed() && matches.every(({ index }) => index > event.index && isClosed(index));
+      return isClosed() && matches.every(({ earlier, index }) => earlier === event && isClosed(index));
     });
   return [
     ...pairs.map(({ left, right }) => ({

@@ -43,13 +43,13 @@ class Generator {
     );
   }
 
-  /** Most timestamps differ from an earlier one, or from a multiple of the unit, by a sum of durations and -1, 0 or 1. */
+  /** A timestamp is an earlier one or a multiple of the unit, moved by a sum of durations and by -1, 0 or 1. */
   inputs(plan: Plan): Input[] {
     const sources = [...sourcesOf(plan)];
     const durations = [[this.#unit], ...durationsOf(plan)];
     const lateness = Math.min(latenessMaxMs, this.#unit * this.#pick(0, 0, 1, 2, 20));
     const first = this.#pick(0, 59_990, 1_700_000_400_000);
-    const times = [first];
+    const times: number[] = [first];
     return Array.from(letters.slice(0, 4 + this.#random.nextInt(28)), (letter) => {
       const latest = Math.max(...times);
       const from = this.#pick(latest, latest - (latest % this.#unit), ...times.slice(-3));

@@ -25,7 +25,7 @@ export async function compareWithJava(seeds: readonly number[]): Promise<{ compa
     const needsRetention =
       !isPunctual(given) && operatorsOf(given.plan).some((one) => isSession(one) || isCogroup(one));
     const topology = topologyOf(given, needsRetention ? retention : undefined);
-    const own = run(topology, given.inputs, schedules['as a backlog with one commit']);
+    const own = run(topology, given.inputs, schedules['as a backlog']);
     const difference = differenceOf(resultsOf(given.plan, outputs[i]!), resultsOf(given.plan, own));
     return difference === undefined ? [] : `seed ${given.seed}: Java differs\n${describe(given)}\n${difference}`;
   });
@@ -33,6 +33,7 @@ export async function compareWithJava(seeds: readonly number[]): Promise<{ compa
 }
 
 const isSession = (plan: Plan): boolean => plan.op === 'aggregate' && plan.windows?.kind === 'session';
+const isSliding = (plan: Plan): boolean => plan.op === 'aggregate' && plan.windows?.kind === 'sliding';
 const isCogroup = (plan: Plan): boolean => plan.op === 'aggregate' && plan.of.length > 1;
 
 /** Whether a case can meet one of the deviations in docs/streams/from-java.md. The definitions judge those cases. */
@@ -48,10 +49,18 @@ function deviates(given: Case): boolean {
       case 'joinStreams':
         return isLate || plan.windows.before === 0 || plan.windows.after === 0 || (plan.type !== 'join' && !isOrdered);
       case 'aggregate':
+        // A window of Java cannot end at its start.
+        if (plan.windows?.kind === 'sliding' && plan.windows.difference === 0) return true;
         return (
           (isCogroup(plan) && plan.of.every(({ op }) => op === 'rekey')) || (isLate && isSession(plan) && delays(plan))
         );
+      case 'joinTables':
+        return upstream.some((one) => isCogroup(one) && 'windows' in one);
+      case 'filter':
+        return upstream.some((one) => isSession(one) && 'isUncached' in one && one.isUncached);
       case 'suppress':
+        // Java's second result replaces its early one, unless a filter removes it.
+        if (upstream.some(isSliding) && upstream.some(({ op }) => op === 'filter')) return true;
         return upstream.some((one) => isSession(one) || (isLate && one.of.length > 1));
       case 'regroup':
       case 'lookup':

@@ -102,8 +102,10 @@ export function closed({ plan, inputs, ...options }: Case): Case {
     .reduce((sum, duration) => sum + 2 * duration, 3);
   const last = Math.max(0, ...inputs.map(({ time }) => time));
   const rounds = Array.from({ length: 1 + operatorsOf(plan).filter(delays).length }, (_, i) => last + (i + 1) * step);
+  // A cache that merged these records would leave a suppression with a time limit nothing to pass on to the next one.
+  const interruption = operatorsOf(plan).some((one) => 'after' in one) ? ('commit' as const) : undefined;
   const closing = rounds.flatMap((time) =>
-    Array.from(sourcesOf(plan).keys(), (topic) => ({ topic, key: closingKey, value: '.', time })),
+    Array.from(sourcesOf(plan).keys(), (topic) => ({ topic, key: closingKey, value: '.', time, interruption })),
   );
   return { plan, inputs: [...inputs, ...closing], ...options };
 }

@@ -1,7 +1,7 @@
 import { check, type Failure } from './check.ts';
 import { type Case, type Plan, sourcesOf, typeOf } from './plan.ts';
 
-/** Describes a failing case, after removing every operator, option, record and restart that the failure does not need. */
+/** Describes a failing case, without the operators, options, records and restarts that the failure does not need. */
 export function report(given: Case, failure: Failure): string {
   for (const smaller of smallerCases(given)) {
     const found = check(smaller);

@@ -5,6 +5,7 @@ import { passThrough } from '../operators/stateless.ts';
 import type { Table } from '../operators/table.ts';
 import type { Change, StreamRecord } from '../record.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
+import { withRole } from '../topology/merged-updates.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { isMaterialized, isVersioned, storedTable } from './materialization.ts';
 import type { Operator } from './operator.ts';
@@ -12,6 +13,7 @@ import { follow } from './operators.ts';
 import type { Stored, StoredWindows } from './options.ts';
 import type { GroupOrigin, KnownSerdes, StreamOrigin, TableOrigin } from './origins.ts';
 import { repartition } from './repartitioning.ts';
+import type { Windowing } from './windowing.ts';
 
 /** Combines two values into one. Returning null deletes the row. */
 export type Reducer<V> = (aggregate: NonNullable<V>, value: NonNullable<V>) => NonNullable<V> | null;
@@ -41,8 +43,8 @@ export interface AggregateTable<K, Key, A> {
   readonly processor: (aggregation: RecordAggregation<K, A>) => ProcessorSupplier<K, unknown, Key, Change<A>>;
   /** Serde of the table's keys. */
   readonly key: Serde<Key> | undefined;
-  /** The time after the end of a window at which its result is final. */
-  readonly finalAfter?: number;
+  /** @internal */
+  readonly windowing?: Windowing;
 }
 
 /** Creates a table with a row for each key, window or session. */
@@ -68,7 +70,8 @@ export function counted<K, V, Key>(
   grouping: Grouping<K, V, Key>,
   options: Stored<K, bigint>,
 ): TableOrigin<Key, bigint> {
-  // Java consumes an additional index if there are options but no store name.
+  // Java consumes an additional index if there are options but no store name. It does not for sliding windows, but the
+  // names of existing applications depend on this index.
   if (isMaterialized(options)) grouping.group.graph.storeNameOf('', options.store);
   const counting = { initial: () => 0n, add: (count: bigint) => count + 1n, merge: (a: bigint, b: bigint) => a + b };
   return aggregated(grouping, counting, { ...options, value: options.value ?? serdes.long() });
@@ -105,11 +108,11 @@ export function aggregated<K, V, Key, A>(
   const known = { key: options.key ?? group.key, value: options.value } as KnownSerdes<K, A>;
   const store = graph.storeNameOf(`KSTREAM-${kind}-`, options.store);
   const name = graph.nameOf(`KSTREAM-${kind}-`, options.name);
-  const { table, processor, key, finalAfter } = layout(store, known, options);
+  const { table, processor, key, windowing } = layout(store, known, options);
   const partitioned = { ...group, operator: partitionedByKey(group, store) };
-  const supplier = processor(aggregators as RecordAggregation<K, A>);
+  const supplier = withRole(windowing && 'follows-time', processor(aggregators as RecordAggregation<K, A>));
   const operator = follow(partitioned, name, supplier, { stores: () => table.stores() });
-  return { graph, operator, key, value: known.value, table, finalAfter, isVersioned: isVersioned(options) };
+  return { graph, operator, key, value: known.value, table, windowing, isVersioned: isVersioned(options) };
 }
 
 /** One of the streams that are aggregated together. */
@@ -134,12 +137,17 @@ export function aggregatedTogether<K, A, Key>(
   const { graph } = first;
   const known = { key: options.key ?? first.key, value: options.value } as KnownSerdes<K, A>;
   const store = graph.storeNameOf('COGROUPKSTREAM-AGGREGATE-', options.store);
-  const { table, processor, key, finalAfter } = layout(store, known, options);
-  const parents = members.map(({ group }) => ({ ...group, operator: partitionedByKey(group, store) }));
+  const { table, processor, key, windowing } = layout(store, known, options);
+  // The first unnamed repartition topic has the name of the store, as in Java, which cannot build a second one.
+  const firstUnnamed = members.findIndex(({ group }) => group.isRekeyed && group.name === undefined);
+  const parents = members.map(({ group }, i) => ({
+    ...group,
+    operator: partitionedByKey(group, i === firstUnnamed ? store : `${store}-${i}`),
+  }));
   const aggregates = members.map(({ add }, i) => {
     const name = graph.nameOf('COGROUPKSTREAM-AGGREGATE-', options.name, `-cogroup-agg-${i}`);
     const supplier = processor({ initial, add, merge } as RecordAggregation<K, A>);
-    return follow(parents[i]!, name, supplier, { stores: () => table.stores() });
+    return follow(parents[i]!, name, withRole(windowing && 'interleaves', supplier), { stores: () => table.stores() });
   });
   const merger = graph.nameOf('COGROUPKSTREAM-MERGE-', options.name, '-cogroup-merge');
   const operator: Operator = {
@@ -148,7 +156,8 @@ export function aggregatedTogether<K, A, Key>(
   };
   graph.add(operator, ...aggregates);
   if (aggregates.length > 1) graph.copartition(operator);
-  return { graph, operator, key, value: known.value, table, finalAfter, isVersioned: isVersioned(options) };
+  const merged = windowing && { ...windowing, isDirect: members.length === 1 };
+  return { graph, operator, key, value: known.value, table, windowing: merged, isVersioned: isVersioned(options) };
 }
 
 /** Returns the operator after which records with the same key are in the same partition. */

@@ -21,6 +21,7 @@ import type { Operator } from './operator.ts';
 import { completeSerdes } from './operators.ts';
 import type { Stored } from './options.ts';
 import type { KnownSerdes, TableOrigin } from './origins.ts';
+import { joinWindowings } from './windowing.ts';
 
 /** Options of a foreign-key join of tables. The serdes and the store apply to the result. */
 export interface ForeignKeyJoined<K, V, F, Result> extends Stored<K, Result> {
@@ -44,6 +45,8 @@ export function joinedByForeignKey<K, L, F, R, Result>(
     throw new TopologyError(`The foreignKey of ${names.result} must be a function, such as ({ value }) => value.id`);
   left.table.sendOldValues(true);
   right.table.sendOldValues(true);
+  // The sides are in different tasks, so neither knows the progress of the other.
+  for (const side of [left, right]) joinWindowings(side.windowing, undefined);
   const [leftReader, rightReader] = [left.table.reader(), right.table.reader()];
   const known = { key: options.key ?? left.key, value: options.value } as KnownSerdes<K, Result>;
   const store = graph.storeNameOf('KTABLE-FK-JOIN-OUTPUT-', options.store);

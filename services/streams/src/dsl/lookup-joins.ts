@@ -6,6 +6,7 @@ import { type Joiner, joinWithTable } from '../operators/joins.ts';
 import { checked, durationOption } from '../option-checks.ts';
 import type { StreamRecord } from '../record.ts';
 import { graceBuffer } from '../stores/grace-buffer.ts';
+import { withRole } from '../topology/merged-updates.ts';
 import { synchronized } from '../topology/timing.ts';
 import type { GlobalKTable } from './global-table.ts';
 import { completeSerdes, follow, lazy, withSerdes } from './operators.ts';
@@ -47,7 +48,7 @@ export function joinedWithTable<K, L, R, Result>(
     grace === undefined ? undefined : lazy(() => graceBuffer(store, completeSerdes(`Store ${store}`, stream), grace));
   const reader = table.table.reader();
   const processor = synchronized(joinWithTable({ reader, joiner, isLeft, buffer, keyOf: (record) => record.key }));
-  const operator = follow(stream, name, processor, {
+  const operator = follow(stream, name, withRole('looks-up', processor), {
     stores: () => [...(buffer === undefined ? [] : [buffer()]), ...reader.stores()],
     joinsNullKeys: isLeft,
   });

@@ -2,6 +2,7 @@ import type { Serde } from '@naru/client';
 import type { Table } from '../operators/table.ts';
 import type { Graph } from './graph.ts';
 import type { Operator } from './operator.ts';
+import type { Windowing } from './windowing.ts';
 
 /** The known serdes of keys and values. A serde is undefined if the type has changed since it was specified. */
 export interface KnownSerdes<K, V> {
@@ -24,8 +25,8 @@ export interface TableOrigin<K, V> extends Origin<K, V> {
   readonly table: Table<K, V>;
   /** True if the rows come from a versioned store. */
   readonly isVersioned: boolean;
-  /** For a windowed table, the time in milliseconds after the end of a window at which its row is final. */
-  readonly finalAfter?: number | undefined;
+  /** Set if the keys are the windows of an aggregation. @internal */
+  readonly windowing?: Windowing | undefined;
 }
 
 export interface GroupOrigin<K, V> extends Origin<K, V> {

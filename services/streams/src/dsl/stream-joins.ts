@@ -3,11 +3,15 @@ import { joinStreams, type StreamJoin, storeInJoinWindow } from '../operators/jo
 import type { Joiner } from '../operators/joins.ts';
 import { joinWithItself } from '../operators/self-join.ts';
 import { passThrough } from '../operators/stateless.ts';
+import { joinLifetimeOf, retentionOf } from '../operators/window-lifetime.ts';
 import type { JoinWindows } from '../operators/windows.ts';
 import { checked } from '../option-checks.ts';
 import type { SerdeOf } from '../serialization/serde-of.ts';
+import { deletedAfter } from '../stores/changelog-configs.ts';
 import { type JoinWindowStore, joinWindowStore, type OuterJoinStore, outerJoinStore } from '../stores/join-stores.ts';
+import type { StoreSerdes } from '../stores/store-codec.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
+import { withRole } from '../topology/merged-updates.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { Graph } from './graph.ts';
 import { withLogging } from './materialization.ts';
@@ -62,7 +66,8 @@ export function joinedStreams<K, L, R, Result>(
     name: keep,
     addTo: (topology, parents, build) => {
       if (side === 'right' && needsOneStore(build)) return;
-      topology.addProcessor(keep, { parents, stores: [stores()[side]] }, storeInJoinWindow(stores()[side]));
+      const store = stores()[side];
+      topology.addProcessor(keep, { parents, stores: [store] }, withRole('interleaves', storeInJoinWindow(store)));
     },
   });
   const operator: Operator = {
@@ -98,12 +103,14 @@ function storesOf<K, L, R>(
   const { before, after, grace } = options.windows;
   const ofLeft = completeSerdes(`Store ${names.leftStore}`, left);
   const ofRight = completeSerdes(`Store ${names.rightStore}`, right);
+  const retention = retentionOf(joinLifetimeOf(options.windows));
+  // The changelog has the same settings as in Java.
+  const topicConfigs = deletedAfter(before + after + grace);
+  const storeOf = <V>(name: string, serdes: StoreSerdes<K, V>): StoreDefinition<string, JoinWindowStore<K, V>> =>
+    withLogging({ ...joinWindowStore(name, serdes, retention), topicConfigs }, options);
   return {
-    left: {
-      ...withLogging(joinWindowStore(names.leftStore, ofLeft, before + after + grace), options),
-      timing: { grace },
-    },
-    right: withLogging(joinWindowStore(names.rightStore, ofRight, before + after + grace), options),
+    left: { ...storeOf(names.leftStore, ofLeft), timing: { grace } },
+    right: storeOf(names.rightStore, ofRight),
     unmatched: withLogging(
       outerJoinStore(names.outerJoinStore, { key: ofLeft.key, left: ofLeft.value, right: ofRight.value }),
       options,

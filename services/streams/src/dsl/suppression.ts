@@ -1,9 +1,11 @@
 import type { Duration } from '../duration.ts';
 import { TopologyError } from '../errors.ts';
+import { clockOf } from '../operators/committed-time.ts';
 import { SuppressedTable, type Suppression } from '../operators/suppress.ts';
 import { checked, durationOption } from '../option-checks.ts';
 import type { Windowed } from '../record.ts';
 import { suppressionBuffer } from '../stores/suppression-buffer.ts';
+import { type Role, withRole } from '../topology/merged-updates.ts';
 import { withLogging } from './materialization.ts';
 import { completeSerdes, follow } from './operators.ts';
 import type { Logged, Named } from './options.ts';
@@ -26,8 +28,8 @@ export interface SuppressOptions extends Named, Logged {
 
 /** Returns the same table with its updates delayed. */
 export function suppressed<K, V>(origin: TableOrigin<K, V>, options: SuppressOptions): TableOrigin<K, V> {
-  const { graph, key, value, finalAfter } = origin;
-  const suppression = suppressionOf<K>(options, finalAfter);
+  const { graph, key, value, windowing } = origin;
+  const suppression = suppressionOf<K>(options, windowing?.closesAfter);
   const name = options.name ?? graph.nameOf('KTABLE-SUPPRESS-');
   if (origin.isVersioned)
     throw new TopologyError(
@@ -36,11 +38,18 @@ export function suppressed<K, V>(origin: TableOrigin<K, V>, options: SuppressOpt
   const store = options.name === undefined ? graph.storeNameOf('KTABLE-SUPPRESS-', undefined) : `${name}-store`;
   const define = () => withLogging(suppressionBuffer(store, completeSerdes(`Store ${store}`, { key, value })), options);
   const table = new SuppressedTable(origin.table, define, suppression);
-  const operator = follow(origin, name, table.processor(), { stores: () => [table.buffer] });
-  return { graph, operator, key, value, table, finalAfter, isVersioned: false };
+  let role: Role | undefined;
+  if (windowing !== undefined && options.until === 'window-closes') {
+    const { aggregations, closesAfter, isDirect } = windowing;
+    for (const { suppressions } of aggregations) suppressions.push({ clock: clockOf(store), closesAfter });
+    role = isDirect ? 'finalizes' : 'interleaves';
+  }
+  const operator = follow(origin, name, withRole(role, table.processor()), { stores: () => [table.buffer] });
+  const delayed = windowing && { ...windowing, stores: [...windowing.stores, store], isDirect: false };
+  return { graph, operator, key, value, table, windowing: delayed, isVersioned: false };
 }
 
-function suppressionOf<K>(options: SuppressOptions, finalAfter: number | undefined): Suppression<K> {
+function suppressionOf<K>(options: SuppressOptions, closesAfter: number | undefined): Suppression<K> {
   checked('suppress', options, ['name', 'logging', 'maxRecords', 'maxBytes', 'whenFull'], ['until']);
   const { until, maxRecords = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = options;
   const { whenFull = 'fail' } = options;
@@ -51,12 +60,12 @@ function suppressionOf<K>(options: SuppressOptions, finalAfter: number | undefin
     const wait = durationOption('suppress', 'after', checked("the option 'until'", until, [], ['after']).after);
     return { ...limits, timeOf: (_, timestamp) => timestamp, wait, dropsTombstones: false };
   }
-  if (finalAfter === undefined)
+  if (closesAfter === undefined)
     throw new TopologyError("suppress({ until: 'window-closes' }) needs a table of windows: use it after windowedBy");
   if (whenFull === 'emit')
     throw new TopologyError(
       "suppress({ until: 'window-closes' }) cannot emit when it is full: results would not be final",
     );
   const timeOf = (key: K): number => (key as Windowed<unknown>).window.end;
-  return { ...limits, timeOf, wait: finalAfter, dropsTombstones: true };
+  return { ...limits, timeOf, wait: closesAfter, dropsTombstones: true };
 }

@@ -15,6 +15,7 @@ import type { Named, Stored } from './options.ts';
 import type { KnownSerdes, StreamOrigin, TableOrigin } from './origins.ts';
 import { repartition } from './repartitioning.ts';
 import type { OuterSides } from './stream-joins.ts';
+import { joinWindowings } from './windowing.ts';
 
 /** Creates a table of the latest value of each key in a stream. */
 export function tableOf<K, V>(
@@ -48,7 +49,7 @@ export function derive<K, V, R>(
   compute: (row: KeyValue<K, V>) => R | null,
   options: Stored<K, R>,
 ): TableOrigin<K, R> {
-  const { graph, table: parent, finalAfter } = origin;
+  const { graph, table: parent } = origin;
   if (isMaterialized(options)) graph.storeNameOf('', options.store);
   const name = graph.nameOf(`KTABLE-${kind}-`, options.name);
   const isFilter = kind === 'FILTER';
@@ -58,8 +59,9 @@ export function derive<K, V, R>(
   // Downstream of a versioned table, every tombstone is a version, so a filter forwards all tombstones.
   const table = new DerivedTable(parent, { compute, isFilter: isFilter && !origin.isVersioned, stored });
   const operator = follow(origin, name, table.processor(), { stores: () => stored?.stores() ?? [] });
+  const windowing = isFilter ? origin.windowing && { ...origin.windowing, isDirect: false } : origin.windowing;
   const hasVersions = isVersioned(options) || (stored === undefined && origin.isVersioned);
-  return { graph, operator, ...serdes, table, finalAfter, isVersioned: hasVersions };
+  return { graph, operator, ...serdes, table, windowing, isVersioned: hasVersions };
 }
 
 /** Joins tables by their keys, or by the option `foreignKey`. */
@@ -107,7 +109,6 @@ export function joinTables<K, L, R, Result>(
   };
   graph.add(operator, left.operator, right.operator);
   graph.copartition(left.operator, right.operator);
-  const isWindowed = left.finalAfter !== undefined && right.finalAfter !== undefined;
-  const finalAfter = isWindowed ? Math.max(left.finalAfter, right.finalAfter) : undefined;
-  return { graph, operator, ...serdes, table, finalAfter, isVersioned: isVersioned(options) };
+  const windowing = joinWindowings(left.windowing, right.windowing);
+  return { graph, operator, ...serdes, table, windowing, isVersioned: isVersioned(options) };
 }

@@ -1,19 +1,23 @@
-import { commonDivisor, type Duration } from '../duration.ts';
+import { commonDivisor } from '../duration.ts';
 import { TopologyError } from '../errors.ts';
 import { aggregateSlidingWindows } from '../operators/sliding-windows.ts';
-import { StoredTable } from '../operators/table.ts';
 import { aggregateSessions, aggregateTimeWindows } from '../operators/window-aggregates.ts';
+import { lifetimeOf, retentionOf } from '../operators/window-lifetime.ts';
+import { type WindowedStore, WindowedTable } from '../operators/windowed-table.ts';
 import type { SessionWindows, SlidingWindows, TimeWindows } from '../operators/windows.ts';
 import { checked, durationOption } from '../option-checks.ts';
 import type { Windowed } from '../record.ts';
 import { sessionWindowed, timeWindowed } from '../serialization/windowed-serdes.ts';
-import { type SessionStore, session } from '../stores/session-store.ts';
-import { type WindowStore, window } from '../stores/window-store.ts';
+import { compactedFor } from '../stores/changelog-configs.ts';
+import { session } from '../stores/session-store.ts';
+import type { StoreDefinition, Timing } from '../stores/store-definition.ts';
+import { window } from '../stores/window-store.ts';
 import type { AggregateTable, Layout } from './aggregates.ts';
 import { tableStore } from './materialization.ts';
 import { completeSerdes } from './operators.ts';
 import type { StoredWindows } from './options.ts';
 import type { KnownSerdes } from './origins.ts';
+import type { Windowing } from './windowing.ts';
 
 /** Options of `windowedBy`. */
 export interface EmitOptions {
@@ -39,66 +43,77 @@ export function inWindows<K>(
 }
 
 function byWindow<K>(windows: TimeWindows | SlidingWindows, emitsFinal: boolean): Layout<K, Windowed<K>> {
-  const [size, needed] =
-    windows.kind === 'time' ? [windows.size, windows.size] : [windows.difference, 2 * windows.difference];
+  const { grace } = windows;
+  const size = windows.kind === 'time' ? windows.size : windows.difference;
+  const timing = { grace, ...(windows.kind === 'time' && { step: commonDivisor(size, windows.advance) }) };
+  const rules = { windows, emitsFinal, timing, retentionMin: (windows.kind === 'time' ? size : 2 * size) + grace };
   return <A>(
     store: string,
     serdes: KnownSerdes<K, A>,
     options: StoredWindows<K, A>,
   ): AggregateTable<K, Windowed<K>, A> => {
-    const timing = {
-      grace: windows.grace,
-      ...(windows.kind === 'time' && { step: commonDivisor(size, windows.advance) }),
-    };
-    const retention = retained(store, options.retention, needed + windows.grace);
-    const table = new StoredTable<Windowed<K>, A, WindowStore<K, A>>(
-      () => ({
-        ...tableStore(window(store, completeSerdes(`Store ${store}`, serdes), { size, retention }), options),
-        timing,
-      }),
-      true,
+    const { table, windowing } = windowedTable(store, rules, options, (retention) =>
+      window(store, completeSerdes(`Store ${store}`, serdes), { size, retention }),
     );
     return {
       table,
       key: serdes.key && timeWindowed(serdes.key, size),
-      finalAfter: windows.grace,
+      windowing,
       processor: (aggregation) =>
         windows.kind === 'time'
-          ? aggregateTimeWindows({ table, aggregation, emitsFinal, windows })
-          : aggregateSlidingWindows({ table, aggregation, emitsFinal, windows }),
+          ? aggregateTimeWindows({ table, aggregation, windows })
+          : aggregateSlidingWindows({ table, aggregation, windows }),
     };
   };
 }
 
 function bySession<K>(windows: SessionWindows, emitsFinal: boolean): Layout<K, Windowed<K>> {
-  const finalAfter = windows.gap + windows.grace;
+  const retentionMin = windows.gap + windows.grace;
+  const rules = { windows, emitsFinal, timing: { grace: retentionMin }, retentionMin };
   return <A>(
     store: string,
     serdes: KnownSerdes<K, A>,
     options: StoredWindows<K, A>,
   ): AggregateTable<K, Windowed<K>, A> => {
-    const retention = retained(store, options.retention, finalAfter);
-    const table = new StoredTable<Windowed<K>, A, SessionStore<K, A>>(
-      () => ({
-        ...tableStore(session(store, completeSerdes(`Store ${store}`, serdes), { retention }), options),
-        timing: { grace: finalAfter },
-      }),
-      true,
+    const { table, windowing } = windowedTable(store, rules, options, (retention) =>
+      session(store, completeSerdes(`Store ${store}`, serdes), { retention }),
     );
     return {
       table,
       key: serdes.key && sessionWindowed(serdes.key),
-      finalAfter,
+      windowing,
       processor: ({ merge, ...aggregation }) => {
         if (merge === undefined) throw new TopologyError(`${store} aggregates sessions: it needs a function 'merge'`);
-        return aggregateSessions({ table, aggregation, emitsFinal, windows, merge });
+        return aggregateSessions({ table, aggregation, windows, merge });
       },
     };
   };
 }
 
-function retained(store: string, given: Duration | undefined, needed: number): number {
-  const retention = given === undefined ? needed : durationOption(store, 'retention', given);
-  if (retention >= needed) return retention;
-  throw new RangeError(`the retention of ${store} is ${retention} ms; its windows need at least ${needed} ms`);
+interface TableRules {
+  readonly windows: TimeWindows | SlidingWindows | SessionWindows;
+  readonly emitsFinal: boolean;
+  readonly timing: Timing;
+  /** The default and minimum of the option `retention`, as in Java. The windows may need up to 2 ms more. */
+  readonly retentionMin: number;
+}
+
+function windowedTable<K, A, Store extends WindowedStore<K, A>>(
+  store: string,
+  { windows, emitsFinal, timing, retentionMin }: TableRules,
+  options: StoredWindows<K, A>,
+  define: (retention: number) => StoreDefinition<string, Store>,
+): { readonly table: WindowedTable<K, A, Store>; readonly windowing: Windowing } {
+  const given = options.retention === undefined ? retentionMin : durationOption(store, 'retention', options.retention);
+  if (given < retentionMin)
+    throw new RangeError(`the retention of ${store} is ${given} ms; its windows need at least ${retentionMin} ms`);
+  const lifetime = lifetimeOf(windows);
+  const retention = Math.max(given, retentionOf(lifetime));
+  const table = new WindowedTable<K, A, Store>(
+    () => tableStore({ ...define(retention), topicConfigs: compactedFor(given), timing }, options),
+    windows,
+    emitsFinal,
+  );
+  const windowing = { closesAfter: lifetime.closesAfter, aggregations: [table], stores: [store], isDirect: true };
+  return { table, windowing };
 }

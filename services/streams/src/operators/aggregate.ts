@@ -26,9 +26,8 @@ export function aggregateStream<K, V, A>(
         const { key, headers } = record;
         if (key === null || record.value === null) return context.drop(nullPart(record));
         const row = store.row(key);
-        // As in Java, the old value of the first update is the initial value.
         const aggregate = row === undefined ? resultOf(initial()) : row.value;
-        const oldValue = table.preserved(aggregate, () => (row === undefined ? initial() : (store.get(key) as A)));
+        const oldValue = row === undefined ? null : table.preserved(aggregate, () => store.get(key) as A);
         const newValue = resultOf(add(aggregate, record as StreamRecord<K, NonNullable<V>>));
         const timestamp = Math.max(record.timestamp, row?.timestamp ?? 0);
         write({ key, value: { newValue, oldValue }, timestamp, headers });

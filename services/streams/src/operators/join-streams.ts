@@ -2,10 +2,11 @@ import { type StreamRecord, withValue } from '../record.ts';
 import type { JoinWindowStore, OuterJoinStore, Side } from '../stores/join-stores.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { CommittedTime, clockOf } from './committed-time.ts';
 import { because } from './drop-reasons.ts';
 import type { Joiner } from './joins.ts';
 import { resultOf } from './result.ts';
-import { UnmatchedRecords } from './unmatched-records.ts';
+import { joinLifetimeOf, lastClosedEnd } from './window-lifetime.ts';
 import type { JoinWindows } from './windows.ts';
 
 /** Forwards each record, and then stores it for later records of the other side. */
@@ -42,29 +43,30 @@ export function joinStreams<K, L, R, Result>(
 ): ProcessorSupplier<K | null, L | R | null, K | null, Result> {
   const { side, windows, isOuter } = join;
   const [before, after] = side === 'left' ? [windows.before, windows.after] : [windows.after, windows.before];
+  const lifetime = joinLifetimeOf(windows);
   const combine = (own: L | R, other: L | R | null, key: K | null, from: Side): Result => {
     const [left, right] = from === 'left' ? [own, other] : [other, own];
     return resultOf(join.joiner(left as L | null, right as R | null, key as K));
   };
   return (context) => {
     const otherStore = context.store(join.otherStore);
-    const unmatched = join.unmatched === undefined ? undefined : new UnmatchedRecords(context, join.unmatched, windows);
+    const unmatched = join.unmatched && context.store(join.unmatched);
+    const streamTime = join.unmatched && new CommittedTime(context, clockOf(join.unmatched.name));
     const emitAlone = (record: StreamRecord<K | null, unknown>, value: L | R, from: Side): void =>
       context.forward(withValue(record, combine(value, null, record.key, from)));
     return {
       process: (record) => {
         const { key, value, timestamp, headers } = record;
-        const streamTime = unmatched?.advance(timestamp) ?? timestamp;
-        if (value === null) return context.drop(because.nullValue);
-        if (key === null) return isOuter ? emitAlone(record, value, side) : context.drop(because.nullKey);
-        if (
-          unmatched !== undefined &&
-          streamTime === timestamp &&
-          unmatched.earliest + after + windows.grace < timestamp
-        )
-          for (const found of unmatched.takeClosed(streamTime))
+        const closedEnd = lastClosedEnd(lifetime, streamTime?.advance(timestamp) ?? timestamp);
+        if (unmatched !== undefined)
+          for (const found of unmatched.takeUntil({
+            left: closedEnd - windows.after,
+            right: closedEnd - windows.before,
+          }))
             for (const one of found.values)
               emitAlone({ ...record, key: found.key, timestamp: found.time }, one, found.side);
+        if (value === null) return context.drop(because.nullValue);
+        if (key === null) return isOuter ? emitAlone(record, value, side) : context.drop(because.nullKey);
         const span = { from: Math.max(0, timestamp - before), to: timestamp + after };
         let isUnmatched = true;
         for (const match of otherStore.fetch(key, span)) {
@@ -74,7 +76,7 @@ export function joinStreams<K, L, R, Result>(
           context.forward({ key, value: joined, timestamp: Math.max(timestamp, match.timestamp), headers });
         }
         if (!isUnmatched || !isOuter) return;
-        if (unmatched === undefined || span.to < streamTime) return emitAlone(record, value, side);
+        if (unmatched === undefined || span.to <= closedEnd) return emitAlone(record, value, side);
         unmatched.add({ side, key, time: timestamp }, value);
       },
     };

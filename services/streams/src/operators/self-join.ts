@@ -11,16 +11,14 @@ import type { JoinWindows } from './windows.ts';
  */
 export function joinWithItself<K, V, Result>(
   store: StoreDefinition<string, JoinWindowStore<K, V>>,
-  { before, after, grace }: JoinWindows,
+  { before, after }: JoinWindows,
   joiner: Joiner<K, V, V, Result>,
 ): ProcessorSupplier<K | null, V | null, K, Result> {
   return (context) => {
     const records = context.store(store);
-    let streamTime = -1;
     return {
       process: ({ key, value, timestamp, headers }) => {
         if (key === null || value === null) return context.drop(nullPart({ key }));
-        streamTime = Math.max(streamTime, timestamp);
         const emit = (left: V, right: V, time: number): void =>
           context.forward({
             key,
@@ -32,7 +30,7 @@ export function joinWithItself<K, V, Result>(
           emit(value, right.value, right.timestamp);
         const lefts = [...records.fetch(key, { from: Math.max(0, timestamp - after), to: timestamp + before })];
         // The record is joined with itself, unless it is too old for the store.
-        if (timestamp > streamTime - (before + after + grace) + 1) lefts.push({ value, timestamp });
+        if (!records.hasExpired(timestamp)) lefts.push({ value, timestamp });
         for (const left of lefts.sort((a, b) => a.timestamp - b.timestamp)) emit(left.value, value, left.timestamp);
       },
     };

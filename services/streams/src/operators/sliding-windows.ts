@@ -12,8 +12,8 @@ interface Arrival<K, A> {
   readonly key: K;
   readonly time: number;
   readonly difference: number;
-  /** Adds the record to a window. `row` is the window's current aggregate. */
-  readonly add: (window: Window, row: Row<A> | undefined) => void;
+  /** Adds the record to a window. `row` is the window's aggregate so far, which a new window borrows from another. */
+  readonly add: (window: Window, row: Row<A> | undefined, isBorrowed?: boolean) => void;
   /** Initializes the window that starts just after the record with the aggregate of the later records. */
   readonly copy: (later: Row<A>) => void;
 }
@@ -25,7 +25,7 @@ interface Arrival<K, A> {
 export function aggregateSlidingWindows<K, V, A>(
   plan: WindowPlan<K, V, A, WindowStore<K, A>, SlidingWindows>,
 ): WindowProcessor<K, V | null, A> {
-  const { difference, grace } = plan.windows;
+  const { difference } = plan.windows;
   const operator = plan.table.nextOperator();
   return (context) => {
     const store = plan.table.openStore(context)!;
@@ -35,13 +35,13 @@ export function aggregateSlidingWindows<K, V, A>(
         if (!hasKey(record) || record.value === null) return context.drop(nullPart(record));
         const present = record as StreamRecord<K, V>;
         const { key, timestamp: time } = present;
-        const closeTime = results.advance(present, grace, (after, until) =>
-          store.fetchAll({ from: after - difference, to: until - difference - 1 }),
+        const closedEnd = results.advance(present, ({ from, to }) =>
+          store.fetchAll({ from: from - difference, to: to - difference }),
         );
-        if (time + difference < closeTime) return context.drop(because.closedWindow);
-        const add = (window: Window, row: Row<A> | undefined): void => {
-          if (window.end < closeTime) context.drop(because.closedWindow);
-          else results.add(present, window, row);
+        if (time + difference <= closedEnd) return context.drop(because.closedWindow);
+        const add = (window: Window, row: Row<A> | undefined, isBorrowed?: boolean): void => {
+          if (window.end <= closedEnd) context.drop(because.closedWindow);
+          else results.add(present, window, row, isBorrowed);
         };
         const copy = ({ value: newValue, timestamp }: Row<A>): void => {
           const window = { start: time + 1, end: time + 1 + difference };
@@ -80,7 +80,7 @@ function addToWindows<K, A>({ store, key, time, difference, add, copy }: Arrival
   const start = time - difference;
   if (!starts.has(start)) {
     const contained = before !== undefined && before.timestamp >= start;
-    add({ start, end: time }, contained ? { value: (before as Row<A>).value, timestamp: time } : undefined);
+    add({ start, end: time }, contained ? { value: (before as Row<A>).value, timestamp: time } : undefined, true);
   }
   if (isMissing(after, time, starts)) copy(after);
 }

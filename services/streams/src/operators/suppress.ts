@@ -3,7 +3,7 @@ import type { Change, Lineage } from '../record.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { SuppressionBuffer } from '../stores/suppression-buffer.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
-import { CommittedTime } from './committed-time.ts';
+import { CommittedTime, clockOf } from './committed-time.ts';
 import { rootOf, rowAt } from './lineage.ts';
 import { sourcesOf, type Table, type TableReader, type Traceable } from './table.ts';
 
@@ -17,7 +17,7 @@ export interface Suppression<K> {
   readonly maxBytes: number;
   /** Whether a full buffer emits its oldest updates or fails the application. */
   readonly whenFull: 'emit' | 'fail';
-  /** Drops tombstones, because no earlier result of their windows was emitted. */
+  /** Drops the tombstones of rows that were never emitted. */
   readonly dropsTombstones: boolean;
 }
 
@@ -79,7 +79,7 @@ export class SuppressedTable<K, V> implements Table<K, V> {
     const { timeOf, wait, maxRecords, maxBytes, whenFull, dropsTombstones } = this.#suppression;
     return (context) => {
       const buffer = context.store(this.buffer);
-      const streamTime = new CommittedTime(context, `${this.buffer.name}:time`);
+      const streamTime = new CommittedTime(context, clockOf(this.buffer.name));
       const isFull = (): boolean => buffer.size > maxRecords || buffer.bytes > maxBytes;
       const isDue = (time: number): boolean => time <= streamTime.value - wait || (whenFull === 'emit' && isFull());
       return {
@@ -87,13 +87,13 @@ export class SuppressedTable<K, V> implements Table<K, V> {
           streamTime.advance(timestamp);
           buffer.put(timeOf(key, timestamp), key, value);
           if (value.lineage !== undefined) this.#received.add(rootOf(value.lineage));
-          for (const { before, ...buffered } of buffer.takeWhile(isDue)) {
-            const { newValue: after } = buffered.value;
-            if (after === null && dropsTombstones) continue;
+          for (const buffered of buffer.takeWhile(isDue)) {
+            const { newValue: after, oldValue: before } = buffered.value;
+            if (after === null && before === null && dropsTombstones) continue;
             if (!this.isTraced) context.forward(buffered);
             else {
               const parent = isDeepStrictEqual(buffered.key, key) ? value.lineage : undefined;
-              const lineage = { table: this, before: before(), after, timestamp: buffered.timestamp, parent };
+              const lineage = { table: this, before, after, timestamp: buffered.timestamp, parent };
               context.forward({ ...buffered, value: { ...buffered.value, lineage } });
             }
           }

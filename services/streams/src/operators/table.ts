@@ -105,7 +105,8 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
 
   /**
    * Returns the function with which the table's own processor stores and forwards an update. With a record cache, the
-   * update is merged with later updates of its key and forwarded at the next flush.
+   * update is merged with later updates of its key and forwarded at the next flush. If that would change a result,
+   * the cache merges only the records of the changelog.
    */
   writer(context: ProcessorContext<K, Change<V>>): TableWriter<K, V> {
     const store = this.openStore(context);
@@ -119,7 +120,7 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
       wantsOldValues: wantsOldValues || this.isTraced,
       forward: this.isTraced ? (record) => forward(record, record.value.oldValue) : context.forward,
     };
-    if (store instanceof LoggedStore && store.listen(listener))
+    if (store instanceof LoggedStore && context.mayMergeUpdates() && store.listen(listener))
       return ({ key, value, timestamp }) => store.put(key, value.newValue, timestamp);
     return (record) => {
       const { key, value, timestamp } = record;
@@ -138,10 +139,6 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
   /** Numbers the operators that write to the table, starting at 0. A cogroup has several. */
   nextOperator(): number {
     return this.#operators++;
-  }
-
-  get hasSeveralOperators(): boolean {
-    return this.#operators > 1;
   }
 
   get name(): string {

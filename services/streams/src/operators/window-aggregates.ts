@@ -4,13 +4,13 @@ import type { WindowStore } from '../stores/window-store.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { because } from './drop-reasons.ts';
 import { resultOf } from './result.ts';
-import type { StoredTable } from './table.ts';
-import { type WindowedStore, WindowResults, type WindowRules } from './window-results.ts';
+import { WindowResults, type WindowRules } from './window-results.ts';
+import type { WindowedStore, WindowedTable } from './windowed-table.ts';
 import type { SessionWindows, TimeWindows } from './windows.ts';
 
 /** A windowed table and the rules that compute it. */
 export interface WindowPlan<K, V, A, Store extends WindowedStore<K, A>, Windows> extends WindowRules<K, V, A> {
-  readonly table: StoredTable<Windowed<K>, A, Store>;
+  readonly table: WindowedTable<K, A, Store>;
   readonly windows: Windows;
 }
 
@@ -20,7 +20,7 @@ export type WindowProcessor<K, V, A> = ProcessorSupplier<K | null, V, Windowed<K
 export function aggregateTimeWindows<K, V, A>(
   plan: WindowPlan<K, V, A, WindowStore<K, A>, TimeWindows>,
 ): WindowProcessor<K, V, A> {
-  const { size, advance, grace } = plan.windows;
+  const { size, advance } = plan.windows;
   const operator = plan.table.nextOperator();
   return (context) => {
     const store = plan.table.openStore(context)!;
@@ -29,14 +29,14 @@ export function aggregateTimeWindows<K, V, A>(
       process: (record) => {
         if (!hasKey(record)) return context.drop(because.nullKey);
         const { key, timestamp } = record;
-        const closeTime = results.advance(record, grace, (after, until) =>
+        const closedEnd = results.advance(record, ({ from, to }) =>
           // Rounded up to the start of a window, the span is empty for most records.
-          store.fetchAll({ from: Math.ceil((after - size + 1) / advance) * advance, to: until - size }),
+          store.fetchAll({ from: Math.ceil((from - size) / advance) * advance, to: to - size }),
         );
         const first = Math.floor(Math.max(0, timestamp - size + advance) / advance) * advance;
         for (let start = first; start <= timestamp; start += advance) {
           const window = { start, end: start + size };
-          if (window.end <= closeTime) context.drop(because.closedWindow);
+          if (window.end <= closedEnd) context.drop(because.closedWindow);
           else results.add(record, window, store.row({ key, window }));
         }
       },
@@ -50,7 +50,7 @@ export function aggregateSessions<K, V, A>(
     readonly merge: (left: A | null, right: A) => A | null;
   },
 ): WindowProcessor<K, V, A> {
-  const { gap, grace } = plan.windows;
+  const { gap } = plan.windows;
   const operator = plan.table.nextOperator();
   return (context) => {
     const store = plan.table.openStore(context)!;
@@ -59,13 +59,14 @@ export function aggregateSessions<K, V, A>(
       process: (record) => {
         if (!hasKey(record)) return context.drop(because.nullKey);
         const { key, timestamp } = record;
-        const closeTime = results.advance(record, grace + gap, (after, until) =>
-          store.endedIn({ from: after, to: until - 1 }),
-        );
-        const found = [...store.findSessions(key, { from: timestamp - gap, to: timestamp + gap })];
+        const closedEnd = results.advance(record, (ends) => store.endedIn(ends));
+        // With a longer retention, a late record can extend a closed session, unless its result was emitted as final.
+        const isFinal = plan.table.emitsFinal || plan.table.suppressions.length > 0;
+        const from = Math.max(timestamp - gap, isFinal ? closedEnd + 1 : 0);
+        const found = [...store.findSessions(key, { from, to: timestamp + gap })];
         const start = Math.min(timestamp, ...found.map((session) => session.key.window.start));
         const end = Math.max(timestamp, ...found.map((session) => session.key.window.end));
-        if (end < closeTime) return context.drop(because.closedWindow);
+        if (end <= closedEnd) return context.drop(because.closedWindow);
         // A session that consists only of the record's own timestamp is not replaced.
         for (const session of start === end ? [] : found) {
           const change = { newValue: null, oldValue: session.value };
@@ -78,8 +79,8 @@ export function aggregateSessions<K, V, A>(
           resultOf(plan.aggregation.initial()),
         );
         const newValue = resultOf(plan.aggregation.add(merged, record));
-        const window = { start, end };
-        results.set({ ...record, headers: [] }, window, { newValue, oldValue: null }, end);
+        const oldValue = start === end ? (found[0]?.value ?? null) : null;
+        results.set({ ...record, headers: [] }, { start, end }, { newValue, oldValue }, end);
       },
     };
   };

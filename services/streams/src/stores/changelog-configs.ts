@@ -1,7 +1,7 @@
 type TopicConfigs = Readonly<Record<string, string | number>>;
 
 /** Java retains windows in the changelog topic one day longer than in the store, to allow for clock drift. */
-const additionalMs = 86_400_000;
+export const additionalMs = 86_400_000;
 
 /** For stores whose rows are kept until they are deleted. */
 export const compacted: TopicConfigs = { 'cleanup.policy': 'compact' };

@@ -1,7 +1,7 @@
 import { int64, readInt64 } from '../serialization/int64.ts';
 import type { SerdeOf } from '../serialization/serde-of.ts';
 import { compacted, deletedAfter } from './changelog-configs.ts';
-import type { Row } from './rows.ts';
+import type { Row, Rows } from './rows.ts';
 import { Segments } from './segments.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, StoreDefinition, StoreHost } from './store-definition.ts';
@@ -9,6 +9,8 @@ import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 
 /** Stores the records of one side of a stream-stream join, for later records of the other side. */
 export interface JoinWindowStore<K, V> {
+  /** Whether a record with this timestamp would be ignored. */
+  hasExpired(time: number): boolean;
   put(key: K, value: V | null, time: number): void;
   fetch(key: K, times: Span): Iterable<Row<V>>;
 }
@@ -23,6 +25,7 @@ export function joinWindowStore<K, V>(
     const segments = new Segments(host, retention, timeBytes);
     let number = host.numbers.get('sequence') ?? 0;
     return {
+      hasExpired: (time) => time < segments.earliest,
       put: (key, value, time) => {
         // The sequence number keeps records with the same key and timestamp distinct.
         number = (number + 1) & 0x7fff_ffff;
@@ -67,15 +70,8 @@ export interface OuterJoinKey<K> {
 export interface OuterJoinStore<K, L, R> {
   add(key: OuterJoinKey<K>, value: L | R): void;
   remove(key: OuterJoinKey<K>): void;
-  all(): Iterable<OuterJoinEntry<K, L | R>>;
-}
-
-/** Most scanned records remain in the store, so they are deserialized only on demand. */
-export interface OuterJoinEntry<K, V> {
-  readonly side: Side;
-  readonly time: number;
-  /** Removes the records from the store and returns them. */
-  take(): { readonly key: K; readonly values: readonly V[] };
+  /** Removes and returns the records of each side up to a timestamp, earliest first. */
+  takeUntil(times: Readonly<Record<Side, number>>): Iterable<OuterJoinKey<K> & { readonly values: readonly (L | R)[] }>;
 }
 
 export interface OuterJoinSerdes<K, L, R> {
@@ -101,10 +97,12 @@ export function outerJoinStore<K, L, R>(
       rows.delete(id);
       host.logChange({ key: id, value: null, timestamp: host.current().timestamp });
     };
+    const due = new DueRecords(rows);
     return {
       restore({ key: id, value, timestamp }) {
         if (value === null) rows.delete(id);
         else rows.set(id, { value, timestamp });
+        due.include(sideOf(id), 0);
       },
       add(key, value) {
         const { timestamp } = host.current();
@@ -113,27 +111,65 @@ export function outerJoinStore<K, L, R>(
         const entry = Buffer.concat([Buffer.of(key.side === 'left' ? 1 : 0), written]);
         const list = listBytes([...listOf(rows.get(id)?.value), entry]);
         rows.set(id, { value: list, timestamp });
+        due.include(key.side, key.time);
         host.logChange({ key: id, value: list, timestamp });
       },
       remove(key) {
         const id = keyOf(key);
         if (rows.get(id) !== undefined) remove(id);
       },
-      *all() {
-        for (const [id, { value: list }] of rows.range({})) {
-          const side = id[8] === 1 ? 'left' : 'right';
-          const codec = codecs[side];
-          const take = () => {
-            remove(id);
-            const values = listOf(list).map((entry) => codec.value(entry.subarray(1)) as L | R);
-            return { key: codec.key(id.subarray(9)), values };
-          };
-          yield { side, time: readInt64(id, 0), take };
+      *takeUntil(times) {
+        for (const [id, { value: list }] of due.until(times)) {
+          const side = sideOf(id);
+          remove(id);
+          const values = listOf(list).map((entry) => codecs[side].value(entry.subarray(1)) as L | R);
+          yield { side, time: readInt64(id, 0), key: codecs[side].key(id.subarray(9)), values };
         }
       },
     };
   };
   return { name, topicConfigs: compacted, open };
+}
+
+function sideOf(id: Buffer): Side {
+  return id[8] === 1 ? 'left' : 'right';
+}
+
+/** Finds unmatched records by time. The sides share their rows, but their windows may close at different times. */
+class DueRecords {
+  readonly #rows: Rows;
+  /** No record of a side is earlier. These bounds let most calls skip the scan, and no scan repeats an earlier one. */
+  readonly #earliest = { left: 0, right: 0 };
+
+  constructor(rows: Rows) {
+    this.#rows = rows;
+  }
+
+  include(side: Side, time: number): void {
+    this.#earliest[side] = Math.min(this.#earliest[side], time);
+  }
+
+  /** The caller removes each row that it receives. If it stops early, the next call finds the other rows again. */
+  *until(times: Readonly<Record<Side, number>>): Iterable<readonly [Buffer, Row<Buffer>]> {
+    const found: (readonly [Buffer, Row<Buffer>])[] = [];
+    const left = this.#scan('left', times.left, found);
+    const right = this.#scan('right', times.right, found);
+    if (found.length > 0) yield* found.sort(([a], [b]) => a.compare(b));
+    this.#earliest.left = left;
+    this.#earliest.right = right;
+  }
+
+  /** Adds the due rows of a side to `found`, and returns the side's new bound. */
+  #scan(side: Side, until: number, found: (readonly [Buffer, Row<Buffer>])[]): number {
+    if (this.#earliest[side] > until) return this.#earliest[side];
+    for (const row of this.#rows.range({ from: int64(this.#earliest[side]) })) {
+      if (sideOf(row[0]) !== side) continue;
+      const time = readInt64(row[0], 0);
+      if (time > until) return time;
+      found.push(row);
+    }
+    return Number.POSITIVE_INFINITY;
+  }
 }
 
 function int32(value: number): Buffer {

@@ -34,7 +34,12 @@ export class RecordCache implements LoggedRows {
     return id < 0 ? this.#rows.get(key) : this.#updates.row(id);
   }
 
+  /** Without a listener, the table forwards its updates itself. */
   forwarded(key: Buffer): Row<Buffer> | undefined {
+    return this.#listener === undefined ? this.get(key) : this.#flushed(key);
+  }
+
+  #flushed(key: Buffer): Row<Buffer> | undefined {
     const kept = this.#before.find(key);
     return kept < 0 ? this.#rows.get(key) : this.#before.row(kept);
   }
@@ -81,7 +86,7 @@ export class RecordCache implements LoggedRows {
     const key = this.#updates.key(id);
     const row = this.#updates.row(id);
     const value = row?.value ?? null;
-    const before = wantsOld || row === undefined ? this.forwarded(key) : undefined;
+    const before = wantsOld || row === undefined ? this.#flushed(key) : undefined;
     // A child may read or update the key during this flush.
     if (this.#before.find(key) >= 0) this.#keep(key, row);
     if (this.#isAhead[id]) this.#store(id, key, row);

@@ -25,11 +25,14 @@ export class Segments {
   readonly #retentionMs: number;
   readonly #segmentMs: number;
   readonly #suffixBytes: number;
+  readonly #keepsExpired: boolean;
   /** Ordered by time. The list is replaced rather than modified, so that it can be iterated during writes. */
   #segments: readonly Segment[];
   #latest: number;
 
-  constructor(storage: StoreStorage, retentionMs: number, suffixBytes: number) {
+  /** With `keepsExpired`, the owner decides when an expired segment is deleted. */
+  constructor(storage: StoreStorage, retentionMs: number, suffixBytes: number, keepsExpired = false) {
+    this.#keepsExpired = keepsExpired;
     this.#storage = storage;
     this.#retentionMs = retentionMs;
     this.#suffixBytes = suffixBytes;
@@ -52,13 +55,35 @@ export class Segments {
     return Math.max(0, this.#latest - this.#retentionMs + 1);
   }
 
+  /** The highest timestamp that was written, or -1. */
+  get latest(): number {
+    return this.#latest;
+  }
+
+  /** The start of the newest segment, or -1. */
+  get lastStart(): number {
+    return this.#segments.at(-1)?.start ?? -1;
+  }
+
+  /** Returns the spans of the segments in which all rows have expired, oldest first. */
+  expiredSegments(): Span[] {
+    const expired = this.#segments.filter((segment) => this.#hasExpired(segment));
+    return expired.map(({ start }) => ({ from: start, to: start + this.#segmentMs - 1 }));
+  }
+
+  deleteSegment(start: number): void {
+    this.#storage.dropRows(start);
+    this.#storage.dropRows(indexPart(start));
+    this.#segments = this.#segments.filter((segment) => segment.start !== start);
+  }
+
   timeOf(key: Buffer): number {
     return readInt64(key, -this.#suffixBytes);
   }
 
+  /** Also finds an expired row whose segment still exists. */
   get(key: Buffer): Row<Buffer> | undefined {
-    const time = this.timeOf(key);
-    return time < this.earliest ? undefined : this.#find(time)?.rows.get(key);
+    return this.#find(this.timeOf(key))?.rows.get(key);
   }
 
   /** Ignores a row that has already expired. */
@@ -154,12 +179,14 @@ export class Segments {
   #advance(time: number): void {
     this.#latest = time;
     this.#storage.numbers.set('latest', time);
-    for (const { start } of this.#segments) {
-      if (start + this.#segmentMs > time - this.#retentionMs) return;
-      this.#storage.dropRows(start);
-      this.#storage.dropRows(indexPart(start));
-      this.#segments = this.#segments.slice(1);
+    for (const segment of this.#segments) {
+      if (this.#keepsExpired || !this.#hasExpired(segment)) return;
+      this.deleteSegment(segment.start);
     }
+  }
+
+  #hasExpired({ start }: Segment): boolean {
+    return start + this.#segmentMs <= this.earliest;
   }
 
   #buildIndex({ start, rows }: Segment): Rows {

@@ -3,18 +3,17 @@ import type { Window, Windowed } from '../record.ts';
 import { readInt64 } from '../serialization/int64.ts';
 import { compactedFor } from './changelog-configs.ts';
 import type { KeyedRow, TableStore } from './key-value-store.ts';
-import { LoggedStore } from './logged-store.ts';
 import type { Row } from './rows.ts';
 import { type Scan, type ScannableStore, type Scanned, scanSegments } from './scan.ts';
-import { Segments } from './segments.ts';
+import { SegmentedStore } from './segmented-store.ts';
 import { checkStoreSerdes, StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { StoreDefinition, StoreHost } from './store-definition.ts';
 import { keyWithTime, type Span, writeTime } from './timed-keys.ts';
 
 /** A store of session aggregates. The retention of a session is measured from its end. */
 export interface SessionStore<K, V> extends TableStore<Windowed<K>, V> {
-  /** @internal Windows that end at or before this time have expired; -1 if none has. */
-  readonly forgottenUntil: number;
+  /** @internal Sessions that end before this time have expired. */
+  readonly earliest: number;
   /** Iterates over the sessions of a key that overlap a time span, earliest first. */
   findSessions(key: K, span: Span): Iterable<KeyedRow<Windowed<K>, V>>;
   /** Iterates over the sessions of all keys that end in a time span, ordered by their end. */
@@ -32,27 +31,17 @@ export function session<const Name extends string, K, V>(
   const retention = durationOption(owner, 'retention', checked(owner, options, [], ['retention']).retention);
   const topicConfigs = compactedFor(retention);
   const open = (host: StoreHost) =>
-    new LoggedSessionStore(
-      host,
-      new StoreCodec(serdes, host.changelogTopic),
-      new Segments(host, retention, suffixBytes),
-    );
+    new LoggedSessionStore(host, new StoreCodec(serdes, host.changelogTopic), retention, suffixBytes);
   return { name, topicConfigs, timing: { grace: retention }, queryable: { kind: 'session', serdes }, open };
 }
 
 /** The bytes after the key: end and start. */
 const suffixBytes = 16;
 
-class LoggedSessionStore<K, V>
-  extends LoggedStore<Windowed<K>, K, V, Segments>
-  implements SessionStore<K, V>, ScannableStore
-{
+class LoggedSessionStore<K, V> extends SegmentedStore<K, V> implements SessionStore<K, V>, ScannableStore {
   /** The timestamp of a session is its end. The change has the timestamp of the record. */
   override put(key: Windowed<K>, value: V | null): void {
-    if (value !== null && key.window.end < this.rows.earliest) this.host.onExpired?.();
     super.put(key, value);
-    // Expiry must not depend on when the cache is flushed.
-    this.logged.settle();
   }
 
   findSessions(key: K, span: Span): Iterable<KeyedRow<Windowed<K>, V>> {
@@ -63,20 +52,16 @@ class LoggedSessionStore<K, V>
     return this.read(this.rows.byTime(ends));
   }
 
-  all(): Iterable<KeyedRow<Windowed<K>, V>> {
-    return this.read(this.rows.all());
-  }
-
-  get forgottenUntil(): number {
-    return this.rows.earliest - 1;
-  }
-
   scan(scan: Scan): Scanned {
     return scanSegments(scan, this.rows, { from: scan.timeFrom, to: Number.MAX_SAFE_INTEGER }, (place, { value }) => {
       const window = windowOf(place);
       if (window.start > scan.timeTo) return undefined;
       return { key: place.subarray(0, -suffixBytes), value, timestamp: window.end, window };
     });
+  }
+
+  protected retainedFrom({ end }: Window): number {
+    return end;
   }
 
   protected keyBytes({ key, window }: Windowed<K>): Buffer {

@@ -1,6 +1,7 @@
 import type { ConsumedHeader } from '@naru/client';
 import type { StoreStorage } from './rows.ts';
 import type { StoreSerdes } from './store-codec.ts';
+import type { Span } from './timed-keys.ts';
 
 /** The services that a task provides to its stores. */
 export interface StoreHost extends StoreStorage {
@@ -10,10 +11,30 @@ export interface StoreHost extends StoreStorage {
   current(): CurrentRecord;
   /** Writes a change into the changelog topic. Null deletes the key. */
   logChange(change: StoreChange): void;
-  /** Reports that a write was ignored because its time has expired. @internal */
+  /** Reports that a write was ignored, or that a join has missed a row, because its time has expired. @internal */
   readonly onExpired?: (() => void) | undefined;
   /** Set if the store may merge the updates of a key until it is flushed. */
   readonly cache?: CacheHost | undefined;
+  /** Set if a join of tables reads the store's windows. @internal */
+  readonly joins?: JoinHost | undefined;
+}
+
+/** The services that a task provides to a store whose windows are joined. */
+export interface JoinHost {
+  /** The stores in `joinedWith`. An element is undefined if the progress of that side is unknown. */
+  stores(): readonly (JoinedStore | undefined)[];
+  /** Makes the task flush its caches before its next record. */
+  requestFlush(): void;
+}
+
+/** A store from which the updates of windows reach a join. */
+export interface JoinedStore {
+  readonly retention?: number;
+  /**
+   * Returns a span that contains the windows of this store that may still cause an update. `retention` is that of the
+   * caller, and so is at least the size of a window plus its grace period.
+   */
+  pendingWindows(retention: number): Span;
 }
 
 /** The services that a task provides to a record cache. */
@@ -81,6 +102,8 @@ export interface StoreDefinition<Name extends string = string, Store = unknown> 
   readonly queryable?: { readonly kind: StoreKind; readonly serdes: StoreSerdes<unknown, unknown> } | undefined;
   /** @internal Set if the rows expire by stream time. */
   readonly timing?: Timing | undefined;
+  /** @internal The stores whose updates make a join read the windows of this store. */
+  readonly joinedWith?: ReadonlySet<string> | undefined;
   /** Called for each task. */
   open(host: StoreHost): Store;
 }

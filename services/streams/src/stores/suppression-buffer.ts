@@ -4,12 +4,8 @@ import { decodeBufferValue, encodeBufferValue, formatVersion } from './buffer-va
 import { compacted } from './changelog-configs.ts';
 import type { Row, Rows } from './rows.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
-import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
-
-export interface SuppressedUpdate<K, V> extends StreamRecord<K, Change<V>> {
-  /** Returns the value of the row before its suppressed updates. */
-  readonly before: () => V | null;
-}
+import type { JoinedStore, RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
+import { nowhere, type Span } from './timed-keys.ts';
 
 /** Buffers the suppressed updates of a table, one for each row. */
 export interface SuppressionBuffer<K, V> {
@@ -17,8 +13,8 @@ export interface SuppressionBuffer<K, V> {
   readonly bytes: number;
   /** Updates are emitted in the order of `time`. A row keeps its position when it is updated again. */
   put(time: number, key: K, change: Change<V>): void;
-  /** Removes and returns updates, earliest first, as long as they are due. */
-  takeWhile(isDue: (time: number) => boolean): Iterable<SuppressedUpdate<K, V>>;
+  /** Removes and returns updates, earliest first, while they are due. Their old values are the last emitted ones. */
+  takeWhile(isDue: (time: number) => boolean): Iterable<StreamRecord<K, Change<V>>>;
   /** Returns the value of a row before its suppressed updates, or undefined if it has no such updates. */
   before(key: K): { readonly value: V | null } | undefined;
   /** Writes the changes since the last call to the changelog topic. */
@@ -35,7 +31,7 @@ export function suppressionBuffer<K, V>(
 
 const nothing: Row<Buffer> = { value: Buffer.alloc(0), timestamp: 0 };
 
-class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
+class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore, JoinedStore {
   readonly #host: StoreHost;
   readonly #codec: StoreCodec<K, V>;
   /** Maps each key to its changelog value, which includes the time from which its delay is measured. */
@@ -86,7 +82,7 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
     );
   }
 
-  *takeWhile(isDue: (time: number) => boolean): Iterable<SuppressedUpdate<K, V>> {
+  *takeWhile(isDue: (time: number) => boolean): Iterable<StreamRecord<K, Change<V>>> {
     if (!isDue(this.#earliest)) return;
     for (const [place] of this.#order.range({})) {
       this.#earliest = readInt64(place, 0);
@@ -95,16 +91,22 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
       const buffered = this.#buffered.get(key)!;
       this.#replace(key, buffered, undefined);
       this.#changed.add(key.toString('latin1'));
-      const { record, before, newValue, oldValue } = decodeBufferValue(buffered.value);
-      const value = { newValue: this.#codec.value(newValue), oldValue: this.#codec.value(oldValue) };
+      const { record, before, newValue } = decodeBufferValue(buffered.value);
+      const value = { newValue: this.#codec.value(newValue), oldValue: this.#codec.value(before) };
       const { timestamp, headers } = record;
-      yield { key: this.#codec.key(key), value, timestamp, headers, before: () => this.#codec.value(before) };
+      yield { key: this.#codec.key(key), value, timestamp, headers };
     }
   }
 
   before(key: K): { readonly value: V | null } | undefined {
     const buffered = this.#buffered.get(this.#codec.keyBytes(key));
     return buffered && { value: this.#codec.value(decodeBufferValue(buffered.value).before) };
+  }
+
+  /** The time of an update is within its window, and a restoration may deliver overlapping windows in any order. */
+  pendingWindows(retention: number): Span {
+    const [[first], [last]] = [this.#order.range({}), this.#order.range({ reverse: true })];
+    return first && last ? { from: readInt64(first[0], 0) - 2 * retention, to: readInt64(last[0], 0) } : nowhere;
   }
 
   flush(): void {

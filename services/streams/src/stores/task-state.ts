@@ -3,6 +3,8 @@ import type { TaskStorage } from './engine/task-storage.ts';
 import type { StoreStorage } from './rows.ts';
 import type {
   CurrentRecord,
+  JoinedStore,
+  JoinHost,
   RestorableStore,
   RestoredChange,
   StoreChange,
@@ -31,16 +33,18 @@ export interface ActiveHost {
   current(): CurrentRecord;
   /** Not called for stores with `isLogged: false`. */
   logChange(store: string, change: StoreChange): void;
-  /** Reports that a store has ignored a write because its time has expired. */
+  /** Reports that a store has ignored a write or missed a row because its time has expired. */
   onExpired?(store: string): void;
   /** Makes an earlier record the current one during a call, in which a cache forwards that record's update. */
   as(record: CurrentRecord, call: () => void): void;
 }
 
-type OpenStore = RestorableStore & { flush?(): void };
+type OpenStore = RestorableStore & { flush?(): void; deleteExpired?(): void };
 
 /** All stores of one active, standby or global task. */
 export class TaskState {
+  /** True if a store needs a flush before the next record. */
+  isFlushDue = false;
   readonly #options: TaskStateOptions;
   readonly #stores = new Map<string, OpenStore>();
   readonly #committedStores = new Map<string, unknown>();
@@ -107,6 +111,8 @@ export class TaskState {
         if (isBlocked?.()) return;
       }
     }
+    for (const store of this.#stores.values()) store.deleteExpired?.();
+    this.isFlushDue = false;
     this.#options.storage.check();
   }
 
@@ -147,8 +153,17 @@ export class TaskState {
       this.#stores.set(store.definition.name, this.#open(store, storage.of(store.definition.name)));
   }
 
+  #joinHost(names: ReadonlySet<string>): JoinHost {
+    return {
+      stores: () => Array.from(names, (name) => this.store(name) as JoinedStore | undefined),
+      requestFlush: () => {
+        this.isFlushDue = true;
+      },
+    };
+  }
+
   #open({ definition, changelogTopic }: TaskStore, storage: StoreStorage): OpenStore {
-    const { name, isLogged = true, isCached = false } = definition;
+    const { name, isLogged = true, isCached = false, joinedWith } = definition;
     const active = (): ActiveHost => {
       if (this.#host === undefined) throw new TypeError(`the store ${name} is read-only here: its task is not active`);
       return this.#host;
@@ -159,6 +174,7 @@ export class TaskState {
       changelogTopic,
       cache:
         isCached && this.#options.isCaching ? { total: this.#cache, seed: this.#options.storage.seed, as } : undefined,
+      joins: joinedWith?.size ? this.#joinHost(joinedWith) : undefined,
       current: () => active().current(),
       onExpired: () => active().onExpired?.(name),
       logChange: isLogged ? (change) => active().logChange(name, change) : () => {},

@@ -6,6 +6,9 @@ export interface Span {
   readonly to: number;
 }
 
+/** A span before all timestamps. */
+export const nowhere: Span = { from: -1, to: -1 };
+
 /** The length of the key suffix, which is a timestamp and a sequence number for records with the same timestamp. */
 export const timeBytes = 12;
 

@@ -2,17 +2,16 @@ import { checked, durationOption } from '../option-checks.ts';
 import type { Window, Windowed } from '../record.ts';
 import { compactedFor } from './changelog-configs.ts';
 import type { KeyedRow, TableStore } from './key-value-store.ts';
-import { LoggedStore } from './logged-store.ts';
 import { type Scan, type ScannableStore, type Scanned, scanSegments } from './scan.ts';
-import { Segments } from './segments.ts';
+import { SegmentedStore } from './segmented-store.ts';
 import { checkStoreSerdes, StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { StoreDefinition, StoreHost } from './store-definition.ts';
 import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 
 /** A store of windowed aggregates. */
 export interface WindowStore<K, V> extends TableStore<Windowed<K>, V> {
-  /** @internal Windows that end at or before this time have expired; -1 if none has. */
-  readonly forgottenUntil: number;
+  /** @internal Windows that start before this time have expired. */
+  readonly earliest: number;
   /** Iterates over the windows of a key that start in a time span, latest first if `reverse` is set. */
   fetch(key: K, starts: Span, reverse?: boolean): Iterable<KeyedRow<Windowed<K>, V>>;
   /** Iterates over the windows of all keys that start in a time span, ordered by their start. */
@@ -44,22 +43,12 @@ export function window<const Name extends string, K, V>(
   return { name, topicConfigs, timing, queryable: { kind: 'window', serdes }, open };
 }
 
-class LoggedWindowStore<K, V>
-  extends LoggedStore<Windowed<K>, K, V, Segments>
-  implements WindowStore<K, V>, ScannableStore
-{
+class LoggedWindowStore<K, V> extends SegmentedStore<K, V> implements WindowStore<K, V>, ScannableStore {
   readonly #size: number;
 
   constructor(host: StoreHost, codec: StoreCodec<K, V>, { size, retention }: WindowStoreOptions) {
-    super(host, codec, new Segments(host, retention, timeBytes));
+    super(host, codec, retention, timeBytes);
     this.#size = size;
-  }
-
-  override put(key: Windowed<K>, value: V | null, timestamp?: number): void {
-    if (value !== null && key.window.start < this.rows.earliest) this.host.onExpired?.();
-    super.put(key, value, timestamp);
-    // Expiry must not depend on when the cache is flushed.
-    this.logged.settle();
   }
 
   fetch(key: K, starts: Span, reverse = false): Iterable<KeyedRow<Windowed<K>, V>> {
@@ -70,20 +59,16 @@ class LoggedWindowStore<K, V>
     return this.read(this.rows.byTime(starts));
   }
 
-  all(): Iterable<KeyedRow<Windowed<K>, V>> {
-    return this.read(this.rows.all());
-  }
-
-  get forgottenUntil(): number {
-    return this.rows.earliest === 0 ? -1 : this.rows.earliest - 1 + this.#size;
-  }
-
   scan(scan: Scan): Scanned {
     return scanSegments(scan, this.rows, { from: scan.timeFrom, to: scan.timeTo }, (place, row) => ({
       ...row,
       key: place.subarray(0, -timeBytes),
       window: this.#windowOf(place),
     }));
+  }
+
+  protected retainedFrom({ start }: Window): number {
+    return start;
   }
 
   protected keyBytes({ key, window }: Windowed<K>): Buffer {

@@ -5,6 +5,7 @@ import type { StreamRecord } from '../record.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
 import type { CurrentRecord, StoreChange, StoreDefinition } from '../stores/store-definition.ts';
 import type { TaskState } from '../stores/task-state.ts';
+import { mayMergeUpdates } from '../topology/merged-updates.ts';
 import type { ProcessorNode, SinkNode, TopicOf, TopologyNode } from '../topology/node.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { Topology } from '../topology/topology.ts';
@@ -100,6 +101,7 @@ export class RunningTopology {
       taskId: host.taskId,
       signal: this.#closed.signal,
       metadata: this.metadata,
+      mayMergeUpdates: () => mayMergeUpdates(this.#parts.topology, node),
       forward: this.#forwardFrom(running),
       store: (wanted: string | StoreDefinition) =>
         this.#storeFor(node, typeof wanted === 'string' ? wanted : wanted.name) as never,

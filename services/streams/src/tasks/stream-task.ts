@@ -106,6 +106,7 @@ export class StreamTask {
 
   /** Starts processing the next record. Returns false if none is buffered, or if earlier records block it. */
   processNext(): boolean {
+    if (this.#parts.state.isFlushDue && !this.flush()) return false;
     const { stepQueue, sends, nodes, punctuations, streamTime } = this.running;
     const queue = this.#order.first;
     const next = queue?.first;
