@@ -91,6 +91,7 @@ export type { VersionedRow, VersionedStore, VersionedStoreOptions } from './stor
 export type { WindowStore, WindowStoreOptions } from './stores/window-store.ts';
 export type { ErrorHandlers, Failure, FailurePolicy } from './tasks/failures.ts';
 export type { SourceRecord } from './tasks/record-queue.ts';
+export type { FlushSchedule } from './testing/flush-schedule.ts';
 export { TestInputTopic, TestOutputTopic, type TestRecord } from './testing/test-topics.ts';
 export { type TestDriverOptions, TopologyTestDriver } from './testing/topology-test-driver.ts';
 export type { SinkTopic, StreamPartitioner, TimestampExtractor, TopicOf } from './topology/node.ts';

@@ -15,6 +15,7 @@ import { stateOf } from '../tasks/state-of.ts';
 import { StreamTask } from '../tasks/stream-task.ts';
 import type { ProducedRecord, TaskHost } from '../tasks/task-host.ts';
 import type { Topology } from '../topology/topology.ts';
+import { type FlushSchedule, flushesOf } from './flush-schedule.ts';
 import { TestInputTopic, TestOutputTopic } from './test-topics.ts';
 
 /** Options of `TopologyTestDriver`. */
@@ -23,7 +24,9 @@ export interface TestDriverOptions extends ErrorHandlers {
   readonly applicationId?: string | undefined;
   /** The initial wall-clock time, in milliseconds since the epoch. Default: 0. */
   readonly wallClockTime?: number | undefined;
-  /** If positive, tables merge the updates that a single input record causes. Default: 0. */
+  /** When the record caches are flushed. Reading a topic or a store also flushes them. Default: `each-record`. */
+  readonly flush?: FlushSchedule | undefined;
+  /** The size at which the caches are flushed; 0 disables them. Default: 10 MiB if `flush` is set, and otherwise 0. */
   readonly cacheMaxBytes?: number | undefined;
   /** How far a timestamp may be ahead of the driver's wall clock. Default: -1, which is no limit. */
   readonly maxTimestampAhead?: Duration | undefined;
@@ -32,7 +35,7 @@ export interface TestDriverOptions extends ErrorHandlers {
 }
 
 const optionNames = [
-  ...['applicationId', 'wallClockTime', 'cacheMaxBytes', 'maxTimestampAhead', 'logger'],
+  ...['applicationId', 'wallClockTime', 'flush', 'cacheMaxBytes', 'maxTimestampAhead', 'logger'],
   ...['onDeserializationError', 'onProcessingError', 'onProductionError', 'deadLetter'],
 ];
 
@@ -53,8 +56,8 @@ function checkSerdeNames<T extends object>(owner: string, serdes: T): T {
 
 /**
  * Runs a topology without a cluster. When `pipeInput` returns, its records have passed through all operators and
- * internal topics. With asynchronous functions, call `await driver.settled()` before reading results. Every topic has
- * one partition.
+ * internal topics, unless the option `flush` leaves them in a cache. With asynchronous functions, call
+ * `await driver.settled()` before reading results. Every topic has one partition.
  */
 export class TopologyTestDriver {
   readonly #task: StreamTask;
@@ -72,18 +75,28 @@ export class TopologyTestDriver {
   /** The input record that the remaining actions are waiting for. */
   #serializing: Pending<ProducedRecord> | undefined;
   #wake = (): void => {};
+  readonly #cacheMaxBytes: number;
+  /** True if the caches are flushed after every step until the next input record. */
+  #isFlushing = true;
+  /** True if no flush follows the last input record yet. */
+  #hasSkippedFlush = false;
+  /** Undefined if a flush follows every record. */
+  readonly #isFlushDue: (() => boolean) | undefined;
 
   constructor(topology: Topology, options: TestDriverOptions = {}) {
     checkDriverOptions(options);
     const {
       applicationId = 'test',
       wallClockTime = 0,
-      cacheMaxBytes = 0,
+      flush,
+      cacheMaxBytes = flush === undefined ? 0 : 10 * 1_048_576,
       maxTimestampAhead = -1,
       logger,
       ...handlers
     } = options;
     this.#wallClockTime = wallClockTime;
+    this.#cacheMaxBytes = cacheMaxBytes;
+    this.#isFlushDue = flush === undefined || flush === 'each-record' ? undefined : flushesOf(flush);
     const host: TaskHost = {
       applicationId,
       taskId: '0_0',
@@ -114,8 +127,14 @@ export class TopologyTestDriver {
       now: () => this.#wallClockTime,
       write: (record) => {
         const pending = isPromise(record) && new Pending(record, () => this.#wake());
-        this.#inputs.push(() => (pending ? this.#enqueueLater(pending) : this.#enqueue(record as ProducedRecord)));
+        this.#hasSkippedFlush = this.#isFlushDue !== undefined;
+        this.#inputs.push(() => {
+          this.#isFlushing = this.#isFlushDue === undefined;
+          if (pending) this.#enqueueLater(pending);
+          else this.#enqueue(record as ProducedRecord);
+        });
         this.#processAll();
+        if (this.#isFlushDue?.()) this.flush();
       },
     });
   }
@@ -125,21 +144,32 @@ export class TopologyTestDriver {
     topic: string,
     deserializers: { readonly key?: AsyncDeserializer<K>; readonly value?: AsyncDeserializer<V> } = {},
   ): TestOutputTopic<K, V> {
-    return new TestOutputTopic(
-      topic,
-      checkSerdeNames('createOutputTopic', deserializers),
-      () => this.#written.get(topic) ?? [],
-    );
+    return new TestOutputTopic(topic, checkSerdeNames('createOutputTopic', deserializers), () => {
+      this.flush();
+      return this.#written.get(topic) ?? [];
+    });
   }
 
   /** The topics that were written so far, internal ones included. */
   get producedTopicNames(): readonly string[] {
+    this.flush();
     return [...this.#written.keys()];
   }
 
   /** The number of records that operators have dropped so far, for example because their key was null. */
   get droppedRecords(): number {
+    this.flush();
     return this.#task.droppedRecords + this.#global.droppedRecords;
+  }
+
+  /** Flushes the record caches, as a commit does. It has an effect only with the option `flush`. */
+  flush(): void {
+    if (!this.#hasSkippedFlush) return;
+    this.#hasSkippedFlush = false;
+    this.#inputs.push(() => {
+      this.#isFlushing = true;
+    });
+    this.#processAll();
   }
 
   /** Advances the wall clock. Stream time advances only when records arrive. */
@@ -156,6 +186,7 @@ export class TopologyTestDriver {
 
   /** Resolves when the asynchronous functions have processed all records. Rejects if one of the functions throws. */
   async settled(): Promise<void> {
+    this.flush();
     for (this.#processAll(); this.#task.isBusy || this.#isReading; this.#processAll()) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -165,6 +196,7 @@ export class TopologyTestDriver {
 
   /** Returns the store with this name or definition. */
   getStore<Store>(store: string | StoreDefinition<string, Store>): Store {
+    this.flush();
     const name = typeof store === 'string' ? store : store.name;
     const opened = this.#state.store(name) ?? this.#globalState.store(name);
     if (opened === undefined) throw new RangeError(`the topology has no store ${name}`);
@@ -209,13 +241,21 @@ export class TopologyTestDriver {
 
   /** Processes the buffered records, and the records that they produce to topics that the topology reads. */
   #processAll(): void {
-    while (this.#task.flush()) {
+    while (this.#finishStep()) {
       this.#collect();
       if (this.#task.processNext()) continue;
       const input = this.#isReading ? undefined : this.#inputs.shift();
       if (input === undefined) return;
       input();
     }
+  }
+
+  /** Returns false if a record is waiting for a promise. */
+  #finishStep(): boolean {
+    const state = this.#state;
+    this.#task.advance();
+    const mustFlush = this.#isFlushing || state.isFlushDue || state.cacheBytes > this.#cacheMaxBytes;
+    return mustFlush ? this.#task.flush() : !this.#task.isBusy;
   }
 
   /** Passes the output of the last step to the test and to the sources that read it. */
