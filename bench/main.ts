@@ -38,6 +38,7 @@ import { benchScrub } from './workloads/scrub.ts';
 import { benchMemory, benchSdk } from './workloads/sdk.ts';
 import { benchServer } from './workloads/server.ts';
 import { benchShareConsumers } from './workloads/share-consumers.ts';
+import { benchSqlSink } from './workloads/sql-sink.ts';
 import { benchStart } from './workloads/start.ts';
 import { benchStreams } from './workloads/streams.ts';
 import { benchThroughput } from './workloads/throughput.ts';
@@ -134,6 +135,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   streams: () => benchStreams(),
   connect: () => benchConnect(scale),
   capture: () => benchCapture(scale),
+  'sql-sink': () => benchSqlSink(loadOptions),
   verify: () => benchVerify(scale),
   'capture-memory': () => benchCaptureMemory(scale),
   scaling: benchScaling,

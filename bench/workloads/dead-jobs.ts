@@ -9,7 +9,7 @@ import type { LoadOptions } from './load.ts';
 
 const name = 'jobs';
 
-/** One partition with three replicas. */
+/** One partition with three replicas. The jobs die twice, which shows whether the memory keeps growing. */
 export async function benchDeadJobs({ scale, overrides }: LoadOptions): Promise<Figure[]> {
   await using system = await startNaru({ settings: overrides });
   await using client = new Client({ bootstrapServers: system.bootstrapServers, logger: false });
@@ -18,10 +18,14 @@ export async function benchDeadJobs({ scale, overrides }: LoadOptions): Promise<
   const failure = new UnrecoverableError('the job fails');
   await createTopic(client, { name, partitions: 1, replicationFactor: 3 });
   await addJobs(client, name, 2 * dead);
-  await settle(client, 2 * dead, ({ offset }) => {
+  const failEven: RecordHandler<Buffer, Buffer> = ({ offset }) => {
     if (offset % 2n === 0n) throw failure;
-  });
-  const limit = { name: 'before the retry', value: peak() };
+  };
+  await settle(client, 2 * dead, failEven);
+  const note = `${formatNumber(peak())} MiB before the first retry`;
+  await client.admin().retryDeadJobs(name).orThrow();
+  await settle(client, dead, failEven);
+  const limit = { name: 'after the first retry', value: peak() };
   const startMs = performance.now();
   const elapsed = (what: string): Figure => {
     const value = (performance.now() - startMs) / 1_000;
@@ -31,7 +35,7 @@ export async function benchDeadJobs({ scale, overrides }: LoadOptions): Promise<
   if (outcome?.retried !== dead) throw new Error(`${outcome?.retried} of ${dead} jobs were retried`);
   const returned = elapsed('back in the queue');
   await settle(client, dead, () => {});
-  const memory = { name: 'Peak memory of the largest server', value: peak(), unit: 'MiB', limit };
+  const memory = { name: 'Peak memory of the largest server', value: peak(), unit: 'MiB', limit, note };
   return [returned, elapsed('retried and completed'), { ...memory, aim: atMost(memoryTolerance, 'limit') }];
 }
 
