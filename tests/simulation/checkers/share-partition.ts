@@ -243,9 +243,13 @@ export class SharePartitionChecker {
     const isRejected = has(ackTypes.reject) || has(ackTypes.lettered);
     const counts = new Set(deliveries.map(({ deliveryCount }) => deliveryCount));
     this.#require(isRejected || counts.size >= deliveryLimit, 'Q1', offset, 'is finished without a reason');
+    const isOverGrpc = workers.every(({ protocol }) => protocol === 'naru');
+    const releases = acks.filter(({ type }) => type === ackTypes.release).length;
+    const isOwnFault = isRejected || has(ackTypes.isolate) || releases >= deliveryLimit;
+    this.#require(!isOverGrpc || isOwnFault, 'Q1', offset, 'is exhausted although it has never run alone');
     this.#require(isDead, 'Q8', offset, 'has failed, but is not among the dead jobs');
     // Kafka's protocol cannot hand an exhausted record to a worker.
-    const isWorkersDuty = workerWritesLetters && (isRejected || workers.every(({ protocol }) => protocol === 'naru'));
+    const isWorkersDuty = workerWritesLetters && (isRejected || isOverGrpc);
     const needsLetter = brokerWritesLetters || isWorkersDuty;
     this.#require(!needsLetter || hasLetter, 'Q5', offset, 'is finished before its dead letter is committed');
     return isRejected ? 'rejected' : 'exhausted';

@@ -7,6 +7,7 @@ const deadJobs = `${shares}core/dead-jobs.ts`;
 const partition = `${shares}share-partition.ts`;
 const progress = 'services/broker/src/groups/share/progress.ts';
 const runner = 'services/client/src/worker/job-runner.ts';
+const model = `${shares}core/share-state.property.test.ts`;
 const races = 'tests/simulation/queues/races.test.ts';
 
 /** These two runs were chosen for their parameters: both have transactions, compaction, poison and a reset. */
@@ -144,6 +145,30 @@ export const shareMutants: readonly Mutant[] = [
     known: workerLetters,
   },
   {
+    name: 'count-a-postponement',
+    file: state,
+    line: 'return postponed(range, dueTime(now, delayMs ?? 0), rules);',
+    wrong: 'return postponed({ ...range, failureCount: range.failureCount + 1 }, dueTime(now, delayMs ?? 0), rules);',
+    guard: 'Q4',
+    test: model,
+  },
+  {
+    name: 'exhaust-the-neighbour-of-a-crash',
+    file: deliveries,
+    line: "const wasApart = holder.isolatesCrashes ? isIsolated : range.outcome === 'abandoned';",
+    wrong: "const wasApart = range.outcome === 'abandoned';",
+    guard: 'row 88: Q1',
+    test: model,
+  },
+  {
+    name: 'trust-a-coordinator-without-dead-jobs',
+    file: `${shares}state-store.ts`,
+    line: 'state.deadJobs.detach();',
+    wrong: '',
+    guard: 'Q8',
+    test: 'tests/simulation/sdk/dead-jobs.test.ts',
+  },
+  {
     name: 'store-no-dead-jobs',
     file: state,
     line: 'this.deadJobs.add({ offset, state, cause, hasLetter, deliveryCount, diedAtSeconds });',
@@ -154,8 +179,8 @@ export const shareMutants: readonly Mutant[] = [
   {
     name: 'retry-a-whole-page',
     file: deadJobs,
-    line: "const jobs = this.#remove(index, ({ state, offset }) => state === 'dead' && offsets.has(offset));",
-    wrong: "const jobs = this.#remove(index, ({ state }) => state === 'dead');",
+    line: 'const marked = jobs.map((job) => (isNamed(job) ? requeued(job) : job));',
+    wrong: "const marked = jobs.map((job) => (job.state === 'dead' ? requeued(job) : job));",
     guard: 'Q8',
     known: brokerLetters,
   },

@@ -1,7 +1,7 @@
 import { type Admin, type Client, KafkaError } from '@naru/client';
 import { errorCodes } from '@naru/kafka-protocol';
 import { sleep } from '@naru/runtime';
-import type { SeededRandom } from '@naru/runtime/simulated';
+import { SeededRandom } from '@naru/runtime/simulated';
 import { copiesTopic } from '../checkers/copies.ts';
 import type { SharePartitionChecker } from '../checkers/share-partition.ts';
 import { ShareChecker } from '../checkers/shares.ts';
@@ -17,6 +17,7 @@ import { withShareWire } from './share-wire.ts';
 import { QueueWorker } from './workers.ts';
 
 const stepMs = 200;
+const retryIntervalMs = 1_100;
 /** Two clocks can differ by 120 s, and a stored due time waits for the slower one. */
 const drainMsMax = 180_000;
 
@@ -30,6 +31,7 @@ export class Queue {
   readonly #admin: Admin;
   readonly #topics: readonly string[];
   #phase: 'running' | 'resetting' | 'over' = 'running';
+  #isDraining = false;
   failure: unknown;
 
   constructor(world: World, truth: Truth, runLog: RunLog, client: Client, parameters: QueueParameters) {
@@ -67,6 +69,27 @@ export class Queue {
     while (!(await this.#succeeds(this.#admin.incrementalAlterConfigs(changes).orThrow())));
     this.#world.sim.at(lettersLateMs, () => this.#createLettersTopic().catch(this.#fail));
     this.#world.sim.at(stepMs, () => this.#supervise());
+    this.#retryDeadJobs().catch(this.#fail);
+  }
+
+  /** Retries some dead jobs from time to time, while the faults last. Most of them fail and die again. */
+  async #retryDeadJobs(): Promise<void> {
+    const { sim, parameters } = this.#world;
+    const random = new SeededRandom(`${parameters.seed} retries`);
+    for (;;) {
+      await sleep(this.#world.node('admin').runtime.timers, retryIntervalMs);
+      if (this.#isDraining) return;
+      const affected = this.#partitions.filter(({ topic, stored }) => topic !== churnTopic && stored?.deadOffsets.size);
+      if (affected.length === 0) continue;
+      const checker = pick(affected, random);
+      const offsets = [...(checker.stored?.deadOffsets ?? [])].filter(() => random.chance(0.6));
+      const selection = { topic: checker.topic, partition: checker.partition, offsets: offsets.map(BigInt) };
+      const askedMs = sim.nowMs;
+      for (const offset of offsets) checker.requestedRetries.add(offset);
+      if (!(await this.#succeeds(this.#admin.retryDeadJobs(queueGroup, selection).orThrow()))) continue;
+      for (const offset of offsets) checker.retried(offset, askedMs);
+      this.checker.counts.retried += offsets.length;
+    }
   }
 
   async #createLettersTopic(): Promise<void> {
@@ -152,6 +175,7 @@ export class Queue {
   /** Q7, row 93: when the producers have stopped, every record is finished and the reported lag is zero. */
   async drain(): Promise<void> {
     const { sim } = this.#world;
+    this.#isDraining = true;
     for (const untilMs = sim.nowMs + drainMsMax; ; await sim.runFor(stepMs)) {
       const left = this.#unfinished() ?? (await sim.complete(this.#reportedLag()));
       if (left === undefined && this.#phase === 'running') break;

@@ -79,13 +79,16 @@ export class DeadJobs {
   /** Requeues the dead jobs with these offsets. Unless `isComplete`, the others need a call after the next write. */
   retry(offsets: ReadonlySet<number>): { readonly retried: DeadJob[]; readonly isComplete: boolean } {
     const [firstOffset, lastOffset] = [Math.min(...offsets), Math.max(...offsets)];
+    const isNamed = ({ state, offset }: DeadJob): boolean => state === 'dead' && offsets.has(offset);
     const retried: DeadJob[] = [];
     for (const [index, page] of this.#pagesWith('dead')) {
       if (page.lastOffset < firstOffset || page.dead.firstOffset > lastOffset) continue;
       if (this.#changed.size >= changedPagesMax) return { retried, isComplete: false };
-      const jobs = this.#remove(index, ({ state, offset }) => state === 'dead' && offsets.has(offset));
-      if (jobs.length > 0) this.#write(index, [...this.#read(index), ...jobs.map(requeued)]);
-      retried.push(...jobs);
+      const jobs = this.#read(index);
+      if (!jobs.some(isNamed)) continue;
+      retried.push(...jobs.filter(isNamed));
+      const marked = jobs.map((job) => (isNamed(job) ? requeued(job) : job));
+      this.#write(index, marked);
     }
     return { retried, isComplete: true };
   }
