@@ -132,7 +132,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   workers: () => benchWorkers(loadOptions),
   'dead-jobs': () => benchDeadJobs(loadOptions),
   'backlog-memory': () => benchBacklogMemory(loadOptions),
-  streams: () => benchStreams(),
+  streams: () => benchStreams({ baseline: values.baseline }),
   connect: () => benchConnect(scale),
   capture: () => benchCapture(scale),
   'sql-sink': () => benchSqlSink(loadOptions),
