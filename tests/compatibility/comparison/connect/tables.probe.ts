@@ -9,6 +9,7 @@ import {
   type SchemaAndValue,
   type SinkRecord,
   type SourceRecord,
+  type SourceRepairs,
 } from '@naru/connect';
 import { silentLogger } from '@naru/observability';
 import { PostgresSource } from '../../../../services/connect/src/connectors/postgres/source.ts';
@@ -29,6 +30,14 @@ export interface TablesInput {
   readonly firstId: number;
 }
 
+/** The probe has no topics, so there is nothing to repair. */
+const repairs: SourceRepairs = {
+  ...{ requests: [], isExactlyOnce: false, async accept() {}, async end() {}, noteSkipped() {}, noteChanged() {} },
+  routeOf: (topic) => topic,
+  hasRecords: async () => false,
+  begin: async () => undefined,
+};
+
 export function contextOf(connector: Connector, properties: Properties, signal: AbortSignal): never {
   const sleep = (ms: number): Promise<void> => setTimeout(ms, undefined, { signal });
   return {
@@ -37,6 +46,8 @@ export function contextOf(connector: Connector, properties: Properties, signal: 
     log: silentLogger,
     clock: { wallMs: Date.now, monotonicMs: Date.now, sleep, yield() {} },
     offsets: { get() {}, onCommitted() {} },
+    warnings: { async raise() {}, async clear() {}, list: async () => [] },
+    ...(connector.type === 'source' && { repairs }),
     // A refused value is observed as a missing row.
     errors: { report() {}, async flush() {} },
   } as never;
