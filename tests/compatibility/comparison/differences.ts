@@ -1,4 +1,5 @@
 /** The reviewed list of everything that a user can observe to differ between releases. See README.md. */
+import * as streams from '../../streams/claims.ts';
 import { absent, type Difference } from './compare.ts';
 import * as connect from './connect/claims.ts';
 
@@ -485,5 +486,48 @@ export const differences: readonly Difference[] = [
     kind: 'addition',
     summary:
       'The SQL sink writes change events without a key, evolves `uuid` and `json` columns to text, and creates keys of many text columns in MySQL.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'In Streams, sessions, sliding windows and joins of streams stay open and retained through their last millisecond.',
+    claims: streams.windowLifetimes,
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'A left or outer join of streams emits an unmatched record exactly when its window closes.',
+    claims: streams.unmatchedRecords,
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'In Streams, the old value in the update of a table is the value that the table forwarded last.',
+    claims: streams.oldValues,
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'A late record is dropped and logged if its window has expired from a cogroup, or if `suppress` has closed it after a join or a cogroup.',
+    claims: streams.expiredCogroups,
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'A cached table of Streams forwards every update where merging would change a final result.',
+    claims: streams.unmergedUpdates,
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      "A join of windowed tables keeps the windows that the other side still needs, and sees a window with `emit: 'window-closes'` only after it was emitted.",
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary: '`TopologyTestDriver` has the option `flush`, and a cogroup can repartition several unnamed streams.',
   },
 ];

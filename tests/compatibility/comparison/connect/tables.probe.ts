@@ -95,8 +95,14 @@ async function write(input: TablesInput, captured: ReadonlyMap<string, SchemaAnd
         const data = await convert(one, row);
         if (typeof data !== 'string') records.push(recordOf(data, input.firstId + row, one.format));
       }
-      for (const topic of input.prefixes.map((prefix) => `${prefix}_${number}`))
-        await attempt(() => task.put(records.map((record) => ({ ...record, topic }) as SinkRecord)));
+      for (const topic of input.prefixes.map((prefix) => `${prefix}_${number}`)) {
+        const placed = records.map((one, at) => ({
+          ...one,
+          topic,
+          origin: { topic, partition: 0, offset: BigInt(at) },
+        }));
+        await attempt(() => task.put(placed as SinkRecord[]));
+      }
     }
     await task.stop?.();
   }
