@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { checkSource, contractTimeoutMs, type Item } from '../harness/contract.ts';
 import { captureStage } from './capture-stage.ts';
 import { setup } from './debezium-scenario.ts';
+import { repairStage } from './repair-stage.ts';
 import type { Json } from './stage.ts';
 
 const { stage, query, configOf, capture, create, events, summary, untilSlot, untilConfirmed, captureAndStop } =
@@ -134,6 +135,20 @@ describe('changes', () => {
     await capture('matrix', { 'errors.tolerance': 'all' });
     expect(await summary('matrix', 2)).toBe('r1 c3');
   });
+});
+
+it('warns of stale rows until a requested repair has announced all rows', async () => {
+  const { notes, untilWarned, untilQuiet, repaired } = repairStage(stage);
+  await create('stale');
+  await capture('stale');
+  await events('stale', 1);
+  await query('TRUNCATE stale; INSERT INTO stale VALUES (2)');
+  const { repair = [] } = await untilWarned('stale', /public.stale may keep rows/);
+  await stage.stopTasks();
+  await notes('stale').request(repair, false);
+  await capture('stale');
+  await untilQuiet('stale');
+  expect(await repaired('db.public.stale')).toMatchObject([{ op: 'r', after: { id: 2 } }]);
 });
 
 describe('the slot', () => {

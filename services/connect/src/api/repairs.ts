@@ -1,5 +1,3 @@
-import type { ConversionLoss } from './converter.ts';
-
 /**
  * Announces that the tables of a topic are copied again. The records from `start` on, applied to an empty table, give
  * the right copy as soon as every partition has reached `end`.
@@ -51,7 +49,7 @@ export interface SourceRepairs {
   /** Warns that the topic lacks a record, until its next repair begins. */
   noteSkipped(topic: string): void;
   /** Warns in the same way of a value that its representation has changed. Unlike above, the topic is a routed one. */
-  noteChanged(loss: ConversionLoss): void;
+  noteChanged(loss: { readonly topic: string; readonly problem: string; readonly setting?: string | undefined }): void;
 }
 
 /** Returns the shell command that repairs tables or topics of a connector, by default all of them. */

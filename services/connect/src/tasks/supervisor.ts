@@ -1,3 +1,4 @@
+import { TopicAuthorizationError } from '@naru/client';
 import type { Logger } from '@naru/observability';
 import { backoffMs, type Timer } from '@naru/runtime';
 import type { OffsetStore } from '../offsets/store.ts';
@@ -24,6 +25,14 @@ const probationMs = 5_000;
 const stableMs = 300_000;
 const repetitionNotice = 'Each restart would write the same records again: correct the cause, and restart the task.';
 
+/** A worker that runs only sinks may lack access to the offsets topic, which must not stop them. */
+function ifForbidden<T>(fallback: () => T): (error: unknown) => T {
+  return (error) => {
+    if (error instanceof TopicAuthorizationError) return fallback();
+    throw error;
+  };
+}
+
 export interface SupervisorParts {
   readonly environment: Environment;
   readonly store: OffsetStore;
@@ -41,6 +50,8 @@ export class Supervisor implements RunningTask {
   readonly #assignment: TaskAssignment;
   readonly #parts: SupervisorParts;
   readonly #ended: Promise<void>;
+  /** The warnings that could only be logged. */
+  readonly #unstored = new Set<string>();
   #run: TaskRun | undefined;
   #probation: Timer | undefined;
   #isPaused: boolean;
@@ -143,8 +154,11 @@ export class Supervisor implements RunningTask {
       confirm: async () => assignment.confirm?.(),
       readOffsets: () => store.read(assignment.connector),
       writeOffsets: (offsets) => (isCurrent ? store.write(offsets) : refuse()),
-      readNotes: () => notes.read(),
-      setWarning: (id, warning) => (isCurrent ? notes.setWarning(id, warning) : refuse()),
+      readNotes: () => notes.read().catch(ifForbidden(() => ({ warnings: [], requests: [] }))),
+      setWarning: (id, warning) =>
+        isCurrent
+          ? notes.setWarning(id, warning).catch(ifForbidden(() => warning !== null && this.#isNewUnstored(id)))
+          : refuse(),
       deleteRequests: (requests) => (isCurrent ? notes.deleteRequests(requests) : refuse()),
     });
     const failure = await this.#run.ended;
@@ -152,6 +166,12 @@ export class Supervisor implements RunningTask {
     this.#run = undefined;
     this.#probation?.cancel();
     return failure;
+  }
+
+  #isNewUnstored(id: string): boolean {
+    const isNew = !this.#unstored.has(id);
+    this.#unstored.add(id);
+    return isNew;
   }
 
   #onEvent(event: TaskEvent): void {

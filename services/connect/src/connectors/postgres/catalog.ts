@@ -126,19 +126,23 @@ const isTraced = `NOT EXISTS (
   WHERE NOT (${isIdentity}))`;
 
 /** Published schemas are found through `pg_depend`, because their catalog exists only since version 15. */
+const schemasSql = `
+  SELECT s.refclassid, s.refobjid, s.xmin AS xid
+  FROM pg_publication b JOIN pg_depend p ON (p.refclassid, p.refobjid) = ('pg_publication'::regclass, b.oid)
+    JOIN pg_depend s USING (classid, objid)
+  WHERE pubname = $2 AND classid = to_regclass('pg_publication_namespace') AND s.refclassid = 'pg_namespace'::regclass`;
+
+/** Without `OFFSET 0`, the planner can search all tables of the schema for each of them. */
 const linksSql = `
   WITH b AS (SELECT oid, xmin AS xid FROM pg_publication WHERE pubname = $2),
     family AS (SELECT parts.ids || ARRAY(SELECT pg_partition_ancestors(c.oid)::oid) AS ids)
   SELECT 'publication' AS name, xid::text FROM b
   UNION ALL SELECT 'partition ' || inhrelid, h.xmin::text FROM pg_inherits h, family
     WHERE inhrelid = ANY (family.ids) AND (c.relispartition OR c.relkind = 'p')
-  UNION ALL SELECT 'schema ' || t.objid, concat(t.xmin, ' ', s.xmin)
-    FROM b, family, pg_depend p, pg_depend s, pg_depend t
-    WHERE (p.refclassid, p.refobjid) = ('pg_publication'::regclass, b.oid)
-      AND p.classid = to_regclass('pg_publication_namespace')
-      AND (s.classid, s.objid, s.refclassid) = (p.classid, p.objid, 'pg_namespace'::regclass)
-      AND (t.classid, t.refclassid, t.refobjid) = ('pg_class'::regclass, s.refclassid, s.refobjid)
-      AND t.objid = ANY (family.ids)`;
+  UNION ALL SELECT 'schema ' || id, concat(t.xmin, ' ', s.xid) FROM family, unnest(family.ids) id,
+    LATERAL (SELECT xmin, refclassid, refobjid FROM pg_depend
+      WHERE (classid, objid) = ('pg_class'::regclass, id) OFFSET 0) t
+    JOIN schemas s USING (refclassid, refobjid)`;
 
 const columnsSql = `
   SELECT attname AS name, atttypid::int8 AS type, atttypmod AS modifier, attnum AS number, a.xmin AS xid,
@@ -157,6 +161,7 @@ const columnsSql = `
 
 /** An index cannot order a snapshot if its operators are outside of the search path, where `>` would not find them. */
 const definitionsSql = `
+  WITH schemas AS MATERIALIZED (${schemasSql})
   SELECT c.oid AS id, nspname AS schema, relname AS name, relreplident AS identity, relnatts AS "lastNumber",
     relkind = 'p' AS "isPartitioned", k.indimmediate IS FALSE AS "isKeyDeferrable", parts.files,
     (SELECT min(xmin::text) FROM pg_class WHERE oid = ANY (parts.ids) AND relkind = 'r'

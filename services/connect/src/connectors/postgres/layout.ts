@@ -54,7 +54,12 @@ const isRewritten = (old: Layout, next: Layout): boolean =>
   Object.entries(old.files).some(([id, file]) => (next.files[id] ?? file) !== file);
 
 /** Returns why the rows may differ from their last events. A snapshot corrects that. */
-export function whyOutdated(old: Layout, next: Layout, definition: Definition): string | undefined {
+export function whyOutdated(
+  old: Layout,
+  next: Layout,
+  definition: Definition,
+  hasUnknownPast: boolean,
+): string | undefined {
   if (old.membership !== next.membership) return 'its publication has changed';
   const hasNewFile = isRewritten(old, next);
   const added = definition.columns.filter(({ number }) => number > old.lastNumber);
@@ -71,6 +76,7 @@ export function whyOutdated(old: Layout, next: Layout, definition: Definition): 
       return `the column ${name} was renamed, replaced or newly selected`;
     else if (hasNewFile || added.some((column) => column.name === name && column.initial !== null))
       return `the column ${name} was added with a value for the existing rows`;
+    else if (hasUnknownPast) return `the column ${name} was added, and copies may have an older one of that name`;
   }
   return hasNewKey(old, next) ? 'its primary key has changed' : undefined;
 }

@@ -64,7 +64,8 @@ export async function createPublication(capture: Capture, tables: readonly Catal
     isPartitioned && config['table.include.list'].length > 0 && !wanted.some((one) => one.ancestors.includes(id));
   const isViaRoot = config['publish.via.partition.root'] || wanted.some(isNamedAlone);
   // Such a publication also takes in later tables without a key, but only it has the very first events of a new table.
-  const wantsAll = mode === 'all_tables' && !hasTableFilter(config) && !config['auto.repair'];
+  const isExplicit = 'publication.autocreate.mode' in capture.properties;
+  const wantsAll = mode === 'all_tables' && (isExplicit || !hasTableFilter(config)) && !config['auto.repair'];
   const harm = wantsAll ? harmOf(tables, tables) : undefined;
   const root = `publish_via_partition_root = ${isViaRoot}`;
   // The second publication must be older than the slot, so it cannot be created when a later table needs it.

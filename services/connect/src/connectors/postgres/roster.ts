@@ -169,7 +169,7 @@ export class Roster {
   }
 
   #compare(state: TableState, table: SurveyedTable, lsn: number, attached: readonly number[]): void {
-    const { layout: old, truncateXid } = state.memory;
+    const { layout: old, truncateXid, hasUnknownPast = false } = state.memory;
     const layout = layoutOf(this.#capture, table, old);
     state.surveyed = table;
     state.noteColumns(table.columns);
@@ -177,10 +177,13 @@ export class Roster {
     if (isDeepStrictEqual(old, layout)) return;
     for (const { number, name } of layout.columns) state.noteName(number, name);
     state.remember({ layout, lsn });
+    if (old === undefined && state.hadOtherColumns) state.remember({ hasUnknownPast: true });
     if (old === undefined) return;
     const hasNewRows = attached.some((id) => id in layout.files && !(id in old.files));
     const isTruncated = truncateXid === table.definition.filesXid;
-    const altered = hasNewRows ? 'a partition was attached' : whyOutdated(old, layout, table.definition);
+    const altered = hasNewRows
+      ? 'a partition was attached'
+      : whyOutdated(old, layout, table.definition, hasUnknownPast);
     const unobserved = whyUnobserved(old, layout, table.canBeUnlogged && !isTruncated && altered === undefined);
     const outdated = altered ?? unobserved;
     const remains = whyRowsRemain(old, layout, isTruncated) ?? unobserved;
@@ -198,7 +201,7 @@ export class Roster {
     state.surveyed = undefined;
     state.streamedRows = 0;
     state.setSnapshot(takesSnapshots(config) ? 'new' : 'done');
-    if (known) state.invalidate('another table has taken its name');
+    if (known) state.adoptCopies('another table has taken its name');
     if (state.memory.repair) state.requestRepair();
     const rows = state.isPending ? 'are missing until its snapshot' : 'are not read, because of snapshot.mode';
     log.warn({ table: state.name }, `the table ${state.name} is captured from now on; any earlier rows ${rows}`);
@@ -231,7 +234,7 @@ export class Roster {
     const state = new TableState(this.#capture, name, this.epoch, this.#changed);
     state.setTopic(topic);
     state.remember({ inherited: null });
-    if (this.#formerTopics.delete(name)) state.invalidate('a table of that name was captured before');
+    if (this.#formerTopics.delete(name)) state.adoptCopies('a table of that name was captured before');
     this.#states.set(name, state);
     return state;
   }

@@ -93,7 +93,7 @@ async function hasRepairs({ repairs, warnings }: Capture): Promise<boolean> {
 async function noteEarlierRecords({ repairs }: Capture, roster: Roster): Promise<void> {
   for (const state of roster.states)
     if (state.isPending && state.route === state.memory.topic && (await repairs.hasRecords(state.route)))
-      state.invalidate('its topic has records from before the first offset of the connector');
+      state.adoptCopies('its topic has records from before the first offset of the connector');
 }
 
 async function predecessorOf(capture: Capture, offset: SourceFields | undefined): Promise<Predecessor> {

@@ -31,6 +31,8 @@ interface Memory {
   readonly names?: Readonly<Record<number, readonly string[]>>;
   /** A digest of all that determines the partition of a row. */
   readonly placement?: string;
+  /** Whether copies can have columns that no layout lists, such as those of an earlier table of this name. */
+  readonly hasUnknownPast?: boolean;
   /** Why the state is `outdated`. */
   readonly outdatedBy?: string;
   /** Why copies may have rows that the table has not. */
@@ -183,6 +185,12 @@ export class TableState {
       this.remember({ outdatedBy: reason });
       this.setSnapshot('outdated');
     }
+  }
+
+  /** Handles a table whose copies are older than its state. */
+  adoptCopies(reason: string): void {
+    this.remember({ hasUnknownPast: true });
+    this.invalidate(reason);
   }
 
   /** Handles copies that may have stale rows, which no snapshot removes. */

@@ -86,6 +86,23 @@ describe('a change without events', () => {
   });
 });
 
+it.for([
+  ['readded', 'ALTER TABLE readded DROP v'],
+  ['reborn', 'DROP TABLE reborn; CREATE TABLE reborn (id int PRIMARY KEY); INSERT INTO reborn VALUES (1)'],
+] as const)('repairs a table when a column returns that copies have kept: %s', async ([name, drop]) => {
+  await create(name, "text DEFAULT 'old'");
+  await captureAndStop(name, automatic);
+  for (const sql of [drop, `ALTER TABLE ${name} ADD other int`, `ALTER TABLE ${name} ADD v text`]) {
+    await stage.stopTasks();
+    await query(sql);
+    await capture(name, automatic);
+    await untilConfirmed(name);
+    await untilQuiet(name);
+  }
+  await stage.until(async () => (await repaired(`db.public.${name}`))[0].after.v === null);
+  await expectRepaired(`public.${name}`);
+});
+
 it('names the selected tables and columns that are not captured', async () => {
   await query(`CREATE TABLE good (id int PRIMARY KEY, g int GENERATED ALWAYS AS (id) STORED);
     CREATE UNLOGGED TABLE fast (id int PRIMARY KEY); INSERT INTO fast VALUES (1)`);
@@ -155,9 +172,13 @@ it('lets the application write to tables that never had a key or have lost it', 
   await expectRepaired('public.own');
 });
 
-it('reads a table that is created later despite snapshot.mode=no_data if all tables are to be published', async () => {
-  await captureAndStop('young', { ...often, 'publication.autocreate.mode': 'all_tables', 'snapshot.mode': 'no_data' });
+it('publishes only selected tables by default, and reads a later one despite snapshot.mode=no_data', async () => {
+  await query('DROP TABLE IF EXISTS own, unrelated');
+  const settings = { name: 'young', ...often, 'snapshot.mode': 'no_data' };
+  const { 'publication.autocreate.mode': _, ...config } = configOf('young', settings);
+  await stage.start(config);
+  await untilConfirmed('young');
+  await query('CREATE TABLE unrelated AS SELECT 1 AS id; DELETE FROM unrelated');
   await create('young');
-  await capture('young', { 'publication.autocreate.mode': 'all_tables', 'snapshot.mode': 'no_data' });
   expect(await summary('young', 1)).toBe('r1');
 });
