@@ -57,6 +57,7 @@ test('a subject that was numbered by position continues with its latest numbers'
 test.each<[Schema, Schema, number]>([
   [{ type: 'int32' }, { type: 'int64' }, 1],
   [schemaOf('uuid'), text, 1],
+  [{ type: 'double' }, { type: 'int32' }, 2],
   [{ type: 'int64' }, schemaOf('microTimestamp'), 1],
   [schemaOf('milliTimestamp'), schemaOf('microTimestamp'), 2],
   [{ type: 'int32' }, schemaOf('uuid'), 2],

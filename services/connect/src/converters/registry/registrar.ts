@@ -56,11 +56,11 @@ export class Registrar<T extends SchemaType> {
     const subject = subjectOf({ topic, part }, name, config);
     const first = mapping.nextText ? undefined : await writerOf(text).catch(unless(conflict));
     if (first) return first;
-    const next = schema === undefined ? text : await this.#nextText(subject, schema);
+    const next = schema === undefined ? text : await this.#nextText(subject, schema, text);
     return this.#permitting(subject, () => writerOf(next));
   }
 
-  async #nextText(subject: string, schema: Schema): Promise<string> {
+  async #nextText(subject: string, schema: Schema, text: string): Promise<string> {
     const { mapping, client, codecs } = this.#scope;
     // The topic may still have records of a deleted version.
     const numbers = (await client.versions(subject, { deleted: true }).catch(unless(notFound))) ?? [];
@@ -74,7 +74,12 @@ export class Registrar<T extends SchemaType> {
       });
     }
     const widened = widenedLike(schema, versions[0] && mapping.bind(versions[0].format, () => {}).schema);
-    return mapping.nextText?.(widened, versions) ?? mapping.schemaText(widened);
+    // A type that the registry accepts is kept, because sinks create their columns from it.
+    const isKept =
+      mapping.schemaText(widened) === text ||
+      (await client.testCompatibility(subject, { schemaType: mapping.type, schema: text })).isCompatible;
+    const chosen = isKept ? schema : widened;
+    return mapping.nextText?.(chosen, versions) ?? mapping.schemaText(chosen);
   }
 
   /** Applies `subject.compatibility` if the registry refuses the schema. */

@@ -54,6 +54,10 @@ export class MemoryRegistry extends SchemaRegistryClient {
     return this.version(subject, this.texts.indexOf(schema) + 1);
   }
 
+  override async testCompatibility(): ReturnType<SchemaRegistryClient['testCompatibility']> {
+    return { isCompatible: true, messages: [] };
+  }
+
   override async versions(): Promise<number[]> {
     return this.texts.map((_, index) => index + 1);
   }
