@@ -141,7 +141,7 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
     const tables = { held: withWrite(lives.key_renamed!), dates: withWrite(lives.int_date!), other: plain('SELECT') };
     const pipeline = await pipelineOf(tables);
     const { name } = pipeline;
-    await pipeline.sink();
+    const sink = await pipeline.sink();
     const capture = await pipeline.capture({ 'auto.repair': 'false' });
     await pipeline.untilEqual();
     await pipeline.migrate();
@@ -150,10 +150,12 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
     await expect.poll(advised, patiently).toEqual(new Set(broken.map((table) => `db.${table}`)));
     await source().query(`UPDATE ${name}_other SET v = 0`);
     await pipeline.untilEqual(['other'], expect.any(Array));
+    await expect.poll(() => sink.status()?.trace, patiently).toContain(`naru repair ${name}-sink db.${broken[1]}`);
     await capture.stop();
     await stage.worker.worker.notes(name).request(broken, false);
     await pipeline.capture({ 'auto.repair': 'false' });
     await pipeline.untilEqual();
+    await expect.poll(() => sink.status()?.trace, patiently).toBeUndefined();
   });
 
   it('deletes nothing in a table that has the rows of another topic', async () => {
@@ -168,6 +170,55 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
       .toMatchObject([{ message: expect.stringContaining('also has rows of') }]);
     expect(await count()).toBe(18);
   });
+
+  it('does not apply a repair whose records have expired', async () => {
+    const pipeline = await pipelineOf({ late: lives.renamed! });
+    const [table, admin] = [`${pipeline.name}_late`, stage.cluster.client.admin()];
+    const sink = await pipeline.sink();
+    await pipeline.capture();
+    await pipeline.untilEqual();
+    await sink.stop();
+    await pipeline.migrate();
+    const ends = () =>
+      admin.listOffsets([0, 1, 2].map((partition) => ({ topic: `db.public.${table}`, partition, spec: 'latest' })));
+    await stage.until(async () => (await ends()).reduce((sum, { offset }) => sum + Number(offset), 0) >= 18);
+    await admin
+      .deleteRecords(
+        (await ends()).map(({ topic, partition, offset }) => ({ topic, partition, beforeOffset: offset! })),
+      )
+      .orThrow();
+    await pipeline.sink();
+    await expect
+      .poll(pipeline.warnings, patiently)
+      .toContainEqual(expect.objectContaining({ message: expect.stringMatching(/repair of .* were deleted/) }));
+    expect(await query(`SELECT id FROM ${table}`)).toHaveLength(9);
+    await source().query(`ALTER TABLE ${table} RENAME w TO x`);
+    await pipeline.untilEqual();
+  });
+
+  it.runIf(product === 'PostgreSQL')(
+    'prints the statements for the constraints that only the copy still has',
+    async () => {
+      const changes = { required: 'NULL', checked: "'long'", labelled: "'it''s'" };
+      const tables = Object.entries(changes).map(([table, v]) => [
+        table,
+        ['id int PRIMARY KEY, v text', "n, 'a'", `UPDATE $ SET v = ${v} WHERE id = 1`],
+      ]);
+      const pipeline = await pipelineOf(Object.fromEntries(tables));
+      const columns = { required: 'text NOT NULL', checked: 'text CHECK (length(v) = 1)', labelled: 'label' };
+      await query("CREATE TYPE label AS ENUM ('a')");
+      for (const [table, v] of Object.entries(columns))
+        await query(`CREATE TABLE ${pipeline.name}_${table} (id int PRIMARY KEY, v ${v})`);
+      await pipeline.sink();
+      await pipeline.capture();
+      await pipeline.untilEqual();
+      await pipeline.migrate();
+      const steps = async () => (await pipeline.warnings()).flatMap((warning) => warning.steps ?? []);
+      await expect.poll(steps, patiently).toHaveLength(3);
+      for (const { text } of await steps()) await query(text);
+      await pipeline.untilEqual();
+    },
+  );
 
   it('lets no delete of a repair cascade', async () => {
     const pipeline = await pipelineOf({ parent: lives.refilled! });

@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
+import { FencedError, type KeyedTask } from '../../../services/connect/src/api/keyed-sink.ts';
+import { RedisSink } from '../../../services/connect/src/connectors/redis/redis-sink.ts';
+import { contextOf } from '../../compatibility/comparison/connect/tables.probe.ts';
 import { createTopic } from '../../harness/topics.ts';
 import { type Arrival, checkSink, checkSource, contractTimeoutMs } from '../harness/contract.ts';
+import { recordOf } from '../oracle/values-route.ts';
 import { Fixture, patiently, untilError } from './fixture.ts';
 import { RedisServer } from './servers.ts';
 
@@ -34,6 +38,58 @@ it('waits while the server is full, and then writes strings', async () => {
   await untilError(task, /RetriableError.*OOM/).finally(() => client.config('SET', 'maxmemory', 0));
   expect(await fixture.untilCommitted(task, 'full', 2)).toEqual([]);
   expect(await client.mget('text', 'json')).toEqual(['plain', '{"n":1}']);
+});
+
+it('rejects the write of a task that was replaced', async ({ onTestFinished }) => {
+  const { name: _, ...properties } = fixture.configOf('fenced', { 'redis.type': 'string' });
+  const at = (offset: bigint) => ({ topic: 'fenced', partition: 0, offset });
+  const claim = async () => {
+    const context: object = contextOf(RedisSink, properties, new AbortController().signal);
+    const task: KeyedTask = await RedisSink.start({ ...context, host: { group: 'fenced' } } as never);
+    onTestFinished(() => task.stop?.());
+    const grants = await task.claim!([{ ...at(0n), lineage: 'a', repair: undefined }]);
+    return {
+      grants,
+      write: (value: string, end: bigint) => task.write!([recordOf('fenced', { key: 'a', value })], [at(end)], false),
+    };
+  };
+  const old = await claim();
+  await old.write('first', 1n);
+  const next = await claim();
+  await next.write('third', 3n);
+  await expect(old.write('second', 2n)).rejects.toThrow(FencedError);
+  expect([next.grants, await fixture.server.client.get('fenced:a')]).toEqual([[{ offset: 1n }], 'third']);
+});
+
+it('continues with a warning if its user may write only the keys of its records', async () => {
+  const { client, port } = fixture.server;
+  await client.call('ACL', 'SETUSER', 'limited', 'on', '>pass-of-limited', '~limited:*', '+@all');
+  const uri = `redis://limited:pass-of-limited@127.0.0.1:${port}`;
+  await fixture.deliver('limited', { ...sink, 'redis.type': 'string', 'redis.uri': uri }, [['a', 1]]);
+  expect(await client.get('limited:a')).toBe('1');
+  expect((await fixture.worker.worker.notes('limited').read()).warnings).toMatchObject([{ id: 'fencing' }]);
+});
+
+it('warns of stale keys after a repair, and reads from its start after a reset', async () => {
+  const { server, cluster, worker } = fixture;
+  const settings = { ...sink, topics: 'repaired', 'redis.type': 'string' };
+  const warnings = async () => (await worker.worker.notes('repaired').read()).warnings;
+  await using task = await fixture.startSink('repaired', settings, [
+    ['stale', 1],
+    ['kept', 2],
+  ]);
+  await fixture.untilCommitted(task, 'repaired', 2);
+  await createTopic(cluster.client, { name: 'connect-repairs', partitions: 1 });
+  await using producer = cluster.client.producer();
+  const repair = { topic: 'repaired', id: 1, connector: 'source', tables: [], start: [1], end: [2] };
+  await producer.send({ topic: 'connect-repairs', value: JSON.stringify(repair) });
+  await expect.poll(warnings, patiently).toMatchObject([{ message: expect.stringContaining('stale rows') }]);
+  await task.stop();
+  await server.client.del('repaired:stale', 'repaired:kept');
+  await worker.worker.alterOffsets(fixture.configOf('repaired', settings), 'reset');
+  await using next = await fixture.start('repaired', settings);
+  await fixture.untilCommitted(next, 'repaired', 2);
+  expect([await server.client.keys('repaired:*'), await warnings()]).toEqual([['repaired:kept'], []]);
 });
 
 it('skips no record while the key of its stream has another type', async () => {

@@ -67,6 +67,8 @@ export interface KeyedHost {
   /** Returns the subscribed topics with the names that the transforms give them, as far as that is predictable. */
   routes(): ReadonlyMap<string, string | undefined>;
   hasRepair(topic: string): boolean;
+  /** Warns if the worker may not read the repairs, which a topic of change events can have. */
+  checkAccess(topic: string): Promise<void>;
   /** Shows a warning in the status until a claim is granted. */
   warnOfNoFence(cause: string, steps: readonly RepairStep[]): Promise<void>;
   /** Shows a warning in the status until the next repair of the topic begins. */

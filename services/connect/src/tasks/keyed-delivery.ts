@@ -14,6 +14,7 @@ import { isRetriable, RecordFailure, sinkGroupId, type TaskScope } from './task.
 const [busyMs, quietMs] = [250, 1_000];
 /** The pause before a refused record is tried again. A source needs less than this to announce a repair. */
 const holdMs = 5_000;
+const traceMs = 30_000;
 /** How long, and how many, records may wait for a conflicting row to change. */
 const [postponeMs, postponedMax] = [30_000, 1_000];
 
@@ -33,8 +34,8 @@ interface Partition extends AssignedPartition {
   isClaimed?: boolean;
   isRepairing?: boolean;
   finishAtMs?: number;
-  /** The record that the target has refused, and until when the partition is paused for it. */
-  hold?: { readonly offset: bigint; untilMs: number | undefined } | undefined;
+  /** The record that the target has refused, the end of the pause for it, and its error after a retry. */
+  hold?: { readonly offset: bigint; untilMs: number | undefined; readonly trace: string | undefined } | undefined;
 }
 
 /** Serves a sink that replaces rows: it claims partitions, follows repairs, and holds up refused records. */
@@ -48,6 +49,7 @@ export class KeyedDelivery {
   #postponed = new Map<SinkRecord, number>();
   #task!: KeyedTask;
   #maintainAtMs = 0;
+  #tracedAtMs: number | undefined;
 
   constructor(scope: TaskScope<SinkPlan>, reader: Reader) {
     this.#scope = scope;
@@ -67,6 +69,7 @@ export class KeyedDelivery {
         return new Map(this.#reader.consumer.subscription().map((topic) => [topic, route(topic)]));
       },
       hasRepair: (topic) => this.#repairs.of({ topic }) !== undefined,
+      checkAccess: (topic) => this.#repairs.checkAccess(topic),
       warn: (topic, difference) => this.#repairs.warn(topic, difference),
       warnOfNoFence: async (cause, steps) =>
         context.warnings?.raise({
@@ -138,6 +141,8 @@ export class KeyedDelivery {
     if (copyOf === undefined) return;
     for (const [i, outcome] of outcomes.entries())
       await this.#repairs.onClaimed(outcome, repairs[i], copyOf(outcome.topic));
+    for (const [i, outcome] of outcomes.entries())
+      if (outcome.offset < positions[i]!.offset) await this.#repairs.checkRetained(outcome);
     await this.#repairs.review(outcomes);
   }
 
@@ -183,7 +188,20 @@ export class KeyedDelivery {
     if (repairing.length + this.#postponed.size > 0 && (await this.write([], await this.#positionsOf(repairing))))
       for (const one of repairing)
         if (one.isRepairing && (one.finishAtMs ?? 0) <= this.#nowMs()) await this.#finish(one);
+    this.#showTrace(partitions.find(({ hold }) => hold?.trace)?.hold?.trace);
     this.#maintainAtMs = this.#nowMs() + this.pollMs;
+  }
+
+  /** With a trace, alerts count the task as failing. It is repeated, because the end of any retry removes it. */
+  #showTrace(trace: string | undefined): void {
+    const { host, secrets } = this.#scope;
+    if (trace === undefined) {
+      if (this.#tracedAtMs !== undefined) host.onEvent('delivered');
+      this.#tracedAtMs = undefined;
+    } else if (this.#tracedAtMs === undefined || this.#nowMs() - this.#tracedAtMs > traceMs) {
+      host.onRetry(secrets.redact(trace));
+      this.#tracedAtMs = this.#nowMs();
+    }
   }
 
   async #finish(own: Partition): Promise<void> {
@@ -218,8 +236,9 @@ export class KeyedDelivery {
       plan.errors['errors.restart.max'] < 0;
     if (isRepeated) await this.#repairs.warn(topic, { id, message, steps: error.steps });
     else await this.#repairs.notify(topic, id, `${message}; the sink waits for a repair by the source`);
-    if (isRepeated && !mayLast) throw new RecordFailure(`${message}; ${this.#repairs.advice(origin, error.steps)}`);
-    one.hold = { offset, untilMs: this.#nowMs() + holdMs };
+    const trace = isRepeated ? `${message}; ${this.#repairs.advice(origin, error.steps)}` : undefined;
+    if (isRepeated && !mayLast) throw new RecordFailure(trace);
+    one.hold = { offset, untilMs: this.#nowMs() + holdMs, trace };
     this.#dropPostponed(origin);
     this.#reader.moveTo({ topic, partition, offset }, true);
     this.#reader.applyPause();

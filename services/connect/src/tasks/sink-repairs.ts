@@ -1,6 +1,7 @@
 import type { Consumer, TopicPartition } from '@naru/client';
 import type { AssignedPartition } from '../api/connector.ts';
 import type { Difference } from '../api/keyed-sink.ts';
+import type { TopicOffset } from '../api/record.ts';
 import { type Repair, repairCommand } from '../api/repairs.ts';
 import type { RepairStep } from '../api/warnings.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
@@ -69,15 +70,9 @@ export class SinkRepairs {
         id: 'stale',
         message: `records of the repair of ${topic} were deleted before this sink read them`,
       });
-    const id = this.#idOf(topic, 'stale');
-    const steps: RepairStep[] = [
+    await this.notify(topic, 'stale', `${topic} was copied again, but this sink cannot remove its stale rows`, [
       { kind: 'manual', text: `Stop this connector, delete ${copy}, reset the offsets, and resume the connector.` },
-    ];
-    await this.#scope.context.warnings?.raise({
-      id,
-      message: `${topic} was copied again, but this sink cannot remove its stale rows`,
-      steps,
-    });
+    ]);
   }
 
   /** Ends the warnings of earlier repairs, of finished ones, and of topics that the connector no longer reads. */
@@ -99,16 +94,27 @@ export class SinkRepairs {
   }
 
   async warn(topic: string, { id, message, steps = [] }: Difference): Promise<void> {
-    const access = `Allow the worker's user to read the topic ${this.#log?.topic}.`;
-    const all: readonly RepairStep[] = this.#log?.isForbidden ? [...steps, { kind: 'manual', text: access }] : steps;
     this.#raised.add(this.#idOf(topic, id));
-    await this.#scope.context.warnings?.raise({ id: this.#idOf(topic, id), message, steps: all, repair: [topic] });
+    await this.#scope.context.warnings?.raise({ id: this.#idOf(topic, id), message, steps, repair: [topic] });
   }
 
-  /** Raises a warning that is expected to end by itself. */
-  async notify(topic: string, id: string, message: string): Promise<void> {
+  async checkAccess(topic: string): Promise<void> {
+    if (!this.#log?.isForbidden) return this.clear(topic, 'access');
+    const text = `Allow the worker's user to read the topic ${this.#log.topic}.`;
+    await this.notify(topic, 'access', `this sink would miss a repair of ${topic}`, [{ kind: 'manual', text }]);
+  }
+
+  /** Warns if retention has deleted the next record that the target needs. */
+  async checkRetained({ topic, partition, offset }: TopicOffset): Promise<void> {
+    const [first] = await this.#consumer.beginningOffsets([{ topic, partition }]);
+    if (first!.offset > offset)
+      await this.warn(topic, { id: 'expired', message: `records of ${topic} were deleted before this sink read them` });
+  }
+
+  /** Raises a warning without the advice to repair the topic. */
+  async notify(topic: string, id: string, message: string, steps?: readonly RepairStep[]): Promise<void> {
     this.#raised.add(this.#idOf(topic, id));
-    await this.#scope.context.warnings?.raise({ id: this.#idOf(topic, id), message });
+    await this.#scope.context.warnings?.raise({ id: this.#idOf(topic, id), message, steps });
   }
 
   async clear(topic: string, id: string): Promise<void> {

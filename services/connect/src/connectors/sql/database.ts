@@ -110,6 +110,8 @@ export interface Constraints {
   uniqueColumns(table: TableName): Promise<unknown[][]>;
   /** Whether a foreign key refers to the table. */
   isReferenced(table: TableName): Promise<boolean>;
+  /** Returns the statement with which an operator lifts the constraint that an error names. */
+  remedyFor?(table: TableName, message: string): Promise<string | undefined>;
   /** Returns the statements for a change, or none if the database cannot make it. They cast the stored values. */
   statementsFor(table: TableName, columns: readonly TableColumn[], change: Alteration): Promise<string[]>;
 }

@@ -14,6 +14,14 @@ const uniqueSql = `
   WHERE indrelid = to_regclass($1) AND indisunique AND indpred IS NULL AND indexprs IS NULL`;
 const referencesSql = 'SELECT 1 FROM pg_constraint WHERE confrelid = to_regclass($1)';
 const primaryKeySql = "SELECT conname FROM pg_constraint WHERE conrelid = to_regclass($1) AND contype = 'p'";
+const dropSql = `
+  SELECT format('ALTER TABLE %s DROP CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint
+  WHERE conrelid = to_regclass($1) AND conname = $2 AND contype <> 'p'
+  UNION ALL
+  SELECT format('DROP INDEX %s', oid::regclass) FROM pg_index JOIN pg_class ON oid = indexrelid
+  WHERE indrelid = to_regclass($1) AND relname = $2 AND NOT indisprimary
+  ORDER BY 1`;
+const addLabelSql = "SELECT format('ALTER TYPE %s ADD VALUE IF NOT EXISTS %L', to_regtype($1), $2::text)";
 
 /** The server itself converts values and defaults between the types of each of these groups. */
 const related = [/^(?:smallint|integer|bigint|real|double|numeric)[^[]*$/, /^(?:date\b|timestamp)[^[]*$/];
@@ -23,6 +31,12 @@ export function constraintsOf(dialect: Dialect, select: Database['select']): Con
   return {
     uniqueColumns: (table) => select(uniqueSql, [quoteTable(dialect, table)]),
     isReferenced: async (table) => (await select(referencesSql, [quoteTable(dialect, table)])).length > 0,
+    async remedyFor(table, message) {
+      const label = /^PostgreSQL: invalid input value for enum ([\w."]+): "(.*)"$/s.exec(message);
+      if (label) return String(await select(addLabelSql, label.slice(1)));
+      const name = /^PostgreSQL: (?:duplicate|conflicting|new row) .* constraint "(.*)"$/.exec(message)?.[1];
+      return name && (await select(dropSql, [quoteTable(dialect, table), name]))[0]?.toString();
+    },
     async statementsFor(name, columns, { typed, optional, key }) {
       const table = quoteTable(dialect, name);
       // Foreign keys depend on the constraint, so it stays if only the types of its columns change.

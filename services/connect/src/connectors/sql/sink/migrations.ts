@@ -1,6 +1,5 @@
 import { DataError, RetriableError } from '../../../api/errors.ts';
 import { CopyError, FencedError } from '../../../api/keyed-sink.ts';
-import type { SinkRecord } from '../../../api/record.ts';
 import {
   type Alteration,
   findColumn,
@@ -25,8 +24,8 @@ export class Migrations implements TableGuard {
   readonly #scope: CopyScope;
   readonly #copies: Copies;
   readonly #staleRows: StaleRows;
-  /** The schemas that each table was last compared with. */
-  readonly #compared = new WeakMap<Copy, Pick<SinkRecord, 'keySchema' | 'valueSchema'>>();
+  /** The schemas that each table has been compared with. */
+  readonly #compared = new WeakMap<Copy, WeakSet<object>>();
   /** The statements of each table's latest repair. Records of two layouts would otherwise alter it without end. */
   readonly #applied = new Map<string, { readonly repairId: number; readonly statements: Set<string> }>();
 
@@ -37,10 +36,8 @@ export class Migrations implements TableGuard {
   }
 
   inspect(row: Row, columns: readonly TableColumn[]): Promise<void> | undefined {
-    const { keySchema, valueSchema } = row.record;
-    const last = this.#compared.get(this.#copies.cached(row) as Copy);
-    const isKnown =
-      last && last.keySchema === keySchema && (row.cells.length === 0 || last.valueSchema === valueSchema);
+    const compared = this.#compared.get(this.#copies.cached(row) as Copy);
+    const isKnown = compared && schemasOf(row).every((schema) => compared.has(schema));
     return isKnown || row.action === 'truncate' ? undefined : this.#compare(row, columns);
   }
 
@@ -61,7 +58,7 @@ export class Migrations implements TableGuard {
   async #compare(row: Row, columns: readonly TableColumn[]): Promise<void> {
     const { config, session, writers } = this.#scope;
     const { dialect } = session.database;
-    const { origin, keySchema, valueSchema } = row.record;
+    const { origin } = row.record;
     let copy = this.#copies.cached(row) ?? (await this.#copies.load(origin.topic, row.table));
     const shape: Shape = JSON.parse(copy.shape);
     const types = new Map<string, ValueType>(shape.types);
@@ -92,8 +89,8 @@ export class Migrations implements TableGuard {
       await this.#copies.update(copy, { shape: text });
       copy = await this.#copies.load(origin.topic, row.table);
     }
-    // A delete shows only the key.
-    this.#compared.set(copy, { keySchema, valueSchema: row.cells.length === 0 ? undefined : valueSchema });
+    if (!this.#compared.has(copy)) this.#compared.set(copy, new WeakSet());
+    for (const schema of schemasOf(row)) this.#compared.get(copy)!.add(schema);
   }
 
   /** A table may have a primary key of its own, if a unique index has the key of the records. */
@@ -182,6 +179,14 @@ export class Migrations implements TableGuard {
       steps: config['auto.evolve'] ? [] : [evolveStep],
     });
   }
+}
+
+const noSchema = {};
+
+/** A delete shows only the key. */
+function schemasOf({ record, cells }: Row): object[] {
+  const key = record.keySchema ?? noSchema;
+  return cells.length === 0 ? [key] : [key, record.valueSchema ?? noSchema];
 }
 
 /** A type that is inferred from a value says nothing about the source. */

@@ -12,9 +12,11 @@ export class Refusals {
   readonly skipsRecords: boolean;
   readonly #context: KeyedContext<Config>;
   readonly #warn: (message: string) => void;
+  readonly #isRepairing: (topic: string) => boolean;
   readonly #counts = { unmatched_records: 0, incomplete_records: 0 };
 
-  constructor(context: KeyedContext<Config>, warn: (message: string) => void) {
+  constructor(context: KeyedContext<Config>, warn: (message: string) => void, isRepairing: (topic: string) => boolean) {
+    this.#isRepairing = isRepairing;
     this.skipsRecords = context.host?.skipsRecords ?? true;
     this.#context = context;
     this.#warn = warn;
@@ -27,6 +29,9 @@ export class Refusals {
     const { config, errors } = this.#context;
     const needsEvolve = error instanceof UnfitError && !config['auto.evolve'];
     const steps = [...known, ...(error instanceof CopyError ? error.steps : needsEvolve ? [evolveStep] : [])];
+    // Another repair alone would fail in the same way.
+    if (steps.length === 0 && this.#isRepairing(record.origin.topic))
+      steps.push({ kind: 'manual', text: 'Correct the cause in the table, in the settings or in the source.' });
     const isSkipped = error instanceof DataError && this.skipsRecords;
     if (this.#isOfCopy(record) && !isSkipped) throw new CopyError(error.message, steps, record.origin);
     if (!(error instanceof DataError)) throw error;
@@ -66,9 +71,11 @@ export class Refusals {
         'give a text key a binary collation without padding, and check the other unique indexes';
     else if (error.message.includes('ON CONFLICT'))
       error.message = `the table ${table.name} has no unique index on the key (${names.join(', ')}): ${error.message}`;
-    else if (error instanceof UniqueError && row.isEvent)
-      error.message += '; drop that index if the source has lost it';
-    return this.ofRecord(record, error);
+    // A stale row can violate an index that the source still has, so a repair comes first.
+    const isLasting = !(error instanceof UniqueError) || this.#isRepairing(record.origin.topic);
+    const needsRemedy = isLasting && this.#isOfCopy(record) && !this.skipsRecords;
+    const text = needsRemedy ? await constraints.remedyFor?.(table, error.message) : undefined;
+    return this.ofRecord(record, error, text === undefined ? [] : [{ kind: 'sql', text }]);
   }
 
   async incomplete({ action, table, cells, record }: Row): Promise<void> {

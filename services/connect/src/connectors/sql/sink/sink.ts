@@ -80,10 +80,11 @@ class SqlSinkTask implements KeyedTask {
     const [zone, formats] = [new TimeZone(config['db.timezone']), new ColumnFormats(config, warn)];
     this.#scope = { config, log, zone, onLoss, warn, formats, refusedChanges: new Set(), localColumns: new Set() };
     this.#session = new Session(config, context.signal);
-    this.#refusals = new Refusals(context, warn);
+    this.#refusals = new Refusals(context, warn, (topic) => this.#isRepairing(topic));
     this.#rowsOf = rowMapper(config);
     if (config['fencing.enabled']) this.claim = (claims) => this.#session.connected(() => this.#claim(claims));
-    if (keepsCopies(config)) this.copyOf = (topic) => `the rows of ${topic} in its table`;
+    if (keepsCopies(config))
+      this.copyOf = (topic) => `the rows of ${topic} (or their table, if its key or types have changed)`;
   }
 
   /** Connects even without `exactly.once`, so that a wrong password is reported before the first record. */
@@ -176,6 +177,10 @@ class SqlSinkTask implements KeyedTask {
     return postponed;
   }
 
+  #isRepairing(topic: string): boolean {
+    return this.#fence?.writers.topics.get(topic)?.isRepairing ?? false;
+  }
+
   #offsets(): OffsetsTable | undefined {
     const { config, connector } = this.#context;
     return config['exactly.once']
@@ -197,18 +202,19 @@ class SqlSinkTask implements KeyedTask {
   }
 
   async #prepare(records: Iterable<SinkRecord>): Promise<Row[]> {
-    const { guard, writers, staleRows } = this.#fence ?? {};
+    const { guard, staleRows } = this.#fence ?? {};
     const tables = new Tables(this.#session.database, this.#scope, guard);
     const rows: Row[] = [];
     for (const record of records) {
       const { length } = rows;
       try {
         const own = this.#rowsOf(record);
+        if (length === 0 && own[0]?.isEvent && this.copyOf) await this.#context.host?.checkAccess(record.origin.topic);
         if (own.length === 0 || (own[0]!.isEvent && !record.valueSchema)) await this.#refusals.checkEvent(record);
         for (const row of own) {
           if (!(await tables.fit(row, rows))) continue;
           if (row.action === 'truncate') await this.#checkOrder(record.origin.topic);
-          if (writers?.topics.get(record.origin.topic)?.isRepairing) row.seenTable = await staleRows?.seenTableOf(row);
+          if (this.#isRepairing(record.origin.topic)) row.seenTable = await staleRows?.seenTableOf(row);
           rows.push(row);
         }
       } catch (error) {
