@@ -146,9 +146,23 @@ export class Route {
       config: defineConfig(connector.config as Settings).parse(properties),
       log: createLogger({ output: { write } }),
       clock: taskClock(createNodeRuntime(), signal),
+      ...(connector.type === 'source' && withoutTopics),
     };
   }
 }
+
+/** A route has no topics and no status, so its sources have nothing to repair. */
+const withoutTopics = {
+  warnings: { async raise() {}, async clear() {}, list: async () => [] },
+  repairs: {
+    requests: [],
+    routeOf: String,
+    hasRecords: async () => false,
+    async accept() {},
+    noteSkipped() {},
+    noteChanged() {},
+  },
+};
 
 export function recordOf(topic: string, parts: Partial<SinkRecord>): SinkRecord {
   return { topic, key: null, value: null, headers: [], origin: { topic, partition: 0, offset: 0n }, ...parts };
