@@ -32,6 +32,19 @@ function ofEachType(request: (resource: object) => object): readonly Sample[] {
   ];
 }
 
+const deadLetterSetting = { name: 'errors.deadletterqueue.topic.name', configOperation: 0, value: topic };
+const alterSamples: readonly Sample[] = [
+  ...ofEachType((resource) => ({ resources: [{ ...resource, configs: [] }], validateOnly: true })),
+  {
+    request: {
+      resources: [{ resourceType: 32, resourceName: group, configs: [deadLetterSetting] }],
+      validateOnly: true,
+    },
+    type: 'group',
+    when: ["for a group's dead-letter topic"],
+  },
+];
+
 const groupSamples: Samples = {
   FindCoordinator: [
     { request: { keyType: 0, coordinatorKeys: [group] }, type: 'group' },
@@ -117,11 +130,8 @@ const topicSamples: Samples = {
   WriteTxnMarkers: [{ request: { markers: [abortMarker] } }],
   ListTransactions: [{ request: { stateFilters: [], producerIdFilters: [] }, shows: transaction }],
   DescribeConfigs: ofEachType((resource) => ({ resources: [resource] })),
-  AlterConfigs: ofEachType((resource) => ({ resources: [{ ...resource, configs: [] }], validateOnly: true })),
-  IncrementalAlterConfigs: ofEachType((resource) => ({
-    resources: [{ ...resource, configs: [] }],
-    validateOnly: true,
-  })),
+  AlterConfigs: alterSamples,
+  IncrementalAlterConfigs: alterSamples,
   CreatePartitions: [{ request: { topics: [{ name: topic, count: 9 }], timeoutMs: 100, validateOnly: true } }],
   DescribeProducers: [{ request: { topics: [{ name: topic, partitionIndexes: [partition] }] } }],
   DescribeTransactions: [{ request: { transactionalIds: [transaction] } }],

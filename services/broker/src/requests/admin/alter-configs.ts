@@ -20,7 +20,8 @@ import {
   type MetadataImage,
   noConfig,
 } from '../../metadata/metadata-image.ts';
-import { eachItem } from '../authorization/acl-rule.ts';
+import { Access } from '../authorization/access.ts';
+import { eachItem, type Rule } from '../authorization/acl-rule.ts';
 import { needOnNamed } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import type { KafkaCaller } from '../kafka/kafka-api.ts';
@@ -34,6 +35,7 @@ import {
   deadlineOf,
   forwardingError,
 } from './admin-dependencies.ts';
+import { deadLetterRefusal, deadLetterWarnings, prefixKey, writeLetters } from './dead-letter-settings.ts';
 import {
   configuredResource,
   describeConfigs,
@@ -55,6 +57,9 @@ export interface BrokerSettings {
   readonly brokerValues: Readonly<Record<string, unknown>>;
   readonly logThreshold?: LogThreshold | undefined;
   readonly logger?: Logger;
+  readonly deadLetterPrefix?: string;
+  /** Checks the permissions that depend on the values of a change. */
+  readonly refusalOf?: (change: broker.ConfigAlteration) => Refusal | undefined;
 }
 
 type Alterations = RequestOf<typeof apis.incrementalAlterConfigs>['resources'];
@@ -66,14 +71,25 @@ const alterConfigsCall: ControllerCall<broker.AlterConfigsRequest, broker.AlterC
   isNotController: (response) => response.results.some((result) => result.errorCode === errorCodes.NOT_CONTROLLER),
 };
 
-export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
-  cost: largeCost,
-  rule: eachItem([needOnNamed('alter-configs', 'topic', 'group', 'cluster')], {
+const onResource: Rule<broker.AlterConfigsRequest, broker.AlterConfigsResponse> = eachItem(
+  [needOnNamed('alter-configs', 'topic', 'group', 'cluster')],
+  {
     of: ['resources', 'results'],
     resources: ({ resource }) => configuredResource(resource),
     refused: ({ resource }, { error, message }) => describe(resource, error, message),
-  }),
-  handle: ({ admin, describe }, request) => alterConfigs(admin, request, describe),
+  },
+);
+
+export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
+  cost: largeCost,
+  rule: { ...onResource, needs: [...onResource.needs, writeLetters] },
+  handle: ({ admin, describe, authorizer }, request, caller) =>
+    alterConfigs(admin, request, {
+      ...describe,
+      deadLetterPrefix: effective({ describe }, { type: 'broker', name: String(describe.brokerId) }, prefixKey),
+      refusalOf: (change) =>
+        deadLetterRefusal(change, overridesOf(admin.publisher.image, change.resource), new Access(authorizer, caller)),
+    }),
   atController: alterConfigsCall,
   audit: ({ resources }, { results }) =>
     resources.map(({ resource, set, remove }, i) => ({
@@ -110,12 +126,13 @@ export async function alterConfigs(
 
 /** The message of a successful result is a warning. */
 function withWarning(
-  { brokerValues, logger }: BrokerSettings,
+  { brokerValues, logger, deadLetterPrefix = '' }: BrokerSettings,
   change: broker.ConfigAlteration | undefined,
   result: broker.ConfigDescription,
 ): broker.ConfigDescription {
   if (change?.resource === undefined || result.errorCode !== errorCodes.NONE) return result;
-  const warnings = [...toleratedSettings(change.resource, new Map(Object.entries(change.set)), brokerValues).values()];
+  const tolerated = toleratedSettings(change.resource, new Map(Object.entries(change.set)), brokerValues);
+  const warnings = [...new Map([...deadLetterWarnings(change, deadLetterPrefix), ...tolerated]).values()];
   for (const warning of warnings) logger?.warn({ groupId: change.resource.name }, warning);
   return { ...result, errorMessage: warnings.join(' ') };
 }
@@ -133,7 +150,8 @@ function alterLocally(
   if (resource === undefined) return undefined;
   if (resource.type === 'broker-logger') return alterOwnLoggers(own, change, resource, validateOnly);
   if (!hasOwnConfig(resource.type)) return undefined;
-  const invalid = resourceConfigError(resource, new Map(Object.entries(change.set)), own.brokerValues);
+  const invalid =
+    resourceConfigError(resource, new Map(Object.entries(change.set)), own.brokerValues) ?? own.refusalOf?.(change);
   return invalid && describe(resource, invalid.error, invalid.message);
 }
 
@@ -291,7 +309,7 @@ function invalid(error: InvalidChange['error'], message: string): InvalidChange 
  * The current value in this broker's metadata. It is not returned to the client, so DescribeConfigs permission is not
  * required.
  */
-function effective(deps: KafkaDependencies, resource: broker.ConfigResource, name: string): string {
+function effective(deps: Pick<KafkaDependencies, 'describe'>, resource: broker.ConfigResource, name: string): string {
   const [described] = describeConfigs(deps.describe, { resources: [resource] }).results;
   return described?.entries.find((entry) => entry.name === name)?.value ?? '';
 }

@@ -52,7 +52,7 @@ export const groupConfigDefinition = defineConfig({
     type: 'string',
     default: '',
     refuse: deadLetterTopicError,
-    doc: 'Topic that receives a dead letter for each rejected or exhausted record of a share group.',
+    doc: 'Topic that receives a dead letter for each rejected or exhausted record of a share group. Setting it requires Write on that topic.',
   },
   'errors.deadletterqueue.copy.record.enable': {
     type: 'boolean',
@@ -200,6 +200,7 @@ export function shareSettingsReader(
       locksMax: numberOf(image, groupId, 'share.partition.max.record.locks', broker),
       reset: parseShareReset(overrides.get('share.auto.offset.reset')?.trim() ?? ''),
       isReadCommitted: values['share.isolation.level'] === 'read_committed',
+      hasIsolationLevel: overrides.has('share.isolation.level'),
       canRenew: values['share.renew.acknowledge.enable'],
       retryBackoffMs: values['share.retry.backoff.ms'],
       retryBackoffMaxMs: values['share.retry.backoff.max.ms'],
