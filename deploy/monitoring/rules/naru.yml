@@ -126,7 +126,7 @@ groups:
             condition!~"controller-missing|partitions-without-leader|under-min-isr|under-replicated|unclean-election",
             condition!~"racks-not-spread|reassignment-blocked|throttle-too-low|move-behind|consumers-lagging",
             condition!~"disk-filling|broker-busy|requests-waiting|compaction-failed|transactions-hanging",
-            condition!~"certificate-expiring|certificate-expired"
+            condition!~"certificate-expiring|certificate-expired|records-lost|jobs-discarded"
           } == 1
         for: 2m
         labels: { severity: warning }
@@ -293,6 +293,26 @@ groups:
             to the number of partitions, or find out why they are slow.
           runbook: docs/operations/alerts.md#naruconsumerslag
 
+      - alert: NaruRecordsLost
+        expr: max by (cluster, consumergroup, topic) (naru_group_lost_records) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has lost {{ $value }} records of {{ $labels.topic }}"
+          description: >-
+            Retention or a deletion has removed records before the group had processed them. Repair its consumers or
+            raise the retention, and then clear the loss with naru losses.
+          runbook: docs/operations/alerts.md#narurecordslost
+
+      - alert: NaruJobsDiscarded
+        expr: max by (cluster, consumergroup, topic) (naru_group_discarded_jobs) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has discarded {{ $value }} jobs of {{ $labels.topic }}"
+          description: >-
+            Jobs were rejected or have reached their delivery limit, and have no dead letter. Retry them with
+            naru dead-jobs before retention deletes them.
+          runbook: docs/operations/alerts.md#narujobsdiscarded
+
   - name: naru-connect
     rules:
       - alert: NaruConnectTaskFailing
@@ -315,6 +335,16 @@ groups:
           description: >-
             GET /connectors?expand=status shows the errors.
           runbook: docs/operations/alerts.md#naruconnectorfailed
+
+      - alert: NaruConnectorWarnings
+        expr: max without (instance, pod) (naru_connect_connectors_with_warnings) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} connectors have warnings that need an operator"
+          description: >-
+            A copy may differ from its source. The console and GET /connectors?expand=status show the steps.
+          runbook: docs/operations/alerts.md#naruconnectorwarnings
 
       - alert: NaruConnectRebalancing
         expr: naru_connect_rebalancing == 1

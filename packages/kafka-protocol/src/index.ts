@@ -3,6 +3,7 @@ export * from './api.ts';
 export * from './consumer-protocol.ts';
 export * from './errors.ts';
 export * from './frames.ts';
+export { lagOf } from './lag.ts';
 export { limits } from './limits.ts';
 export { Message } from './message.ts';
 export * from './messages/index.ts';

@@ -324,15 +324,30 @@ const catalog = {
     of: ['broker'],
     severity: 'warning',
     why: 'Consumers process records more slowly than they arrive, or not at all.',
-    remedy:
-      'Find the group with `kafka-consumer-groups.sh --describe --all-groups`, or with `kafka-share-groups.sh`. Repair or add consumers, or delete an unused group.',
+    remedy: 'Repair or add consumers, or delete an unused group.',
     alerts: ['NaruConsumersLag', 'NaruConsumersStuck'],
+  },
+  'records-lost': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'In the last 24 hours, retention or a deletion has removed records that a group had not processed.',
+    remedy:
+      'Produce the records again if they are needed, and repair the consumers or raise the retention. Then run `naru losses --group GROUP --clear`. See docs/operations/losses.md.',
+    alerts: ['NaruRecordsLost'],
+  },
+  'jobs-discarded': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'In the last 24 hours, jobs without a dead letter were rejected or reached their delivery limit.',
+    remedy:
+      'Correct the cause and run `naru dead-jobs retry --group GROUP --all`, or accept the loss with `naru losses --group GROUP --clear`.',
+    alerts: ['NaruJobsDiscarded'],
   },
   'share-limit-reached': {
     of: ['broker'],
     severity: 'warning',
     why: 'For 30 seconds, new records have waited because a share partition has too many locked or unfinished records.',
-    remedy: 'Find the group in the console. Repair its failing jobs, or raise its `share.partition.max.record.locks`.',
+    remedy: 'Repair the failing jobs of the group, or raise its `share.partition.max.record.locks`.',
   },
   'share-progress-blocked': {
     of: ['broker'],
@@ -370,6 +385,13 @@ const catalog = {
     why: 'Connectors or their tasks have failed, or are restarting or retrying.',
     remedy: 'Correct the errors that the console or `GET /connectors?expand=status` shows.',
     alerts: ['NaruConnectTaskFailing', 'NaruConnectorFailed'],
+  },
+  'connector-warnings': {
+    of: ['connect'],
+    severity: 'warning',
+    why: 'A copy may differ from its source, or a sink holds back a partition.',
+    remedy: 'Follow the steps that the console or `GET /connectors?expand=status` shows. See docs/connect/repair.md.',
+    alerts: ['NaruConnectorWarnings'],
   },
   'worker-not-joined': {
     of: ['connect'],

@@ -45,7 +45,19 @@ export interface ConditionsOptions {
   readonly onNotice?: (notice: Notice) => void;
 }
 
-export interface Probe {
+/** How a condition affects one group. The text is only for users who may describe both the group and the topic. */
+export interface GroupProblem {
+  readonly group: string;
+  readonly topic: string;
+  readonly text: string;
+}
+
+interface AffectsGroups {
+  /** The most important first. The text of the condition itself names no group, because it has other readers. */
+  groups?(): readonly GroupProblem[];
+}
+
+export interface Probe extends AffectsGroups {
   /**
    * Returns the cause of the problem and its fix, or undefined if there is no problem. Called at every check, so it
    * must be cheap.
@@ -56,14 +68,18 @@ export interface Probe {
 }
 
 /** A condition that is evaluated only when somebody asks. It is not logged, and it does not affect readiness. */
-export interface Inspection {
+export interface Inspection extends AffectsGroups {
   trouble(): string | undefined;
   /** Records a trend. Called at every check, so it must be cheap. */
   sample?(): void;
 }
 
 /** A condition as operators see it. */
-export type ReportedCondition = Omit<Condition, 'sinceMs'>;
+export interface ReportedCondition extends Omit<Condition, 'sinceMs'> {
+  readonly groups?: GroupProblem[];
+}
+
+const groupProblemsMax = 200;
 
 /**
  * Interval between checks. A condition is reported only if it is active at two consecutive checks, so that a brief
@@ -119,7 +135,9 @@ export class Conditions<Name extends string = string> {
     return (Object.keys(this.#table) as Name[]).filter(isWanted).flatMap((name) => {
       const { severity, failsClients } = this.#table[name];
       const text = this.#textOf(name);
-      return text === undefined ? [] : [{ name, severity: failsClients ? 'error' : severity, text }];
+      if (text === undefined) return [];
+      const groups = (this.#probes.get(name) ?? this.#inspections.get(name))?.groups?.().slice(0, groupProblemsMax);
+      return [{ name, severity: failsClients ? 'error' : severity, text, ...(groups && { groups }) }];
     });
   }
 

@@ -49,5 +49,25 @@ export const groups: Dashboard = {
         },
       },
     ],
+    [
+      {
+        kind: 'graph',
+        title: 'Lost records',
+        help: 'Records that were deleted before the group had processed them. They are not part of the lag.',
+        unit: 'short',
+        queries: {
+          [legend]: `max by (cluster, consumergroup, topic) (naru_group_lost_records{${here}}) or 0 * ${lag}`,
+        },
+      },
+      {
+        kind: 'graph',
+        title: 'Discarded jobs',
+        help: 'Jobs of share groups that have died without a dead letter, and have not been retried.',
+        unit: 'short',
+        queries: {
+          [legend]: `max by (cluster, consumergroup, topic) (naru_group_discarded_jobs{${here}}) or 0 * ${lag}`,
+        },
+      },
+    ],
   ],
 };

@@ -48,6 +48,7 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     load: () => import('./commands/share-groups.ts'),
   },
   'dead-jobs': { summary: 'List and retry the dead jobs of a queue', load: () => import('./commands/dead-jobs.ts') },
+  losses: { summary: 'List and clear the losses of groups', load: () => import('./commands/losses.ts') },
   'streams-groups': { summary: 'List and describe streams groups', load: () => import('./commands/streams-groups.ts') },
   'streams-application-reset': {
     summary: 'Reset a Streams application, so that it processes its input again',

@@ -40,6 +40,7 @@ function dataOfKey(record: GroupRecord): object {
       return { group: record.group, topic: record.topic, partition: record.partition };
     case 'group':
       return { group: record.group };
+    case 'loss':
     case 'share-head':
       return { groupId: record.group, topicId: record.topicId, partition: record.partition };
     case 'share-slot':

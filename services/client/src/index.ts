@@ -11,6 +11,7 @@ export * from './admin/admin-options.ts';
 export * from './admin/admin-results.ts';
 export type * from './admin/condition-results.ts';
 export type { ApiVersionRange, FeatureMetadata, FeatureUpdate } from './admin/feature-admin.ts';
+export type { GroupLoss } from './admin/group-losses.ts';
 export * from './admin/group-results.ts';
 export * from './admin/hanging-transactions.ts';
 export * from './admin/log-results.ts';

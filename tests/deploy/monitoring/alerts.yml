@@ -194,3 +194,19 @@ tests:
           - { labels: '{alertname="NaruRacksNotSpread"}', value: 1 }
           - { labels: '{alertname="NaruMovesStuck"}', value: 1 }
           - { labels: '{alertname="NaruNodeCondition"}', value: 1 }
+
+  - name: Losses name their group, and end when they are cleared
+    interval: 15s
+    input_series:
+      - { series: 'naru_group_lost_records{instance="broker-1",consumergroup="billing",topic="orders"}', values: "900x20 stale" }
+      - { series: 'naru_group_discarded_jobs{instance="broker-1",consumergroup="mailers",topic="mails"}', values: "300x20 stale" }
+      - { series: 'naru_condition{instance="broker-1",condition="records-lost"}', values: "1x20 0x20" }
+    promql_expr_test:
+      - expr: count by (alertname, consumergroup) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="NaruRecordsLost",consumergroup="billing"}', value: 1 }
+          - { labels: '{alertname="NaruJobsDiscarded",consumergroup="mailers"}', value: 1 }
+      - expr: ALERTS
+        eval_time: 8m
+        exp_samples: []

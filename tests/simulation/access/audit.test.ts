@@ -85,6 +85,7 @@ const changes: readonly (readonly [name: keyof typeof methods, request: object, 
     { group: names.queue, topic, partition: 1, jobs: 1 },
   ],
   ['deleteShareGroupOffsets', { groupId: names.queue, topics: [topic] }, { group: names.queue, topic }],
+  ['clearGroupLosses', { groupId: names.offsets }, { group: names.offsets }],
   ['deleteGroups', { groupIds: [names.offsets] }, { group: names.offsets }],
   ['deleteTopics', { names: [topic], timeoutMs }, { topic }],
 ];

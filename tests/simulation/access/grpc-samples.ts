@@ -111,6 +111,8 @@ export const grpcSamples: Samples = {
   ListGroups: [{ request: {}, shows: group }],
   DescribeGroups: [{ request: { groupIds: [group] } }],
   DeleteGroups: [{ request: { groupIds: ['absent'] } }],
+  ListGroupLosses: [{ request: { groupId: offsets } }],
+  ClearGroupLosses: [{ request: { groupId: offsets } }],
   OffsetDelete: [{ request: { groupId: offsets, partitions: [{ topic, partition: 1 }] } }],
   ShareGroupHeartbeat: [
     { request: { groupId: names.queue, memberId: 'unknown', memberEpoch: 5 } },

@@ -126,7 +126,7 @@ export class GroupLogChecker {
     }
     if (isUpgrade) known.serverAssigned = new ServerAssigned(group);
     for (const record of records) {
-      if (isOfStreamsGroup(record) || isOfShareGroup(record)) continue;
+      if (isOfStreamsGroup(record) || isOfShareGroup(record) || record.kind === 'loss') continue;
       if (record.kind === 'offset') this.#committed(group, known, record);
       else if (record.kind !== 'group') known.serverAssigned?.apply(record);
       else if (record.value !== null) this.#changed(group, known, record.value);

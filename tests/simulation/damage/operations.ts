@@ -64,6 +64,7 @@ const apiOperations: Record<Exclude<Api, Reading | GroupMembership>, Operation |
     run(admin.deleteGroups(['gone']).orThrow()).then(() => ledger.groupOffsets.delete('gone')),
   offsetDelete: 'deleteGroups',
   alterShareGroupOffsets: 'offsetCommit',
+  clearGroupLosses: 'offsetCommit',
   retryDeadJobs: 'offsetCommit',
   deleteShareGroupOffsets: 'deleteGroups',
   deleteRecords: async ({ writes }) => {

@@ -24,6 +24,7 @@ import { consumerGroupDescribeApi } from './groups/consumer-group-describe.ts';
 import { consumerGroupHeartbeatApi } from './groups/consumer-group-heartbeat.ts';
 import { deleteGroupsApi } from './groups/delete-groups.ts';
 import { describeGroupsApi } from './groups/describe-groups.ts';
+import { clearGroupLossesApi, listGroupLossesApi } from './groups/group-losses.ts';
 import { heartbeatApi } from './groups/heartbeat.ts';
 import { joinGroupApi } from './groups/join-group.ts';
 import { leaveGroupApi } from './groups/leave-group.ts';
@@ -61,6 +62,7 @@ export const clientApis = [
   alterShareGroupOffsetsApi,
   alterUserScramCredentialsApi,
   authenticateApi,
+  clearGroupLossesApi,
   commitTransactionOffsetsApi,
   consumerGroupDescribeApi,
   consumerGroupHeartbeatApi,
@@ -93,6 +95,7 @@ export const clientApis = [
   initProducerIdApi,
   joinGroupApi,
   leaveGroupApi,
+  listGroupLossesApi,
   listGroupsApi,
   listOffsetsApi,
   listPartitionReassignmentsApi,

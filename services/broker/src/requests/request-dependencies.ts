@@ -1,4 +1,5 @@
 import type { CoordinatorStatus } from '@naru/coordinator-client';
+import type { ReportedCondition } from '@naru/observability';
 import type { broker } from '@naru/rpc';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import type { AuditLog } from '../security/audit-log.ts';
@@ -39,7 +40,7 @@ export interface RequestDependencies {
   readonly health: {
     /** The unchecked clock, whose error the doctor reports. */
     readonly hostClock: { wallMs(): number };
-    readonly conditions: { report(isWanted: (name: string) => boolean): broker.ReportedCondition[] };
+    readonly conditions: { report(isWanted: (name: string) => boolean): ReportedCondition[] };
     readonly coordinators: { ask(): Promise<readonly { readonly status: CoordinatorStatus | undefined }[]> };
   };
   readonly groups: GroupDependencies;

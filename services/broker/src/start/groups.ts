@@ -5,6 +5,7 @@ import { isInternalTopic } from '../controller/core/topic-name.ts';
 import type { GroupCoordinatorSettings } from '../groups/coordinator/coordinator-settings.ts';
 import { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import { offsetsTopic } from '../groups/coordinator/offsets-topic.ts';
+import { countDeleted } from '../groups/losses/loss-monitor.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { serverAssignedGroupTimes, shareSettingsReader, streamsSettingsOf } from '../requests/admin/group-configs.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
@@ -36,6 +37,10 @@ export function coordinateGroups(
       brokerId === config['broker.id']
         ? context.late.shares?.describe(request)
         : peers.call(brokerId, peerMethods.describeSharePartitions, request, describeTimeoutMs),
+    countDeleted: async (brokerId, request) =>
+      brokerId === config['broker.id']
+        ? countDeleted(replicas, request)
+        : peers.call(brokerId, peerMethods.countDeleted, request, describeTimeoutMs),
     isInternalTopic,
     hasAcls: config.access !== undefined,
     clock: runtime.clock,

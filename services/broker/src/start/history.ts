@@ -1,6 +1,7 @@
-import { type access, activityMethods, consoleMethods, RpcError } from '@naru/rpc';
+import { type access, activityMethods, consoleMethods, peerMethods, RpcError } from '@naru/rpc';
 import type { Clock } from '@naru/runtime';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
+import { countDeleted } from '../groups/losses/loss-monitor.ts';
 import { CoordinatorSurvey } from '../observability/conditions/coordinator-survey.ts';
 import { ActivitySampler } from '../observability/history/activity-sampler.ts';
 import { ClusterHistory } from '../observability/history/cluster-history.ts';
@@ -16,6 +17,7 @@ const requestCost = 65_536;
 
 export interface Activity {
   readonly sampler: ActivitySampler;
+  readonly replicas: Replication['replicas'];
   /** Empty unless this broker serves the console. */
   readonly history: ClusterHistory;
   readonly conditions: BrokerContext['health']['conditions'];
@@ -40,6 +42,7 @@ export function prepareActivity(
   const coordinators = new CoordinatorSurvey(coordinatorRuntime, () => link.addresses);
   return {
     sampler,
+    replicas,
     history: new ClusterHistory(intervalMs),
     conditions,
     coordinators,
@@ -50,12 +53,13 @@ export function prepareActivity(
 }
 
 export function activityTable(
-  { sampler, history, changes, relay }: Activity,
+  { sampler, replicas, history, changes, relay }: Activity,
   authorizer: Authorizer,
 ): readonly UnaryEntry[] {
   return [
     interBrokerEntry(authorizer, activityMethods.sampleActivity, requestCost, (request) => sampler.sample(request)),
     interBrokerEntry(authorizer, activityMethods.readHistory, requestCost, () => history.export()),
+    interBrokerEntry(authorizer, peerMethods.countDeleted, requestCost, (request) => countDeleted(replicas, request)),
     interBrokerEntry(authorizer, consoleMethods.listChanges, requestCost, () => ({ changes: [...changes.recent] })),
     interBrokerEntry(authorizer, consoleMethods.relayHttp, requestCost, (request) => {
       if (relay.serve === undefined) throw new RpcError('unavailable', 'this broker keeps no sessions');

@@ -1,8 +1,10 @@
 import type { Admin, GroupDescription, GroupMemberDescription, GroupOffset, TopicPartition } from '@naru/client';
+import { lagOf } from '@naru/kafka-protocol';
 import { groupBy } from '@naru/runtime';
 import { partitionName, sortedPartitions } from '../partitions.ts';
 import { printTable } from '../table.ts';
 import { timeoutOf, type Values } from './flags.ts';
+import { warnOfLosses } from './losses.ts';
 
 const missing = '-';
 const columnMin = 15;
@@ -63,14 +65,15 @@ export async function printOffsets(
   const committed = await admin.listGroupOffsets(group.groupId, { timeoutMs });
   const rows = offsetRows(group, committed);
   if (rows.length === 0) return;
-  const ends = await logEnds(admin, rows, timeoutMs);
+  const { starts, ends } = await logBounds(admin, rows, timeoutMs);
   const epoch = values.verbose ? ['LEADER-EPOCH'] : [];
   const header = ['GROUP', 'TOPIC', 'PARTITION', ...epoch, 'CURRENT-OFFSET', 'LOG-END-OFFSET', 'LAG'];
   const table = [[...header, 'CONSUMER-ID', 'HOST', 'CLIENT-ID']];
   for (const row of rows) {
     const end = ends.get(partitionName(row));
     const offset = row.committed?.offset;
-    const lag = offset === undefined || end === undefined ? missing : String(end - offset);
+    const start = Number(starts.get(partitionName(row)) ?? 0);
+    const lag = end === undefined ? missing : orMissing(lagOf(Number(offset ?? -1), start, Number(end)));
     const leaderEpoch = row.committed?.leaderEpoch ?? -1;
     table.push([
       group.groupId,
@@ -87,17 +90,18 @@ export async function printOffsets(
   }
   const widths = [columnMin, columnMin, -10, ...(values.verbose ? [-15] : []), -15, -15, -15, columnMin, columnMin, 0];
   printTable(table, widths);
+  await warnOfLosses(admin, group.groupId, timeoutMs);
 }
 
 /**
- * Returns the log end offsets of the partitions that have a leader. A deleted or offline partition would fail the whole
+ * Returns both ends of the partitions that have a leader. A deleted or offline partition would fail the whole
  * call.
  */
-async function logEnds(
+async function logBounds(
   admin: Admin,
   rows: readonly TopicPartition[],
   timeoutMs: number,
-): Promise<ReadonlyMap<string, bigint | undefined>> {
+): Promise<Record<'starts' | 'ends', ReadonlyMap<string, bigint | undefined>>> {
   const described = await admin.describeTopics([...new Set(rows.map(({ topic }) => topic))], { timeoutMs });
   const withLeader = new Set<string>();
   for (const topic of described) {
@@ -107,9 +111,12 @@ async function logEnds(
     }
   }
   const available = rows.filter((row) => withLeader.has(partitionName(row)));
-  const queries = available.map(({ topic, partition }) => ({ topic, partition, spec: 'latest' as const }));
-  const found = queries.length === 0 ? [] : await admin.listOffsets(queries, { timeoutMs });
-  return new Map(found.map((listed) => [partitionName(listed), listed.offset]));
+  const list = async (spec: 'earliest' | 'latest'): Promise<Map<string, bigint | undefined>> => {
+    const queries = available.map(({ topic, partition }) => ({ topic, partition, spec }));
+    const found = queries.length === 0 ? [] : await admin.listOffsets(queries, { timeoutMs });
+    return new Map(found.map((listed) => [partitionName(listed), listed.offset]));
+  };
+  return { starts: await list('earliest'), ends: await list('latest') };
 }
 
 /**
@@ -161,8 +168,8 @@ function printMembers(group: GroupDescription, isVerbose: boolean): void {
   );
 }
 
-function orMissing(epoch: number | undefined): string {
-  return epoch === undefined ? missing : String(epoch);
+function orMissing(value: number | undefined): string {
+  return value === undefined ? missing : String(value);
 }
 
 /** Formats an assignment as `t:0,1;u:2`. */

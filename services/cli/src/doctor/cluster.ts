@@ -7,6 +7,7 @@ import { findingsOf } from './cluster-findings.ts';
 import { brokerAsker, type ClusterView, type CoordinatorAddress, viewCluster } from './cluster-view.ts';
 import { type ClientTls, clientTlsOf } from './encrypted-connection.ts';
 import type { Examination, Finding } from './finding.ts';
+import { counted } from './finding.ts';
 import type { NodeReport } from './node-report.ts';
 
 export interface Connection {
@@ -112,7 +113,7 @@ function unreachableServer(server: string, problem: string): Finding {
 function summaryOf({ cluster, brokers, topics }: ClusterView): string {
   const partitions = topics.reduce((sum, topic) => sum + topic.partitions.length, 0);
   const ids = brokers.map(({ id }) => id).join(', ');
-  return `cluster ${cluster.clusterId}: brokers ${ids}, controller ${cluster.controller ?? 'none'}, ${topics.length} topics with ${partitions} partitions`;
+  return `cluster ${cluster.clusterId}: brokers ${ids}, controller ${cluster.controller ?? 'none'}, ${counted(topics.length, 'topic')} with ${counted(partitions, 'partition')}`;
 }
 
 function missingIn({ brokers, topicsError }: ClusterView): readonly string[] {

@@ -3,6 +3,7 @@ import { createNodeRuntime } from '@naru/runtime/node';
 import { examineCluster } from './cluster.ts';
 import { coordinators } from './cluster-findings.ts';
 import type { CoordinatorAddress } from './cluster-view.ts';
+import { withConnectorNames } from './connector-names.ts';
 import { clientTlsOf, encryptedConnection } from './encrypted-connection.ts';
 import { combined, type Examination, type Finding, quoted } from './finding.ts';
 import { examineHost, readNode, type StartCommand } from './host.ts';
@@ -100,7 +101,7 @@ async function askServices({
     services.map(async ({ name, url }): Promise<NodeReport | Finding> => {
       const tls = url.startsWith('https:') ? new RenewableTls(clientTlsOf(clientSettings).values).source() : undefined;
       const report = await askHttpPort(`${name} at ${url}`, url, tls);
-      if ('node' in report) return report;
+      if ('node' in report) return withConnectorNames(report, { url, tls, clientSettings });
       const what = `${name} at ${url} does not report its state: ${report.message}`;
       const remedy = 'start it, or correct the URL.';
       return {

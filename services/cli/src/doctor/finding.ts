@@ -62,7 +62,12 @@ export function listed(names: readonly string[]): string {
   return names.slice(0, namedMax).join(', ') + (more > 0 ? ` and ${more} more` : '');
 }
 
+/** `1 topic`, `3 topics`. */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
 /** `1 topic has`, `3 topics have`. */
 export function countText(count: number, noun: string): string {
-  return count === 1 ? `1 ${noun} has` : `${count} ${noun}s have`;
+  return `${counted(count, noun)} ${count === 1 ? 'has' : 'have'}`;
 }

@@ -6,6 +6,8 @@ import { brokerAsker, viewBroker } from './cluster-view.ts';
 // standard output of Kafka's tools. The user may lack the permission to count, which must not prevent the command.
 
 const timeoutMs = 2_000;
+/** The brokers refuse to delete these topics or their records. */
+const brokerTopics = ['__consumer_offsets', '__transaction_state'];
 
 /** Without `targets`, all records of the topics are deleted. Offsets also count transaction markers and gaps. */
 export async function announceDeletion(
@@ -14,6 +16,7 @@ export async function announceDeletion(
   targets?: readonly RecordsToDelete[],
 ): Promise<void> {
   const notices = [...new Set(topics)].map(async (topic) => {
+    if (brokerTopics.includes(topic)) return '';
     const ranges = await admin.fetchTopicOffsets(topic, { timeoutMs }).catch(() => undefined);
     if (ranges === undefined) return `Could not count the records of ${topic}.\n`;
     let count = 0;

@@ -32,7 +32,7 @@ function singleHost(brokers: readonly BrokerView[]): readonly Finding[] {
   return [
     {
       severity: hasOneName && !isLoopback(first.host) ? 'warning' : 'note',
-      what: `all ${brokers.length} brokers run on one host, ${hasOneName ? first.host : first.hostId}`,
+      what: `${brokers.length === 2 ? 'both' : `all ${brokers.length}`} brokers run on one host, ${hasOneName ? first.host : first.hostId}`,
       why: 'a failure of this host stops the cluster, however many replicas there are.',
       remedy: 'for anything but tests, run the brokers on three hosts or more.',
     },

@@ -1,6 +1,7 @@
 import type { Admin, ShareGroupDescription } from '@naru/client';
 import { assignmentText } from '../consumer-groups/describe.ts';
 import { timeoutOf } from '../consumer-groups/flags.ts';
+import { warnOfLosses } from '../consumer-groups/losses.ts';
 import { partitionName, sortedPartitions } from '../partitions.ts';
 import { printTable } from '../table.ts';
 import type { Values } from './flags.ts';
@@ -34,6 +35,7 @@ async function printOffsets(admin: Admin, groupId: string, values: Values): Prom
     ['START-OFFSET', -13, ({ startOffset }) => startOffset],
     ['LAG', 0, ({ lag }) => lag],
   ]);
+  await warnOfLosses(admin, groupId, timeoutOf(values));
   return offsets.flatMap((one) => (one.error ? `${groupId}, ${partitionName(one)}: ${one.error.message}` : []));
 }
 

@@ -10,6 +10,7 @@ import {
 import type { PolicyWatch } from '@naru/service-process';
 import { isFailing, statusKeys, taskId } from '../storage/status-state.ts';
 import type { Started } from './dispatch.ts';
+import { WarningWatch } from './warning-watch.ts';
 
 const rebalanceMsMax = 30_000;
 
@@ -33,6 +34,9 @@ export function serveConditions(
       return count === 0 ? undefined : `${count === 1 ? 'one connector is' : `${count} connectors are`} failing`;
     },
   });
+  const warnings = new WarningWatch(herder);
+  conditions.inspect('connector-warnings', warnings);
+  metrics.gauge('naru_connect_connectors_with_warnings', 'Connectors that need an operator', () => warnings.count);
   const isOutside = (): boolean => herder.isRebalancing || herder.round === undefined;
   conditions.inspect('worker-not-joined', lasting(isOutside, rebalanceMsMax, clock, 'a worker cannot join its group'));
   const skipped = metrics.reader('naru_connect_task_records_skipped_total');

@@ -29,7 +29,7 @@
     fail_msg: >-
       {{ item.split(' ')[0] }} on {{ inventory_hostname }} belongs to broker {{ item.split(' ')[1] }}, but the inventory
       assigns {{ broker_ids | join(', ') }} to this host. Correct node_id or brokers_per_host. To remove a broker,
-      follow "Add or remove a broker" in docs/operations/maintenance.md, then delete its directory and its settings.
+      follow "Remove a broker" in docs/operations/rebalancing.md, then delete its directory and its settings.
     quiet: true
   loop: "{{ broker_found.stdout_lines }}"
 

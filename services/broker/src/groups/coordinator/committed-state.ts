@@ -1,4 +1,5 @@
 import type { Marker, Origin } from '../../state-topics/transactional-writes.ts';
+import { LossTable } from '../losses/loss-table.ts';
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 import type { OffsetCommitValue } from '../records/offset-commit-value.ts';
@@ -33,6 +34,9 @@ export class CommittedState {
   readonly #offsets = new Map<string, Map<string, Map<number, OffsetCommitValue>>>();
   /** Offsets of open transactions. */
   readonly undecided = new PendingTransactionalOffsets();
+  readonly losses = new LossTable();
+  /** Called after a record has taken effect. */
+  onApplied: ((record: GroupRecord) => void) | undefined;
 
   /** Classic groups. */
   get classicGroups(): ReadonlyMap<string, GroupMetadataValue> {
@@ -103,7 +107,15 @@ export class CommittedState {
       }
       this.undecided.overwritten(record, offset);
     }
+    this.#store(record);
+    this.onApplied?.(record);
+  }
+
+  #store(record: GroupRecord): void {
     switch (record.kind) {
+      case 'loss':
+        this.losses.apply(record);
+        return;
       case 'group':
         if (record.value === null) this.#classicGroups.delete(record.group);
         else this.#classicGroups.set(record.group, record.value);

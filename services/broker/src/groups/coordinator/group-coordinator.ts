@@ -30,6 +30,7 @@ import type {
   Synced,
   SyncRequest,
 } from '../classic/group-types.ts';
+import { type DeletionAccess, LossMonitor } from '../losses/loss-monitor.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 import type { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
 import type { GroupCoordinatorSettings } from './coordinator-settings.ts';
@@ -45,7 +46,7 @@ import { type ShareLeaderAccess, ShareProgress } from './share-progress.ts';
 import { StreamsGroups } from './streams-groups.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
-export interface GroupCoordinatorOptions extends ShareLeaderAccess {
+export interface GroupCoordinatorOptions extends ShareLeaderAccess, DeletionAccess {
   readonly brokerId: number;
   readonly replicas: ReplicaManager;
   readonly publisher: MetadataPublisher;
@@ -89,6 +90,7 @@ export class GroupCoordinator {
   readonly streamsGroups: StreamsGroups;
   readonly shareGroups: ShareGroups;
   readonly shareProgress: ShareProgress;
+  readonly losses: LossMonitor;
   readonly #options: GroupCoordinatorOptions;
   readonly #context: GroupContext;
   readonly #shards: Shards<GroupShard>;
@@ -137,6 +139,7 @@ export class GroupCoordinator {
     };
     this.shareGroups = new ShareGroups(common);
     this.shareProgress = new ShareProgress(common);
+    this.losses = new LossMonitor({ ...common, shareProgress: this.shareProgress });
     this.streamsGroups = new StreamsGroups({
       ...common,
       olderBrokers: () => brokersWithout(publisher.image.brokers, 'streams_groups'),
@@ -145,6 +148,7 @@ export class GroupCoordinator {
     this.#alarm = new Alarm(clock, timers, (nowMs) => this.#tick(nowMs));
     this.#shards = new Shards({ ...options, topic: offsetsTopic, open: (partition) => this.#open(partition) });
     this.#unsubscribe = publisher.subscribe((_, delta) => {
+      this.losses.metadataChanged(delta);
       if (delta.topicsDeleted.length > 0) this.#topicsDeleted(new Set(delta.topicsDeleted.map(({ name }) => name)));
     });
     this.#expireLater();
@@ -181,6 +185,7 @@ export class GroupCoordinator {
         this.streamsGroups.onActive(active);
         this.shareGroups.onActive(active);
         this.shareProgress.onActive(active);
+        this.losses.of(active);
       },
       onClosed: (closed) => {
         this.serverAssignedGroups.onClosed(closed);
@@ -420,6 +425,7 @@ export class GroupCoordinator {
     this.streamsGroups.close();
     this.shareGroups.close();
     this.shareProgress.close();
+    this.losses.close();
     this.catalog.close();
     this.#expiryTimer?.cancel();
     this.#shards.close();

@@ -230,6 +230,7 @@ export class ServerAssignedGroups {
           if (
             record.kind !== 'group' &&
             record.kind !== 'offset' &&
+            record.kind !== 'loss' &&
             !isOfStreamsGroup(record) &&
             !isOfShareGroup(record)
           )

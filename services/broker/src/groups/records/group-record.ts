@@ -12,6 +12,7 @@ import {
   targetEpochValue,
 } from './consumer-group-values.ts';
 import { decodeGroupMetadata, encodeGroupMetadata, type GroupMetadataValue } from './group-metadata-value.ts';
+import { type LossRecord, lossValue } from './loss-record.ts';
 import { decodeOffsetCommit, encodeOffsetCommit, type OffsetCommitValue } from './offset-commit-value.ts';
 import { decodeKey, encodeKey } from './record-key.ts';
 import { decodeShareRecord, encodeShareValue, isOfShareGroup, type ShareGroupRecord } from './share-group-records.ts';
@@ -28,6 +29,7 @@ export type GroupRecord =
     }
   | { readonly kind: 'group'; readonly group: string; readonly value: GroupMetadataValue | null }
   | ConsumerGroupRecord
+  | LossRecord
   | ShareGroupRecord
   | StreamsGroupRecord;
 
@@ -70,6 +72,8 @@ function encodeValue(record: GroupRecord): Uint8Array | null {
       return targetAssignmentValue.encode(record.value);
     case 'current-assignment':
       return currentAssignmentValue.encode(record.value);
+    case 'loss':
+      return lossValue.encode(record.value);
     default:
       return isOfShareGroup(record) ? encodeShareValue(record) : encodeStreamsValue(record);
   }
@@ -93,6 +97,8 @@ export function decodeRecord(key: Uint8Array, value: Uint8Array | null): GroupRe
       return { ...decoded, kind: decoded.kind, value: value === null ? null : targetAssignmentValue.decode(value) };
     case 'current-assignment':
       return { ...decoded, kind: decoded.kind, value: value === null ? null : currentAssignmentValue.decode(value) };
+    case 'loss':
+      return { ...decoded, value: value === null ? null : lossValue.decode(value) };
     case 'unknown':
       return undefined;
     default:

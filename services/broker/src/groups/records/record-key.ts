@@ -11,6 +11,7 @@ export type RecordKey =
   | { readonly kind: StreamsGroupKind; readonly group: string }
   | { readonly kind: StreamsMemberKind; readonly group: string; readonly member: string }
   | ShareKey
+  | LossKey
   | { readonly kind: 'unknown'; readonly version: number };
 
 /** The records of a share group (KIP-932), of its members, and of its progress in one partition. */
@@ -20,6 +21,9 @@ export type ShareKey =
   | ({ readonly kind: 'share-head' } & OfSharePartition)
   | ({ readonly kind: 'share-slot'; readonly slot: number } & OfSharePartition)
   | ({ readonly kind: 'share-dead-jobs'; readonly page: number } & OfSharePartition);
+
+/** What a group of any type has lost in one partition. */
+export type LossKey = { readonly kind: 'loss' } & OfSharePartition;
 
 interface OfSharePartition {
   readonly group: string;
@@ -56,6 +60,7 @@ const versions = {
   'share-head': 20_000,
   'share-slot': 20_001,
   'share-dead-jobs': 20_002,
+  loss: 20_010,
 } as const;
 
 const groupKinds = new Map<number, GroupKind | StreamsGroupKind | 'share-group'>([
@@ -113,12 +118,14 @@ function decodeFields(version: number, reader: Reader): RecordKey {
     return key;
   }
   if (
+    version === versions.loss ||
     version === versions['share-head'] ||
     version === versions['share-slot'] ||
     version === versions['share-dead-jobs']
   ) {
     const key = { group: required(reader, 'group'), topicId: reader.uuid(), partition: reader.int32() };
     if (key.partition < 0) throw new ProtocolError('malformed', `partition ${key.partition}`);
+    if (version === versions.loss) return { kind: 'loss', ...key };
     if (version === versions['share-head']) return { kind: 'share-head', ...key };
     if (version === versions['share-dead-jobs']) return { kind: 'share-dead-jobs', ...key, page: reader.int16() };
     return { kind: 'share-slot', ...key, slot: reader.int8() };

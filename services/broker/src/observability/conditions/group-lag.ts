@@ -1,3 +1,5 @@
+import type { GroupProblem, Inspection } from '@naru/observability';
+import { groupBy } from '@naru/runtime';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { ClusterHistory } from '../history/cluster-history.ts';
@@ -9,13 +11,29 @@ const windows = { steady: 12, uneven: 24, stuck: 60 };
 /** As in the alert NaruConsumersLag. */
 const largeLag = 1_000;
 
-/** Names only topics, because the permission to see a condition does not depend on groups. */
-export function laggingGroups(
+interface LaggingGroup extends GroupProblem {
+  readonly kind: 'consumer' | 'share';
+}
+
+export function inspectLag(
   coordinator: GroupCoordinator,
   history: ClusterHistory,
-  image: MetadataImage,
-): string | undefined {
-  const topics = new Set<string>();
+  metadata: { readonly image: MetadataImage },
+): Inspection {
+  const groups = (): LaggingGroup[] => laggingGroups(coordinator, history, metadata.image);
+  const textOf = ([kind, lagging]: [string, LaggingGroup[]]): string =>
+    `a ${kind} group does not keep up with ${shown([...new Set(lagging.map(({ topic }) => topic))])}`;
+  return { groups, trouble: () => [...groupBy(groups(), ({ kind }) => kind)].map(textOf).join('; ') || undefined };
+}
+
+function laggingGroups(coordinator: GroupCoordinator, history: ClusterHistory, image: MetadataImage): LaggingGroup[] {
+  const lagging: LaggingGroup[] = [];
+  const check = (kind: LaggingGroup['kind'], group: string, topic: string, consumption: Consumption): void => {
+    const lags = history.lagOf(group, topic);
+    if (!fallsBehind(lags, consumption)) return;
+    const text = `${kind} group ${group} does not keep up with ${topic}, and has a lag of ${lags.at(-1)}`;
+    lagging.push({ kind, group, topic, text });
+  };
   for (const { committed, classicGroups, serverAssignedGroups, streamsGroups } of coordinator.shards) {
     for (const group of committed.groupsWithOffsets) {
       const hasMembers = [classicGroups, serverAssignedGroups, streamsGroups].some(
@@ -27,18 +45,15 @@ export function laggingGroups(
             .ofTopic(topic, 'recordsIn')
             .slice(-windows.stuck)
             .some((rate) => rate > 0);
-        if (fallsBehind(history.lagOf(group, topic), { hasMembers, partitions: size, isWritten })) topics.add(topic);
+        check('consumer', group, topic, { hasMembers, partitions: size, isWritten });
       }
     }
   }
-  const queues = new Set<string>();
   for (const { group, topic, partitions } of sharePositions(coordinator, image)) {
     // Long jobs and delayed retries keep a small lag for hours, so only a large and rising lag counts.
-    const consumption = { hasMembers: false, partitions: partitions.length, isWritten: () => true };
-    if (fallsBehind(history.lagOf(group, topic), consumption)) queues.add(topic);
+    check('share', group, topic, { hasMembers: false, partitions: partitions.length, isWritten: () => true });
   }
-  const lagging = Object.entries({ consumer: topics, share: queues }).filter(([, { size }]) => size > 0);
-  return lagging.map(([kind, of]) => `a ${kind} group does not keep up with ${shown([...of])}`).join('; ') || undefined;
+  return lagging;
 }
 
 interface Consumption {

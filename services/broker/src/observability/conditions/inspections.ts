@@ -2,11 +2,12 @@ import { lasting, recentIncrease, slowSyncs } from '@naru/observability';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { BrokerContext } from '../../start/broker-context.ts';
 import type { Activity } from '../../start/history.ts';
+import { reportLosses } from '../group-losses.ts';
 import type { MeasuredParts } from '../metrics/index.ts';
 import { lastOf } from './condition-text.ts';
 import { type Copy, CopyTrends } from './copy-trends.ts';
 import { DiskGrowth, type DiskUse } from './disk-growth.ts';
-import { laggingGroups } from './group-lag.ts';
+import { inspectLag } from './group-lag.ts';
 import { blockedMoves, crowdedRacks, offlineBrokers, underReplicated } from './placement.ts';
 import { inspectShares } from './share-conditions.ts';
 
@@ -29,9 +30,8 @@ export function inspectBroker(context: BrokerContext, parts: MeasuredParts & { r
     conditions.inspect(name, { trouble: () => control.controller.term && cached(cluster.publisher.image) });
   }
   conditions.inspect('coordinator-silent', activity.coordinators);
-  conditions.inspect('consumers-lagging', {
-    trouble: () => laggingGroups(groups.coordinator, activity.history, cluster.publisher.image),
-  });
+  conditions.inspect('consumers-lagging', inspectLag(groups.coordinator, activity.history, cluster.publisher));
+  reportLosses(context, groups.coordinator.losses);
   conditions.inspect('disk-slow', slowSyncs(disk.syncMs, context.runtime.clock));
   inspectSpace(context, parts);
   inspectMetrics(context, parts);

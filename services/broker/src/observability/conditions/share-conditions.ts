@@ -1,7 +1,7 @@
-// The texts name only partitions, because the permission to see a condition does not depend on groups.
-import { lasting } from '@naru/observability';
+import { type Inspection, lasting } from '@naru/observability';
 import { groupBy } from '@naru/runtime';
 import type { ShareLeader } from '../../shares/share-leader.ts';
+import type { SharePartition } from '../../shares/share-partition.ts';
 import type { BrokerContext } from '../../start/broker-context.ts';
 import { shown } from './condition-text.ts';
 
@@ -16,25 +16,46 @@ export function inspectShares(
   { health: { conditions }, runtime: { clock } }: BrokerContext,
   shares: ShareLeader,
 ): void {
-  const explain = (
-    what: string,
-    reasonOf: (one: ShareLeader['partitions'][number]) => string | undefined,
-  ): string | undefined => {
-    const texts = Array.from(groupBy(shares.partitions.filter(reasonOf), reasonOf), ([reason, affected]) => {
-      const names = new Set(affected.map(({ partition: { topic, index } }) => `${topic}-${index}`));
+  const isLimited = lasting(() => shares.partitions.some(({ limit }) => limit), limitedMs, clock, 'limited');
+  const limited = inspection(shares, 'must wait for new records', ({ limit }) => limit && limits[limit]);
+  conditions.inspect('share-limit-reached', {
+    ...isLimited,
+    ...limited,
+    trouble: () => isLimited.trouble() && limited.trouble(),
+  });
+  conditions.inspect(
+    'share-progress-blocked',
+    inspection(shares, 'cannot load or store the progress', ({ store }) => store.problem),
+  );
+  conditions.watch(
+    'dead-letters-blocked',
+    inspection(shares, 'cannot finish failed records', ({ deadLetterProblem }) => deadLetterProblem),
+  );
+}
+
+function inspection(
+  shares: ShareLeader,
+  what: string,
+  reasonOf: (one: SharePartition) => string | undefined,
+): Inspection {
+  const explain = (affected: readonly SharePartition[]): string => {
+    const texts = Array.from(groupBy(affected, reasonOf), ([reason, alike]) => {
+      const names = new Set(alike.map(({ partition: { topic, index } }) => `${topic}-${index}`));
       return `${shown([...names])} (${reason})`;
     });
-    return texts.length === 0 ? undefined : `a share group ${what} of ${shown(texts)}`;
+    return `${what} of ${shown(texts)}`;
   };
-  const limited = lasting(() => shares.partitions.some(({ limit }) => limit), limitedMs, clock, 'limited');
-  conditions.inspect('share-limit-reached', {
-    ...limited,
-    trouble: () => limited.trouble() && explain('must wait for new records', ({ limit }) => limit && limits[limit]),
-  });
-  conditions.inspect('share-progress-blocked', {
-    trouble: () => explain('cannot load or store the progress', ({ store }) => store.problem),
-  });
-  conditions.watch('dead-letters-blocked', {
-    trouble: () => explain('cannot finish failed records', ({ deadLetterProblem }) => deadLetterProblem),
-  });
+  return {
+    trouble: () => {
+      const affected = shares.partitions.filter(reasonOf);
+      return affected.length === 0 ? undefined : `a share group ${explain(affected)}`;
+    },
+    groups: () => {
+      const byTopic = groupBy(shares.partitions.filter(reasonOf), (one) => `${one.partition.topic}/${one.groupId}`);
+      return Array.from(byTopic.values(), (affected) => {
+        const { groupId: group, partition } = affected[0] as SharePartition;
+        return { group, topic: partition.topic, text: `share group ${group} ${explain(affected)}` };
+      });
+    },
+  };
 }

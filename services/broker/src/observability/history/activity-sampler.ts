@@ -1,5 +1,6 @@
+import type { ReportedCondition } from '@naru/observability';
 import type { activity } from '@naru/rpc';
-import type { Clock } from '@naru/runtime';
+import { type Clock, groupBy } from '@naru/runtime';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
@@ -14,7 +15,7 @@ export interface ActivitySources {
   readonly replicas: ReplicaManager;
   readonly groups: GroupCoordinator;
   readonly requests: RequestMetrics;
-  readonly conditions: { report(): activity.ActivityCondition[] };
+  readonly conditions: { report(): ReportedCondition[] };
 }
 
 /** Derives rates from this broker's counters on request. All requests in one interval share one sample. */
@@ -52,38 +53,37 @@ export class ActivitySampler {
     const produce = [...requests.all].find(({ request }) => request === 'Produce')?.total;
     const [count = 0, durationMs = 0] = produce === undefined ? [] : ratesOf(produce, [produce.count, produce.sum]);
     const p99Ms = count === 0 ? 0 : (produce?.quantiles([0.99])[0] ?? 0);
-    let [diskBytes, leaders, endSum] = [0, 0, 0];
+    let [diskBytes, leaders, offsetSum] = [0, 0, 0];
     for (const { partition } of replicas.hosted) {
       diskBytes += partition?.log.sizeBytes ?? 0;
       if (!partition?.isLeader) continue;
       leaders++;
-      endSum += partition.highWatermark;
+      offsetSum += partition.logStartOffset + partition.highWatermark;
     }
     // A commit advances a partition of the offsets topic, so the sum covers the offsets of groups as well. The
     // coordinator may apply a commit slightly later, so the positions are read once more after the last change.
-    const state = [publisher.image.zxid, groups.shards.length, leaders, endSum].join();
+    const state = [publisher.image.zxid, groups.shards.length, leaders, offsetSum].join();
     const version = `${this.#state} ${state}`;
     this.#state = state;
     const known = this.#last?.sample.positions;
     const topics = Array.from(replicas.traffic.topics, (of) => ({ topic: of.topic, rates: trafficOf(of) }));
     return {
       totals: [...trafficOf(replicas.traffic.all), count, durationMs, p99Ms, diskBytes],
-      conditions: this.#sources.conditions.report(),
+      conditions: this.#sources.conditions.report().map((condition) => ({ groups: [], ...condition })),
       topics: topics.filter(({ rates }) => rates.some((rate) => rate > 0)),
-      positions: known?.version === version ? known : { version, ends: this.#ends(), committed: this.#committed() },
+      positions: known?.version === version ? known : this.#positions(version),
     };
   }
 
-  #ends(): activity.TopicPositions[] {
-    const ends = new Map<string, { group: string; topic: string; partitions: number[]; offsets: number[] }>();
-    for (const { identity, partition } of this.#sources.replicas.hosted) {
-      if (!partition?.isLeader) continue;
-      const found = ends.get(identity.topic) ?? { group: '', topic: identity.topic, partitions: [], offsets: [] };
-      ends.set(identity.topic, found);
-      found.partitions.push(identity.partition);
-      found.offsets.push(partition.highWatermark);
-    }
-    return [...ends.values()];
+  #positions(version: string): activity.ActivityPositions {
+    const led = this.#sources.replicas.hosted.flatMap(({ partition }) => (partition?.isLeader ? partition : []));
+    const offsetsOf = (some: typeof led, bound: 'logStartOffset' | 'highWatermark'): activity.TopicPositions[] =>
+      [...groupBy(some, ({ topic }) => topic)].map(([topic, own]) => {
+        return { group: '', topic, partitions: own.map(({ index }) => index), offsets: own.map((one) => one[bound]) };
+      });
+    const shortened = led.filter(({ logStartOffset }) => logStartOffset > 0);
+    const [starts, ends] = [offsetsOf(shortened, 'logStartOffset'), offsetsOf(led, 'highWatermark')];
+    return { version, starts, ends, committed: this.#committed() };
   }
 
   #committed(): activity.TopicPositions[] {
@@ -96,6 +96,7 @@ export class ActivitySampler {
         }),
       ),
     );
-    return [...ofConsumers, ...sharePositions(groups, publisher.image)];
+    const ofShares = Array.from(sharePositions(groups, publisher.image), (each) => ({ ...each, isShare: true }));
+    return [...ofConsumers, ...ofShares];
   }
 }

@@ -55,7 +55,9 @@ test('an idle row makes room for an active one', () => {
 
 test('the lag is unknown while a leader has not reported', () => {
   const at = (partitions: number[], offsets: number[]) => [{ group: 'g', topic: 't', partitions, offsets }];
-  const first = { version: '', ends: at([0], [10]), committed: at([0, 1], [4, 9]) };
+  const first = { version: '', starts: [], ends: at([0], [10]), committed: at([0, 1], [4, 9]) };
   expect([...lagsOf([first]).values()]).toEqual([[unknown]]);
-  expect([...lagsOf([first, { version: '', ends: at([1, 2], [8, 50]), committed: [] }]).values()]).toEqual([[6]]);
+  expect([...lagsOf([first, { version: '', starts: [], ends: at([1, 2], [8, 50]), committed: [] }]).values()]).toEqual([
+    [6],
+  ]);
 });

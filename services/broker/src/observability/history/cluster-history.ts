@@ -1,3 +1,4 @@
+import { lagOf } from '@naru/kafka-protocol';
 import type { activity } from '@naru/rpc';
 import { SeriesTable, samplesMax } from './series-table.ts';
 
@@ -105,19 +106,26 @@ export class ClusterHistory {
 
 /** The lag in a topic is unknown if the leader of one of its partitions has not reported. */
 export function lagsOf(positions: readonly activity.ActivityPositions[]): Lags {
-  const ends = new Map<string, number[]>();
-  for (const { topic, partitions, offsets } of positions.flatMap((each) => each.ends)) {
-    const known = ends.get(topic) ?? [];
-    ends.set(topic, known);
-    for (const [i, partition] of partitions.entries()) known[partition] = offsets[i] as number;
-  }
+  const starts = byTopic(positions.flatMap((each) => each.starts));
+  const ends = byTopic(positions.flatMap((each) => each.ends));
   const lags = new Map<string, [number]>();
-  for (const { group, topic, partitions, offsets } of positions.flatMap((each) => each.committed)) {
-    const known = ends.get(topic) ?? [];
-    const lag = partitions.reduce((sum, at, i) => sum + Math.max(0, (known[at] ?? Number.NaN) - (offsets[i] ?? 0)), 0);
-    lags.set(lagKey(group, topic), [lag]);
+  for (const { group, topic, partitions, offsets, isShare } of positions.flatMap((each) => each.committed)) {
+    const [start, end] = [isShare ? [] : (starts.get(topic) ?? []), ends.get(topic) ?? []];
+    const own = partitions.map((at, i) => lagOf(offsets[i] ?? 0, start[at] ?? 0, end[at] ?? Number.NaN) ?? 0);
+    lags.set(lagKey(group, topic), [own.reduce((sum, lag) => sum + lag, 0)]);
   }
   return lags;
+}
+
+/** The offsets of each topic, indexed by partition. */
+function byTopic(positions: readonly activity.TopicPositions[]): Map<string, number[]> {
+  const topics = new Map<string, number[]>();
+  for (const { topic, partitions, offsets } of positions) {
+    const known = topics.get(topic) ?? [];
+    topics.set(topic, known);
+    for (const [i, partition] of partitions.entries()) known[partition] = offsets[i] as number;
+  }
+  return topics;
 }
 
 function lagKey(group: string, topic: string): string {

@@ -8,6 +8,12 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 /** The maximum time for which a scrape waits for another broker. */
 const timeoutMs = 1_000;
 const latest = -1;
+const earliest = -2;
+
+interface Bounds {
+  readonly logStartOffset: number;
+  readonly highWatermark: number;
+}
 
 interface TopicPartition {
   readonly topic: string;
@@ -23,12 +29,11 @@ export interface EndOffsetsOptions {
 }
 
 /**
- * The high watermarks of all partitions, including those that other brokers lead. Each leader is queried once before
- * each scrape.
+ * Both ends of all partitions, including those that other brokers lead. Each leader is queried before each scrape.
  */
 export class EndOffsets {
   readonly #options: EndOffsetsOptions;
-  #answered = new Map<string, number>();
+  #answered = new Map<string, Bounds>();
 
   constructor(options: EndOffsetsOptions) {
     this.#options = options;
@@ -39,20 +44,16 @@ export class EndOffsets {
     const { replicas } = this.#options;
     const elsewhere = [...partitions].filter(({ topic, partition }) => !this.#local(topic, partition)?.isLeader);
     const byLeader = groupBy(elsewhere, ({ topic, partition }) => replicas.leaderOf(topic, partition).leaderId);
-    const answered = new Map<string, number>();
+    const answered = new Map<string, Bounds>();
     const asking = [...byLeader].map(([leaderId, wanted]) => this.#askLeader(leaderId, wanted, answered));
     await Promise.all(asking);
     this.#answered = answered;
   }
 
-  /**
-   * The high watermark. If the leader did not respond, returns the value of the local replica, or undefined without
-   * one.
-   */
-  of(topic: string, partition: number): number | undefined {
+  /** If the leader did not respond, this uses the local replica, and returns undefined without one. */
+  of(topic: string, partition: number): Bounds | undefined {
     const local = this.#local(topic, partition);
-    if (local?.isLeader) return local.highWatermark;
-    return this.#answered.get(keyOf({ topic, partition })) ?? local?.highWatermark;
+    return local?.isLeader ? local : (this.#answered.get(keyOf({ topic, partition })) ?? local);
   }
 
   #local(topic: string, partition: number) {
@@ -60,7 +61,7 @@ export class EndOffsets {
     return found.kind === 'partition' ? found.partition : undefined;
   }
 
-  async #askLeader(leaderId: number, wanted: readonly TopicPartition[], answered: Map<string, number>): Promise<void> {
+  async #askLeader(leaderId: number, wanted: readonly TopicPartition[], answered: Map<string, Bounds>): Promise<void> {
     const { publisher, rpc, interBrokerListener, logger } = this.#options;
     const broker = publisher.image.brokers.get(leaderId);
     const address = broker && addressOf(broker, interBrokerListener);
@@ -68,10 +69,16 @@ export class EndOffsets {
     try {
       const channel = await rpc.connect(address, { timeoutMs });
       try {
-        const partitions = wanted.map((one) => ({ ...one, timestamp: latest, currentLeaderEpoch: -1 }));
-        const request = { isolationLevel: 0, partitions };
-        const response = await channel.call(brokerMethods.listOffsets, request, { timeoutMs });
-        for (const one of response.partitions) if (one.errorCode === 0) answered.set(keyOf(one), one.offset);
+        const distinct = [...new Map(wanted.map((one) => [keyOf(one), one])).values()];
+        const list = async (timestamp: number): Promise<Map<string, number>> => {
+          const partitions = distinct.map((one) => ({ ...one, timestamp, currentLeaderEpoch: -1 }));
+          const request = { isolationLevel: 0, partitions };
+          const { partitions: found } = await channel.call(brokerMethods.listOffsets, request, { timeoutMs });
+          return new Map(found.filter(({ errorCode }) => errorCode === 0).map((one) => [keyOf(one), one.offset]));
+        };
+        const [starts, ends] = await Promise.all([list(earliest), list(latest)]);
+        for (const [key, highWatermark] of ends)
+          answered.set(key, { logStartOffset: starts.get(key) ?? 0, highWatermark });
       } finally {
         await channel.close();
       }

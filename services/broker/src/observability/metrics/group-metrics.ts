@@ -1,3 +1,4 @@
+import { lagOf } from '@naru/kafka-protocol';
 import type { Metrics } from '@naru/observability';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
@@ -28,7 +29,7 @@ export function registerGroupMetrics(
   const rows = (): Iterable<CommittedPartition> => committed(coordinator, ends, publisher);
   metrics.beforeScrape(() => ends.ask(rows()));
   const offset = 'The offset that a group has committed';
-  const lag = 'Records that a group has not committed or finished yet';
+  const lag = 'Retained records that a group has not committed or finished yet';
   metrics.table({
     labelNames: ['consumergroup', 'topic', 'partition'],
     rows,
@@ -81,21 +82,21 @@ function* committed(
   ends: EndOffsets,
   { image }: MetadataPublisher,
 ): Generator<CommittedPartition> {
-  const lagOf = (topic: string, partition: number, offset: number): number | undefined => {
-    const end = ends.of(topic, partition);
-    // A follower's high watermark can be lower than the offset that the consumer has read from the leader.
-    return end === undefined ? undefined : Math.max(0, end - offset);
-  };
   for (const { committed: state } of coordinator.shards) {
     for (const group of state.groupsWithOffsets) {
       for (const { topic, partition, value } of state.allOffsetsOf(group)) {
-        yield { group, topic, partition, offset: value.offset, lag: lagOf(topic, partition, value.offset) };
+        const log = ends.of(topic, partition);
+        const lag = log && lagOf(value.offset, log.logStartOffset, log.highWatermark);
+        yield { group, topic, partition, offset: value.offset, lag };
       }
     }
   }
   for (const { group, topic, partitions, offsets } of sharePositions(coordinator, image)) {
     for (const [i, partition] of partitions.entries()) {
-      yield { group, topic, partition, offset: undefined, lag: lagOf(topic, partition, offsets[i] as number) };
+      const log = ends.of(topic, partition);
+      // The leader removes deleted jobs from the progress, but a running job can outlive its record.
+      const lag = log && lagOf(offsets[i] as number, 0, log.highWatermark);
+      yield { group, topic, partition, offset: undefined, lag };
     }
   }
 }

@@ -28,6 +28,8 @@ const texts: Readonly<Record<string, (change: Fields) => string>> = {
   alterClientQuotas: () => 'changed quotas',
   deleteGroups: ({ group }) => `deleted the group ${group}`,
   offsetDelete: ({ group, topic }) => `deleted the offsets of ${group} in ${topic}`,
+  clearGroupLosses: ({ group }) => `cleared the losses of ${group}`,
+  retryDeadJobs: ({ group, topic }) => `retried dead jobs of ${group} in ${topic}`,
   writeMarkers: ({ topic }) => `ended a transaction in ${topic}`,
 };
 

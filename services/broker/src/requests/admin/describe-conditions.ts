@@ -1,5 +1,5 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import { conditionCatalog } from '@naru/observability';
+import { conditionCatalog, type ReportedCondition } from '@naru/observability';
 import { type broker, brokerMethods } from '@naru/rpc';
 import { Access, theCluster } from '../authorization/access.ts';
 import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
@@ -7,6 +7,8 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import type { RequestDependencies } from '../request-dependencies.ts';
+
+const namedGroupsMax = 20;
 
 export const describeConditionsApi = defineApi(brokerMethods.describeConditions, {
   cost: largeCost,
@@ -32,11 +34,26 @@ async function describeConditions(
   const others = (movesOnly ? [] : await coordinators.ask()).flatMap(({ status }) =>
     status === undefined ? [] : { kind: 'coordinator', id: status.nodeId, conditions: status.health?.conditions ?? [] },
   );
-  let own = conditions.report((name) => !movesOnly || conditionCatalog.get(name)?.delaysMoves === true);
+  const reported = conditions.report((name) => !movesOnly || conditionCatalog.get(name)?.delaysMoves === true);
   // The text of a condition may name any topic.
-  if (own.length > 0 && [...publisher.image.topics.keys()].some((name) => !access.allows('describe', 'topic', name))) {
-    own = own.map((each) => ({ ...each, text: `${each.name} (the details require Describe on all topics)` }));
-  }
+  const hidesTexts =
+    reported.length > 0 && [...publisher.image.topics.keys()].some((name) => !access.allows('describe', 'topic', name));
+  const own = reported.map(({ name, severity, text, groups }) => {
+    const general = hidesTexts ? `${name} (the details require Describe on all topics)` : text;
+    return { name, severity, text: textOfGroups(groups, access) ?? general };
+  });
   const nodes = [{ kind: 'broker', id: brokerId, conditions: own }, ...others];
   return { errorCode: errorCodes.NONE, errorMessage: '', nodes, timeMs: Math.round(hostClock.wallMs()) };
+}
+
+/** Returns undefined if the client may see none of the groups. */
+function textOfGroups(groups: ReportedCondition['groups'] = [], access: Access): string | undefined {
+  const texts = groups
+    .filter(
+      ({ group, topic }) => access.allows('describe', 'group', group) && access.allows('describe', 'topic', topic),
+    )
+    .slice(0, namedGroupsMax)
+    .map(({ text }) => text);
+  if (texts.length === 0) return undefined;
+  return [...texts, ...(groups.length > texts.length ? [`and ${groups.length - texts.length} more`] : [])].join('; ');
 }

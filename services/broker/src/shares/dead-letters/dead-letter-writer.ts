@@ -73,7 +73,8 @@ export class DeadLetterWriter {
       return undefined;
     } catch (error) {
       if (![DeadLetterError, RpcError, StorageError, WorkerError].some((kind) => error instanceof kind)) throw error;
-      return `the dead-letter topic ${deadLetterTopic} cannot be written: ${(error as Error).message}`;
+      // The readers of this text may not be allowed to describe the topic, so it has no name.
+      return `the dead-letter topic cannot be written: ${(error as Error).message}`;
     }
   }
 
@@ -87,7 +88,7 @@ export class DeadLetterWriter {
     if (name.startsWith('__')) throw new DeadLetterError(`its name must not begin with __; ${change}`);
     if (name === source.topic) throw new DeadLetterError(`the group would receive its own letters; ${change}`);
     const failure = publisher.image.topics.has(name) ? undefined : await createTopic(name);
-    if (failure !== undefined) throw new DeadLetterError(`it could not be created: ${failure}`);
+    if (failure !== undefined) throw new DeadLetterError(`it could not be created: ${failure.replaceAll(name, '…')}`);
     const topic = publisher.image.topics.get(name);
     if (!topic || topic.markedForDeletion) throw new DeadLetterError(`it is missing; create it with ${enable}=true`);
     const config = configOf(topic);

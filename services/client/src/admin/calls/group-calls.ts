@@ -1,6 +1,9 @@
+import { groupMethods } from '@naru/rpc';
 import type { TopicPartition } from '../../topic-partition.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
+import { checkGroup } from '../admin-usage.ts';
+import { type GroupLoss, requestLosses } from '../group-losses.ts';
 import type {
   GroupDescription,
   GroupListing,
@@ -78,6 +81,24 @@ export abstract class GroupCalls {
   ): Outcomes<GroupOffsetOutcome> {
     const { calls, groupAdmin } = partsOf(this);
     return calls.change('deleteGroupOffsets', options, (limit) => groupAdmin.deleteOffsets(groupId, partitions, limit));
+  }
+
+  /** Returns the partitions in which a group of any type has lost records or discarded jobs. It needs gRPC. */
+  listGroupLosses(groupId: string, options: AdminCallOptions = {}): Promise<GroupLoss[]> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.run('listGroupLosses', options, async (limit) => {
+      checkGroup("listGroupLosses('billing')", groupId);
+      return requestLosses(groupAdmin, groupMethods.listGroupLosses, groupId, limit);
+    });
+  }
+
+  /** Acknowledges the losses of a group, which ends their conditions and alerts. Returns the cleared losses. */
+  clearGroupLosses(groupId: string, options: AdminCallOptions = {}): Promise<GroupLoss[]> {
+    const { calls, groupAdmin } = partsOf(this);
+    return calls.run('clearGroupLosses', options, async (limit) => {
+      checkGroup("clearGroupLosses('billing')", groupId);
+      return requestLosses(groupAdmin, groupMethods.clearGroupLosses, groupId, limit);
+    });
   }
 
   /** Deletes groups that have no members, and their committed offsets. */

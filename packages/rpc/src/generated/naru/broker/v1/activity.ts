@@ -36,6 +36,15 @@ export interface ActivityCondition {
   name: string;
   /** `error` or `warning`. */
   severity: string;
+  /** It names no group. */
+  text: string;
+  groups: GroupProblem[];
+}
+
+/** The text is only for users who may describe both the group and the topic. */
+export interface GroupProblem {
+  group: string;
+  topic: string;
   text: string;
 }
 
@@ -51,6 +60,8 @@ export interface ActivityPositions {
   ends: TopicPositions[];
   /** The offsets of the groups that this broker coordinates. */
   committed: TopicPositions[];
+  /** The log start offsets of the partitions that this broker leads, unless they are 0. */
+  starts: TopicPositions[];
 }
 
 export interface TopicPositions {
@@ -58,6 +69,8 @@ export interface TopicPositions {
   topic: string;
   partitions: number[];
   offsets: number[];
+  /** The log start does not limit the lag of a share group, whose running jobs can outlive their records. */
+  isShare?: boolean | undefined;
 }
 
 export interface ReadHistoryRequest {
@@ -77,6 +90,31 @@ export interface HistoryRow {
   name: string;
   /** Little-endian 32-bit floats: the columns of each sample, the oldest sample first. */
   values: Uint8Array;
+}
+
+export interface CountDeletedRequest {
+  spans: OffsetSpan[];
+}
+
+export interface OffsetSpan {
+  topicId: string;
+  partition: number;
+  from: number;
+  /** Exclusive. */
+  to: number;
+}
+
+export interface CountDeletedResponse {
+  /** In the order of the spans. */
+  counts: DeletedCount[];
+}
+
+export interface DeletedCount {
+  /** The end of the deleted part of the span, or -1 if this broker is not the leader. */
+  endOffset: number;
+  records: number;
+  /** Those of the records that a consumer may have tried to fetch after their deletion. */
+  missed: number;
 }
 
 function createBaseSampleActivityRequest(): SampleActivityRequest {
@@ -219,7 +257,7 @@ export const SampleActivityResponse: MessageFns<SampleActivityResponse> = {
 };
 
 function createBaseActivityCondition(): ActivityCondition {
-  return { name: "", severity: "", text: "" };
+  return { name: "", severity: "", text: "", groups: [] };
 }
 
 export const ActivityCondition: MessageFns<ActivityCondition> = {
@@ -232,6 +270,9 @@ export const ActivityCondition: MessageFns<ActivityCondition> = {
     }
     if (message.text !== "") {
       writer.uint32(26).string(message.text);
+    }
+    for (const v of message.groups) {
+      GroupProblem.encode(v!, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -263,6 +304,82 @@ export const ActivityCondition: MessageFns<ActivityCondition> = {
             }
 
             message.severity = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.groups.push(GroupProblem.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseGroupProblem(): GroupProblem {
+  return { group: "", topic: "", text: "" };
+}
+
+export const GroupProblem: MessageFns<GroupProblem> = {
+  encode(message: GroupProblem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.group !== "") {
+      writer.uint32(10).string(message.group);
+    }
+    if (message.topic !== "") {
+      writer.uint32(18).string(message.topic);
+    }
+    if (message.text !== "") {
+      writer.uint32(26).string(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupProblem {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupProblem();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.topic = reader.string();
             continue;
           }
           case 3: {
@@ -358,7 +475,7 @@ export const TopicActivity: MessageFns<TopicActivity> = {
 };
 
 function createBaseActivityPositions(): ActivityPositions {
-  return { version: "", ends: [], committed: [] };
+  return { version: "", ends: [], committed: [], starts: [] };
 }
 
 export const ActivityPositions: MessageFns<ActivityPositions> = {
@@ -371,6 +488,9 @@ export const ActivityPositions: MessageFns<ActivityPositions> = {
     }
     for (const v of message.committed) {
       TopicPositions.encode(v!, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.starts) {
+      TopicPositions.encode(v!, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -412,6 +532,14 @@ export const ActivityPositions: MessageFns<ActivityPositions> = {
             message.committed.push(TopicPositions.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.starts.push(TopicPositions.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -426,7 +554,7 @@ export const ActivityPositions: MessageFns<ActivityPositions> = {
 };
 
 function createBaseTopicPositions(): TopicPositions {
-  return { group: "", topic: "", partitions: [], offsets: [] };
+  return { group: "", topic: "", partitions: [], offsets: [], isShare: undefined };
 }
 
 export const TopicPositions: MessageFns<TopicPositions> = {
@@ -450,6 +578,9 @@ export const TopicPositions: MessageFns<TopicPositions> = {
         writer.int64(v);
       }
       writer.join();
+    }
+    if (message.isShare !== undefined) {
+      writer.uint32(40).bool(message.isShare);
     }
     return writer;
   },
@@ -518,6 +649,14 @@ export const TopicPositions: MessageFns<TopicPositions> = {
             }
 
             break;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isShare = reader.bool();
+            continue;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
@@ -710,6 +849,245 @@ export const HistoryRow: MessageFns<HistoryRow> = {
             }
 
             message.values = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCountDeletedRequest(): CountDeletedRequest {
+  return { spans: [] };
+}
+
+export const CountDeletedRequest: MessageFns<CountDeletedRequest> = {
+  encode(message: CountDeletedRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.spans) {
+      OffsetSpan.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CountDeletedRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCountDeletedRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.spans.push(OffsetSpan.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseOffsetSpan(): OffsetSpan {
+  return { topicId: "", partition: 0, from: 0, to: 0 };
+}
+
+export const OffsetSpan: MessageFns<OffsetSpan> = {
+  encode(message: OffsetSpan, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.topicId !== "") {
+      writer.uint32(10).string(message.topicId);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(16).int32(message.partition);
+    }
+    if (message.from !== 0) {
+      writer.uint32(24).int64(message.from);
+    }
+    if (message.to !== 0) {
+      writer.uint32(32).int64(message.to);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OffsetSpan {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOffsetSpan();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.topicId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.partition = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.from = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.to = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCountDeletedResponse(): CountDeletedResponse {
+  return { counts: [] };
+}
+
+export const CountDeletedResponse: MessageFns<CountDeletedResponse> = {
+  encode(message: CountDeletedResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.counts) {
+      DeletedCount.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CountDeletedResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCountDeletedResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.counts.push(DeletedCount.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDeletedCount(): DeletedCount {
+  return { endOffset: 0, records: 0, missed: 0 };
+}
+
+export const DeletedCount: MessageFns<DeletedCount> = {
+  encode(message: DeletedCount, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.endOffset !== 0) {
+      writer.uint32(8).int64(message.endOffset);
+    }
+    if (message.records !== 0) {
+      writer.uint32(16).int64(message.records);
+    }
+    if (message.missed !== 0) {
+      writer.uint32(24).int64(message.missed);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeletedCount {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeletedCount();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.endOffset = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.records = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.missed = longToNumber(reader.int64());
             continue;
           }
         }

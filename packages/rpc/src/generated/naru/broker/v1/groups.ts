@@ -671,6 +671,28 @@ export interface DescribedStreamsMember {
   report?: string | undefined;
 }
 
+export interface GroupLossesRequest {
+  groupId: string;
+}
+
+export interface GroupLossesResponse {
+  errorCode: number;
+  errorMessage: string;
+  /** Only those in topics that the client may describe. */
+  losses: GroupLoss[];
+}
+
+export interface GroupLoss {
+  topic: string;
+  partition: number;
+  /** Records that were deleted before the group had committed or finished them. */
+  lost: number;
+  /** Jobs that have died without a dead letter, and have not been retried. */
+  discarded: number;
+  /** The time at which a count last rose, in milliseconds since the epoch. */
+  timeMs: number;
+}
+
 function createBaseFindCoordinatorRequest(): FindCoordinatorRequest {
   return { keyType: 0, keys: [] };
 }
@@ -6082,6 +6104,210 @@ export const DescribedStreamsMember: MessageFns<DescribedStreamsMember> = {
   },
 };
 
+function createBaseGroupLossesRequest(): GroupLossesRequest {
+  return { groupId: "" };
+}
+
+export const GroupLossesRequest: MessageFns<GroupLossesRequest> = {
+  encode(message: GroupLossesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.groupId !== "") {
+      writer.uint32(10).string(message.groupId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupLossesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupLossesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.groupId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseGroupLossesResponse(): GroupLossesResponse {
+  return { errorCode: 0, errorMessage: "", losses: [] };
+}
+
+export const GroupLossesResponse: MessageFns<GroupLossesResponse> = {
+  encode(message: GroupLossesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.errorCode !== 0) {
+      writer.uint32(8).int32(message.errorCode);
+    }
+    if (message.errorMessage !== "") {
+      writer.uint32(18).string(message.errorMessage);
+    }
+    for (const v of message.losses) {
+      GroupLoss.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupLossesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupLossesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.errorCode = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.errorMessage = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.losses.push(GroupLoss.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseGroupLoss(): GroupLoss {
+  return { topic: "", partition: 0, lost: 0, discarded: 0, timeMs: 0 };
+}
+
+export const GroupLoss: MessageFns<GroupLoss> = {
+  encode(message: GroupLoss, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.topic !== "") {
+      writer.uint32(10).string(message.topic);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(16).int32(message.partition);
+    }
+    if (message.lost !== 0) {
+      writer.uint32(24).int64(message.lost);
+    }
+    if (message.discarded !== 0) {
+      writer.uint32(32).int64(message.discarded);
+    }
+    if (message.timeMs !== 0) {
+      writer.uint32(40).int64(message.timeMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GroupLoss {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGroupLoss();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.partition = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.lost = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.discarded = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 export type GroupsDefinition = typeof GroupsDefinition;
 export const GroupsDefinition = {
   name: "Groups",
@@ -6217,6 +6443,24 @@ export const GroupsDefinition = {
       requestType: StreamsGroupDescribeRequest as typeof StreamsGroupDescribeRequest,
       requestStream: false,
       responseType: StreamsGroupDescribeResponse as typeof StreamsGroupDescribeResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** What a group of any type has lost. Kafka has no such calls. */
+    listGroupLosses: {
+      name: "ListGroupLosses",
+      requestType: GroupLossesRequest as typeof GroupLossesRequest,
+      requestStream: false,
+      responseType: GroupLossesResponse as typeof GroupLossesResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Returns the losses that it has cleared. */
+    clearGroupLosses: {
+      name: "ClearGroupLosses",
+      requestType: GroupLossesRequest as typeof GroupLossesRequest,
+      requestStream: false,
+      responseType: GroupLossesResponse as typeof GroupLossesResponse,
       responseStream: false,
       options: {},
     },

@@ -6,6 +6,7 @@
 
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { CountDeletedRequest, CountDeletedResponse } from "./activity.ts";
 import {
   AlterConfigsRequest,
   AlterConfigsResponse,
@@ -2481,6 +2482,15 @@ export const PeerDefinition = {
       requestType: AppendDeadLettersRequest as typeof AppendDeadLettersRequest,
       requestStream: false,
       responseType: AppendDeadLettersResponse as typeof AppendDeadLettersResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** A group's coordinator asks a leader how many records it has deleted in spans of offsets. */
+    countDeleted: {
+      name: "CountDeleted",
+      requestType: CountDeletedRequest as typeof CountDeletedRequest,
+      requestStream: false,
+      responseType: CountDeletedResponse as typeof CountDeletedResponse,
       responseStream: false,
       options: {},
     },

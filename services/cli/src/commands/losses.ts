@@ -1,0 +1,44 @@
+import { type Admin, AuthorizationError } from '@naru/client';
+import { type Command, CommandError } from '../command.ts';
+import { bootstrapFlags, withClient } from '../connection.ts';
+import { type FlagValues, parseFlags, UsageError } from '../flags.ts';
+import { tableLines } from '../table.ts';
+
+const flags = {
+  ...bootstrapFlags,
+  group: { kind: 'list', value: 'id', doc: 'Id of a group of any type; may be repeated. Default: all groups' },
+  clear: { kind: 'switch', doc: 'With --group: acknowledge the losses, which ends their conditions and alerts' },
+} as const;
+
+export const command: Command<typeof flags> = {
+  name: 'losses',
+  summary: 'Lists the records that were deleted before a group had processed them, and discarded jobs.',
+  usage: 'naru losses --bootstrap-server <host:port> [--group <id> [--clear]]',
+  flags,
+  run: async (argv) => {
+    const { values } = parseFlags(flags, argv);
+    if (values.clear && values.group.length === 0) throw new UsageError('--clear needs --group');
+    return withClient(values, {}, (client) => printLosses(client.admin(), values));
+  },
+};
+
+async function printLosses(admin: Admin, { group: named, clear }: FlagValues<typeof flags>): Promise<number> {
+  const listed = (await admin.listGroups()).map(({ groupId }) => groupId);
+  const unknown = named.find((id) => !listed.includes(id));
+  if (unknown !== undefined) throw new CommandError(`Group '${unknown}' does not exist, or you may not describe it.`);
+  const rows: string[][] = [];
+  for (const id of named.length > 0 ? named : listed) {
+    const losses = await (clear ? admin.clearGroupLosses(id) : admin.listGroupLosses(id)).catch((error: unknown) => {
+      // With Describe on the cluster, brokers also list the groups that the user may not describe.
+      if (named.length === 0 && error instanceof AuthorizationError) return [];
+      throw error;
+    });
+    for (const { topic, partition, lost, discarded, timeMs } of losses) {
+      rows.push([id, topic, partition, lost, discarded, new Date(timeMs).toISOString()].map(String));
+    }
+  }
+  const table = tableLines([['GROUP', 'TOPIC', 'PARTITION', 'LOST', 'DISCARDED', 'LAST-LOSS'], ...rows], '  ');
+  const lines = rows.length === 0 ? ['No losses.'] : [...table, ...(clear ? ['These losses were cleared.'] : [])];
+  process.stdout.write(lines.map((line) => `${line.trimEnd()}\n`).join(''));
+  return 0;
+}
