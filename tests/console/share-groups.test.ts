@@ -46,7 +46,8 @@ test('counts the records by state, and reports dead letters until their topic ex
   const expected = { waiting: 4, running: 1, delayed: 2, dead: 3 };
   await expect.poll(counts, patiently).toEqual({ ...expected, awaitingDeadLetter: 3 });
   expect(await detail()).toMatchObject({ lag: 10, share: { deadLetterTopic: { name: letters, exists: false } } });
-  await expect.poll(problems, patiently).toMatch(/orders-mails-0.*dlq.mails.*create it/);
+  await expect.poll(problems, patiently).toMatch(/orders-mailers.*orders-mails-0.*create it/);
+  expect((await detail()).share?.deadLetterProblem).toContain('create it');
   const configs = { 'errors.deadletterqueue.group.enable': true };
   await cluster
     .client()
@@ -54,7 +55,7 @@ test('counts the records by state, and reports dead letters until their topic ex
     .createTopics([{ name: letters, configs }])
     .orThrow();
   await expect.poll(counts, patiently).toEqual({ ...expected, awaitingDeadLetter: 0 });
-  await expect.poll(problems, patiently).not.toContain(letters);
+  await expect.poll(problems, patiently).not.toContain('dead-letter');
 });
 
 test('the lists, the flow and the history include the group', async () => {
@@ -103,7 +104,7 @@ test.skipIf(!chromium)('the page fits a desktop and a phone, and links to the de
     await tab.visit('/groups');
     await tab.row('Share').getByRole('link').click();
     await tab.see(markup);
-    expect(await tab.row(topic).locator('> *').allTextContents()).toEqual([topic, '0', '0', '4', '1', '2', '3']);
+    expect(await tab.row(topic).last().locator('> *').allTextContents()).toEqual([topic, '0', '0', '4', '1', '2', '3']);
     expect([await tab.flaws(), tab.surprises]).toEqual([[], []]);
     await tab.page.getByRole('link', { name: letters }).click();
     await tab.see(letters, 'h1');

@@ -96,7 +96,7 @@ test('the first page and the doctor report a failing connector', async () => {
   await expect.poll(() => textOf(as('admin'), 'nodes'), patiently).toContain('Connect: one connector is failing');
   await vi.waitFor(async () => {
     const { stdout } = await runTool('naru', ['doctor', '--data-dir', cluster.dataDirectory]);
-    expect(stdout).toMatch(/warning: connect at https:\S+ reports: one connector is failing/);
+    expect(stdout).toMatch(/warning: connect at https:\S+ reports: one connector is failing: payroll/);
     expect(stdout).not.toMatch(/^error|conditions of broker/m);
   }, patiently);
 });

@@ -66,6 +66,8 @@ export interface BrokerCondition {
   readonly name: string;
   readonly severity: Severity;
   readonly text: string;
+  /** The affected groups, each with a text that names it. */
+  readonly groups?: readonly { readonly group: string; readonly topic: string; readonly text: string }[];
 }
 
 export interface CoordinatorState {

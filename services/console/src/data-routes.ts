@@ -34,6 +34,8 @@ export function dataRoutes(broker: BrokerView, registry: Registry): ApiRoute[] {
     post('connector-form', toChangeConnectors, (request) => connectors.form(request)),
     post('connector', toChangeConnectors, (request) => connectors.save(request)),
     post('connector-action', toChangeConnectors, (request) => connectors.act(request)),
+    post('connector-repair', toChangeConnectors, (request) => connectors.repair(request)),
+    post('connector-dismiss', toChangeConnectors, (request) => connectors.dismiss(request)),
     get('subjects', 'per-item', (request) => listSubjects(request, registry)),
     get('subject', 'per-item', (request) => describeSubject(request, registry)),
     get('streams', 'per-item', listApplications),

@@ -18,6 +18,18 @@ export interface Connector extends ConnectorState {
   readonly summary: string;
   readonly condition: Condition;
   readonly tasks: readonly (ConnectorState & { readonly id: number })[];
+  readonly warnings: readonly ConnectorWarning[];
+}
+
+/** A lasting problem that does not stop a connector, such as a copy that differs from its source. */
+export interface ConnectorWarning {
+  /** `POST connector-dismiss?name=NAME&id=ID` hides the warning until its text changes. */
+  readonly id: string;
+  readonly message: string;
+  /** What to do, in this order. The kinds are `sql`, `setting`, `command` and `manual`. */
+  readonly steps: readonly { readonly kind: string; readonly text: string }[];
+  /** The `tables` for `POST connector-repair?name=NAME` after the steps. An empty list stands for all. */
+  readonly repair?: readonly string[];
 }
 
 export type ConnectorSettings = Readonly<Record<string, string>>;

@@ -21,6 +21,10 @@ export interface ChangeInputs {
   'delete-schema': { subject: string; version?: number; permanent?: boolean };
   'reset-offsets': { group: string; topic: string; partition?: number; to: Position };
   'delete-group': { group: string };
+  'clear-losses': { group: string };
+  'retry-dead-job': { group: string; topic: string; partition: number; offset: number };
+  /** Retries the dead jobs in all topics that the user may read. */
+  'retry-dead-jobs': { group: string };
   'create-acls': { acls: readonly Acl[] };
   'delete-acls': { acls: readonly Acl[] };
   /** Creates a user or replaces the password. By default, it sets the credentials of the enabled mechanisms. */

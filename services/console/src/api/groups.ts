@@ -1,4 +1,5 @@
 import type { LagTrend } from './history.ts';
+import type { Content } from './records.ts';
 
 /** `GET groups`, and `GET topics/:topic/groups`, in which the lag covers only that topic. */
 export interface GroupPage {
@@ -18,6 +19,8 @@ export interface GroupSummary {
   readonly isLagPartial?: true;
   /** Absent until the lag has been sampled twice. */
   readonly trend?: LagTrend | undefined;
+  /** Absent if there are none, or if the lag was not requested. */
+  readonly losses?: readonly PartitionLoss[];
 }
 
 export interface GroupDetail {
@@ -32,10 +35,13 @@ export interface GroupDetail {
   readonly trend?: LagTrend | undefined;
   readonly members: readonly GroupMember[];
   readonly offsets: readonly GroupPosition[];
+  readonly losses: readonly PartitionLoss[];
   /** Set for a share group. */
   readonly share?: {
-    /** Null if the group's settings name none, and absent if the user may not know. */
+    /** Null if neither the group's settings nor its workers name one, and absent if the user may not know. */
     readonly deadLetterTopic?: { readonly name: string; readonly exists: boolean } | null;
+    /** Why dead letters cannot be written. */
+    readonly deadLetterProblem?: string;
   };
 }
 
@@ -58,6 +64,11 @@ export interface GroupPosition {
   readonly memberId: string | null;
   /** Set for a share group if the lag is known. */
   readonly counts?: QueueCounts;
+  /**
+   * Of the dead records, those without a letter, those of them that the limit of dead jobs has removed, and those that
+   * can be retried.
+   */
+  readonly deadJobs?: { readonly discarded: number; readonly evicted: number; readonly retryable: number };
 }
 
 export interface QueueCounts {
@@ -68,4 +79,37 @@ export interface QueueCounts {
   readonly dead: number;
   /** The dead records whose letters have not been written yet. They are part of the lag. */
   readonly awaitingDeadLetter: number;
+}
+
+/** What a group has lost since its losses were last cleared. */
+export interface PartitionLoss {
+  readonly topic: string;
+  readonly partition: number;
+  /** Deleted before the group had processed them. */
+  readonly lost: number;
+  /** Dead without a letter. */
+  readonly discarded: number;
+  readonly timeMs: number;
+}
+
+export interface JobPlace {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** `GET group/dead-jobs?id=GROUP&after=CURSOR`. */
+export interface DeadJobPage {
+  readonly jobs: readonly DeadJobView[];
+  /** The cursor of the next page, or null on the last one. */
+  readonly next: string | null;
+}
+
+export interface DeadJobView extends JobPlace {
+  readonly cause: 'rejected' | 'exhausted';
+  readonly deliveryCount: number;
+  readonly diedMs: number;
+  readonly hasLetter: boolean;
+  /** The beginning of the value. Absent without Read on the topics of the page. */
+  readonly value?: Content | null;
 }

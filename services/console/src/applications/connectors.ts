@@ -8,9 +8,11 @@ import {
   type ConnectorPlugin,
   type ConnectorSettings,
   type ConnectorState,
+  type ConnectorWarning,
   connectorActions,
 } from '../api/applications.ts';
 import type { ApiRequest } from '../api-route.ts';
+import { Fields } from '../fields.ts';
 import { type ConnectClient, segment } from './connect-client.ts';
 
 interface WireState {
@@ -24,6 +26,7 @@ interface WireStatus {
   readonly type: string;
   readonly connector: WireState;
   readonly tasks: readonly (WireState & { readonly id: number })[];
+  readonly warnings?: readonly ConnectorWarning[];
 }
 
 interface WireField {
@@ -65,7 +68,7 @@ export class Connectors {
     const connectors: Connector[] = [];
     for (const { status, info } of await this.#all()) {
       const hasErrors = [status.connector, ...status.tasks].some(({ trace }) => trace);
-      const secrets = hasErrors ? await this.#secretsOf(info.config) : undefined;
+      const secrets = hasErrors || status.warnings ? await this.#secretsOf(info.config) : undefined;
       connectors.push(connectorOf(status, info.config, (trace) => secrets!.redact(trace).split('\n')[0]!));
     }
     return connectors;
@@ -145,6 +148,22 @@ export class Connectors {
     return { name };
   }
 
+  /** Copies tables again. Connect validates their names. */
+  async repair({ query, body, audit }: ApiRequest): Promise<{ readonly name: string }> {
+    const name = query.needed('name');
+    const tables = new Fields(body).only('tables').list('tables');
+    audit({ connector: name, change: 'repair', tables });
+    await this.#connect.call('POST', `/connectors/${segment(name)}/repair`, { tables });
+    return { name };
+  }
+
+  async dismiss({ query, audit }: ApiRequest): Promise<{ readonly name: string }> {
+    const [name, warning] = [query.needed('name'), query.needed('id')];
+    audit({ connector: name, change: 'dismiss', warning });
+    await this.#connect.call('DELETE', `/connectors/${segment(name)}/warnings/${segment(warning)}`);
+    return { name };
+  }
+
   async #all(): Promise<{ status: WireStatus; info: { config: ConnectorSettings } }[]> {
     const all = await this.#connect.call<object>('GET', '/connectors?expand=status&expand=info');
     return Object.values(all).filter((one) => one?.status && one.info);
@@ -213,11 +232,17 @@ function connectorOf(status: WireStatus, settings: ConnectorSettings, show: (tra
     ...stateOf(status.connector),
     ...summaryOf(status),
     tasks: status.tasks.map((task) => ({ id: task.id, ...stateOf(task) })),
+    warnings: (status.warnings ?? []).map(({ id, message, steps, repair }) => ({
+      id,
+      message: show(message),
+      steps: steps.map(({ kind, text }) => ({ kind, text: show(text) })),
+      ...(repair && { repair }),
+    })),
   };
 }
 
 /** Connect reports a connector as running even if all of its tasks have failed. */
-function summaryOf({ connector, tasks }: WireStatus): Pick<Connector, 'summary' | 'condition'> {
+function summaryOf({ connector, tasks, warnings = [] }: WireStatus): Pick<Connector, 'summary' | 'condition'> {
   const all = [connector, ...tasks];
   if (all.some(({ state }) => state === 'FAILED')) return { summary: 'Failed', condition: 'error' };
   if (all.some(({ state, trace }) => state === 'RESTARTING' && trace))
@@ -227,6 +252,7 @@ function summaryOf({ connector, tasks }: WireStatus): Pick<Connector, 'summary' 
   if (all.some(({ trace }) => trace)) return { summary: 'Retrying', condition: 'warning' };
   const other = all.find(({ state }) => state !== 'RUNNING')?.state;
   if (other !== undefined) return { summary: other.charAt(0) + other.slice(1).toLowerCase(), condition: 'warning' };
+  if (warnings.length > 0) return { summary: 'Warning', condition: 'warning' };
   return tasks.length === 0 ? { summary: 'No tasks', condition: 'warning' } : { summary: 'Running', condition: 'good' };
 }
 

@@ -9,6 +9,7 @@ import type { Registry } from '../formats/registry.ts';
 import { TicketStore } from '../ticket-store.ts';
 import { createAcls, deleteAcls } from './acl-changes.ts';
 import { deleteGroup, resetOffsets } from './group-changes.ts';
+import { clearLosses, retryDeadJob, retryDeadJobs } from './loss-changes.ts';
 import { cancelReassignments, drain, rebalance } from './placement-changes.ts';
 import type { Plan, Planner } from './plan.ts';
 import { deleteSchema, registerSchema } from './schema-changes.ts';
@@ -51,6 +52,9 @@ export function changeRoutes(
     'delete-schema': deleteSchema(registry),
     'reset-offsets': resetOffsets,
     'delete-group': deleteGroup,
+    'clear-losses': clearLosses,
+    'retry-dead-job': retryDeadJob,
+    'retry-dead-jobs': retryDeadJobs,
     'create-acls': createAcls,
     'delete-acls': deleteAcls,
     'set-user': setUser,

@@ -1,4 +1,11 @@
-import type { Admin, GroupListing, ShareGroupOffset, TopicPartition } from '@naru/client';
+import {
+  type Admin,
+  type GroupListing,
+  type GroupLoss,
+  type ShareGroupOffset,
+  type TopicPartition,
+  UnsupportedVersionError,
+} from '@naru/client';
 
 /** A committed offset, or the start offset of a share group. */
 export interface StoredOffset extends TopicPartition {
@@ -17,4 +24,12 @@ export async function offsetsOf(admin: Admin, group: Group): Promise<StoredOffse
   if (!isShare(group)) return admin.listGroupOffsets(group.groupId);
   const found = await admin.listShareGroupOffsets(group.groupId);
   return found.map((share) => ({ topic: share.topic, partition: share.partition, offset: share.startOffset, share }));
+}
+
+/** A coordinator of an earlier release counts no losses. */
+export function lossesOf(admin: Admin, groupId: string): Promise<GroupLoss[]> {
+  return admin.listGroupLosses(groupId).catch((error: unknown) => {
+    if (error instanceof UnsupportedVersionError) return [];
+    throw error;
+  });
 }

@@ -7,10 +7,11 @@ import {
   type TopicPartition,
 } from '@naru/client';
 import { HttpError } from '@naru/http';
+import { lagOf } from '@naru/kafka-protocol';
 import type { ApiRequest } from '../api-route.ts';
 import type { GroupDetail, GroupHistory, GroupPage, GroupPosition, GroupSummary } from '../api-types.ts';
 import type { BrokerView } from '../broker-view.ts';
-import { isShare, offsetsOf, type StoredOffset } from './group-offsets.ts';
+import { isShare, lossesOf, offsetsOf, type StoredOffset } from './group-offsets.ts';
 import { lagHistory, seriesOf, trendOf } from './history.ts';
 import { topicNamed } from './topics.ts';
 
@@ -73,12 +74,19 @@ async function describe({ access: { admin } }: ApiRequest, listed: readonly Grou
 }
 
 async function withLag({ view, access }: ApiRequest, groups: readonly DescribedGroup[]): Promise<GroupSummary[]> {
-  const ends = await endsOf(view, access.admin, groups);
-  return groups.map((group) => ({
-    ...summaryOf(group),
-    members: group.members.length,
-    ...totalOf(view, group.groupId, positionsOf(view, group, ends)),
-  }));
+  const [bounds, allLosses] = await Promise.all([
+    boundsOf(view, access.admin, groups),
+    Promise.all(groups.map(({ groupId }) => lossesOf(access.admin, groupId))),
+  ]);
+  return groups.map((group, i) => {
+    const losses = (allLosses[i] ?? []).filter((loss) => group.offsets.some(({ topic }) => topic === loss.topic));
+    return {
+      ...summaryOf(group),
+      members: group.members.length,
+      ...totalOf(view, group.groupId, positionsOf(view, group, bounds)),
+      ...(losses.length > 0 && { losses }),
+    };
+  });
 }
 
 /** A group that has committed nothing has not caught up: its lag is unknown. */
@@ -117,7 +125,7 @@ export async function groupDetail(request: ApiRequest): Promise<GroupDetail> {
     throw new HttpError(404, `there is no group ${id}${group?.error === undefined ? '' : `: ${group.error.message}`}`);
   }
   const reader = { ...group, offsets: committed };
-  const offsets = positionsOf(view, reader, await endsOf(view, admin, [reader]));
+  const offsets = positionsOf(view, reader, await boundsOf(view, admin, [reader]));
   return {
     id,
     state: group.state,
@@ -132,22 +140,32 @@ export async function groupDetail(request: ApiRequest): Promise<GroupDetail> {
       partitions: member.assignment.length,
     })),
     offsets,
-    ...(isShare(group) && { share: await shareDetail(request, id) }),
+    losses: await lossesOf(admin, id),
+    ...(isShare(group) && { share: await shareDetail(request, id, committed) }),
   };
 }
 
-async function shareDetail({ user, view, access }: ApiRequest, id: string): Promise<NonNullable<GroupDetail['share']>> {
-  if (!user.may('describe-configs', 'group', id)) return {};
-  const [settings] = await access.admin.describeConfigs([{ type: 'group', name: id }]).orThrow();
-  const name = settings?.entries.find((entry) => entry.name === 'errors.deadletterqueue.topic.name')?.value;
-  if (!name) return { deadLetterTopic: null };
-  return user.may('describe', 'topic', name)
-    ? { deadLetterTopic: { name, exists: view.cluster.topics.has(name) } }
-    : {};
+async function shareDetail(
+  { user, view, access }: ApiRequest,
+  id: string,
+  offsets: readonly StoredOffset[],
+): Promise<NonNullable<GroupDetail['share']>> {
+  const reported = (field: 'deadLetterProblem' | 'deadLetterTopic'): string | undefined =>
+    offsets.map(({ share }) => share?.[field]).find(Boolean);
+  const deadLetterProblem = reported('deadLetterProblem');
+  const problem = deadLetterProblem === undefined ? {} : { deadLetterProblem };
+  const [settings] = user.may('describe-configs', 'group', id)
+    ? await access.admin.describeConfigs([{ type: 'group', name: id }]).orThrow()
+    : [];
+  const configured = settings?.entries.find((entry) => entry.name === 'errors.deadletterqueue.topic.name')?.value;
+  const name = configured || reported('deadLetterTopic');
+  if (!name) return { ...problem, ...(settings && { deadLetterTopic: null }) };
+  if (!user.may('describe', 'topic', name)) return problem;
+  return { ...problem, deadLetterTopic: { name, exists: view.cluster.topics.has(name) } };
 }
 
 /** Returns the positions of all partitions that are assigned or have a committed offset. */
-function positionsOf(view: BrokerView, group: Reader, ends: ReadonlyMap<string, number>): GroupPosition[] {
+function positionsOf(view: BrokerView, group: Reader, bounds: Bounds): GroupPosition[] {
   const owners = new Map<string, string>();
   for (const { memberId, assignment } of group.members) for (const tp of assignment) owners.set(keyOf(tp), memberId);
   const all = new Map(group.offsets.map((offset) => [keyOf(offset), offset]));
@@ -159,8 +177,8 @@ function positionsOf(view: BrokerView, group: Reader, ends: ReadonlyMap<string, 
       topic: position.topic,
       partition: position.partition,
       committed: position.offset === undefined ? null : Number(position.offset),
-      endOffset: ends.get(keyOf(position)) ?? null,
-      lag: lagOf(position, ends),
+      endOffset: bounds.ends.get(keyOf(position)) ?? null,
+      lag: lagAt(position, bounds),
       memberId: isShare(group) ? null : (owners.get(keyOf(position)) ?? null),
       ...(position.share && queueOf(position.share)),
     }))
@@ -168,30 +186,31 @@ function positionsOf(view: BrokerView, group: Reader, ends: ReadonlyMap<string, 
 }
 
 /** Records after the start offset may be finished, so only the leader knows the lag. */
-function queueOf({ lag, counts }: ShareGroupOffset): Pick<GroupPosition, 'lag' | 'counts'> {
+function queueOf({ lag, counts, unprocessed }: ShareGroupOffset): Pick<GroupPosition, 'lag' | 'counts' | 'deadJobs'> {
   if (counts === undefined) return { lag: null };
   const { locked: running, dead, ...rest } = counts;
-  return { lag: Number(lag), counts: { ...rest, running, dead: dead + rest.awaitingDeadLetter } };
+  const { discarded = 0, evicted = 0, retryable = 0 } = unprocessed ?? {};
+  return {
+    lag: Number(lag),
+    counts: { ...rest, running, dead: dead + rest.awaitingDeadLetter },
+    deadJobs: { discarded, evicted, retryable },
+  };
 }
 
 function keyOf({ topic, partition }: TopicPartition): string {
   return `${topic}/${partition}`;
 }
 
-function lagOf(
-  position: TopicPartition & { offset: bigint | undefined },
-  ends: ReadonlyMap<string, number>,
-): number | null {
-  const end = ends.get(keyOf(position));
-  return end === undefined || position.offset === undefined ? null : Math.max(0, end - Number(position.offset));
+/** The log start offsets and the high watermarks, by `keyOf`. */
+type Bounds = Readonly<Record<'starts' | 'ends', ReadonlyMap<string, number>>>;
+
+function lagAt(position: StoredOffset, { starts, ends }: Bounds): number | null {
+  const [start = 0, end] = [starts.get(keyOf(position)), ends.get(keyOf(position))];
+  return end === undefined ? null : (lagOf(Number(position.offset ?? -1), start, end) ?? null);
 }
 
 /** Skips partitions without a leader, because no broker would respond for them. */
-async function endsOf(
-  { cluster }: BrokerView,
-  admin: Admin,
-  groups: readonly Reader[],
-): Promise<ReadonlyMap<string, number>> {
+async function boundsOf({ cluster }: BrokerView, admin: Admin, groups: readonly Reader[]): Promise<Bounds> {
   const partitions = groups.flatMap(({ offsets, members }) => [
     ...offsets,
     ...members.flatMap((one) => one.assignment),
@@ -200,7 +219,10 @@ async function endsOf(
   const led = [...asked.values()].filter(({ topic, partition }) => {
     return (cluster.topics.get(topic)?.partitions[partition]?.state?.leader ?? -1) >= 0;
   });
-  if (led.length === 0) return new Map();
-  const found = await admin.listOffsets(led.map((tp) => ({ ...tp, spec: 'latest' as const })));
-  return new Map(found.map((end) => [keyOf(end), Number(end.offset ?? 0n)]));
+  const list = async (spec: 'earliest' | 'latest'): Promise<Map<string, number>> => {
+    const found = led.length === 0 ? [] : await admin.listOffsets(led.map((tp) => ({ ...tp, spec })));
+    return new Map(found.map((one) => [keyOf(one), Number(one.offset ?? 0n)]));
+  };
+  const [starts, ends] = await Promise.all([list('earliest'), list('latest')]);
+  return { starts, ends };
 }

@@ -41,6 +41,8 @@ interface Derived extends Problem {
 
 const pages: Readonly<Record<string, string>> = {
   'consumers-lagging': 'groups',
+  'records-lost': 'groups',
+  'jobs-discarded': 'groups',
   'share-limit-reached': 'groups',
   'dead-letters-blocked': 'groups',
   'transactions-hanging': 'transactions',
@@ -50,14 +52,22 @@ const pages: Readonly<Record<string, string>> = {
   'move-behind': 'rebalance',
 };
 
+const namedGroupsMax = 5;
+
 function conditionsOf({ conditions }: BrokerView, derived: readonly Derived[]): Problem[] {
   return conditions
     .filter(({ name }) => !derived.some(({ condition }) => condition === name))
-    .map(({ name, severity, text, brokerId: id }) => ({
-      severity,
-      text: `broker ${id}: ${text}`,
-      link: `/console/${pages[name] ?? `brokers/${id}`}`,
-    }));
+    .flatMap(({ name, severity, text, groups = [], brokerId: id }) => {
+      const link = `/console/${pages[name] ?? `brokers/${id}`}`;
+      if (groups.length === 0) return { severity, text: `broker ${id}: ${text}`, link };
+      const named = groups.slice(0, namedGroupsMax).map(({ group, text: own }) => ({
+        severity,
+        text: own.charAt(0).toUpperCase() + own.slice(1),
+        link: `/console/groups?id=${encodeURIComponent(group)}`,
+      }));
+      const more = { severity, text: `broker ${id}: ${groups.length - named.length} more with ${name}`, link };
+      return groups.length > named.length ? [...named, more] : named;
+    });
 }
 
 function clusterProblems({ brokers, absences, controllerId }: ClusterImage): Derived[] {

@@ -55,9 +55,13 @@ export function restrictedView(view: BrokerView, user: User): BrokerView {
       return cluster();
     },
     get conditions() {
-      if (cluster().topics.size === view.cluster.topics.size) return view.conditions;
       // The text of a condition may name any partition.
-      return view.conditions.map((condition) => ({ ...condition, text: condition.name }));
+      const hidesTexts = cluster().topics.size < view.cluster.topics.size;
+      return view.conditions.map(({ text, groups = [], ...condition }) => ({
+        ...condition,
+        text: hidesTexts ? condition.name : text,
+        groups: groups.filter(({ group, topic }) => isVisible(group, 'group') && isVisible(topic)),
+      }));
     },
     timeline: () => view.timeline(isVisible),
   };

@@ -22,6 +22,7 @@ import {
 } from '../ui/index.ts';
 import { useApi, useMay } from '../use-api.ts';
 import { EditConnector, NewConnector, pluginTitle } from './connector-form.tsx';
+import { CopyAgain, canRepair, Warnings } from './connector-repair.tsx';
 import { connectorHref, Summary, TopicLinks } from './parts.tsx';
 
 const listHref = '/console/connectors';
@@ -50,7 +51,8 @@ function ConnectorList(): VNode {
       Create connector
     </button>
   );
-  const errorOf = (one: Connector): string => [one, ...one.tasks].find(({ error }) => error)?.error ?? '';
+  const errorOf = (one: Connector): string =>
+    [one, ...one.tasks].find(({ error }) => error)?.error ?? one.warnings[0]?.message ?? '';
   return (
     <Page title="Connectors" actions={list.data && create}>
       {list.data && (
@@ -86,7 +88,7 @@ function ConnectorList(): VNode {
                   { title: 'Plugin', cell: ({ plugin }) => pluginTitle(plugin) },
                   { title: 'Running tasks', isNumber: true, cell: running },
                   connectors.some(errorOf) && {
-                    title: 'Error',
+                    title: 'Problem',
                     cell: (one) => (
                       <span class="excerpt">
                         <Text value={errorOf(one) || '–'} />
@@ -111,6 +113,7 @@ function ConnectorPage({ name }: { readonly name: string }): VNode {
     <>
       <Action name={name} action="restart" />
       <Action name={name} action={['PAUSED', 'STOPPED'].includes(data.state) ? 'resume' : 'pause'} />
+      {canRepair(data) && <CopyAgain name={name} />}
       <button type="button" onClick={() => navigate(queryOf({ name, edit: true }))}>
         Edit
       </button>
@@ -146,6 +149,7 @@ function ConnectorFacts({
       {tasks.map((task) => (
         <Failure key={task.id} title={`Task ${task.id}`} of={task} />
       ))}
+      <Warnings of={connector} mayChange={mayChange} />
       <Stats>
         <Stat label="Type" note={<Name value={pluginTitle(plugin)} />}>
           {typeTitles[type] ?? '–'}

@@ -1,10 +1,12 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { type Content, type RecordView, wholeBytesMax } from '../../api/records.ts';
-import { get, type Parameters } from '../api.ts';
+import { get, type Parameters, session } from '../api.ts';
 import { bytesText, exactTimeText } from '../format.ts';
+import { useStore } from '../store.ts';
 import { DialogButton, Notice, Text } from '../ui/index.ts';
 import { useApi } from '../use-api.ts';
+import { originOf, RetryJob } from './dead-letter.tsx';
 import { isTruncated, jsonLine, plainText } from './export-formats.ts';
 import { topicPath } from './message-reader.ts';
 import { Code, CopyButton } from './parts.tsx';
@@ -45,6 +47,7 @@ export function MessageDetail({
     if (isPartial(found)) throw new Error(`The message exceeds the limit of ${bytesText(wholeBytesMax)}.`);
     return found;
   };
+  const origin = useStore(session)?.isWritable && originOf(record);
   const problem = record.error ?? error?.message;
   const copy = (part: 'key' | 'value'): VNode | null =>
     record[part] && <CopyButton label={`Copy ${part}`} text={async () => plainText((await whole())[part]!)} />;
@@ -80,6 +83,7 @@ export function MessageDetail({
           {copy('key')}
           <CopyButton label="Copy as JSON" text={async () => jsonLine(await whole())} />
           {source.mayWrite && <Resending record={record} source={source} />}
+          {origin && <RetryJob {...origin} />}
         </footer>
       )}
     </div>

@@ -10,6 +10,7 @@ import {
 } from '../../api/records.ts';
 import { post, queryOf } from '../api.ts';
 import { ActionForm, Field, Notice, numbersIn, Options } from '../ui/index.ts';
+import { originOf } from './dead-letter.tsx';
 import { plainText } from './export-formats.ts';
 import { titlesOf } from './message-controls.tsx';
 import { topicPath } from './message-reader.ts';
@@ -45,6 +46,12 @@ export function SendAgain({ record, ...target }: Target & { readonly record: Rec
         A copy of the message at offset {offset} is written to the end of partition {partition}, with the same key,
         value and headers. Consumers receive it as a new message.
       </p>
+      {originOf(record) && (
+        <Notice tone="warning">
+          This is a dead letter, and its copy stays in the dead-letter topic. To run the job of a share group again, use
+          Retry job instead.
+        </Notice>
+      )}
       {transaction && transaction.outcome !== 'committed' && (
         <Notice tone="warning">The original is not known to be committed, but all consumers receive the copy.</Notice>
       )}

@@ -1,6 +1,8 @@
 import type { VNode } from 'preact';
-import type { GroupDetail, GroupHistory, GroupMember, GroupPosition } from '../../api-types.ts';
-import { compactText, durationText, numberText } from '../format.ts';
+import type { GroupDetail, GroupHistory, GroupMember, GroupPosition, GroupSummary } from '../../api-types.ts';
+import { session } from '../api.ts';
+import { compactText, durationText, numberText, sum } from '../format.ts';
+import { useStore } from '../store.ts';
 import {
   Badge,
   Card,
@@ -20,6 +22,8 @@ import {
 } from '../ui/index.ts';
 import { useApi, useMay } from '../use-api.ts';
 import { Change } from './change.tsx';
+import { DeadJobs } from './dead-jobs.tsx';
+import { Losses, LossNotices } from './group-losses.tsx';
 import { PositionFields, positionIn } from './position.tsx';
 import { QueuePartitions, QueueSummary } from './share-group.tsx';
 
@@ -27,9 +31,11 @@ export function Group({ id }: { readonly id: string }): VNode {
   const group = useApi<GroupDetail>('group', { id });
   const history = useApi<GroupHistory>('group/history', { id });
   const may = useMay('group', id);
+  const mayChange = useStore(session)?.isWritable === true && may('read');
+  const retryable = sum(group.data?.offsets.map(({ deadJobs }) => deadJobs?.retryable) ?? []);
   const actions = group.data && (
     <>
-      {may('read') && group.data.offsets.length > 0 && <ResetOffsets {...group.data} />}
+      {mayChange && group.data.offsets.length > 0 && <ResetOffsets {...group.data} />}
       {may('delete') && (
         <Change
           kind="delete-group"
@@ -57,8 +63,11 @@ export function Group({ id }: { readonly id: string }): VNode {
       <Loaded from={group}>
         {(data) => (
           <>
+            <LossNotices {...data} />
             {data.share && <QueueSummary {...data} />}
             <Summary {...data} />
+            {data.losses.length > 0 && <Losses {...data} mayClear={mayChange} />}
+            {retryable > 0 && <DeadJobs key={id} group={id} count={retryable} mayRetry={mayChange} />}
             <Loaded from={history}>
               {({ timesMs, series }) => (
                 <Chart title="Lag" timesMs={timesMs} lines={{ Records: series.lag }} format={compactText} />
@@ -88,9 +97,15 @@ export function GroupState({ state }: { readonly state: string }): VNode {
   return <Badge tone="warning">{/Rebalance|Assigning|Reconciling/.test(state) ? 'rebalancing' : state}</Badge>;
 }
 
-export function Trend({ trend, lag, isLagPartial }: Pick<GroupDetail, 'trend' | 'lag' | 'isLagPartial'>): VNode | null {
+export function Trend({
+  trend,
+  lag,
+  isLagPartial,
+  losses,
+}: Pick<GroupSummary, 'trend' | 'lag' | 'isLagPartial' | 'losses'>): VNode | null {
   if (lag === null) return <Badge>no committed offsets</Badge>;
   if (isLagPartial) return <Badge tone="warning">partly unknown</Badge>;
+  if (lag === 0 && losses?.length) return <small>nothing left to read</small>;
   if (trend === undefined) return null;
   const { direction, perSecond, catchUpMs } = trend;
   if (lag === 0 || direction === 'steady') return <small>{lag === 0 ? 'caught up' : 'steady'}</small>;

@@ -5,6 +5,7 @@ import { useQuery } from '../router.ts';
 import { Badge, Card, type Column, GroupLink, Loaded, Page, Pager, Search, Sparkline, Table } from '../ui/index.ts';
 import { useList } from '../use-api.ts';
 import { Group, GroupState, Trend } from './group.tsx';
+import { LossBadges } from './group-losses.tsx';
 
 const limit = 50;
 
@@ -49,7 +50,15 @@ const columns: readonly Column<GroupSummary>[] = [
       </>
     ),
   },
-  { title: 'State', sort: ({ state }) => state, cell: ({ state }) => <GroupState state={state} /> },
+  {
+    title: 'State',
+    sort: ({ state }) => state,
+    cell: (group) => (
+      <>
+        <GroupState state={group.state} /> <LossBadges {...group} />
+      </>
+    ),
+  },
   { title: 'Members', isNumber: true, cell: ({ members }) => numberText(members) },
   {
     title: 'Lag',

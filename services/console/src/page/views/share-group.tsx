@@ -1,49 +1,62 @@
 import type { VNode } from 'preact';
 import type { GroupDetail, GroupPosition, QueueCounts } from '../../api-types.ts';
-import { numberText, plural } from '../format.ts';
-import { Badge, Name, numberColumn, Stat, Stats, Table, TopicLink } from '../ui/index.ts';
+import { numberText, plural, sum } from '../format.ts';
+import { Badge, Name, Notice, numberColumn, Stat, Stats, Table, TopicLink } from '../ui/index.ts';
 
 export function QueueSummary({ offsets, share }: GroupDetail): VNode {
   const known = offsets.flatMap(({ counts }) => counts ?? []);
   const total = (state: keyof QueueCounts): number | null =>
     known.length === 0 ? null : known.reduce((sum, counts) => sum + counts[state], 0);
   const unwritten = total('awaitingDeadLetter') ?? 0;
+  const discarded = sum(offsets.map(({ deadJobs }) => deadJobs?.discarded));
+  const written = (total('dead') ?? 0) - unwritten - discarded;
   const letters = (
     <>
-      {share && <DeadLetterTopic {...share} />}{' '}
+      <Letters count={written} topic={share?.deadLetterTopic} />{' '}
+      {discarded > 0 && <Badge tone="warning">{numberText(discarded)} without a letter</Badge>}{' '}
       {unwritten > 0 && <Badge tone="warning">{plural(unwritten, 'letter')} not written yet</Badge>}
     </>
   );
   return (
-    <Stats>
-      <Stat label="Waiting" note="ready for a member">
-        {numberText(total('waiting'))}
-      </Stat>
-      <Stat label="Running" note="locked by a member">
-        {numberText(total('running'))}
-      </Stat>
-      <Stat label="Delayed" note="until the next attempt">
-        {numberText(total('delayed'))}
-      </Stat>
-      <Stat label="Dead" note={letters}>
-        {numberText(total('dead'))}
-      </Stat>
-    </Stats>
+    <>
+      {share?.deadLetterProblem && (
+        <Notice tone="warning">{`Dead letters are waiting, because ${share.deadLetterProblem}.`}</Notice>
+      )}
+      <Stats>
+        <Stat label="Waiting" note="ready for a member">
+          {numberText(total('waiting'))}
+        </Stat>
+        <Stat label="Running" note="locked by a member">
+          {numberText(total('running'))}
+        </Stat>
+        <Stat label="Delayed" note="until the next attempt">
+          {numberText(total('delayed'))}
+        </Stat>
+        <Stat label="Dead" note={letters}>
+          {numberText(total('dead'))}
+        </Stat>
+      </Stats>
+    </>
   );
 }
 
-function DeadLetterTopic({ deadLetterTopic: topic }: NonNullable<GroupDetail['share']>): VNode {
-  if (!topic)
-    return <span>{topic === null ? 'the brokers write no dead letters' : 'rejected or out of attempts'}</span>;
+interface LettersProps {
+  readonly count: number;
+  readonly topic: NonNullable<GroupDetail['share']>['deadLetterTopic'];
+}
+
+/** Without a topic, the count may be of jobs that died under a release that did not record their letters. */
+function Letters({ count, topic }: LettersProps): VNode {
+  if (!topic) return <span>rejected or out of attempts</span>;
   if (topic.exists)
     return (
       <span>
-        letters in <TopicLink name={topic.name} />
+        {plural(count, 'letter')} in <TopicLink name={topic.name} />
       </span>
     );
   return (
     <span>
-      <Name value={topic.name} /> does not exist
+      the topic <Name value={topic.name} /> does not exist
     </span>
   );
 }
