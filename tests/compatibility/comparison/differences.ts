@@ -530,4 +530,26 @@ export const differences: readonly Difference[] = [
     kind: 'addition',
     summary: '`TopologyTestDriver` has the option `flush`, and a cogroup can repartition several unnamed streams.',
   },
+  {
+    since: '0.5.0',
+    kind: 'closed security hole',
+    summary: 'Setting the dead-letter topic of a share group, or letting it copy records, needs Write on that topic.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'The lag of a group leaves out deleted offsets, and is never negative.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary:
+      'The conditions `records-lost` and `jobs-discarded` report what a group has lost, so `naru doctor` exits with status 1.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary:
+      'Conditions name a group to users who may describe it, and commands warn of lost records and of a dead-letter topic without the required prefix.',
+  },
 ];
