@@ -25,6 +25,14 @@ test('a batch is held until its last record has been acquired', () => {
   expect(held.list.map(({ baseOffset }) => baseOffset)).toEqual([5]);
 });
 
+test('a record that a job has changed is delivered again as it was written', () => {
+  const held = new HeldBatches(true);
+  const batch = batchOf(0, 'abc');
+  expect(read(held, [batch], 0, 0)).toBe('a');
+  batch.fill('x');
+  expect(read(held, [], 0, 0)).toBe('a');
+});
+
 test.each([
   ['content', 65],
   ['length', 9],

@@ -11,10 +11,13 @@ import { ackTypes, type shares } from '@naru/rpc';
 import { ConsumerRecord } from '../consumer/read-record.ts';
 import { CorruptRecordError } from '../errors.ts';
 import type { AcquiredRecord } from './job.ts';
+import { OriginalBatch } from './original-batch.ts';
 
 interface Batch extends shares.HeldBatch {
   readonly header: Pick<BatchHeader, 'lastOffset' | 'crc' | 'timestampType' | 'partitionLeaderEpoch'>;
-  readonly records: Map<number, DecodedRecord>;
+  /** A record is `taken` once a job has received it, and may have changed it. */
+  readonly records: Map<number, DecodedRecord | 'taken'>;
+  readonly original?: OriginalBatch;
   /** Why the remaining records cannot be decoded. */
   failure?: Error;
 }
@@ -58,7 +61,7 @@ export class HeldBatches {
     for (const delivery of result.acquired) {
       for (let offset = delivery.firstOffset; offset <= delivery.lastOffset; offset++) {
         if (batch === undefined || !covers(batch, offset)) batch = batchOf(offset);
-        const content = batch?.records.get(offset);
+        const content = batch && take(batch, offset);
         if (batch === undefined || (content ?? batch.failure) === undefined) {
           const last = acquired.gaps.at(-1);
           if (last?.lastOffset === offset - 1) last.lastOffset = offset;
@@ -66,7 +69,8 @@ export class HeldBatches {
           continue;
         }
         const record = new ConsumerRecord(place, content ?? { ...noContent, offset }, batch.header);
-        acquired.records.push({ record, delivery, undecodable: content ? undefined : errorOf(record, batch) });
+        const undecodable = content ? undefined : errorOf(record, batch);
+        acquired.records.push({ record, delivery, undecodable, original: content && batch.original });
         used.delete(batch);
         if (offset === delivery.lastOffset && covers(batch, offset + 1)) used.add(batch);
       }
@@ -97,14 +101,15 @@ export class HeldBatches {
     return batches;
   }
 
-  #decode(bytes: Buffer, { sizeBytes, crc, isControl }: BatchHeader): Pick<Batch, 'records' | 'failure'> {
+  #decode(bytes: Buffer, { sizeBytes, crc, isControl }: BatchHeader): Pick<Batch, 'records' | 'original' | 'failure'> {
+    const original = new OriginalBatch(bytes.subarray(0, sizeBytes));
     const records = new Map<number, DecodedRecord>();
     try {
       if (this.#checkCrcs && computeBatchCrc(bytes, 0, sizeBytes) !== crc) throw new Error('it fails its checksum');
       if (!isControl) for (const record of decodeRecords(bytes)) records.set(record.offset, record);
-      return { records };
+      return { records, original };
     } catch (error) {
-      return { records, failure: error as Error };
+      return { records, original, failure: error as Error };
     }
   }
 }
@@ -112,6 +117,15 @@ export class HeldBatches {
 interface Acquired {
   readonly records: AcquiredRecord[];
   readonly gaps: shares.ShareAcknowledgement[];
+}
+
+function take({ records, original }: Batch, offset: number): DecodedRecord | undefined {
+  const record = records.get(offset);
+  if (record === 'taken') return original?.recordAt(offset);
+  if (record === undefined) return undefined;
+  records.set(offset, 'taken');
+  // All decoded records without headers share one array.
+  return record.headers.length > 0 ? record : { ...record, headers: [] };
 }
 
 function isOf(batch: Batch, { topicId, partition }: Omit<shares.HeldBatch, 'baseOffset'>): boolean {

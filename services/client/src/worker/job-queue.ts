@@ -1,4 +1,5 @@
 import { ackTypes } from '@naru/rpc';
+import { Fifo } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { CrashIsolation, type Neighbour } from './crash-isolation.ts';
 import type { Job } from './job.ts';
@@ -31,7 +32,7 @@ export class JobQueue implements Neighbour {
   isPaused = false;
   readonly #parts: QueueParts;
   readonly #isolation: CrashIsolation;
-  readonly #waiting: { readonly job: Job; readonly sinceMs: number }[] = [];
+  readonly #waiting = new Fifo<{ readonly job: Job; readonly sinceMs: number }>();
   /** The latest suspect. A worker holds one at a time. */
   #suspect: Job | undefined;
   /** An estimate of a job's duration, which rises at once and falls slowly. */
@@ -91,21 +92,20 @@ export class JobQueue implements Neighbour {
       if (isSuspect) this.#suspect = job;
       const mustRunAlone = isSuspect && (isLast ?? deliveryCount >= this.#parts.deliveryLimit());
       if (isUnwanted || (mustRunAlone && !this.#isolation.admit(this, job, sinceMs))) job.acknowledge(ackTypes.return);
-      else if (mustRunAlone) this.#waiting.unshift({ job, sinceMs });
+      else if (mustRunAlone) this.#waiting.insert(0, { job, sinceMs });
       else this.#waiting.push({ job, sinceMs });
     }
     if (jobs.length > 0) this.#isolation.onOtherRecords(this);
-    this.advance();
+    this.advance(sinceMs);
   }
 
   /** Starts the waiting jobs that may start, and returns those that should not wait any longer. */
-  advance(): void {
+  advance(calledMs: number): void {
     const { cluster, stallLimit } = this.#parts;
-    for (;;) {
-      // After a handler that has blocked the event loop, the waiting records may have lost their locks.
-      const nowMs = cluster.nowMs();
+    // After a handler that has blocked the event loop, the waiting records may have lost their locks.
+    for (let nowMs = calledMs; ; nowMs = cluster.nowMs()) {
       this.#isolation.advance(nowMs);
-      const next = this.#waiting[0];
+      const next = this.#waiting.first;
       if (next === undefined) return;
       const isAlone = this.#isolation.isAlone(next.job);
       const isStopped = this.isPaused || !(this.#isolation.isOpen || isAlone);
@@ -131,7 +131,8 @@ export class JobQueue implements Neighbour {
 
   #returnWaiting(): void {
     this.#jobMs = undefined;
-    for (const { job } of this.#waiting.splice(0)) job.acknowledge(ackTypes.return);
+    for (const { job } of this.#waiting) job.acknowledge(ackTypes.return);
+    this.#waiting.clear();
   }
 
   #start(job: Job, isAlone: boolean, startMs: number): void {
@@ -140,9 +141,10 @@ export class JobQueue implements Neighbour {
     outages?.probes?.onStart(startMs);
     this.runningCount++;
     void run(job, isAlone).then(() => {
-      this.#jobMs = Math.max(cluster.nowMs() - startMs, 0.9 * (this.#jobMs ?? 0));
+      const nowMs = cluster.nowMs();
+      this.#jobMs = Math.max(nowMs - startMs, 0.9 * (this.#jobMs ?? 0));
       this.runningCount--;
-      this.advance();
+      this.advance(nowMs);
       wake();
     });
   }

@@ -2,6 +2,7 @@ import type { shares } from '@naru/rpc';
 import { assert } from '@naru/runtime';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { KafkaError } from '../errors.ts';
+import type { OriginalBatch } from './original-batch.ts';
 
 export type JobPhase = 'waiting' | 'running' | 'delayed' | 'dead' | 'acknowledged' | 'sent' | 'ended';
 
@@ -22,7 +23,7 @@ const nextPhases: Readonly<Record<JobPhase, readonly JobPhase[]>> = {
   ended: [],
 };
 
-export type AcquiredRecord = Pick<Job, 'record' | 'delivery' | 'undecodable'>;
+export type AcquiredRecord = Pick<Job, 'record' | 'delivery' | 'undecodable' | 'original'>;
 
 /** The session that holds the lock of a job. */
 export interface LockHolder {
@@ -40,19 +41,21 @@ export class Job {
   readonly delivery: shares.AcquiredRecords;
   /** Set if the batch cannot be decoded. The record then has only its origin. */
   readonly undecodable: KafkaError | undefined;
+  /** Set unless the record is undecodable. */
+  readonly original: OriginalBatch | undefined;
   readonly holder: LockHolder;
   /** The monotonic time of the acquisition, or of the request for the last confirmed renewal. */
   lockedMs: number;
   #phase: JobPhase = 'waiting';
   #acknowledgement: Pick<shares.ShareAcknowledgement, 'type' | 'delayMs'> | undefined;
-  /** The bytes in the batch, which later deliveries share. Set when the job first runs. */
-  #original: Pick<ConsumerRecord, 'key' | 'value' | 'headers'> | undefined;
+  #hasStarted = false;
 
-  constructor({ record, delivery, undecodable }: AcquiredRecord, holder: LockHolder, lockedMs: number) {
+  constructor({ record, delivery, undecodable, original }: AcquiredRecord, holder: LockHolder, lockedMs: number) {
     this.record = record;
     this.offset = Number(record.offset);
     this.delivery = delivery;
     this.undecodable = undecodable;
+    this.original = original;
     this.holder = holder;
     this.lockedMs = lockedMs;
   }
@@ -66,7 +69,7 @@ export class Job {
   }
 
   get hasStarted(): boolean {
-    return this.#original !== undefined;
+    return this.#hasStarted;
   }
 
   get acknowledgement(): Pick<shares.ShareAcknowledgement, 'type' | 'delayMs'> | undefined {
@@ -88,37 +91,23 @@ export class Job {
     this.holder.onAcknowledged(this);
   }
 
-  /** Gives the record its own copy of the original bytes, because deserializers and handlers may change them. */
   start(): void {
-    const record: { -readonly [Field in keyof ConsumerRecord]: ConsumerRecord[Field] } = this.record;
     this.moveTo('running');
-    if (record.error !== undefined) delete record.error;
-    this.#original ??= { key: record.key, value: record.value, headers: record.headers };
-    this.#copyTo(record);
+    if (this.#hasStarted) {
+      // The earlier run has deserialized the record in place, or has added its error.
+      Object.assign(this.record, this.originalRecord());
+      Reflect.deleteProperty(this.record, 'error');
+    }
+    this.#hasStarted = true;
   }
 
-  /** Returns the record as it was delivered. */
+  /** Returns a copy of the record with the bytes that were delivered. */
   originalRecord(): ConsumerRecord {
-    const record = Object.assign(Object.create(Object.getPrototypeOf(this.record)), this.record);
-    this.#copyTo(record);
-    return record;
+    const { key, value, headers } = this.original?.recordAt(this.offset) ?? this.record;
+    return Object.assign(Object.create(Object.getPrototypeOf(this.record)), this.record, { key, value, headers });
   }
 
   toString(): string {
     return `the job at offset ${this.offset} of ${this.record.topic}-${this.record.partition}`;
   }
-
-  #copyTo(record: Record<'key' | 'value' | 'headers', unknown>): void {
-    const { key, value, headers } = this.#original ?? this.record;
-    record.key = copyOf(key);
-    record.value = copyOf(value);
-    record.headers = headers.map(([name, bytes]) => [name, copyOf(bytes)]);
-  }
-}
-
-function copyOf(bytes: Buffer | null): Buffer | null {
-  if (bytes === null) return null;
-  const copy = Buffer.allocUnsafe(bytes.length);
-  copy.set(bytes);
-  return copy;
 }
