@@ -124,6 +124,8 @@ describe.for(testedProducts('PostgreSQL'))('fencing in $product', ({ product, st
 
   it.skipIf(product === 'SQLite')('warns of a missing privilege until its steps have been run', async () => {
     await create('limited');
+    // MariaDB gives all users every privilege in the database named test.
+    if (product === 'MariaDB') await query(`DELETE FROM mysql.db WHERE User <> 'naru'; FLUSH PRIVILEGES`);
     const user = product === 'PostgreSQL' ? 'limited' : 'limited@localhost';
     await query(`DROP TABLE IF EXISTS naru_connect_writers, naru_connect_tables;
       CREATE USER ${user} ${product === 'PostgreSQL' ? 'PASSWORD' : 'IDENTIFIED BY'} 'pass-of-naru';
