@@ -73,7 +73,7 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
     );
   }
 
-  for (const level of [undefined, 'read_committed']) {
+  for (const level of [undefined, 'read_uncommitted', 'read_committed']) {
     scenario(
       `an explicit read_committed applies or is reported, if the group has ${level}`,
       async (stage, { client }) => {
