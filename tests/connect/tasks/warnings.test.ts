@@ -84,3 +84,49 @@ it.for(['kept', 'replaced'])('lets a suspended source of tables write only if it
   await eventually(() => expect(task.topics).toEqual([name]));
   await eventually(async () => expect(await outcome()).toEqual(expected));
 });
+
+it.for(['key.bytes', 'key.values'])('warns of rows that move to added partitions, by %s', async (name) => {
+  const rows = source({
+    config: {},
+    repairsTables: true,
+    async *read({ clock }) {
+      for (let key = 0; ; await clock.sleep(10)) yield { topic: name, key: String(key++), value: 'row' };
+    },
+  });
+  const test = await fixture.worker(rows);
+  const config = {
+    name,
+    'connector.class': 'Test',
+    'partition.by': name,
+    'producer.override.metadata.max.age.ms': '100',
+  };
+  const task = await test.start(config);
+  await eventually(() => expect(task.topics).toEqual([name]));
+  expect(await shown(test, name)).toEqual([]);
+  await fixture.cluster.client
+    .admin()
+    .createPartitions([{ topic: name, count: 7 }])
+    .orThrow();
+  if (name === 'key.values') await task.stop().then(() => test.start(config));
+  await eventually(async () =>
+    expect(await shown(test, name)).toMatchObject([{ id: `moved:${name}`, repair: [name] }]),
+  );
+});
+
+it('warns of a skipped row that the brokers have refused', async () => {
+  const name = 'refused';
+  const rows = source({
+    config: {},
+    repairsTables: true,
+    async *read() {
+      yield { topic: name, value: 'x'.repeat(2_000) };
+    },
+  });
+  await fixture.cluster.client
+    .admin()
+    .createTopics([{ name, configs: { 'max.message.bytes': '1000' } }])
+    .orThrow();
+  const test = await fixture.worker(rows);
+  await test.start({ name, 'connector.class': 'Test', 'errors.tolerance': 'all' });
+  await eventually(async () => expect(await shown(test, name)).toMatchObject([{ repair: [name] }]));
+});

@@ -15,6 +15,8 @@ export class Announcer implements SourceRepairs {
   readonly requests: readonly StoredRequest[];
   readonly isExactlyOnce: boolean;
   readonly routeOf: SourceRepairs['routeOf'];
+  /** Settles when the warnings about earlier records are stored. Their offsets wait, or a crash could hide a loss. */
+  noted: Promise<unknown> = Promise.resolve();
   readonly #scope: TaskScope<SourcePlan>;
   readonly #commit: () => Promise<void>;
   readonly #log: RepairLog;
@@ -53,7 +55,7 @@ export class Announcer implements SourceRepairs {
     // Without this, a restart could repeat older records after the start, although they have another key or schema.
     await this.#commit();
     this.#changed.delete(topic ?? ownTopic);
-    for (const cause of ['changed', 'late', 'skipped']) await warnings?.clear(`${cause}:${topic ?? ownTopic}`);
+    for (const cause of ['changed', 'late', 'moved', 'skipped']) await warnings?.clear(`${cause}:${topic ?? ownTopic}`);
     const isWhole = topic !== undefined && !isPartial;
     const repair = isWhole ? await this.#announceStart(topic, tables) : undefined;
     const id = `unannounced:${topic ?? ownTopic}`;
@@ -67,7 +69,6 @@ export class Announcer implements SourceRepairs {
   }
 
   noteSkipped(ownTopic: string): void {
-    const { context, control } = this.#scope;
     const topic = this.routeOf(ownTopic) ?? ownTopic;
     const warning: Warning = {
       id: `skipped:${topic}`,
@@ -75,19 +76,26 @@ export class Announcer implements SourceRepairs {
       steps: [{ kind: 'manual', text: "Correct the cause, which the worker's log names." }],
       repair: [topic],
     };
-    context.warnings?.raise(warning).catch((error) => control.fail(error));
+    this.#raise(warning);
   }
 
   noteChanged({ topic, problem, setting }: ConversionLoss): void {
     if (this.#changed.has(topic)) return;
     this.#changed.add(topic);
-    const { context, control } = this.#scope;
     const step: RepairStep = setting
       ? { kind: 'setting', text: setting }
       : { kind: 'manual', text: 'Correct the cause, or dismiss this warning to accept the change.' };
     const message = `copies of ${topic} differ, because ${problem}`;
     const warning = { id: `changed:${topic}`, message, steps: [step], repair: [topic] };
-    context.warnings?.raise(warning).catch((error) => control.fail(error));
+    this.#raise(warning);
+  }
+
+  /** A row that moves to an added partition can overtake its own earlier events. */
+  async notePartitions(topic: string, count: number): Promise<void> {
+    const { host, log } = this.#scope;
+    const message = `copies of ${topic} may have outdated rows, because keys have moved among its now ${count} partitions`;
+    const id = `moved:${topic}`;
+    if (await host.setPartitions(topic, count, { id, message, repair: [topic] })) log.warn({ warning: id }, message);
   }
 
   async noteLate(ownTopic: string): Promise<void> {
@@ -95,6 +103,14 @@ export class Announcer implements SourceRepairs {
     const cause = 'a suspended worker may have written older events after those of its successor';
     const message = `copies of ${topic} may have outdated rows, because ${cause}; exactly-once delivery prevents this`;
     await this.#scope.context.warnings?.raise({ id: `late:${topic}`, message, repair: [topic] });
+  }
+
+  #raise(warning: Warning): void {
+    const { context, control } = this.#scope;
+    const stored = context.warnings?.raise(warning);
+    stored?.catch((error) => control.fail(error));
+    this.noted = this.noted.then(() => stored);
+    this.noted.catch(() => {});
   }
 
   /** Returns undefined if the worker lacks the permission. */

@@ -71,6 +71,14 @@ export class Notes {
     return true;
   }
 
+  /** Stores the number of partitions to which the connector writes a topic. Returns whether it has raised `ifGrown`. */
+  async setPartitions(topic: string, count: number, ifGrown: Warning): Promise<boolean> {
+    const old = (await this.#store.read(this.#owner)).find(({ partition }) => partition.topic === topic)?.offset?.count;
+    const isRaised = typeof old === 'number' && old < count && (await this.setWarning(ifGrown.id, ifGrown));
+    if (old !== count) await this.#store.write([this.#entry({ topic }, { count })]);
+    return isRaised;
+  }
+
   /** Returns whether the warning exists. */
   async dismiss(id: string): Promise<boolean> {
     const old = await this.#warning(id);

@@ -92,7 +92,7 @@ class SourceRun {
     this.#writer = new SourceWriter(scope, parts.pipeline, parts.producer, parts.boundary !== undefined);
     const repairs = parts.requests && new Announcer(scope, parts.requests, () => this.#commitYielded());
     this.#repairs = repairs;
-    this.#writer.onSkipped = (topic) => repairs?.noteSkipped(topic);
+    this.#writer.repairs = repairs;
     if (repairs) parts.pipeline.reportLosses((loss) => repairs.noteChanged(loss));
     if (repairs && !repairs.isExactlyOnce) this.#guard = new SuspensionGuard(scope, (topic) => repairs.noteLate(topic));
   }
@@ -252,6 +252,7 @@ class SourceRun {
     if (boundary === undefined) {
       const flush = (): Promise<void> => producer.flush();
       const isReplaced = (await (this.#guard?.flush(flush) ?? flush())) === false;
+      await this.#repairs?.noted;
       if (isReplaced || this.#writer.hasLostRecord || offsets.length === 0) return;
       await host.writeOffsets(offsets);
     } else {
@@ -260,6 +261,7 @@ class SourceRun {
       const topic = environment.settings['offset.storage.topic'] as string;
       // The commit fails if one of these records has failed.
       for (const offset of offsets) producer.send(offsetRecord(topic, offset), () => {});
+      await this.#repairs?.noted;
       await producer.commitTransaction();
       this.#isInTransaction = false;
       this.#writer.endTransaction(true);

@@ -15,6 +15,7 @@ import type { ConnectRecord, SourceRecord, TopicOffset } from '../api/record.ts'
 import type { SourcePlan } from '../plugins/plan.ts';
 import { messageOf } from '../plugins/secrets.ts';
 import { isTopicName, topicNameProblem } from '../plugins/topic-settings.ts';
+import type { Announcer } from '../repairs/announcer.ts';
 import { interrupted } from './control.ts';
 import { type EncodedRecord, isPromise, noHeaders, type Pipeline, type Stage, StageFailure } from './pipeline.ts';
 import { counter, FinalError, type TaskScope } from './task.ts';
@@ -25,6 +26,7 @@ const produceStage: Stage = { stage: 'KAFKA_PRODUCE', plugin: 'producer' };
 const framingBytes = 100;
 const headerFramingBytes = 10;
 
+type Destination = Pick<EncodedRecord, 'topic' | 'partition'>;
 type Notice = (written: TopicOffset | undefined) => void;
 
 /** Passes the records of a source through its pipeline to the producer. */
@@ -32,8 +34,8 @@ export class SourceWriter {
   readonly tolerance: Tolerance;
   /** Whether a record was neither written nor skipped. No offset may be stored after that. */
   hasLostRecord = false;
-  /** Receives the topic that the source gave to a skipped record. */
-  onSkipped = (_topic: string): void => {};
+  /** For a source of tables, it learns of everything that can make their copies differ. */
+  repairs: Announcer | undefined;
   readonly #scope: TaskScope<SourcePlan>;
   readonly #producer: Producer;
   readonly #encode: (record: ConnectRecord) => Awaitable<readonly EncodedRecord[]>;
@@ -95,7 +97,7 @@ export class SourceWriter {
     return true;
   }
 
-  #hasPartition({ topic, partition = 0 }: EncodedRecord): boolean {
+  #hasPartition({ topic, partition = 0 }: Destination): boolean {
     return partition < (this.#topics.get(topic) ?? 0);
   }
 
@@ -109,7 +111,7 @@ export class SourceWriter {
     const failure = result instanceof StageFailure ? result : result.map((one) => this.#refusal(one)).find(Boolean);
     if (failure !== undefined) {
       this.tolerance.skip(failure, record);
-      this.onSkipped(record.topic);
+      this.repairs?.noteSkipped(record.topic);
     }
     const records = failure === undefined ? (result as readonly EncodedRecord[]) : [];
     for (const one of records) if (!this.#hasPartition(one)) await this.#prepareTopic(one);
@@ -125,7 +127,7 @@ export class SourceWriter {
     return new StageFailure(produceStage, new RecordTooLargeError(message));
   }
 
-  async #prepareTopic(record: EncodedRecord): Promise<void> {
+  async #prepareTopic(record: Destination): Promise<void> {
     const { client, plan, environment } = this.#scope;
     const { topic } = record;
     const admin = client.admin(plan.clients.admin);
@@ -138,6 +140,7 @@ export class SourceWriter {
     } finally {
       await admin.close();
     }
+    await this.repairs?.notePartitions(topic, this.#topics.get(topic)!);
     if (!this.#hasPartition(record)) throw new ConnectError(`the topic ${topic} has no partition ${record.partition}`);
   }
 
@@ -157,13 +160,20 @@ export class SourceWriter {
     return { topic, partition: partitionForKey(keyValues, this.#topics.get(topic)!), key, value, timestamp, headers };
   }
 
-  readonly #onSent: SendCallback = (error) => {
+  readonly #onSent: SendCallback = (error, written) => {
     if (error !== null) return this.#onRefused(error);
+    if (this.repairs && written && !this.#hasPartition(written)) this.#onAddedPartition(written);
     this.#scope.count(counter.written);
     this.#scope.count(counter.produced);
     if (!this.#hasDelivered) this.#scope.host.onEvent('delivered');
     this.#hasDelivered = true;
   };
+
+  /** The producer uses added partitions as soon as its metadata has them. */
+  #onAddedPartition({ topic, partition }: RecordMetadata): void {
+    this.#topics.set(topic, partition + 1);
+    this.#prepareTopic({ topic, partition: 0 }).catch((failure) => this.#scope.control.fail(failure));
+  }
 
   #onRefused(error: KafkaError): void {
     const isOfRecord = [RecordTooLargeError, InvalidRecordError, SerializationError].some(
@@ -173,6 +183,8 @@ export class SourceWriter {
     try {
       if (!isSkippable) throw error;
       this.tolerance.skip(new StageFailure(produceStage, error), undefined);
+      const problem = 'errors.tolerance has skipped a record that the brokers refused';
+      if (error.topic !== undefined) this.repairs?.noteChanged({ topic: error.topic, problem });
     } catch (failure) {
       this.hasLostRecord = true;
       // Each restart would write the records around the refused one again.

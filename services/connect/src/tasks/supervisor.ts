@@ -159,6 +159,7 @@ export class Supervisor implements RunningTask {
         isCurrent
           ? notes.setWarning(id, warning).catch(ifForbidden(() => warning !== null && this.#isNewUnstored(id)))
           : refuse(),
+      setPartitions: (topic, count, ifGrown) => (isCurrent ? notes.setPartitions(topic, count, ifGrown) : refuse()),
       deleteRequests: (requests) => (isCurrent ? notes.deleteRequests(requests) : refuse()),
     });
     const failure = await this.#run.ended;

@@ -56,6 +56,7 @@ export interface TaskHost {
   writeOffsets(offsets: readonly StoredOffset[]): Promise<void>;
   readNotes(): ReturnType<Notes['read']>;
   setWarning(id: string, warning: Warning | null): Promise<boolean>;
+  setPartitions(topic: string, count: number, ifGrown: Warning): Promise<boolean>;
   deleteRequests(requests: readonly StoredRequest[]): Promise<void>;
 }
 

@@ -8,7 +8,7 @@ import type { Survey } from './survey.ts';
 import type { TableState } from './table-state.ts';
 
 /** These warnings record an event, so they cannot be derived again. */
-const recorded = /^(?:changed|gone|late|skipped|unannounced):/;
+const recorded = /^(?:changed|gone|late|moved|skipped|unannounced):/;
 
 /** Keeps the warnings in the connector's status equal to those that follow from the offsets and the catalog. */
 export class Status {
