@@ -552,4 +552,13 @@ export const differences: readonly Difference[] = [
     summary:
       'Conditions name a group to users who may describe it, and commands warn of lost records and of a dead-letter topic without the required prefix.',
   },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary: "In the console's API, a group has `losses`, and a connector has `warnings`.",
+    claims: [
+      { probe: 'http', key: /console \S+ GET \/group\?\S+ -> \$\.losses/, before: absent, after: '[]' },
+      { probe: 'http', key: /console \S+ GET \/connector\S+ -> \$(\[\])?\.warnings/, before: absent, after: 'present' },
+    ],
+  },
 ];
