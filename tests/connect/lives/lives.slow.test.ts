@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest';
+import { isInHistory } from '../../compatibility/release-code.ts';
+import { releases } from '../../compatibility/releases.ts';
+import { ifAvailable, Unavailable } from '../../harness/installed.ts';
+import { installTimeoutMs } from '../harness/programs.ts';
+import { playMigrations } from './application.ts';
+import { runCohort } from './cohort.ts';
+import { Copy } from './copy.ts';
+import { settle } from './operator.ts';
+import { checkout, Site } from './site.ts';
+import { targetProducts } from './targets.ts';
+
+const options = { timeout: installTimeoutMs };
+
+it('keeps the copies of generated lives equal', options, async ({ skip }) => {
+  const seeds = Array.from({ length: 20 }, (_, i) => i + 1);
+  const outcomes = await ifAvailable(() => runCohort(seeds, isInHistory(releases['0.4.0']) ? [] : ['upgrade']));
+  if (outcomes instanceof Unavailable) return skip(outcomes.message);
+  expect(outcomes.filter(({ failure }) => failure)).toEqual([]);
+  expect(outcomes.flatMap(({ repairs }) => repairs)).not.toEqual([]);
+});
+
+it.for(targetProducts)(
+  'plays migrations, and notices planted differences in %s',
+  options,
+  async (product, { skip }) => {
+    await using site = new Site();
+    const layout = { name: 'shop', format: 'Avro', product, partitions: 1 } as const;
+    const copy = await ifAvailable(() => site.start().then(() => Copy.create(site, layout)));
+    if (copy instanceof Unavailable) return skip(copy.message);
+    await site.startWorkers(checkout, 1);
+    const migrations = [
+      'CREATE TABLE t (id serial PRIMARY KEY, note text NOT NULL, price numeric NOT NULL)',
+      'ALTER TABLE t ADD seen timestamp(3) NOT NULL',
+      'ALTER TABLE t RENAME note TO label',
+    ].map((sql) => ({ name: sql, sql }));
+    expect(await Array.fromAsync(playMigrations(copy, migrations, 1))).toMatchObject(
+      [false, true, false].map((neededEmptyTables) => ({ outcome: 'unattended', neededEmptyTables, unfilled: [] })),
+    );
+    for (const fault of [
+      "UPDATE t SET label = CONCAT(label, ' ')",
+      'UPDATE t SET price = price + 0.00000000000000000001',
+      "UPDATE t SET seen = seen + INTERVAL '0.000001' SECOND",
+      'DELETE FROM t',
+      'INSERT INTO t (id) VALUES (-1)',
+    ]) {
+      await copy.run("UPDATE t SET label = label || ''");
+      await settle(copy);
+      await copy.target.query(fault);
+      await expect(settle(copy, 0), fault).rejects.toMatchObject({
+        kind: 'silent',
+        message: expect.stringMatching(/^t: the \w+ alone has/m),
+      });
+    }
+  },
+);
