@@ -135,7 +135,9 @@ test.skipIf(!chromium)('the console explains the groups, and copies a table agai
   }
   const doctor = async () => (await runTool('naru', ['doctor', '--data-dir', cluster.dataDirectory])).stdout;
   await expect.poll(doctor, patiently).toContain('need an operator: shop');
-  expect((await connect.request('GET', '/metrics')).text).toContain('naru_connect_connectors_with_warnings 1');
+  const scraper = new ApiClient(cluster.url(8083), { ca: cluster.ca });
+  scraper.headers.authorization = `Bearer ${cluster.read('security/metrics.token')}`;
+  expect((await scraper.request('GET', '/metrics')).text).toContain('naru_connect_connectors_with_warnings 1');
   await tab.page.locator('.notice').getByText('Copy again').click();
   await tab.fill({ 'Type shop to confirm': 'shop' });
   await tab.button('Copy again').click();

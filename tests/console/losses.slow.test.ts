@@ -60,6 +60,7 @@ test.for(['orders-billing', 'orders-queue'])('the page, its chart and the metric
   await expect.poll(charted, patiently).toBe(60);
   const { text } = await api.request('GET', '/metrics');
   expect(text).toContain(`kafka_consumergroup_lag_sum{consumergroup="${group}",topic="orders"} 30\n`);
+  expect(text).toContain(`naru_group_discarded_jobs{consumergroup="${group}",topic="orders"} 0\n`);
   expect(text).toContain(`naru_group_lost_records{consumergroup="${group}",topic="orders"} 60\n`);
 });
 

@@ -56,7 +56,7 @@ export const groups: Dashboard = {
         help: 'Records that were deleted before the group had processed them. They are not part of the lag.',
         unit: 'short',
         queries: {
-          [legend]: `max by (cluster, consumergroup, topic) (naru_group_lost_records{${here}}) or 0 * ${lag}`,
+          [legend]: `max by (cluster, consumergroup, topic) (naru_group_lost_records{${here}})`,
         },
       },
       {
@@ -65,7 +65,7 @@ export const groups: Dashboard = {
         help: 'Jobs of share groups that have died without a dead letter, and have not been retried.',
         unit: 'short',
         queries: {
-          [legend]: `max by (cluster, consumergroup, topic) (naru_group_discarded_jobs{${here}}) or 0 * ${lag}`,
+          [legend]: `max by (cluster, consumergroup, topic) (naru_group_discarded_jobs{${here}})`,
         },
       },
     ],

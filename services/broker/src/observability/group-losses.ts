@@ -1,10 +1,11 @@
 import type { GroupProblem } from '@naru/observability';
 import { groupBy } from '@naru/runtime';
-import type { LossMonitor } from '../groups/losses/loss-monitor.ts';
+import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import type { Loss } from '../groups/losses/shard-losses.ts';
 import type { BrokerContext } from '../start/broker-context.ts';
 import { shown } from './conditions/condition-text.ts';
 import { groupSeriesMax } from './metrics/group-metrics.ts';
+import { sharePositions } from './share-positions.ts';
 
 /** A condition that nobody clears ends after this time without a further loss. */
 const reportedMs = 24 * 60 * 60 * 1_000;
@@ -33,9 +34,9 @@ interface TopicLoss extends GroupProblem {
 }
 
 /** The conditions and the metrics of the alerts come from one list, so they begin and end together. */
-export function reportLosses({ health, metrics, runtime }: BrokerContext, monitor: LossMonitor): void {
+export function reportLosses({ health, metrics, runtime }: BrokerContext, coordinator: GroupCoordinator): void {
   for (const kind of kinds) {
-    const recent = (): TopicLoss[] => lossesSince(monitor.all, kind, runtime.clock.wallMs() - reportedMs);
+    const recent = (): TopicLoss[] => lossesSince(coordinator.losses.all, kind, runtime.clock.wallMs() - reportedMs);
     health.conditions.inspect(kind.condition, {
       groups: recent,
       trouble: () => {
@@ -45,12 +46,26 @@ export function reportLosses({ health, metrics, runtime }: BrokerContext, monito
     });
     metrics.table({
       labelNames: ['consumergroup', 'topic'],
-      rows: recent,
+      rows: () => withZeros(recent(), coordinator),
       labelsOf: ({ group, topic }) => [group, topic],
       rowsMax: groupSeriesMax,
       columns: [{ name: kind.metric, kind: 'gauge', help: kind.help, read: ({ count }) => count }],
     });
   }
+}
+
+/** A group without a loss has the value 0, which differs from a missing metric. At the limit, losses come first. */
+function withZeros(losses: readonly TopicLoss[], coordinator: GroupCoordinator): Omit<TopicLoss, 'text'>[] {
+  const reported = new Set(losses.map(({ group, topic }) => `${topic}/${group}`));
+  const ofConsumers = coordinator.shards.flatMap(({ committed }) =>
+    [...committed.groupsWithOffsets].flatMap((group) =>
+      Array.from(committed.offsetsOf(group).keys(), (topic) => ({ group, topic })),
+    ),
+  );
+  const zeros = [...ofConsumers, ...sharePositions(coordinator, coordinator.publisher.image)]
+    .filter(({ group, topic }) => !reported.has(`${topic}/${group}`))
+    .map(({ group, topic }) => ({ group, topic, count: 0 }));
+  return [...losses, ...zeros].slice(0, groupSeriesMax);
 }
 
 /** The sums by group and topic, the largest first. */

@@ -31,7 +31,7 @@ export function inspectBroker(context: BrokerContext, parts: MeasuredParts & { r
   }
   conditions.inspect('coordinator-silent', activity.coordinators);
   conditions.inspect('consumers-lagging', inspectLag(groups.coordinator, activity.history, cluster.publisher));
-  reportLosses(context, groups.coordinator.losses);
+  reportLosses(context, groups.coordinator);
   conditions.inspect('disk-slow', slowSyncs(disk.syncMs, context.runtime.clock));
   inspectSpace(context, parts);
   inspectMetrics(context, parts);
