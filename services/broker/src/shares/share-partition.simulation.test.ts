@@ -154,7 +154,7 @@ test('dead letters wait for their topic, and a new leader writes them without an
   await a.take(250);
   await a.take(1, {}, [0, 249, reject]);
   expect(progress()).toMatchObject({ lag: 250, awaitingDeadLetter: 250, dead: 0 });
-  expect(leader().partitions[0]?.deadLetterProblem).toContain('dlq.jobs');
+  expect(leader().partitions[0]?.deadLetterProblem).toContain('it is missing');
   await restart();
   await cluster.createTopic('dlq.jobs', 1, 1, { 'errors.deadletterqueue.group.enable': 'true' });
   await cluster.sim.runUntil(() => progress()?.dead === 250, 30_000);
