@@ -87,10 +87,11 @@ export const invariants: Readonly<Record<string, string>> = {
   Q1: 'a share group finishes only offsets that were accepted, rejected or exhausted, or that hold no deliverable record',
   Q2: 'after a confirmed acceptance, no leader of the same or a later epoch acquires the record again, unless the group is reset',
   Q3: 'within a leader epoch, a record has at most one lock, and only its holder acknowledges the record',
-  Q4: 'a stored delivery count never decreases or exceeds the limit, and no record is acquired before it is due on the clock of the leader',
+  Q4: 'a stored delivery count never exceeds the limit or decreases before the job is dead, and no record is acquired before it is due on the clock of the leader',
   Q5: 'with a dead-letter topic, every rejected or exhausted record has a committed letter before it is finished',
   Q6: 'no write of share state with an outdated epoch or sequence number is applied',
   Q7: 'below the limits, a waiting member receives any available record, and the lag reaches zero after the faults have healed',
+  Q8: 'a rejected or exhausted record remains a dead job until it is deleted, evicted or retried on request, and a confirmed retry has returned it to the queue',
   // Streams applications.
   A1: 'with exactly_once_v2, the final tables equal the tables computed from the input',
   A2: 'with exactly_once_v2, no committed update is repeated, and only a cache can omit an update',

@@ -6,6 +6,7 @@ import type { PartitionState } from '../../metadata/partition-state.ts';
 import { ReplicaTraffic } from '../../observability/traffic/topic-traffic.ts';
 import type { Registrations } from '../core/leader-state.ts';
 import { Partition, type PartitionOptions } from '../partition.ts';
+import { DeletedRecords } from '../removal/deleted-records.ts';
 import type { RemovalGate } from '../removal/removal-gate.ts';
 
 /** Broker 1 is the simulated machine, broker 2 the other replica. These are their broker epochs. */
@@ -26,6 +27,7 @@ export const permissiveGate = {
       void log.lifecycle.deleteRecordsBefore(permit, offset).then(onAdvanced),
     compare: (..._) => {},
     followerFetched: (..._) => {},
+    deletionsOf: (_) => new DeletedRecords(),
     confirmedStart: (log, _) => log.logStartOffset,
   },
   removePredecessors: async (_) => {},
