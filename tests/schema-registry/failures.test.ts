@@ -137,6 +137,9 @@ test('a policy that deletes schemas is reported, and their ids are not used agai
     expect((await setPolicy('delete')).stderr).toMatch('that state will be lost');
     const readiness = async () => (await fetch(`${registry.url}/readyz`)).text();
     await expect.poll(readiness, { ...patiently, interval: 300 }).toMatch('store-expires');
+    expect(await (await fetch(`${registry.url}/metrics`)).text()).toMatch(
+      'naru_condition{condition="store-expires"} 1',
+    );
   }
   await client
     .admin()

@@ -121,8 +121,7 @@ export class Conditions<Name extends string = string> {
 
   publish(metrics: Metrics, labels: Labels = {}): void {
     for (const name of Object.keys(this.#table) as Name[]) {
-      const read = (): number => Number(this.#textOf(name) !== undefined);
-      metrics.gauge('naru_condition', '1 while the condition holds', read, { ...labels, condition: name });
+      publishCondition(metrics, name, () => this.#textOf(name) !== undefined, labels);
     }
   }
 
@@ -216,4 +215,9 @@ export function durationText(ms: number): string {
   const seconds = Math.max(1, Math.round(ms / 1_000));
   if (seconds < 120) return `${seconds} s`;
   return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`;
+}
+
+/** Adds the series from which the alert of a condition follows. */
+export function publishCondition(metrics: Metrics, name: string, holds: () => boolean, labels: Labels = {}): void {
+  metrics.gauge('naru_condition', '1 while the condition holds', () => Number(holds()), { ...labels, condition: name });
 }

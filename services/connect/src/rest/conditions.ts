@@ -5,6 +5,7 @@ import {
   conditionTableOf,
   lasting,
   type Metrics,
+  publishCondition,
   recentIncrease,
 } from '@naru/observability';
 import type { PolicyWatch } from '@naru/service-process';
@@ -42,6 +43,8 @@ export function serveConditions(
   const skipped = metrics.reader('naru_connect_task_records_skipped_total');
   conditions.inspect('records-skipped', recentIncrease(skipped, clock, 'a connector has skipped records'));
   conditions.inspect('store-expires', { trouble: () => policy.problem });
+  // The other conditions have metrics and alerts of their own.
+  publishCondition(metrics, 'store-expires', () => policy.problem !== undefined);
   const handle: Route['handle'] = () => {
     const ready = herder.round !== undefined;
     return jsonResponse({ ready, conditions: conditions.report() }, ready ? 200 : 503);

@@ -1,5 +1,5 @@
 import type { Client, Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
-import type { Condition, Logger, Meter, Metrics } from '@naru/observability';
+import { type Condition, type Logger, type Meter, type Metrics, publishCondition } from '@naru/observability';
 import type { Runtime, Timer } from '@naru/runtime';
 import { PolicyWatch } from '@naru/service-process';
 import { fail } from './errors.ts';
@@ -48,6 +48,7 @@ export class StoreReader {
       autoOffsetReset: 'none',
     });
     this.state = this.#loading = new State(values['schema.compatibility.level']);
+    publishCondition(metrics, 'store-expires', () => this.#policy?.problem !== undefined);
     this.#invalidRecords = metrics.counter(
       'naru_schema_registry_invalid_records_total',
       'Records of the topic that were invalid or need an unsupported feature',
