@@ -15,9 +15,12 @@ export function LossBadges({ losses = [] }: { readonly losses?: readonly Partiti
       {fields
         .filter((field) => totalOf(losses, field) > 0)
         .map((field) => (
-          <Badge key={field} tone="warning">
-            {numberText(totalOf(losses, field))} {field}
-          </Badge>
+          <span key={field}>
+            {' '}
+            <Badge tone="warning">
+              {numberText(totalOf(losses, field))} {field}
+            </Badge>
+          </span>
         ))}
     </>
   );

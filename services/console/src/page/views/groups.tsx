@@ -55,7 +55,8 @@ const columns: readonly Column<GroupSummary>[] = [
     sort: ({ state }) => state,
     cell: (group) => (
       <>
-        <GroupState state={group.state} /> <LossBadges {...group} />
+        <GroupState state={group.state} />
+        <LossBadges {...group} />
       </>
     ),
   },
