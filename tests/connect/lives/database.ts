@@ -36,7 +36,8 @@ export class Database {
       mysql: 0.35,
       spread: 0.4,
       'two-tasks': 0.25,
-      upgrade: 0.3,
+      // Twelve consecutive databases upgrade each format once.
+      upgrade: number % 3 === 0 ? 1 : 0,
       'old-settings': 0.5,
       'publish-all': 0.4,
       'failover-slot': 0.7,
