@@ -1,15 +1,10 @@
 import assert from 'node:assert';
-import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { PostgresServer } from '../../tests/connect/database/postgres-server.ts';
-import { ServerProcess } from '../../tests/connect/harness/server-process.ts';
 import { ifAvailable, Unavailable } from '../../tests/harness/installed.ts';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
-import { writeProperties } from '../../tests/harness/node-process.ts';
-import { freePort } from '../../tests/harness/ports.ts';
-import { launcher } from '../../tests/harness/processes.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
-import { naruWorker, startStandalone } from '../connect-workers.ts';
+import { avroConverters, naruWorker, startRegistry, startStandalone } from '../connect-workers.ts';
 import { atMost, type Figure } from '../report.ts';
 import { memoryTolerance, residentMebibytesOf } from '../usage.ts';
 
@@ -22,15 +17,10 @@ export async function benchCaptureMemory(scale: number): Promise<Figure[]> {
   }
   await using database = started;
   await using cluster = await startLocalCluster({ brokers: 1, coordinators: 1 });
-  await using registry = new ServerProcess('registry');
-  const url = `http://127.0.0.1:${await freePort()}`;
-  const settings = { listeners: url, 'kafkastore.bootstrap.servers': cluster.bootstrapServers };
-  const file = writeProperties(join(registry.directory, 'registry.properties'), settings);
-  const isReady = async (): Promise<boolean> => (await fetch(`${url}/subjects`)).ok;
-  await registry.start({ command: [launcher('naru'), 'schema-registry', file], isReady });
+  await using registry = await startRegistry(cluster.bootstrapServers);
   const figures: Figure[] = [];
   for (const rows of [1, 10].map((factor) => factor * Math.ceil(200_000 * scale))) {
-    const { mebibytes, healthMs } = await measure(database, cluster.bootstrapServers, url, rows);
+    const { mebibytes, healthMs } = await measure(database, cluster.bootstrapServers, registry.url, rows);
     const name = `Snapshot of ${rows.toLocaleString('en')} rows`;
     const limit = figures[0] && { name: 'a tenth of the rows', value: figures[0].value };
     const aim = limit && atMost(memoryTolerance, 'limit');
@@ -56,13 +46,9 @@ async function measure(
   await using client = new Client({ bootstrapServers, logger: false });
   await using admin = client.admin();
   await createTopic(client, { name: topic, partitions: 1 });
-  const converters = ['key', 'value'].flatMap((part) => [
-    [`${part}.converter`, 'AvroConverter'],
-    [`${part}.converter.schema.registry.url`, registryUrl],
-  ]);
   await using worker = await startStandalone(naruWorker, {
     'bootstrap.servers': bootstrapServers,
-    ...Object.fromEntries(converters),
+    ...avroConverters(registryUrl),
   });
   await worker.putConnector(name, {
     ...database.captureSettings,
