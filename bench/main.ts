@@ -31,6 +31,7 @@ import { benchManyPartitions } from './workloads/partitions.ts';
 import { benchQuotas } from './workloads/quotas.ts';
 import { benchRebalance } from './workloads/rebalance.ts';
 import { benchRegistryAccess } from './workloads/registry-access.ts';
+import { benchRepairMemory } from './workloads/repair-memory.ts';
 import { benchRequests } from './workloads/requests.ts';
 import { benchRestart } from './workloads/restart.ts';
 import { benchScaling } from './workloads/scaling.ts';
@@ -137,6 +138,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   capture: () => benchCapture(scale),
   'sql-sink': () => benchSqlSink(loadOptions),
   verify: () => benchVerify(scale),
+  'repair-memory': () => benchRepairMemory(scale),
   'capture-memory': () => benchCaptureMemory(scale),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
