@@ -20,6 +20,16 @@ it('keeps the copies of generated lives equal', options, async ({ skip }) => {
   expect(outcomes.flatMap(({ repairs }) => repairs)).not.toEqual([]);
 });
 
+it.skipIf(!isInHistory(releases['0.4.0']))(
+  'reports a partition that was detached during an upgrade',
+  options,
+  async ({ skip }) => {
+    const outcomes = await ifAvailable(() => runCohort([28], ['kill', 'suspend', 'failover']));
+    if (outcomes instanceof Unavailable) return skip(outcomes.message);
+    expect(outcomes).toMatchObject([{ failure: undefined, migrations: expect.arrayContaining(['detach']) }]);
+  },
+);
+
 it.for(targetProducts)(
   'plays migrations, and notices planted differences in %s',
   options,

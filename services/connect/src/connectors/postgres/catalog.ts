@@ -67,6 +67,8 @@ export interface Definition extends Relation {
    * entry was removed and restored, such as that of a partition or of a published schema.
    */
   readonly links: Readonly<Record<string, string>>;
+  /** Whether one of its partitions was attached in a later transaction than the one that created it. */
+  readonly hasAttachedPartition: boolean;
 }
 
 /** Names the publication for tables whose updates and deletes would fail if they were published. */
@@ -169,6 +171,8 @@ const definitionsSql = `
     (SELECT xmin FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p') AS "keyXid",
     (SELECT coalesce(json_agg(x ORDER BY number), '[]') FROM (${columnsSql}) x) AS columns,
     (SELECT coalesce(json_object_agg(name, xid ORDER BY name), '{}') FROM (${linksSql}) x) AS links,
+    relkind = 'p' AND EXISTS (SELECT FROM pg_inherits h JOIN pg_attribute s ON (s.attrelid, s.attnum) = (inhrelid, -1)
+      WHERE inhrelid = ANY (parts.ids) AND NOT h.xmin = s.xmin) AS "hasAttachedPartition",
     (SELECT concat(b.oid, pubinsert, pubupdate, pubdelete, (SELECT min(oid) FROM pg_publication_rel
       WHERE prpubid = b.oid AND prrelid = ANY (c.oid || ARRAY(SELECT pg_partition_ancestors(c.oid)::oid))))
       FROM pg_publication b WHERE pubname = $2) AS membership

@@ -4,7 +4,7 @@ import { ConnectError } from '../../api/errors.ts';
 import { escapedUnit } from '../../data/name-adjustment.ts';
 import type { Capture } from './capture.ts';
 import { fullName } from './catalog.ts';
-import { disturbedBy, layoutOf, whyOutdated, whyRowsRemain, whyUnobserved } from './layout.ts';
+import { disturbedBy, layoutOf, whyOutdated, whyRowsRemain, whyUncertain, whyUnobserved } from './layout.ts';
 import type { Relation } from './pgoutput.ts';
 import { inheritanceOf, type Predecessor } from './schema-format.ts';
 import { type Config, takesSnapshots } from './settings.ts';
@@ -186,7 +186,7 @@ export class Roster {
       : whyOutdated(old, layout, table.definition, hasUnknownPast);
     const unobserved = whyUnobserved(old, layout, table.canBeUnlogged && !isTruncated && altered === undefined);
     const outdated = altered ?? unobserved;
-    const remains = whyRowsRemain(old, layout, isTruncated) ?? unobserved;
+    const remains = whyRowsRemain(old, layout, isTruncated) ?? unobserved ?? whyUncertain(old, table.definition);
     if (outdated !== undefined) state.outdate(outdated);
     if (remains !== undefined) state.invalidate(remains);
     if (!isDeepStrictEqual(old.order, layout.order)) state.setSnapshot(state.snapshot);
