@@ -120,7 +120,7 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
       wantsOldValues: wantsOldValues || this.isTraced,
       forward: this.isTraced ? (record) => forward(record, record.value.oldValue) : context.forward,
     };
-    if (store instanceof LoggedStore && context.mayMergeUpdates() && store.listen(listener))
+    if (store instanceof LoggedStore && context.mayMergeUpdates?.() && store.listen(listener))
       return ({ key, value, timestamp }) => store.put(key, value.newValue, timestamp);
     return (record) => {
       const { key, value, timestamp } = record;

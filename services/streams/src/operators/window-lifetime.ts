@@ -13,6 +13,8 @@ export interface Closing {
 export interface Lifetime extends Closing {
   /** A window depends on the rows whose time in the store is at most this long before its end. */
   readonly lookback: number;
+  /** A window also depends on the windows that end at most this long before it. */
+  readonly overlap: number;
 }
 
 export function lifetimeOf(windows: TimeWindows | SlidingWindows | SessionWindows): Lifetime {
@@ -22,7 +24,7 @@ export function lifetimeOf(windows: TimeWindows | SlidingWindows | SessionWindow
       return lifetime(-1, windows.grace, windows.size);
     case 'sliding':
       // A window that starts just after a record is found through the window that ends at that record.
-      return lifetime(0, windows.grace, 2 * windows.difference + 1);
+      return lifetime(0, windows.grace, 2 * windows.difference + 1, windows.difference + 1);
     case 'session':
       // A record within the gap extends the session, and the time of a row is its end.
       return lifetime(windows.gap, windows.grace, 0);
@@ -35,8 +37,8 @@ export function joinLifetimeOf({ before, after, grace }: JoinWindows): Lifetime 
 }
 
 /** `reach` is the distance from the end of a window to the last timestamp that belongs to it. */
-function lifetime(reach: number, grace: number, lookback: number): Lifetime {
-  return { closesAfter: reach + grace + 1, lookback };
+function lifetime(reach: number, grace: number, lookback: number, overlap = 0): Lifetime {
+  return { closesAfter: reach + grace + 1, lookback, overlap };
 }
 
 /** The windows that end at or before the returned time are closed. */
@@ -49,7 +51,7 @@ export function retentionOf({ closesAfter, lookback }: Lifetime): number {
   return lookback + closesAfter;
 }
 
-/** The windows that end at or before the returned time may depend on rows before `earliest`, which have expired. */
-export function lastExpiredEnd({ lookback }: Lifetime, earliest: number): number {
-  return earliest === 0 ? Number.NEGATIVE_INFINITY : earliest - 1 + lookback;
+/** The windows that end at or before the returned time may depend on windows that a store has forgotten. */
+export function lastExpiredEnd({ overlap }: Lifetime, forgottenUntil: number): number {
+  return forgottenUntil < 0 ? Number.NEGATIVE_INFINITY : forgottenUntil + overlap;
 }

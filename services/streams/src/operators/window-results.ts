@@ -74,7 +74,7 @@ export class WindowResults<K, V, A> {
    */
   #closedEnd(streamTime: number): number {
     const { lifetime, suppressions } = this.#rules.table;
-    let end = Math.max(lastClosedEnd(lifetime, streamTime), lastExpiredEnd(lifetime, this.#store.earliest));
+    let end = Math.max(lastClosedEnd(lifetime, streamTime), lastExpiredEnd(lifetime, this.#store.forgottenUntil));
     for (const suppression of suppressions)
       end = Math.max(end, lastClosedEnd(suppression, this.#context.metadata.get(suppression.clock) ?? -1));
     return end;

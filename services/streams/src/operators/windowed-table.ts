@@ -6,7 +6,7 @@ import { type ReadRow, StoredTable, type TableView } from './table.ts';
 import { type Closing, type Lifetime, lifetimeOf } from './window-lifetime.ts';
 import type { SessionWindows, SlidingWindows, TimeWindows } from './windows.ts';
 
-export type WindowedStore<K, A> = TableStore<Windowed<K>, A> & { readonly earliest: number };
+export type WindowedStore<K, A> = TableStore<Windowed<K>, A> & { readonly forgottenUntil: number };
 
 /** The operators downstream of a windowed table that constrain the lifetime of its windows. */
 export interface Dependents {

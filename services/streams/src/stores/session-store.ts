@@ -12,8 +12,8 @@ import { keyWithTime, type Span, writeTime } from './timed-keys.ts';
 
 /** A store of session aggregates. The retention of a session is measured from its end. */
 export interface SessionStore<K, V> extends TableStore<Windowed<K>, V> {
-  /** @internal Sessions that end before this time have expired. */
-  readonly earliest: number;
+  /** @internal Windows that end at or before this time have expired; -1 if none has. */
+  readonly forgottenUntil: number;
   /** Iterates over the sessions of a key that overlap a time span, earliest first. */
   findSessions(key: K, span: Span): Iterable<KeyedRow<Windowed<K>, V>>;
   /** Iterates over the sessions of all keys that end in a time span, ordered by their end. */
@@ -50,6 +50,10 @@ class LoggedSessionStore<K, V> extends SegmentedStore<K, V> implements SessionSt
 
   endedIn(ends: Span): Iterable<KeyedRow<Windowed<K>, V>> {
     return this.read(this.rows.byTime(ends));
+  }
+
+  get forgottenUntil(): number {
+    return this.earliest - 1;
   }
 
   scan(scan: Scan): Scanned {

@@ -10,8 +10,8 @@ import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 
 /** A store of windowed aggregates. */
 export interface WindowStore<K, V> extends TableStore<Windowed<K>, V> {
-  /** @internal Windows that start before this time have expired. */
-  readonly earliest: number;
+  /** @internal Windows that end at or before this time have expired; -1 if none has. */
+  readonly forgottenUntil: number;
   /** Iterates over the windows of a key that start in a time span, latest first if `reverse` is set. */
   fetch(key: K, starts: Span, reverse?: boolean): Iterable<KeyedRow<Windowed<K>, V>>;
   /** Iterates over the windows of all keys that start in a time span, ordered by their start. */
@@ -57,6 +57,10 @@ class LoggedWindowStore<K, V> extends SegmentedStore<K, V> implements WindowStor
 
   fetchAll(starts: Span): Iterable<KeyedRow<Windowed<K>, V>> {
     return this.read(this.rows.byTime(starts));
+  }
+
+  get forgottenUntil(): number {
+    return this.earliest === 0 ? -1 : this.earliest - 1 + this.#size;
   }
 
   scan(scan: Scan): Scanned {

@@ -29,7 +29,7 @@ export interface ProcessorContext<K = unknown, V = unknown, Stores = Record<neve
   /** Numbers that are committed with the offsets. @internal */
   readonly metadata: Map<string, number>;
   /** Whether the processor's table may hold back updates in its cache. @internal */
-  mayMergeUpdates(): boolean;
+  mayMergeUpdates?(): boolean;
   /** Forwards a record to all children, or to the named child. */
   forward(record: StreamRecord<K, V>, child?: string): void;
   /** Returns a store that is connected to the processor, by name or definition. */
