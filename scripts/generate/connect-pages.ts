@@ -140,8 +140,10 @@ function prefixed(prefix: string, settings: PluginSettings): PluginSettings {
 
 /** Leaves out the settings that another section lists. */
 function without(plugin: Configurable, listed: Configurable): Configurable {
-  const others = <T>(all: Readonly<Record<string, T>> = {}, known: object = {}): Record<string, T> =>
-    Object.fromEntries(Object.entries(all).filter(([name]) => !(name in known)));
+  const others = <T>(
+    all: Readonly<Record<string, T>> = {},
+    known: Readonly<Record<string, T>> = {},
+  ): Record<string, T> => Object.fromEntries(Object.entries(all).filter(([name, value]) => known[name] !== value));
   return {
     ...plugin,
     config: others(plugin.config, listed.config),

@@ -33,7 +33,10 @@ export const protobufSettings = {
   'flatten.unions': flag(false, 'Whether the fields of a `oneof` are read as fields of the message itself.'),
   'generate.index.for.unions': flag(true, 'Whether the name of a `oneof` is followed by its index, as in `payment_0`.'),
   ...scrubSetting,
-  ...lossSetting,
+  'lossy.conversions': {
+    ...lossSetting['lossy.conversions'],
+    doc: 'Also applies to a null that Protobuf would write as zero or empty.',
+  },
 } as const;
 
 export type ProtobufOptions = PluginConfig<typeof protobufSettings> & ConformOptions;
