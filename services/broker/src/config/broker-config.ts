@@ -21,6 +21,7 @@ import { type ListenerLimits, listenerLimitsOf, separateListenerLimits } from '.
 import { listenerSettings } from './listener-settings.ts';
 import { type OwnCoordinator, withCoordinators } from './process-roles.ts';
 import { type ListenerSasl, saslOfListeners, saslRemarks, saslSettings, separateListenerSasl } from './sasl-config.ts';
+import { backupSettings } from './settings/backup-settings.ts';
 import { coordinatorSettings } from './settings/coordinator-settings.ts';
 import { groupSettings, offsetSettings } from './settings/group-settings.ts';
 import { identitySettings } from './settings/identity-settings.ts';
@@ -56,6 +57,8 @@ export const brokerConfigDefinition = defineConfig({
   ...authorizationSettings,
   ...coordinatorSettings,
   ...storageSettings,
+  ...scrubSettings,
+  ...backupSettings,
   ...compactionSettings,
   ...topicDefaultSettings,
   ...replicationSettings,
@@ -65,7 +68,6 @@ export const brokerConfigDefinition = defineConfig({
   ...offsetSettings,
   ...transactionSettings,
   ...requestSettings,
-  ...scrubSettings,
   ...processSettings,
   ...quotaSettings,
   ...requestLimitSettings,
@@ -124,10 +126,12 @@ interface NodeFacts {
   readonly hasNoPeers?: boolean;
 }
 
-/** An invalid setting of share groups is only a remark, because release 0.3.0 started with any value. */
+/** An invalid value of these settings is only a remark, because earlier releases started with any value. */
+const toleratedSettings = { ...shareGroupSettings, ...backupSettings };
+
 function checkSettings(settings: ConfigInput): CheckedConfig<typeof brokerConfigDefinition.settings> {
   const { values, problems, remarks } = brokerConfigDefinition.check(settings);
-  const tolerated = problems.filter(({ key }) => Object.hasOwn(shareGroupSettings, key));
+  const tolerated = problems.filter(({ key }) => Object.hasOwn(toleratedSettings, key));
   return {
     values,
     problems: problems.filter((problem) => !tolerated.includes(problem)),

@@ -54,6 +54,8 @@ const names = [
   'log.scrub.enable',
   'log.scrub.interval.ms',
   'log.scrub.io.max.bytes.per.second',
+  'remote.log.manager.copy.max.bytes.per.second',
+  'remote.log.manager.fetch.max.bytes.per.second',
   // These apply to the next dead letter.
   'errors.deadletterqueue.topic.name.prefix',
   'errors.deadletterqueue.auto.create.topics.enable',

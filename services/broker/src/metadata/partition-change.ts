@@ -22,7 +22,7 @@ export function create(
 
 /** The state after a restore of the coordinators. Only the logs are known, so the epoch counts as unclean. */
 export function adopt(
-  first: Omit<Members, 'elr'> & Pick<PartitionState, 'leaderEpoch' | 'firstEpoch'>,
+  first: Omit<Members, 'elr'> & Pick<PartitionState, 'leaderEpoch' | 'firstEpoch' | 'deletedBelow' | 'retainedFrom'>,
 ): PartitionState {
   return derive({ ...first, leader: noLeader, elr: [] }, { uncleanEpoch: first.leaderEpoch });
 }

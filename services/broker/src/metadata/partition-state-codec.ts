@@ -24,6 +24,7 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
     abandoned_epochs: state.abandonedEpochs,
     first_epoch: state.firstEpoch,
     deleted_below: state.deletedBelow,
+    retained_from: state.retainedFrom,
     removed: state.removed && Object.fromEntries(state.removed),
   });
 }
@@ -45,6 +46,7 @@ export function decodePartitionState(path: string, data: Uint8Array): PartitionS
     ...(fields.has('abandoned_epochs') && { abandonedEpochs: abandonedEpochsOf(fields) }),
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch') }),
     ...(fields.has('deleted_below') && { deletedBelow: fields.integer('deleted_below', 0, Number.MAX_SAFE_INTEGER) }),
+    ...(fields.has('retained_from') && { retainedFrom: fields.integer('retained_from', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('removed') && { removed: removedOf(fields.object('removed')) }),
   };
   const ids = [...state.isr, ...state.elr].map((member) => member.brokerId);

@@ -47,6 +47,11 @@ export interface PartitionState {
    * unrecorded: after an upgrade or a restore.
    */
   readonly deletedBelow?: number | undefined;
+  /**
+   * Set once a tiered partition has deleted local records that it still retains. Clients see this offset as the log
+   * start, and the records from here to `deletedBelow` may exist only in the object store.
+   */
+  readonly retainedFrom?: number | undefined;
   /** The brokers that a reassignment has removed, with the first leader epoch without them (row 58). */
   readonly removed?: ReadonlyMap<number, number> | undefined;
 }
@@ -60,6 +65,11 @@ export interface Member {
 }
 
 export const noLeader = -1;
+
+/** The records below this offset are recorded as deleted from both the replicas and the object store. */
+export function retainedStart(state: PartitionState | undefined): number | undefined {
+  return state?.retainedFrom ?? state?.deletedBelow;
+}
 
 export function sameMember(a: Member, b: Member): boolean {
   return a.brokerId === b.brokerId && a.brokerEpoch === b.brokerEpoch;

@@ -11,6 +11,7 @@ import type { IsrProposal, IsrWithProposals } from './core/isr-proposals.ts';
 import type { LeaderState, Leadership, Registrations, ReplicationRules } from './core/leader-state.ts';
 import { type Effect, type FollowedLeader, PartitionStateMachine } from './core/partition-state-machine.ts';
 import { FollowerLogStarts } from './follower-log-starts.ts';
+import type { HighWatermarkHold } from './high-watermark-hold.ts';
 import { writeState } from './isr-change.ts';
 import { LogSync } from './log-sync.ts';
 import { LogView } from './log-view.ts';
@@ -28,6 +29,7 @@ export interface LocalReplicaOptions {
   readonly isrWriter: IsrWriter;
   readonly logger: Logger;
   readonly traffic: ReplicaTraffic;
+  readonly hold?: HighWatermarkHold;
   /** Called on a follower when its flushed offset or log start offset has increased. */
   readonly onFollowerProgress: () => void;
   /** Called when the replica needs ticks, until it is dormant again. */
@@ -100,7 +102,8 @@ export class LocalReplica {
     this.label = { topic: log.topic, partition: log.partition };
     const { logStartOffset, logEndOffset, flushedOffset } = log;
     const restored = { logStartOffset, logEndOffset, flushedOffset, highWatermark: options.highWatermark };
-    this.#machine = new PartitionStateMachine(restored, options.rules, options.registrations);
+    const isHeld = (): boolean => options.hold?.defers(this) ?? false;
+    this.#machine = new PartitionStateMachine(restored, options.rules, options.registrations, isHeld);
     this.logView = new LogView(log, this.#machine);
     this.#sync = new LogSync({
       log,
@@ -208,6 +211,11 @@ export class LocalReplica {
     this.#rules = rules;
     this.#apply(this.#machine.rulesChanged(rules, this.#options.clock.monotonicMs()));
     this.#sync.request();
+  }
+
+  holdEnded(): void {
+    this.#wake();
+    this.#apply(this.#machine.tick(this.#options.clock.monotonicMs()));
   }
 
   tick(): void {

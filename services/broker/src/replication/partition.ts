@@ -78,6 +78,11 @@ export class Partition {
     return this.#options.gate.start.confirmedStart(this.log, this.followerLogStarts);
   }
 
+  /** The first offset that a restore point of this instant must contain. */
+  get startOffsetForBackup(): number {
+    return this.#options.gate.start.pendingStart(this.log);
+  }
+
   get deletions(): DeletedRecords {
     return this.#options.gate.start.deletionsOf(this.log);
   }

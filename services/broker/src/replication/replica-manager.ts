@@ -24,6 +24,7 @@ import { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
 import type { Registrations } from './core/leader-state.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
 import { targetOf } from './core/replica-lifecycle.ts';
+import { HighWatermarkHold } from './high-watermark-hold.ts';
 import { HostedPartition, type HostingEvents } from './hosted-partition.ts';
 import { writeState } from './isr-change.ts';
 import { LeadershipWait } from './leadership-wait.ts';
@@ -76,6 +77,7 @@ function settledCount(topic: TopicImage | undefined, partition: number): number 
 export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   /** Delays requests until this broker leads the partitions that it was elected for. */
   readonly leadership: LeadershipWait;
+  readonly highWatermarks: HighWatermarkHold;
   readonly traffic = new ReplicaTraffic();
   readonly #options: ReplicaManagerOptions;
   readonly #byTopicId = new Map<string, Map<number, HostedPartition>>();
@@ -109,6 +111,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   constructor(options: ReplicaManagerOptions) {
     this.#options = options;
     this.leadership = new LeadershipWait(this, options.deadlines);
+    this.highWatermarks = new HighWatermarkHold(options.timers);
     this.#tickLater();
   }
 
@@ -358,6 +361,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       gate,
       logger,
       traffic: this.traffic,
+      hold: this.highWatermarks,
       onWake: this.#onWake,
       onFollowerProgress: this.#onFollowerProgress,
     };
@@ -458,6 +462,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     this.#isClosed = true;
     this.#self = undefined;
     this.#tickTimer?.cancel();
+    this.highWatermarks.end();
     for (const fetcher of this.#fetchers.values()) fetcher.close();
     this.#fetchers.clear();
     const all = this.hosted;

@@ -5,10 +5,10 @@ import { isCompacted } from '../log-config.ts';
 import { StorageError } from '../log-errors.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { RemovalPermit } from '../removal-permit.ts';
-import { CleaningPass, type PassResult } from './cleaning-pass.ts';
+import { CleaningPass, type PassOptions, type PassResult } from './cleaning-pass.ts';
 import { findLogToClean, type LogToClean } from './log-to-clean.ts';
 
-export interface CompactionPermit extends RemovalPermit {
+export interface CompactionPermit extends RemovalPermit, Pick<PassOptions, 'beforeSwap'> {
   readonly nowMs: number;
   /** Whether tombstones and transaction markers may be removed. */
   readonly isFullyReplicated: boolean;

@@ -30,6 +30,8 @@ export interface PassOptions extends RemovalPermit {
   readonly nowMs: number;
   /** All replicas are in the ISR. */
   readonly isFullyReplicated: boolean;
+  /** Awaited before a cleaned segment replaces the records that a backup may be reading. */
+  readonly beforeSwap?: (signal: AbortSignal) => Promise<void> | undefined;
   readonly workers: Workers;
   /** Aborts the pass without waiting for its worker thread. */
   readonly signal: AbortSignal;
@@ -183,6 +185,8 @@ export class CleaningPass {
         return true;
       }
       await cleaned.finish();
+      const delay = this.#options.beforeSwap?.(this.#options.signal);
+      if (delay !== undefined) await delay.then(() => this.#options.signal.throwIfAborted());
       const removals = { markers: markers.removed, below: this.#hasRemoved ? this.#endOffset : 0 };
       if (await this.#log.lifecycle.replaceSegments(this.#options, group, cleaned, this.#truncationsAtStart, removals))
         return true;

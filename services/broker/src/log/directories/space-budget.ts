@@ -57,6 +57,11 @@ export class SpaceBudget {
     return this.#rules.minFreeBytes ?? Math.max(mebibyte, Math.min(Math.floor(this.totalBytes / 16), 8 * mebibyte));
   }
 
+  /** Whether producers could reach the minimum within seconds, so that nothing should postpone a removal. */
+  get isShort(): boolean {
+    return this.freeBytes < this.minFreeBytes + Math.min(this.totalBytes / 8, 1_024 * mebibyte);
+  }
+
   get reserveBytes(): number {
     return this.#held?.reserve.heldBytes ?? 0;
   }

@@ -76,8 +76,11 @@ export class PartitionStateMachine {
   #flushedOffset: number;
   #rules: ReplicationRules;
   #registrations: Registrations;
+  readonly #isHeld: (() => boolean) | undefined;
 
-  constructor(restored: Restored, rules: ReplicationRules, registrations: Registrations) {
+  /** While `isHeld` returns true, the high watermark of a leader stays. The next tick makes up for that. */
+  constructor(restored: Restored, rules: ReplicationRules, registrations: Registrations, isHeld?: () => boolean) {
+    this.#isHeld = isHeld;
     this.#logStartOffset = restored.logStartOffset;
     this.#logEndOffset = restored.logEndOffset;
     this.#flushedOffset = restored.flushedOffset;
@@ -308,6 +311,7 @@ export class PartitionStateMachine {
     if (this.#role.kind !== 'leader') return nothing;
     const replicated = this.#role.state.committableOffset(this);
     if (replicated === undefined || replicated <= this.#highWatermark) return nothing;
+    if (this.#isHeld?.()) return nothing;
     return this.#moveHighWatermark(replicated);
   }
 

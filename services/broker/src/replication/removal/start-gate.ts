@@ -10,6 +10,7 @@ import { writeState } from '../isr-change.ts';
 import { DeletedRecords } from './deleted-records.ts';
 import { Expiry } from './expiry.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
+import { RemovalDelay } from './removal-delay.ts';
 
 /** Other replicas record the same deletion at about the same time. */
 const recordAttempts = 3;
@@ -19,6 +20,7 @@ const surveyMsMax = 2_000;
 
 /** Removes old records: by retention, on request, after the leader, and by compaction. */
 export class StartGate implements CleanupGate {
+  readonly delay: RemovalDelay;
   readonly #context: GateContext;
   readonly #options: GateOptions;
   readonly #expiry: Expiry;
@@ -30,12 +32,15 @@ export class StartGate implements CleanupGate {
   readonly #followerStarts = new WeakMap<PartitionLog, FollowerLogStarts>();
   /** The logs for which `#completeRecord` waits for the coordinators. */
   readonly #completing = new Set<PartitionLog>();
+  /** The latest call of `follow` for each log that waits for a round of the backup. */
+  readonly #delayed = new Map<PartitionLog, () => void>();
   readonly #deleted = new WeakMap<PartitionLog, DeletedRecords>();
 
   constructor(context: GateContext) {
     this.#context = context;
     this.#options = context.options;
     this.#expiry = new Expiry(context);
+    this.delay = new RemovalDelay(context.options.runtime);
   }
 
   agreedMs(): number {
@@ -43,7 +48,13 @@ export class StartGate implements CleanupGate {
   }
 
   compactionOf(log: PartitionLog): CompactionPermit | undefined {
-    return this.#expiry.compactionOf(log);
+    const permit = this.#expiry.compactionOf(log);
+    return permit && { ...permit, beforeSwap: (signal) => this.delay.wait(log, Number.MAX_SAFE_INTEGER, signal) };
+  }
+
+  /** The log start offset after the deletion that is in progress. */
+  pendingStart(log: PartitionLog): number {
+    return Math.max(log.logStartOffset, this.#deleting.get(log)?.offset ?? 0);
   }
 
   deletionsOf(log: PartitionLog): DeletedRecords {
@@ -59,7 +70,8 @@ export class StartGate implements CleanupGate {
     const highWatermark = this.#options.highWatermarkOf(log);
     if (highWatermark === undefined) return;
     if (this.#recording.has(log)) {
-      withheld.set(log, { reason: 'retention waits for the coordinators, which must record the deletion' });
+      if ((this.#context.partitionOf(log)?.state?.deletedBelow ?? 0) <= log.logStartOffset)
+        withheld.set(log, { reason: 'retention waits for the coordinators, which must record the deletion' });
       return;
     }
     const { end, dispute } = await this.#expiry.expiredOf(log);
@@ -84,6 +96,8 @@ export class StartGate implements CleanupGate {
     const needsRecord = context.areRemovalsRecorded && context.partitionOf(log)?.replicas.length !== 1;
     const isRecorded = !needsRecord || (await recording);
     if (context.partitionOf(log)?.state?.leader === this.#options.brokerId) await this.#survey(log, offset);
+    const delay = this.delay.wait(log, offset);
+    if (delay !== undefined) await delay;
     if (log.truncationsCount !== truncationsCount || log.lifecycle.isTruncating) return false;
     await this.#delete(
       log,
@@ -103,7 +117,23 @@ export class StartGate implements CleanupGate {
       const reason = `the log of the leader starts at offset ${leaderStart}, but no such deletion is recorded`;
       withheld.set(log, { reason, retry: () => this.follow(log, leaderStart, isWanted, onAdvanced) });
     }
+    if (this.#postpones(log, permitted, () => this.follow(log, leaderStart, isWanted, onAdvanced))) return;
     void this.#logFailure(log, this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced));
+  }
+
+  /** Every response of the leader repeats its log start, so only the latest `retry` is kept. */
+  #postpones(log: PartitionLog, offset: number, retry: () => void): boolean {
+    if (!this.#delayed.has(log)) {
+      const delay = this.delay.wait(log, offset);
+      if (delay === undefined) return false;
+      void delay.then(() => {
+        const latest = this.#delayed.get(log);
+        this.#delayed.delete(log);
+        latest?.();
+      });
+    }
+    this.#delayed.set(log, retry);
+    return true;
   }
 
   /** Called on a leader after each fetch of a follower. */

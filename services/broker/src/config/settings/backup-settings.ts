@@ -1,0 +1,17 @@
+import type { Settings } from '@naru/config';
+
+/** How this broker uses the object store. Its location is part of the cluster's metadata. */
+export const backupSettings = {
+  'remote.log.manager.copy.max.bytes.per.second': {
+    type: 'long',
+    default: Number.MAX_SAFE_INTEGER,
+    min: 1,
+    doc: 'Maximum rate at which the broker uploads records to the object store, in bytes per second.',
+  },
+  'remote.log.manager.fetch.max.bytes.per.second': {
+    type: 'long',
+    default: Number.MAX_SAFE_INTEGER,
+    min: 1,
+    doc: 'Maximum rate at which the broker downloads records from the object store, in bytes per second.',
+  },
+} as const satisfies Settings;
