@@ -22,7 +22,7 @@ const afterCrash = { isUnreadable: false, wasCleanShutdown: false };
 
 test('row 57: of all combinations of facts, only the readable end of an unmarked log is removed', () => {
   const end = { ...afterCrash, hasLaterBatch: false, damageMark: 'none' };
-  expect(factsWith('unfinished')).toEqual([
+  expect(factsWith('torn-tail')).toEqual([
     { ...end, place: 'beyond-recovery-point' },
     { ...end, place: 'recovery-point-lost' },
   ]);
@@ -30,7 +30,7 @@ test('row 57: of all combinations of facts, only the readable end of an unmarked
 
 test('row 57: a damaged log stays eligible only beyond a known recovery point', () => {
   const beyond = { ...afterCrash, place: 'beyond-recovery-point' };
-  expect(factsWith('torn')).toEqual([
+  expect(factsWith('uncertain')).toEqual([
     { ...beyond, hasLaterBatch: false, damageMark: 'beyond-recovery-point' },
     { ...beyond, hasLaterBatch: true, damageMark: 'none' },
     { ...beyond, hasLaterBatch: true, damageMark: 'beyond-recovery-point' },

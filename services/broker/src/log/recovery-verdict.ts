@@ -11,12 +11,12 @@ export interface FlawFacts {
 }
 
 /**
- * - `unfinished`: the end of a write that was never synced. It contains no valid batch, and is removed.
- * - `torn`: possibly only unsynced writes are missing. The log is kept and marked as damaged.
+ * - `torn-tail`: the end of a write that was never synced. It contains no valid batch, and is removed.
+ * - `uncertain`: possibly only unsynced writes are missing. The log is kept and marked as damaged.
  * - `lost`: synced records are missing. The log is kept and marked as damaged.
  */
 export interface FlawVerdict {
-  readonly kind: 'unfinished' | 'torn' | 'lost';
+  readonly kind: 'torn-tail' | 'uncertain' | 'lost';
   /** Continues the description of the flaw. */
   readonly because: string;
 }
@@ -32,7 +32,7 @@ export function judgeFlaw({
   if (isUnreadable) return { kind: 'lost', because: '' };
   if (wasCleanShutdown) return { kind: 'lost', because: ', although the log was closed cleanly' };
   if (place === 'below-recovery-point') return { kind: 'lost', because: ', below the recovery point' };
-  const kind = place === 'recovery-point-lost' || damageMark === 'synced-part' ? 'lost' : 'torn';
+  const kind = place === 'recovery-point-lost' || damageMark === 'synced-part' ? 'lost' : 'uncertain';
   if (damageMark !== 'none') return { kind, because: ', and the log was already damaged' };
-  return hasLaterBatch ? { kind, because: ', and valid batches follow' } : { kind: 'unfinished', because: '' };
+  return hasLaterBatch ? { kind, because: ', and valid batches follow' } : { kind: 'torn-tail', because: '' };
 }

@@ -364,8 +364,8 @@ class Recovery {
     const { offset, position, reason } = flaw;
     const { kind, because } = judgeFlaw(await this.#factsOf(i, flaw));
     const damage = { offset, file: segment.path(logSuffix), position, reason: reason + because };
-    if (kind !== 'unfinished') {
-      this.#damage = kind === 'torn' ? { ...damage, beyondRecoveryPoint: true } : damage;
+    if (kind !== 'torn-tail') {
+      this.#damage = kind === 'uncertain' ? { ...damage, beyondRecoveryPoint: true } : damage;
       return;
     }
     const bytes = (await segment.file()).size - position;

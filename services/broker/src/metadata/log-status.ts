@@ -4,11 +4,11 @@ import { type BrokerRegistration, replicaKey } from './znode-codecs.ts';
 
 /**
  * The one answer to whether a log is usable, for its own broker and for the cluster.
- * - `torn`: the log is damaged after its recovery point, so all acknowledged records may precede the damage.
+ * - `uncertain`: the log is damaged after its recovery point, so all acknowledged records may precede the damage.
  * - `lost`: synced records are corrupt or missing, or the whole log is missing.
  * - `offline`: its data directory has failed, so nothing is known about the log.
  */
-export const logStatuses = ['intact', 'torn', 'lost', 'offline'] as const;
+export const logStatuses = ['intact', 'uncertain', 'lost', 'offline'] as const;
 export type LogStatus = (typeof logStatuses)[number];
 
 export function logStatusOf(
@@ -16,7 +16,7 @@ export function logStatusOf(
 ): LogStatus {
   if (damage === undefined) return 'intact';
   if (damage.isOffline) return 'offline';
-  return damage.beyondRecoveryPoint ? 'torn' : 'lost';
+  return damage.beyondRecoveryPoint ? 'uncertain' : 'lost';
 }
 
 export interface ReportedStatus {

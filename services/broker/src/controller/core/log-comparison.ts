@@ -65,7 +65,7 @@ export function compareLogs(image: MetadataImage, compared: ComparedPartition): 
       returned.push({
         member,
         end: end && isOutdated(end, compared) ? emptyLogEnd : end,
-        isDamaged: status === 'torn',
+        isDamaged: status === 'uncertain',
       });
     }
   }

@@ -49,7 +49,7 @@ const situations = Object.entries(dimensions)
       stateZxid: 1,
     };
     const target = targetOf(image, self, new Map(isOtherAlive ? [[2, 20]] : [])) as Target;
-    const isDamaged = status === 'torn' || status === 'lost';
+    const isDamaged = status === 'uncertain' || status === 'lost';
     const order = orderOf(target, { ...situation, damagedAt: isDamaged ? 7 : undefined });
     return { ...situation, isDamaged, step: steps[order][status] };
   });

@@ -129,12 +129,12 @@ export type Step =
 
 /** The life of a replica. Even an idle replica opens its log, so that damage is reported before an election. */
 export const steps: Readonly<Record<Order, Readonly<Record<LogStatus | 'unopened', Step>>>> = {
-  idle: { unopened: 'open', intact: 'wait', torn: 'wait', lost: 'wait', offline: 'detach' },
-  lead: { unopened: 'open', intact: 'lead', torn: 'wait', lost: 'wait', offline: 'detach' },
-  recover: { unopened: 'open', intact: 'lead', torn: 'recover', lost: 'recover', offline: 'detach' },
-  follow: { unopened: 'open', intact: 'follow', torn: 'wait', lost: 'wait', offline: 'detach' },
-  release: { unopened: 'open', intact: 'follow', torn: 'end-epoch', lost: 'end-epoch', offline: 'detach' },
-  repair: { unopened: 'open', intact: 'follow', torn: 'repair', lost: 'repair', offline: 'detach' },
-  closed: { unopened: 'close', intact: 'close', torn: 'close', lost: 'close', offline: 'close' },
-  deleted: { unopened: 'remove', intact: 'remove', torn: 'remove', lost: 'remove', offline: 'remove' },
+  idle: { unopened: 'open', intact: 'wait', uncertain: 'wait', lost: 'wait', offline: 'detach' },
+  lead: { unopened: 'open', intact: 'lead', uncertain: 'wait', lost: 'wait', offline: 'detach' },
+  recover: { unopened: 'open', intact: 'lead', uncertain: 'recover', lost: 'recover', offline: 'detach' },
+  follow: { unopened: 'open', intact: 'follow', uncertain: 'wait', lost: 'wait', offline: 'detach' },
+  release: { unopened: 'open', intact: 'follow', uncertain: 'end-epoch', lost: 'end-epoch', offline: 'detach' },
+  repair: { unopened: 'open', intact: 'follow', uncertain: 'repair', lost: 'repair', offline: 'detach' },
+  closed: { unopened: 'close', intact: 'close', uncertain: 'close', lost: 'close', offline: 'close' },
+  deleted: { unopened: 'remove', intact: 'remove', uncertain: 'remove', lost: 'remove', offline: 'remove' },
 };
