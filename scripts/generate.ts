@@ -10,6 +10,7 @@ import { conditionsPage } from './generate/conditions-page.ts';
 import { connectPages } from './generate/connect-pages.ts';
 import { dashboardFiles } from './generate/dashboards/index.ts';
 import { kafkaApisPage } from './generate/kafka-apis-page.ts';
+import { kafkaSettingsModule } from './generate/kafka-settings.ts';
 import { metricsPage } from './generate/metrics-page.ts';
 import { existingRpcTypes, rpcTypes } from './generate/rpc-types.ts';
 import { settingsPages } from './generate/settings-pages.ts';
@@ -45,6 +46,7 @@ function write(files: Files, orphaned: readonly string[]): void {
 const { values } = parseArgs({ options: { check: { type: 'boolean', default: false } } });
 const files = new Map([
   ...rpcTypes(root),
+  ['services/broker/src/config/generated/kafka-settings.ts', kafkaSettingsModule()],
   ...settingsPages(),
   ...(await connectPages()),
   ['docs/reference/conditions.md', conditionsPage()],

@@ -27,8 +27,9 @@ export type Setting =
   | (Described<readonly string[]> & {
       readonly type: 'list';
       readonly default?: readonly string[];
-      /** If set, the list must not be empty and may contain only these items. */
+      /** If set, the list may contain only these items, and needs one of them unless `allowsEmpty` is set. */
       readonly oneOf?: readonly string[];
+      readonly allowsEmpty?: boolean;
       /**
        * Whether Kafka accepts this item although Naru does not support it. Such items are left out
        * with a remark, before

@@ -63,6 +63,7 @@ export function remarkOnItems(key: string, setting: Setting, value: unknown): st
 function parseList(key: string, setting: Extract<Setting, { type: 'list' }>, value: unknown): readonly string[] {
   const { oneOf, isUnsupported } = setting;
   const given = itemsOf(key, value);
+  if (given.length === 0 && setting.allowsEmpty) return given;
   const items = isUnsupported === undefined ? given : given.filter((item) => !isUnsupported(item));
   // An empty list often selects the default, which may allow what the operator meant to exclude.
   if (oneOf === undefined && items.length === 0 && given.length > 0) {
