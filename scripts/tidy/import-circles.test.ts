@@ -18,14 +18,19 @@ test('finds circles, also those of types and of exports, and shows their path', 
   expect(circles[0]?.message).toContain('(a/one.ts → a/two.ts → b/three.ts → a/one.ts, 3 files in all)');
 });
 
-test('a file that two others import, and one that is loaded when it is called, form no circle', () => {
+test('a file that two others import forms no circle', () => {
   expect(
     importCircles(
       sources({
         'a.ts': "import './b.ts';\nimport './c.ts';",
         'b.ts': "import './c.ts';",
-        'c.ts': "export const load = () => import('./a.ts');",
+        'c.ts': '',
       }),
     ),
   ).toEqual([]);
+});
+
+test('a dynamic import closes a circle', () => {
+  const files = { 'table.ts': "export const load = () => import('./entry.ts');", 'entry.ts': "import './table.ts';" };
+  expect(importCircles(sources(files))).toMatchObject([{ subject: 'entry.ts', measure: 2 }]);
 });

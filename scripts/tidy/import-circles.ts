@@ -1,16 +1,17 @@
 import { dirname, join } from 'node:path';
 import type { Finding } from './ratchet.ts';
-import type { Source } from './repository.ts';
+import { importsOf, type Source } from './repository.ts';
 
 /**
- * Reports files that import each other, directly or indirectly. Type imports count, because a reader must understand
- * such files together. Dynamic imports do not count. Imports by package name are not followed, because the layers of
- * the packages have no cycle.
+ * Reports files that import each other, directly or indirectly. Type imports and dynamic imports count, because a
+ * reader must understand such files together. Imports by package name are not followed, because the layers of the
+ * packages have no cycle.
  */
 export function importCircles(sources: readonly Source[]): Finding[] {
   const imports = new Map(
-    sources.map(({ path, imports }) => {
-      const relative = imports.filter((name) => name.startsWith('.'));
+    sources.map((source) => {
+      const { path } = source;
+      const relative = importsOf(source).filter((name) => name.startsWith('.'));
       return [path, relative.map((name) => join(dirname(path), name))];
     }),
   );

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { ambientAllowed, ambientCalls, type Layer, layers, pureNodeModules } from './layers.ts';
 import { ungatedRemovals } from './removals.ts';
-import type { Source } from './repository.ts';
+import { importsOf, type Source } from './repository.ts';
 
 const root = join(import.meta.dirname, '../..');
 
@@ -39,11 +39,6 @@ function ambientUses({ path, lines }: Source): string[] {
     const call = ambientCalls.exec(code)?.[0];
     return call === undefined ? [] : [`${path}:${i + 1}: ${call} is ambient: use the runtime instead`];
   });
-}
-
-/** Includes `import('…')`, both as a type and as an expression. */
-function importsOf({ text, imports }: Source): string[] {
-  return [...imports, ...Array.from(text.matchAll(/\bimport\('([^']+)'\)/g), (match) => match[1] as string)];
 }
 
 interface FolderLayer extends Layer {

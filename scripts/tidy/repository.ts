@@ -17,6 +17,11 @@ export function sourceOf(path: string, text: string): Source {
   return { path, text, lines: text.split('\n'), imports: Array.from(statements, ([, name]) => name as string) };
 }
 
+/** Includes `import('…')`, both as a type and as an expression. */
+export function importsOf({ text, imports }: Source): string[] {
+  return [...imports, ...Array.from(text.matchAll(/\bimport\('([^']+)'\)/g), (match) => match[1] as string)];
+}
+
 /** A Markdown page. */
 export interface Page {
   readonly path: string;

@@ -1,12 +1,7 @@
-import type { Command } from './command.ts';
-
-interface CommandEntry {
-  readonly summary: string;
-  readonly load: () => Promise<{ command: Command }>;
-}
+import type { CommandTable } from './command.ts';
 
 /** Every sub-command. Each is loaded only when it is called, so that `naru topics` starts quickly. */
-export const commands: Readonly<Record<string, CommandEntry>> = {
+export const commands: CommandTable = {
   cluster: {
     summary: 'Start, stop and inspect a cluster on this machine',
     load: () => import('./commands/cluster.ts'),
@@ -129,7 +124,7 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
   'run-class': { summary: "Run a tool by the name of Kafka's class", load: () => import('./commands/run-class.ts') },
   completion: {
     summary: 'Print a completion script for bash, zsh or fish',
-    load: () => import('./commands/completion.ts'),
+    load: () => import('./commands/completion.ts').then((m) => ({ command: m.completionCommand(commands, tools) })),
   },
   server: { summary: 'Run a coordinator and a broker in one process', load: () => import('./commands/server.ts') },
   broker: {

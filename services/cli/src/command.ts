@@ -16,6 +16,14 @@ export interface Command<T extends Flags = Flags> {
   run(argv: readonly string[]): Promise<number>;
 }
 
+/** The sub-commands by their names. */
+export type CommandTable = Readonly<Record<string, CommandEntry>>;
+
+interface CommandEntry {
+  readonly summary: string;
+  readonly load: () => Promise<{ command: Command }>;
+}
+
 /** An expected failure. Its message is printed without a stack. */
 export class CommandError extends Error {
   override readonly name = 'CommandError';

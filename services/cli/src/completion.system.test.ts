@@ -1,9 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import { commands, tools } from './command-table.ts';
 import { completables } from './commands/completion.ts';
 import { completionScript } from './completion.ts';
 
-const all = await completables();
+const all = await completables(commands, tools);
 const hasBash = spawnSync('bash', ['--version']).status === 0;
 
 test.skipIf(!hasBash).each([
