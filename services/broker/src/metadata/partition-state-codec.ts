@@ -25,6 +25,7 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
     first_epoch: state.firstEpoch,
     deleted_below: state.deletedBelow,
     retained_from: state.retainedFrom,
+    tiered_end: state.tieredEnd,
     removed: state.removed && Object.fromEntries(state.removed),
   });
 }
@@ -47,6 +48,7 @@ export function decodePartitionState(path: string, data: Uint8Array): PartitionS
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch') }),
     ...(fields.has('deleted_below') && { deletedBelow: fields.integer('deleted_below', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('retained_from') && { retainedFrom: fields.integer('retained_from', 0, Number.MAX_SAFE_INTEGER) }),
+    ...(fields.has('tiered_end') && { tieredEnd: tieredEndOf(fields.object('tiered_end')) }),
     ...(fields.has('removed') && { removed: removedOf(fields.object('removed')) }),
   };
   const ids = [...state.isr, ...state.elr].map((member) => member.brokerId);
@@ -60,6 +62,10 @@ export function decodePartitionState(path: string, data: Uint8Array): PartitionS
 function abandonedEpochsOf(fields: ZnodeFields): EpochRange {
   const [first, last] = fields.integers('abandoned_epochs');
   return first === undefined || last === undefined ? fields.fail('abandoned_epochs is not a pair') : [first, last];
+}
+
+function tieredEndOf(fields: ZnodeFields): PartitionState['tieredEnd'] {
+  return { offset: fields.integer('offset', 0, Number.MAX_SAFE_INTEGER), epoch: fields.integer('epoch', -1) };
 }
 
 function removedOf(fields: ZnodeFields): ReadonlyMap<number, number> {

@@ -48,10 +48,15 @@ export interface PartitionState {
    */
   readonly deletedBelow?: number | undefined;
   /**
-   * Set once a tiered partition has deleted local records that it still retains. Clients see this offset as the log
+   * Set while a tiered partition has deleted local records that it still retains. Clients see this offset as the log
    * start, and the records from here to `deletedBelow` may exist only in the object store.
    */
   readonly retainedFrom?: number | undefined;
+  /**
+   * The end of the manifest that justified the last removal of local records, and the epoch of its last batch. No
+   * election replaces the records below it, because they decide the transactions of the remote records.
+   */
+  readonly tieredEnd?: { readonly offset: number; readonly epoch: number } | undefined;
   /** The brokers that a reassignment has removed, with the first leader epoch without them (row 58). */
   readonly removed?: ReadonlyMap<number, number> | undefined;
 }
