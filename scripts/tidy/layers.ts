@@ -99,7 +99,17 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/broker/src/replication/core': { packages: ['runtime'], within: ['metadata'] },
   'services/broker/src/replication': {
     packages: ['runtime', 'rpc', 'record', 'config', 'observability', 'kafka-protocol'],
-    within: ['replication/core', 'log', 'metadata', 'observability/traffic'],
+    within: ['replication/core', 'backup/core', 'log', 'metadata', 'observability/traffic'],
+  },
+  // crc32 of zlib and the digests of crypto are pure.
+  'services/broker/src/backup/core': {
+    packages: ['runtime', 'record'],
+    within: ['metadata'],
+    node: ['node:crypto', 'node:zlib'],
+  },
+  'services/broker/src/backup': {
+    packages: ['runtime', 'rpc', 'record', 'coordinator-client', 'observability', 'kafka-protocol'],
+    within: ['backup/core', 'replication', 'metadata', 'log'],
   },
   'services/broker/src/controller/core': {
     packages: ['runtime', 'coordinator-client', 'config', 'kafka-protocol'],
@@ -166,6 +176,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/broker/src/requests': {
     packages: ['runtime', 'rpc', 'record', 'config', 'observability', 'kafka-protocol', 'coordinator-client'],
     within: [
+      'backup',
       'groups',
       'shares',
       'transactions',

@@ -1,6 +1,7 @@
 import { codecOf, type GeneratedMessage } from './codec/codec.ts';
 import { ConsolesDefinition, PermissionsDefinition } from './generated/naru/broker/v1/access.ts';
 import { ActivityDefinition } from './generated/naru/broker/v1/activity.ts';
+import { BackupDefinition } from './generated/naru/broker/v1/backup.ts';
 import { BrokerDefinition } from './generated/naru/broker/v1/broker.ts';
 import { GroupsDefinition } from './generated/naru/broker/v1/groups.ts';
 import { RebalancerDefinition } from './generated/naru/broker/v1/rebalancer.ts';
@@ -64,6 +65,8 @@ export const shareMethods = /* @__PURE__ */ methodsOf(SharesDefinition);
 export const transactionMethods = /* @__PURE__ */ methodsOf(TransactionsDefinition);
 /** Requests from tools to the controller. */
 export const rebalancerMethods = /* @__PURE__ */ methodsOf(RebalancerDefinition);
+/** Requests from tools to any broker. */
+export const backupMethods = /* @__PURE__ */ methodsOf(BackupDefinition);
 /** Requests from a follower to a leader. */
 export const replicationMethods = /* @__PURE__ */ methodsOf(ReplicationDefinition);
 /** Requests from brokers to the controller. */

@@ -2,8 +2,10 @@ import type { Stat, WatchChange, Znode, Zxid } from '@naru/coordinator-client';
 import { unreachable } from '@naru/runtime';
 import { patternKey, type ResourceAcls, type ResourcePattern } from './acl.ts';
 import { decodeAcls } from './acl-codec.ts';
+import { decodeBackupState } from './backup-state.ts';
 import { decodeClientQuota } from './client-quota.ts';
 import { type ConfigOverrides, emptyImage, type MetadataImage, noConfig, type TopicImage } from './metadata-image.ts';
+import type { PartitionState } from './partition-state.ts';
 import { decodePartitionState } from './partition-state-codec.ts';
 import { decodeRebalance } from './rebalance.ts';
 import { assignmentOf, newDraft, stateEntry, type TopicDraft, topicOf, unplacedOf } from './topic-draft.ts';
@@ -103,6 +105,9 @@ class ImageBuilder {
       case 'rebalance':
         this.#fields.rebalance = decodeRebalance(path, data);
         return;
+      case 'backup':
+        this.#fields.backup = decodeBackupState(path, data);
+        return;
       case 'controller-epoch':
         this.#fields.controllerEpoch = decodeControllerEpoch(path, data);
         this.#fields.controllerEpochVersion = stat.version;
@@ -147,15 +152,16 @@ class ImageBuilder {
       case 'delete-topic':
         this.#draft(subject.topic).deletionMark = decodeDeleteTopic(path, data);
         return;
-      case 'partition-state': {
-        const state = decodePartitionState(path, data);
-        const entry = { state, version: stat.version, zxid: stat.mzxid };
-        this.#draft(subject.topic).states.set(subject.partition, entry);
+      case 'partition-state':
+        this.#putState(subject.topic, subject.partition, decodePartitionState(path, data), stat);
         return;
-      }
       default:
         unreachable(subject);
     }
+  }
+
+  #putState(topic: string, partition: number, state: PartitionState, { version, mzxid }: Stat): void {
+    this.#draft(topic).states.set(partition, { state, version, zxid: mzxid });
   }
 
   #putTopicConfig(topic: string, config: ConfigOverrides, stat: Stat): void {
@@ -222,6 +228,9 @@ class ImageBuilder {
         return;
       case 'rebalance':
         this.#fields.rebalance = undefined;
+        return;
+      case 'backup':
+        this.#fields.backup = undefined;
         return;
       case 'deleted-topic':
         this.#map('deletedTopicIds').delete(subject.topicId);
@@ -298,6 +307,9 @@ class ImageBuilder {
         return;
       case 'rebalance':
         this.#fields.rebalance = previous.rebalance;
+        return;
+      case 'backup':
+        this.#fields.backup = previous.backup;
         return;
       case 'deleted-topic':
         // The existence of the znode proves the deletion. Its content is only a name.

@@ -1,5 +1,6 @@
 import type { Zxid } from '@naru/coordinator-client';
 import type { ResourceAcls } from './acl.ts';
+import type { BackupState } from './backup-state.ts';
 import type { ClientQuota } from './client-quota.ts';
 import type { Member, PartitionState } from './partition-state.ts';
 import type { Rebalance } from './rebalance.ts';
@@ -61,6 +62,8 @@ export interface MetadataImage {
   readonly userSecret: string | undefined;
   /** The current or most recent rebalance. */
   readonly rebalance: Rebalance | undefined;
+  /** Undefined if the cluster has never had a backup. */
+  readonly backup: BackupState | undefined;
   /**
    * Config, deletion marks and states of topics whose own znode is missing or was never readable. Only for
    * `MetadataBuilder`.
@@ -158,6 +161,7 @@ export const emptyImage: MetadataImage = {
   users: new Map(),
   userSecret: undefined,
   rebalance: undefined,
+  backup: undefined,
   unplaced: new Map(),
 };
 

@@ -83,8 +83,8 @@ export class ZnodeFields {
     return typeof value === 'number' && value > 0 ? value : this.fail(`${name} is not a number above 0`);
   }
 
-  text(name: string): string {
-    return this.#text(this.#get(name), name);
+  text(name: string, lengthMax = textLengthMax): string {
+    return this.#text(this.#get(name), name, lengthMax);
   }
 
   optionalText(name: string): string | undefined {
@@ -128,9 +128,9 @@ export class ZnodeFields {
     return value;
   }
 
-  #text(value: unknown, name: string): string {
-    if (typeof value !== 'string' || value.length > textLengthMax) {
-      this.fail(`${name} is not a string of at most ${textLengthMax} characters`);
+  #text(value: unknown, name: string, lengthMax = textLengthMax): string {
+    if (typeof value !== 'string' || value.length > lengthMax) {
+      this.fail(`${name} is not a string of at most ${lengthMax} characters`);
     }
     return value;
   }

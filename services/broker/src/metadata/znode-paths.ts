@@ -23,6 +23,7 @@ export const paths = {
   deleteTopics: '/admin/delete_topics',
   deletedTopics: '/admin/deleted_topics',
   rebalance: '/admin/rebalance',
+  backup: '/backup',
 
   broker: (brokerId: number): string => `/brokers/ids/${brokerId}`,
   brokerDirectory: (brokerId: number): string => `/brokers/directories/${brokerId}`,
@@ -67,7 +68,16 @@ export const rootPaths: readonly string[] = [
 
 /** The meaning of a path. `other`: a parent without content, or a znode that is not Naru's. */
 export type ZnodeSubject =
-  | { readonly kind: 'cluster-id' | 'controller' | 'controller-epoch' | 'user-secret' | 'rebalance' | 'other' }
+  | {
+      readonly kind:
+        | 'cluster-id'
+        | 'controller'
+        | 'controller-epoch'
+        | 'user-secret'
+        | 'rebalance'
+        | 'backup'
+        | 'other';
+    }
   | { readonly kind: 'broker' | 'broker-directory' | 'broker-away'; readonly brokerId: number }
   | { readonly kind: 'topic' | 'topic-config' | 'delete-topic'; readonly topic: string }
   | { readonly kind: 'partition-state'; readonly topic: string; readonly partition: number }
@@ -84,6 +94,7 @@ export function subjectOf(path: string): ZnodeSubject {
   if (path === paths.clusterId) return { kind: 'cluster-id' };
   if (path === paths.userSecret) return { kind: 'user-secret' };
   if (path === paths.rebalance) return { kind: 'rebalance' };
+  if (path === paths.backup) return { kind: 'backup' };
   const [, first, second, name, ...rest] = path.split('/');
   if (name === undefined || name === '') return other;
   if (rest.length === 0) return leafSubject(`/${first}/${second}`, name);

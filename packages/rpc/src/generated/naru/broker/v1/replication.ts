@@ -8,6 +8,18 @@
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { CountDeletedRequest, CountDeletedResponse } from "./activity.ts";
 import {
+  HoldCutRequest,
+  HoldCutResponse,
+  JoinRoundRequest,
+  JoinRoundResponse,
+  ProbeBackupRequest,
+  ProbeBackupResponse,
+  ReleaseCutRequest,
+  ReleaseCutResponse,
+  SavePartitionRequest,
+  SavePartitionResponse,
+} from "./backup_round.ts";
+import {
   AlterConfigsRequest,
   AlterConfigsResponse,
   AlterPartitionReassignmentsRequest,
@@ -2536,6 +2548,50 @@ export const PeerDefinition = {
       requestType: DescribeRangeRequest as typeof DescribeRangeRequest,
       requestStream: false,
       responseType: DescribeRangeResponse as typeof DescribeRangeResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Checks that this broker reaches the same store as the caller. */
+    probeBackup: {
+      name: "ProbeBackup",
+      requestType: ProbeBackupRequest as typeof ProbeBackupRequest,
+      requestStream: false,
+      responseType: ProbeBackupResponse as typeof ProbeBackupResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The broker keeps the records that a round of the backup needs, for as long as the runner repeats this call. */
+    joinRound: {
+      name: "JoinRound",
+      requestType: JoinRoundRequest as typeof JoinRoundRequest,
+      requestStream: false,
+      responseType: JoinRoundResponse as typeof JoinRoundResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The broker stops its high watermarks until ReleaseCut, or for 250 ms at most. */
+    holdCut: {
+      name: "HoldCut",
+      requestType: HoldCutRequest as typeof HoldCutRequest,
+      requestStream: false,
+      responseType: HoldCutResponse as typeof HoldCutResponse,
+      responseStream: false,
+      options: {},
+    },
+    releaseCut: {
+      name: "ReleaseCut",
+      requestType: ReleaseCutRequest as typeof ReleaseCutRequest,
+      requestStream: false,
+      responseType: ReleaseCutResponse as typeof ReleaseCutResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** A replica uploads its records up to the cut, or compares them with the upload of another replica. */
+    savePartition: {
+      name: "SavePartition",
+      requestType: SavePartitionRequest as typeof SavePartitionRequest,
+      requestStream: false,
+      responseType: SavePartitionResponse as typeof SavePartitionResponse,
       responseStream: false,
       options: {},
     },

@@ -1,0 +1,48 @@
+/**
+ * The keys of a backup, below its id. Every key contains the hash of its object, so a request that the store applies
+ * late or twice cannot change anything.
+ *
+ * ```
+ * points/ROUND-TIME-KIND-PARENT-HASH
+ * partitions/TOPICID-PARTITION/ROUND-HASH.manifest
+ * partitions/TOPICID-PARTITION/ROUND-HASH.data
+ * ```
+ */
+import type { ObjectId } from './document.ts';
+import { type PartitionId, partitionKey } from './manifest.ts';
+import { type PointHeader, pointKinds } from './point.ts';
+
+export const pointsFolder = 'points/';
+export const partitionsFolder = 'partitions/';
+
+/** What the name of a point says about it, so that a listing needs no downloads. */
+export interface ListedPoint extends PointHeader, ObjectId {
+  readonly name: string;
+}
+
+export function pointName({ round, timeMs, kind, parentHash }: PointHeader, hash: string): string {
+  return `${padded(round)}-${timeMs}-${kind}-${parentHash ?? 'first'}-${hash}`;
+}
+
+export function parsePointName(name: string): ListedPoint | undefined {
+  const [, round, time, label, parent, hash] =
+    /^(\d{10,15})-(\d{1,15})-(\w+)-(first|[\da-f]{32})-([\da-f]{32})$/.exec(name) ?? [];
+  const kind = pointKinds.find((known) => known === label);
+  if (kind === undefined || hash === undefined) return undefined;
+  const parentHash = parent === 'first' ? undefined : parent;
+  return { name, round: Number(round), timeMs: Number(time), kind, parentHash, hash };
+}
+
+export function objectKey(partition: PartitionId, { round, hash }: ObjectId, kind: 'manifest' | 'data'): string {
+  return `${partitionsFolder}${partitionKey(partition)}/${padded(round)}-${hash}.${kind}`;
+}
+
+/** Returns the `partitionKey` and the round of a manifest or data object, or undefined for any other key. */
+export function parseObjectKey(key: string): { readonly partition: string; readonly round: number } | undefined {
+  const [, partition, round] = /^partitions\/([\w-]+)\/(\d{10,15})-[\da-f]{32}\.(?:manifest|data)$/.exec(key) ?? [];
+  return partition === undefined ? undefined : { partition, round: Number(round) };
+}
+
+function padded(round: number): string {
+  return String(round).padStart(10, '0');
+}

@@ -1,0 +1,126 @@
+import { crc32 } from 'node:zlib';
+import { type BatchHeader, readMarker } from '@naru/record';
+import { assert } from '@naru/runtime';
+import { hashOf } from './document.ts';
+import { type Abort, type Block, encodeFooter, type OpenTransaction } from './footer.ts';
+import type { DataObject, EpochStart, Manifest } from './manifest.ts';
+
+/** What the uploader and the witness must agree on besides the batches. */
+export interface BuildTerms {
+  readonly round: number;
+  readonly timeMs: number;
+  /** An object ends with the batch that takes it to this size. */
+  readonly objectBytes: number;
+}
+
+/** A block ends with the batch that takes it to this size. */
+export function blockBytesOf({ objectBytes }: BuildTerms): number {
+  return Math.min(256 * 1024, objectBytes / 2);
+}
+
+export interface SealedObject {
+  readonly object: DataObject;
+  readonly footer: Uint8Array;
+  readonly aborts: readonly Abort[];
+}
+
+/**
+ * Extends a manifest with batches, and derives their footers. The result depends only on the batches, not on the
+ * segments or indexes of a replica, so two replicas with the same records arrive at the same hashes.
+ */
+export class ManifestBuilder {
+  readonly #base: Manifest;
+  readonly #terms: BuildTerms;
+  readonly #objects: DataObject[];
+  readonly #epochs: EpochStart[];
+  /** By producer id, in the order of their first offsets. */
+  readonly #open: Map<number, OpenTransaction>;
+  #endOffset: number;
+  // The object that is not sealed yet.
+  #blocks: { -readonly [Field in keyof Block]: Block[Field] }[] = [];
+  #aborts: Abort[] = [];
+  #openBefore: readonly OpenTransaction[];
+  #pendingBytes = 0;
+
+  constructor(base: Manifest, terms: BuildTerms) {
+    this.#base = base;
+    this.#terms = terms;
+    this.#objects = [...base.objects];
+    this.#epochs = [...base.epochs];
+    this.#open = new Map(base.open.map((transaction) => [transaction.producerId, transaction]));
+    this.#openBefore = base.open;
+    this.#endOffset = base.endOffset;
+  }
+
+  /** The size of the batches since the last `seal`. */
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  get isFull(): boolean {
+    return this.#pendingBytes >= this.#terms.objectBytes;
+  }
+
+  get manifest(): Manifest {
+    assert(this.#pendingBytes === 0, 'a manifest names only sealed objects');
+    const open = [...this.#open.values()];
+    return { ...this.#base, endOffset: this.#endOffset, epochs: this.#epochs, open, objects: this.#objects };
+  }
+
+  add(header: BatchHeader, batch: Uint8Array): void {
+    assert(header.lastOffset >= this.#endOffset, 'batches are saved in the order of their offsets');
+    this.#endOffset = header.lastOffset + 1;
+    let block = this.#blocks.at(-1);
+    if (block === undefined || block.sizeBytes >= blockBytesOf(this.#terms)) {
+      block = { position: this.#pendingBytes, sizeBytes: 0, endOffset: 0, maxTimestampMs: -1, crc: 0 };
+      this.#blocks.push(block);
+    }
+    block.sizeBytes += batch.length;
+    block.endOffset = this.#endOffset;
+    // A producer can choose any 64-bit timestamp.
+    block.maxTimestampMs = Math.min(Math.max(block.maxTimestampMs, header.maxTimestampMs), Number.MAX_SAFE_INTEGER);
+    block.crc = crc32(batch, block.crc);
+    this.#pendingBytes += batch.length;
+    if (header.partitionLeaderEpoch > (this.#epochs.at(-1)?.epoch ?? -1)) {
+      this.#epochs.push({ epoch: header.partitionLeaderEpoch, startOffset: header.baseOffset });
+    }
+    if (header.isTransactional) this.#followTransaction(header, batch);
+  }
+
+  /** Ends the current object, which consists of the batches since the last call and the returned footer. */
+  seal(): SealedObject {
+    assert(this.#pendingBytes > 0, 'an object has batches');
+    const aborts = this.#aborts;
+    const footer = encodeFooter({ blocks: this.#blocks, aborts, openBefore: this.#openBefore });
+    const firstAborted = aborts.reduce((first, { firstOffset }) => Math.min(first, firstOffset), this.#endOffset);
+    const object: DataObject = {
+      round: this.#terms.round,
+      hash: hashOf(footer),
+      baseOffset: this.#objects.at(-1)?.endOffset ?? this.#base.endOffset,
+      endOffset: this.#endOffset,
+      sizeBytes: this.#pendingBytes,
+      footerBytes: footer.length,
+      maxTimestampMs: Math.max(...this.#blocks.map(({ maxTimestampMs }) => maxTimestampMs)),
+      savedMs: this.#terms.timeMs,
+      abortsFrom: aborts.length > 0 ? firstAborted : undefined,
+    };
+    this.#objects.push(object);
+    this.#blocks = [];
+    this.#aborts = [];
+    this.#openBefore = [...this.#open.values()];
+    this.#pendingBytes = 0;
+    return { object, footer, aborts };
+  }
+
+  #followTransaction({ producerId, producerEpoch, baseOffset, isControl }: BatchHeader, batch: Uint8Array): void {
+    const open = this.#open.get(producerId);
+    if (!isControl) {
+      this.#open.set(producerId, { producerId, producerEpoch, firstOffset: open?.firstOffset ?? baseOffset });
+      return;
+    }
+    const outcome = readMarker(batch)?.outcome;
+    if (open === undefined || outcome === undefined) return;
+    this.#open.delete(producerId);
+    if (outcome === 'abort') this.#aborts.push({ producerId, firstOffset: open.firstOffset, markerOffset: baseOffset });
+  }
+}

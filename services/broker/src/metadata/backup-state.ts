@@ -1,0 +1,116 @@
+import { encodeJson, ZnodeFields } from './znode-fields.ts';
+
+const checks = ['none', 'footers', 'records'] as const;
+/** How much of the objects that are already saved a round reads again. */
+export type SavedCheck = (typeof checks)[number];
+
+/** `/backup`: the settings of the backup and its progress. It stays when the backup is disabled. */
+export interface BackupState {
+  readonly isEnabled: boolean;
+  readonly url: string;
+  /** The random prefix of this backup's keys in the store. */
+  readonly id: string;
+  readonly intervalMs: number;
+  /** The number of complete, scheduled points that are kept. */
+  readonly retainedPoints: number;
+  /** The size at which a data object is full. */
+  readonly objectBytes: number;
+  /** Topic names. A final `*` matches any suffix. */
+  readonly excluded: readonly string[];
+  /** With `generation`, the cluster that may write to the store. Any other cluster is suspended. */
+  readonly clusterId: string;
+  readonly generation: number;
+  /** Why the backup is read-only, once a runner has noticed it. */
+  readonly suspension: string | undefined;
+  /** When the backup was enabled or resumed. */
+  readonly enabledMs: number;
+  /** The broker that runs the rounds while it is registered. */
+  readonly runnerId: number;
+  /** The latest round that has begun. No earlier round can commit. */
+  readonly round: number;
+  /** The latest round that has committed or failed. */
+  readonly endedRound: number;
+  /** When the latest scheduled round began, or 0 if one is due. */
+  readonly scheduledMs: number;
+  /** Rounds run without waiting for the schedule until this one has ended. */
+  readonly requestedRound: number;
+  readonly check: SavedCheck;
+  /** The name of the committed point. */
+  readonly point: string | undefined;
+  /** The latest complete point. */
+  readonly complete: { readonly name: string; readonly timeMs: number } | undefined;
+  /** The number of consecutive rounds without a complete point. */
+  readonly failures: number;
+  /** Why the latest round has failed or was partial. */
+  readonly problem: string | undefined;
+  /** The points in the store up to this round are accounted for. */
+  readonly listedRound: number;
+  /** The hashes of the latest points that this cluster has written or was about to write. */
+  readonly written: readonly string[];
+}
+
+export function isExcluded({ excluded }: Pick<BackupState, 'excluded'>, topic: string): boolean {
+  return excluded.some((entry) => (entry.endsWith('*') ? topic.startsWith(entry.slice(0, -1)) : topic === entry));
+}
+
+export function encodeBackupState(state: BackupState): Uint8Array {
+  return encodeJson({
+    version: 1,
+    enabled: state.isEnabled,
+    url: state.url,
+    id: state.id,
+    interval_ms: state.intervalMs,
+    retained_points: state.retainedPoints,
+    object_bytes: state.objectBytes,
+    excluded: state.excluded,
+    cluster_id: state.clusterId,
+    generation: state.generation,
+    suspension: state.suspension,
+    enabled_at: state.enabledMs,
+    runner: state.runnerId,
+    round: state.round,
+    ended_round: state.endedRound,
+    scheduled_at: state.scheduledMs,
+    requested_round: state.requestedRound,
+    check: state.check,
+    point: state.point,
+    complete_point: state.complete?.name,
+    complete_at: state.complete?.timeMs,
+    failures: state.failures,
+    problem: state.problem,
+    listed_round: state.listedRound,
+    written: state.written,
+  });
+}
+
+export function decodeBackupState(path: string, data: Uint8Array): BackupState {
+  const fields = ZnodeFields.parse(path, data);
+  fields.version(1);
+  const long = (name: string): number => fields.integer(name, 0, Number.MAX_SAFE_INTEGER);
+  const complete = fields.optionalText('complete_point');
+  return {
+    isEnabled: fields.flag('enabled'),
+    url: fields.text('url'),
+    id: fields.text('id'),
+    intervalMs: fields.integer('interval_ms', 1),
+    retainedPoints: fields.integer('retained_points', 1),
+    objectBytes: fields.integer('object_bytes', 1),
+    excluded: fields.texts('excluded'),
+    clusterId: fields.text('cluster_id'),
+    generation: long('generation'),
+    suspension: fields.optionalText('suspension'),
+    enabledMs: long('enabled_at'),
+    runnerId: fields.integer('runner'),
+    round: long('round'),
+    endedRound: long('ended_round'),
+    scheduledMs: long('scheduled_at'),
+    requestedRound: long('requested_round'),
+    check: checks.find((check) => check === fields.text('check')) ?? fields.fail('the check is unknown'),
+    point: fields.optionalText('point'),
+    complete: complete === undefined ? undefined : { name: complete, timeMs: long('complete_at') },
+    failures: long('failures'),
+    problem: fields.optionalText('problem'),
+    listedRound: long('listed_round'),
+    written: fields.texts('written'),
+  };
+}
