@@ -59,7 +59,8 @@ export function anchorsOf(page: Page): ReadonlySet<string> {
   return anchors;
 }
 
-function slugOf(heading: string): string {
+/** The anchor that GitHub derives from a heading. */
+export function slugOf(heading: string): string {
   return heading
     .replaceAll(/!?\[([^\]]*)\]\([^)]*\)/g, '$1')
     .toLowerCase()

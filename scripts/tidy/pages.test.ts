@@ -73,6 +73,20 @@ test('every page and heading that a source or a rule mentions exists', () => {
   expect(problems('docs/x/a.md#two')).toEqual([expect.stringContaining('has no heading #two')]);
 });
 
+test.each([
+  'follow "Add or remove a broker" in docs/a.md, then delete its directory',
+  'see Add or remove a broker in docs/a.md.',
+  'If they are lost: docs/a.md, Add or remove a broker.',
+  'msg: >-\n  See "Add or remove\n  a broker" in\n  docs/a.md.',
+  '# See "Add or\n# remove a broker" in docs/a.md.',
+  '"see \\"Add or remove a broker\\" in docs/a.md"',
+  `'see "Add or remove ' +\n  'a broker" in docs/a.md'`,
+])('a section that a message names by its title exists: %j', (message) => {
+  const problems = (text: string): string[] => missingPages(repository({ 'docs/a.md': text, 'check.yml': message }));
+  expect(problems('## Add or remove a broker')).toEqual([]);
+  expect(problems('## Remove a broker')).toEqual([expect.stringContaining('has no heading #add-or-remove-a-broker:')]);
+});
+
 test('every label in a page or a comment is an invariant', () => {
   const problems = (path: string, text: string): string[] =>
     unknownLabels(repository({ 'docs/reference/invariants.md': '| C1 | a |', [path]: text }));

@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { parseSync } from 'rolldown/utils';
-import { anchorsOf, codeOf, linesOf, type PagePart } from './markdown.ts';
+import { anchorsOf, codeOf, linesOf, type PagePart, slugOf } from './markdown.ts';
 import type { Repository, Source } from './repository.ts';
 
 /** A relative path that ends with a slash or with the extension of a source file or a page. */
@@ -57,15 +57,33 @@ export function missingPages({ files, pages, read }: Repository): string[] {
     .filter((path) => !withoutMentions.test(path))
     .flatMap((path) => {
       const text = read(path);
-      return [...text.matchAll(pageMention)].flatMap(({ 1: name, 2: anchor, index }) => {
+      return [...text.matchAll(pageMention)].flatMap(({ 0: mention, 1: name, 2: fragment, index }) => {
+        const before = text.slice(Math.max(0, index - 200), index);
         // A URL leads to the manual of another project.
-        if (/:\/\/\S*$/.test(text.slice(Math.max(0, index - 200), index))) return [];
+        if (/:\/\/\S*$/.test(before)) return [];
+        const anchor = fragment ?? namedSection(before, text.slice(index + mention.length));
         const page = pages.find((candidate) => candidate.path === name);
         if (page !== undefined && (anchor === undefined || anchorsOf(page).has(anchor))) return [];
         const problem = page === undefined ? `there is no ${name}` : `${name} has no heading #${anchor}`;
         return [`${path}:${text.slice(0, index).split('\n').length}: ${problem}: correct the reference`];
       });
     });
+}
+
+/** A line break within a message or a comment, or the joint of two string literals. */
+const continuation = /['`] \+\s*['`]|\s*\n\s*(?:#|\/\/|\*)?\s*/g;
+
+/**
+ * Returns the anchor of the section that the text around the name of a page refers to. Messages use the forms
+ * `"Full disks" in PAGE`, `see Full disks in PAGE` and `PAGE, Full disks.`
+ */
+function namedSection(before: string, after: string): string | undefined {
+  const lead = before.replaceAll(continuation, ' ').replaceAll(/ +/g, ' ');
+  const heading =
+    /"([^"]+)" (?:in|of) $/.exec(lead) ??
+    /\b(?:[Ss]ee|[Ff]ollow) ([A-Z][\w -]*) in $/.exec(lead) ??
+    /^, "?([A-Z][\w -]*)[".)']/.exec(after);
+  return heading?.[1] === undefined ? undefined : slugOf(heading[1]);
 }
 
 /** The letters of the invariants, and X, which is not defined anywhere. */
