@@ -6,6 +6,7 @@ import { codeSpans, manualPages, read, readmes } from './pages.ts';
 
 const sdkPages = [
   ...manualPages.filter((page) => /^docs\/(start\/(?!kafka-tutorials)|clients\/|streams\/overview)/.test(page)),
+  'docs/reference/sdk.md',
   ...readmes,
 ];
 
@@ -31,7 +32,7 @@ describe('names on the pages exist', () => {
   );
 
   test.each([
-    ['docs/clients/admin-client.md', 'Calls', 20],
+    ['docs/reference/sdk.md', 'Admin calls', 20],
     ['docs/clients/from-java.md', 'Admin', 5],
   ])('calls of the admin that %s lists', (page, heading, count) => {
     const calls = codeSpans(section(page, heading)).filter((span) => /^[a-z]+[A-Z]\w+$/.test(span));

@@ -1,4 +1,4 @@
-// Where the golden files, which Java wrote, differ from Naru on purpose. docs/streams/from-java.md gives the reasons,
+// Where the golden files, which Java wrote, differ from Naru on purpose. docs/reference/streams-java.md says why,
 // and the definitions in ./properties judge the results.
 
 /** The files of other topologies must be equal to Java's. `golden/deviations.diff` has the lines that differ. */

@@ -11,7 +11,7 @@ import { json, Stage } from './stage.ts';
 // Java's worker replicates its topics three times.
 const stage = new Stage(PostgresServer.start, 3);
 
-/** Leaves out what depends on the time of reading, and the differences that docs/connect/postgresql.md lists. */
+/** Leaves out what depends on the time of reading, and what docs/reference/connect-differences.md lists. */
 function comparable(record: ConsumerRecord): unknown {
   const [key, value] = [record.key, record.value].map((bytes) => json(String(bytes).replaceAll('"java_', '"naru_')));
   const headers = record.headers.filter(([name]) => !name.startsWith('__debezium.context.')).map(String);

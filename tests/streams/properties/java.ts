@@ -36,7 +36,7 @@ const isSession = (plan: Plan): boolean => plan.op === 'aggregate' && plan.windo
 const isSliding = (plan: Plan): boolean => plan.op === 'aggregate' && plan.windows?.kind === 'sliding';
 const isCogroup = (plan: Plan): boolean => plan.op === 'aggregate' && plan.of.length > 1;
 
-/** Whether a case can meet one of the deviations in docs/streams/from-java.md. The definitions judge those cases. */
+/** Whether a case can meet a deviation in docs/reference/streams-java.md. The definitions judge those cases. */
 function deviates(given: Case): boolean {
   const isLate = !isPunctual(given);
   const isOrdered = given.inputs.every(({ time }, i) => time >= (given.inputs[i - 1]?.time ?? 0));
