@@ -6,6 +6,11 @@ export function cpuSecondsOf(pids: readonly number[]): number {
   return sum(pids, (pid) => secondsIn(read(pid, 'stat')));
 }
 
+/** The CPU time of the event loops. It is NaN for JVMs, whose main threads serve no requests. */
+export function mainThreadSecondsOf(pids: readonly number[]): number {
+  return sum(pids, (pid) => (read(pid, 'comm') === 'java\n' ? Number.NaN : secondsIn(read(pid, `task/${pid}/stat`))));
+}
+
 /** The CPU time of the JIT compilers' threads. It is NaN unless all processes are JVMs. */
 export function compilerSecondsOf(pids: readonly number[]): number {
   return sum(pids, (pid) => {

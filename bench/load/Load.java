@@ -8,8 +8,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -25,6 +28,8 @@ public class Load {
   private final List<KafkaProducer<byte[], byte[]>> producers = new ArrayList<>();
   private final List<Thread> threads = new ArrayList<>();
   private final List<Long> latencies = new ArrayList<>();
+  private final Map<String, Integer> sizes = new HashMap<>();
+  private volatile long startNanos;
   private long acknowledged;
   private long consumed;
   private volatile boolean isStopped;
@@ -56,28 +61,89 @@ public class Load {
   }
 
   private void start(String topic, Map<String, Object> workload, Map<String, Object> settings) throws Exception {
-    var sizes = new HashMap<String, Integer>();
     workload.forEach((name, text) -> sizes.put(name, Integer.valueOf((String) text)));
+    byte[][] values = values();
+    if (sizes.get("producers") > 0) connectProducers(topic, settings, values[0]);
     int partitions = sizes.get("partitions");
-    byte[] value = new byte[sizes.get("recordBytes")];
-    new Random(1).nextBytes(value);
+    int consumers = Math.min(partitions, sizes.get("consumers"));
+    for (int first = 0; first < consumers; first++) {
+      var consumer = assignedConsumer(settings, topic, first, consumers);
+      spawn(() -> consume(consumer, (long) sizes.get("backlog") * consumer.assignment().size() / partitions));
+    }
+    if (sizes.get("lagMs") > 0) {
+      var consumer = assignedConsumer(settings, topic, 0, 1);
+      spawn(() -> consumeLate(consumer, sizes.get("lagMs")));
+    }
+    joinGroups(topic, settings);
+    if (!producers.isEmpty()) spawn(() -> produce(topic, values));
+  }
+
+  /** JSON values differ over 4 MiB, so that a batch does not compress better than real events do. */
+  private byte[][] values() {
+    var random = new Random(1);
+    int size = sizes.get("jsonBytes");
+    if (size == 0) {
+      var value = new byte[sizes.get("recordBytes")];
+      random.nextBytes(value);
+      return new byte[][] {value};
+    }
+    var values = new byte[(4 << 20) / size][];
+    for (int i = 0; i < values.length; i++) {
+      var text = new StringBuilder("{\"customer\":" + random.nextInt(1_000_000) + ",\"items\":[");
+      do text.append("{\"product\":" + random.nextInt(5_000) + ",\"cents\":" + random.nextInt(90_000) + "},");
+      while (text.length() < size - 32);
+      text.setCharAt(text.length() - 1, ']');
+      values[i] = (text + " ".repeat(size - text.length() - 1) + "}").getBytes();
+    }
+    return values;
+  }
+
+  private void connectProducers(String topic, Map<String, Object> common, byte[] value) throws InterruptedException {
+    boolean isTransactional = sizes.get("commitMs") > 0;
+    var settings = new HashMap<>(common);
+    if (isTransactional) settings.put("transactional.id", topic);
     while (producers.size() < sizes.get("producers"))
       producers.add(new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer()));
     forAllProducers(producer -> producer.partitionsFor(topic));
+    if (isTransactional) {
+      producers.forEach(KafkaProducer::initTransactions);
+      producers.forEach(KafkaProducer::beginTransaction);
+    }
     // These records open the connections and wait for the leader of every partition.
+    int partitions = sizes.get("partitions");
     for (int i = 0; i < Math.max(partitions, 3 * producers.size()); i++)
       producers.get(i / 3 % producers.size()).send(new ProducerRecord<>(topic, i % partitions, null, value));
     producers.forEach(KafkaProducer::flush);
-    int consumers = Math.min(partitions, sizes.get("consumers"));
-    for (int first = 0; first < consumers; first++) {
-      var share = new ArrayList<TopicPartition>();
-      for (int i = first; i < partitions; i += consumers) share.add(new TopicPartition(topic, i));
-      var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
-      consumer.assign(share);
-      share.forEach(consumer::position);
-      spawn(() -> consume(consumer, (long) sizes.get("backlog") * share.size() / partitions));
+  }
+
+  private KafkaConsumer<byte[], byte[]> assignedConsumer(Map<String, Object> common, String topic, int first, int step) {
+    var share = new ArrayList<TopicPartition>();
+    for (int i = first; i < sizes.get("partitions"); i += step) share.add(new TopicPartition(topic, i));
+    var settings = new HashMap<>(common);
+    // A consumer that retention has overtaken fails the run, instead of skipping records.
+    settings.put("auto.offset.reset", "none");
+    var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+    consumer.assign(share);
+    consumer.seekToEnd(share);
+    share.forEach(consumer::position);
+    return consumer;
+  }
+
+  private void joinGroups(String topic, Map<String, Object> common) throws InterruptedException {
+    var joined = new CountDownLatch(sizes.get("groups"));
+    for (int group = 0; group < sizes.get("groups"); group++) {
+      var settings = new HashMap<>(common);
+      settings.putAll(Map.of("group.id", topic + "-" + group, "isolation.level", "read_committed"));
+      spawn(() -> {
+        var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+        consumer.subscribe(List.of(topic));
+        while (!isStopped && consumer.assignment().isEmpty()) consumer.poll(Duration.ofMillis(20));
+        consumer.assignment().forEach(consumer::position);
+        joined.countDown();
+        consume(consumer, 0);
+      });
     }
-    spawn(() -> produce(topic, value, sizes.get("rate")));
+    if (!joined.await(2, TimeUnit.MINUTES)) throw new IllegalStateException("a group has no assignment: " + failure);
   }
 
   /** One after the other, 200 producers would wait for longer than a run lasts. */
@@ -93,19 +159,33 @@ public class Load {
     return thread;
   }
 
-  private void produce(String topic, byte[] value, int rate) {
-    long start = System.nanoTime();
+  private long dueNanos(long index, int rate) {
+    return startNanos + index * 1_000_000_000L / rate;
+  }
+
+  private void produce(String topic, byte[][] values) {
+    int rate = sizes.get("rate");
+    long commitNanos = 1_000_000L * sizes.get("commitMs");
+    boolean measuresLatency = rate > 0 && sizes.get("groups") == 0;
+    startNanos = System.nanoTime();
+    long committedNanos = startNanos;
     for (long i = 0; !isStopped; i++) {
-      long due = rate == 0 ? 0 : start + i * 1_000_000_000L / rate;
+      long due = rate == 0 ? 0 : dueNanos(i, rate);
       while (rate > 0 && System.nanoTime() < due) LockSupport.parkNanos(1_000_000);
-      var record = new ProducerRecord<>(topic, ("k" + i).getBytes(), value);
-      producers.get((int) (i % producers.size())).send(record, (metadata, error) -> {
+      var record = new ProducerRecord<>(topic, ("k" + i).getBytes(), values[(int) (i % values.length)]);
+      var producer = producers.get((int) (i % producers.size()));
+      producer.send(record, (metadata, error) -> {
         if (error != null) failure = error;
         synchronized (this) {
           acknowledged++;
-          if (rate > 0) latencies.add((System.nanoTime() - due) / 1_000);
+          if (measuresLatency) latencies.add((System.nanoTime() - due) / 1_000);
         }
       });
+      if (commitNanos > 0 && System.nanoTime() - committedNanos >= commitNanos) {
+        producer.commitTransaction();
+        producer.beginTransaction();
+        committedNanos = System.nanoTime();
+      }
     }
   }
 
@@ -116,12 +196,33 @@ public class Load {
           consumer.seekToBeginning(consumer.assignment());
           left = backlog;
         }
-        int count = consumer.poll(Duration.ofMillis(100)).count();
-        left -= count;
-        synchronized (this) {
-          consumed += count;
-        }
+        var records = consumer.poll(Duration.ofMillis(100));
+        left -= records.count();
+        count(records);
       }
+    }
+  }
+
+  private void consumeLate(KafkaConsumer<byte[], byte[]> consumer, int lagMs) {
+    try (consumer) {
+      while (!isStopped) {
+        var records = consumer.poll(Duration.ofMillis(100));
+        for (var record : records)
+          while (!isStopped && System.currentTimeMillis() < record.timestamp() + lagMs) LockSupport.parkNanos(50_000_000);
+        count(records);
+      }
+    }
+  }
+
+  /** The key of a record is its number, from which a member of a group knows when the record was due. */
+  private synchronized void count(ConsumerRecords<byte[], byte[]> records) {
+    consumed += records.count();
+    int rate = sizes.get("rate");
+    if (rate == 0 || sizes.get("groups") == 0) return;
+    for (var record : records) {
+      if (record.key() == null) continue;
+      long index = Long.parseLong(new String(record.key()).substring(1));
+      latencies.add((System.nanoTime() - dueNanos(index, rate)) / 1_000);
     }
   }
 
@@ -136,6 +237,8 @@ public class Load {
   /** Discards the buffered records, which an overloaded cluster would need many seconds for. */
   private void stop() throws InterruptedException {
     isStopped = true;
+    // A commit that its producer's close interrupts would wait for `max.block.ms`.
+    if (sizes.get("commitMs") > 0) for (var thread : threads) thread.join();
     forAllProducers(producer -> producer.close(Duration.ZERO));
     for (var thread : threads) thread.join();
   }

@@ -29,8 +29,19 @@ export class JavaLoad implements Load, AsyncDisposable {
   }
 
   async start(system: System, topic: string, workload: Workload): Promise<void> {
-    const { partitions, producers, rate, backlog, consumers, settings } = workload;
-    const sizes = stringify({ partitions, producers, rate, backlog, consumers, recordBytes });
+    const { partitions, producers, rate, backlog, consumers, groups, jsonBytes, commitMs, lagMs, settings } = workload;
+    const sizes = stringify({
+      partitions,
+      producers,
+      rate,
+      backlog,
+      consumers,
+      groups,
+      jsonBytes,
+      commitMs,
+      lagMs,
+      recordBytes,
+    });
     await this.#run('start', topic, sizes, stringify({ ...system.clientSettings, ...socketBuffers, ...settings }));
   }
 

@@ -6,8 +6,15 @@ import { run } from '../../tests/harness/processes.ts';
 import { createTopic, partitionsOf } from '../../tests/harness/topics.ts';
 import { median, quantile } from '../report.ts';
 import { type System, until, untilQuiet } from '../systems.ts';
-import { compilerSecondsOf, costOf, cpuSecondsOf, deviceWritesOf, residentMebibytesOf } from '../usage.ts';
-import { type Load, type Sample, type Workload, workloadOf } from './workloads.ts';
+import {
+  compilerSecondsOf,
+  costOf,
+  cpuSecondsOf,
+  deviceWritesOf,
+  mainThreadSecondsOf,
+  residentMebibytesOf,
+} from '../usage.ts';
+import { type Load, recordBytes, type Sample, type Workload, workloadOf } from './workloads.ts';
 
 /** The label and the unit of everything that is measured. */
 export const metrics = {
@@ -15,21 +22,26 @@ export const metrics = {
   consumed: ['consumed', 'records/s'],
   cpu: ['CPU per record', 'µs'],
   cpuConsumed: ['CPU per consumed record', 'µs'],
+  mainThread: ['main threads per record', 'µs'],
+  mainThreadConsumed: ['main threads per consumed record', 'µs'],
   compiler: ['JVM compilers', '% of CPU'],
   loadCompiler: ["the load's JVM compilers", '% of CPU'],
   p50: ['p50', 'ms'],
   p99: ['p99', 'ms'],
   usualP99: ['p99 of the median second', 'ms'],
   worstP99: ['p99 of the worst second', 'ms'],
+  worstWindowP99: ['p99 of the worst 10 s', 'ms'],
   writes: ['device writes per broker', '/s'],
   memory: ['memory of a broker', 'MiB'],
+  memoryGrowth: ['peak memory, last third against middle third', '×'],
   restart: ['restart until in sync', 's'],
 } as const;
 export type Metric = keyof typeof metrics;
 export type Result = Record<Metric, number>;
 
 /** Ends a measurement early on a fast machine, which bounds the use of the disk. */
-const recordsMax = 1_000_000;
+const bytesMax = 4 * 2 ** 30;
+const windowSeconds = 10;
 
 /** Runs a load for `leadSeconds` without counting, and then measures it. */
 export async function observe(
@@ -37,10 +49,12 @@ export async function observe(
   load: Pick<Load, 'pid' | 'sample'>,
   leadSeconds: number,
   seconds: number,
+  valueBytes = recordBytes,
 ): Promise<Result> {
   const counters = {
     seconds: () => performance.now() / 1_000,
     cpu: () => cpuSecondsOf(system.pids),
+    mainThread: () => mainThreadSecondsOf(system.brokerPids),
     compiler: () => compilerSecondsOf(system.pids),
     loadCompiler: () => compilerSecondsOf([load.pid]),
     writes: () => deviceWritesOf(tmpdir()),
@@ -51,29 +65,37 @@ export async function observe(
   await load.sample();
   const before = read();
   const samples: Sample[] = [];
+  const memory: number[] = [];
   const total = (key: 'acknowledged' | 'consumed'): number => samples.reduce((sum, sample) => sum + sample[key], 0);
-  while (samples.length < seconds && total('acknowledged') < recordsMax) {
+  while (samples.length < seconds && total('acknowledged') * valueBytes < bytesMax) {
     await delay(1_000 * Math.min(1, seconds));
     samples.push(await load.sample());
+    memory.push(Math.max(...system.brokerPids.map(residentMebibytesOf)));
   }
   const after = read();
   const used = (key: keyof Counts): number => after[key] - before[key];
   const latency = (part: readonly Sample[], q: number): number =>
     quantile(Float64Array.from(part.flatMap(({ latencies }) => latencies)).sort(), q) / 1_000;
   const p99s = samples.map((sample) => latency([sample], 0.99)).filter(Number.isFinite);
+  const windows = samples.slice(windowSeconds - 1).map((_, first) => samples.slice(first, first + windowSeconds));
+  const third = Math.ceil(memory.length / 3);
   return {
     rate: total('acknowledged') / used('seconds'),
     consumed: total('consumed') / used('seconds'),
     cpu: (1e6 * used('cpu')) / total('acknowledged'),
     cpuConsumed: (1e6 * used('cpu')) / total('consumed'),
+    mainThread: (1e6 * used('mainThread')) / total('acknowledged'),
+    mainThreadConsumed: (1e6 * used('mainThread')) / total('consumed'),
     compiler: (100 * used('compiler')) / used('cpu'),
     loadCompiler: (100 * used('loadCompiler')) / used('cpu'),
     p50: latency(samples, 0.5),
     p99: latency(samples, 0.99),
     usualP99: median(p99s),
     worstP99: Math.max(...p99s),
+    worstWindowP99: Math.max(...windows.map((window) => latency(window, 0.99)).filter(Number.isFinite)),
     writes: used('writes') / used('seconds') / system.brokerPids.length,
-    memory: Math.max(...system.brokerPids.map(residentMebibytesOf)),
+    memory: Math.max(...memory),
+    memoryGrowth: Math.max(...memory.slice(-third)) / Math.max(...memory.slice(-2 * third, -third)),
     restart: Number.NaN,
   };
 }
@@ -100,7 +122,6 @@ export class Driver implements AsyncDisposable {
   readonly #scale: number;
   readonly #client: Client;
   #topics = 0;
-  #previous: Workload | undefined;
 
   constructor(system: System, loads: Loads, scale: number) {
     this.#system = system;
@@ -109,16 +130,21 @@ export class Driver implements AsyncDisposable {
     this.#client = new Client({ ...system.clientSettings, logger: false });
   }
 
-  /** Repeats a round of small, medium and large requests. Returns false if the time ran out before it had settled. */
-  async warmUp(clients: readonly Workload['client'][], secondsMax: number): Promise<boolean> {
-    const round = ['single-24', 'paced-24', 'full-24'].flatMap((name) =>
+  /**
+   * Repeats a round of small, medium and large requests, and of the workloads with groups, whose compression and
+   * transactions run other code. Returns false if the time ran out before it had settled.
+   */
+  async warmUp(workloads: readonly Workload[], secondsMax: number): Promise<boolean> {
+    const clients = [...new Set(workloads.map(({ client }) => client))];
+    const plain = ['single-24', 'paced-24', 'full-24'].flatMap((name) =>
       clients.map((client): Workload => ({ ...workloadOf(name), client, seconds: 4 / clients.length })),
     );
+    const round = [...plain, ...workloads.filter(({ groups }) => groups > 0).map((each) => ({ ...each, seconds: 3 }))];
     const costs: number[] = [];
     for (const endMs = performance.now() + 1_000 * secondsMax; performance.now() < endMs; ) {
       let [cost, compilers] = [1, 0];
       for (const workload of round) {
-        await this.#prepareTopic(workload);
+        await using _topic = await this.#createTopic(workload);
         const { cpu, compiler, loadCompiler } = await this.#run(workload, 0.3);
         cost *= cpu ** (1 / round.length);
         compilers += ((compiler || 0) + (loadCompiler || 0)) / round.length;
@@ -130,17 +156,14 @@ export class Driver implements AsyncDisposable {
     return false;
   }
 
-  async measure(workload: Workload, runs: number): Promise<Result[]> {
-    await this.#prepareTopic(workload);
+  async measure(workload: Workload): Promise<Result> {
+    await using _topic = await this.#createTopic(workload);
     const backlog = Math.ceil(workload.backlog * this.#scale);
     if (backlog > 0) await this.#fill(workload, 3 * backlog);
-    // The deletion of the previous topic and the creation of this one must not count.
+    // The creation of the topic must not count.
     await untilQuiet(this.#system, 4_000 * this.#scale, 300);
     await run('sync', ['-f', tmpdir()]);
-    const results: Result[] = [];
-    // A new workload reaches code that the compilers have not seen, so its first run has a longer lead.
-    while (results.length < runs) results.push(await this.#run({ ...workload, backlog }, results.length ? 1 : 3));
-    return results;
+    return await this.#run({ ...workload, backlog, lagMs: Math.ceil(workload.lagMs * this.#scale) }, 3);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -151,20 +174,22 @@ export class Driver implements AsyncDisposable {
     return `load-${this.#topics}`;
   }
 
-  /** Creating many partitions is slow, so a topic that has received few records serves the next workload too. */
-  async #prepareTopic(workload: Workload): Promise<void> {
-    const [previous, { partitions, backlog }] = [this.#previous, workload];
-    this.#previous = workload;
-    if (previous?.partitions === partitions && previous.rate > 0 && backlog === 0) return;
-    if (previous !== undefined) await this.#client.admin().deleteTopics([this.#topic]).orThrow();
+  /** A topic ends with its run, so that the kernel does not write one system's records during the run of another. */
+  async #createTopic({ partitions, topicSettings }: Workload): Promise<AsyncDisposable> {
     this.#topics++;
-    const configs = { 'min.insync.replicas': '2' };
+    const configs = { 'min.insync.replicas': '2', ...topicSettings };
     await createTopic(this.#client, { name: this.#topic, partitions, replicationFactor: 3, configs });
+    return {
+      [Symbol.asyncDispose]: async () => {
+        await this.#client.admin().deleteTopics([this.#topic]).orThrow();
+        await untilQuiet(this.#system, 15_000 * this.#scale, 300);
+      },
+    };
   }
 
   /** The later records displace the first ones from the memory of Naru's brokers. */
-  #fill({ partitions, client }: Workload, records: number): Promise<void> {
-    return this.#during({ ...workloadOf(`batched-${partitions}`), client }, async (load) => {
+  #fill({ partitions, client, jsonBytes }: Workload, records: number): Promise<void> {
+    return this.#during({ ...workloadOf(`write-${partitions}`), client, jsonBytes }, async (load) => {
       for (let left = records; left > 0; left -= (await load.sample()).acknowledged) await delay(100);
     });
   }
@@ -172,7 +197,13 @@ export class Driver implements AsyncDisposable {
   async #run(workload: Workload, leadSeconds: number): Promise<Result> {
     const crashes = workload.kind === 'crash';
     const result = await this.#during(workload, async (load) => {
-      const observed = await observe(this.#system, load, leadSeconds * this.#scale, workload.seconds * this.#scale);
+      const observed = await observe(
+        this.#system,
+        load,
+        leadSeconds * this.#scale,
+        workload.seconds * this.#scale,
+        workload.jsonBytes || recordBytes,
+      );
       if (crashes) process.kill(this.#system.brokerPids[2] as number, 'SIGKILL');
       return observed;
     });

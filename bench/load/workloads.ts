@@ -9,6 +9,15 @@ interface Kind {
   readonly producers: number;
   /** They share the partitions, so that each record is read once. */
   readonly consumers: number;
+  /** Each group has one member, which reads all committed records. Latencies then end at the members. */
+  readonly groups: number;
+  /** The size of values that are JSON. With 0, values are `recordBytes` random bytes. */
+  readonly jsonBytes: number;
+  /** The producer commits a transaction at this interval. With 0, it uses no transactions. */
+  readonly commitMs: number;
+  /** One more consumer stays this far behind the producers, unless it is 0. */
+  readonly lagMs: number;
+  readonly topicSettings: Settings;
   /** The producers' settings that differ from the client's defaults. */
   readonly settings: Settings;
   /** The measured part of one run. */
@@ -17,7 +26,21 @@ interface Kind {
   readonly backlog: number;
 }
 
-const full: Kind = { title: 'full speed', rate: 0, producers: 1, consumers: 2, settings: {}, seconds: 4, backlog: 0 };
+const full: Kind = {
+  title: 'full speed',
+  rate: 0,
+  producers: 1,
+  consumers: 2,
+  groups: 0,
+  jsonBytes: 0,
+  commitMs: 0,
+  lagMs: 0,
+  topicSettings: {},
+  settings: {},
+  seconds: 15,
+  backlog: 0,
+};
+const json: Kind = { ...full, title: 'JSON to a group', jsonBytes: 200, consumers: 0, groups: 1 };
 const paced: Kind = { ...full, title: '5,000/s', rate: 5_000 };
 /** The default buffers of 200 producers would not fit into one process. */
 const many = { producers: 200, settings: { 'buffer.memory': `${2 << 20}` } };
@@ -27,6 +50,20 @@ const largeBatches = { 'batch.size': `${128 << 10}`, 'buffer.memory': `${256 << 
 const kinds = {
   full,
   paced,
+  json,
+  lz4: { ...json, title: 'JSON with lz4 to a group', settings: { 'compression.type': 'lz4' } },
+  zstd: { ...json, title: 'JSON with zstd to a group', settings: { 'compression.type': 'zstd' } },
+  'fan-out': { ...json, title: '1,000/s to 12 groups', rate: 1_000, groups: 12 },
+  transactions: { ...json, title: '5,000/s in transactions', rate: 5_000, commitMs: 100 },
+  write: { ...full, title: 'full speed, no consumer', consumers: 0 },
+  replay: { ...full, title: 'replay of JSON', jsonBytes: 200, producers: 0, backlog: 600_000 },
+  sustained: {
+    ...paced,
+    title: '5,000/s for ten minutes',
+    seconds: 600,
+    lagMs: 60_000,
+    topicSettings: { 'segment.bytes': `${8 << 20}`, 'retention.ms': '180000' },
+  },
   batched: { ...full, title: 'full speed, large batches', settings: largeBatches },
   single: { ...paced, title: '1,000/s, no linger', rate: 1_000, settings: { 'linger.ms': '0' } },
   many: { ...paced, ...many, title: '5,000/s, 200 producers' },
@@ -34,7 +71,7 @@ const kinds = {
   backlog: { ...paced, title: '5,000/s, reading old records', backlog: 120_000 },
   // A run is longer than `log.flush.offset.checkpoint.interval.ms`, so it contains a checkpoint of every broker.
   checkpoint: { ...paced, title: '5,000/s across a checkpoint', seconds: 65 },
-  crash: { ...full, title: 'kill -9 at full speed', seconds: 15 },
+  crash: { ...full, title: 'kill -9 at full speed' },
 } satisfies Record<string, Kind>;
 
 export interface Workload extends Kind {
@@ -44,12 +81,19 @@ export interface Workload extends Kind {
   readonly partitions: number;
 }
 
+/** The SDK's load has only producers of random values and consumers without a group. */
+export function needsJavaClient({ jsonBytes, groups, commitMs, lagMs }: Kind): boolean {
+  return [jsonBytes, groups, commitMs, lagMs].some((value) => value > 0);
+}
+
 /** Parses a name such as `full-100` or `sdk-paced-24`. */
 export function workloadOf(name: string): Workload {
   const [, sdk, word = '', count] = /^(sdk-)?(.+)-([1-9]\d*)$/.exec(name) ?? [];
   if (!Object.hasOwn(kinds, word))
     throw new Error(`unknown workload '${name}'; use [sdk-]KIND-PARTITIONS with ${Object.keys(kinds).join(', ')}`);
   const [kind, partitions] = [word as Workload['kind'], Number(count)];
+  if (sdk && needsJavaClient(kinds[kind]))
+    throw new Error(`only the Java client runs '${kind}'; remove 'sdk-' from '${name}'`);
   const title = `${sdk ? 'SDK, ' : ''}${partitions.toLocaleString('en-US')} partitions, ${kinds[kind].title}`;
   return { ...kinds[kind], name, kind, title, partitions, client: sdk ? 'sdk' : 'java' };
 }
@@ -57,7 +101,7 @@ export function workloadOf(name: string): Workload {
 export interface Sample {
   acknowledged: number;
   consumed: number;
-  /** Microseconds from the time when each record was due to its acknowledgement. Empty at full speed. */
+  /** Microseconds from the time when each record was due to its acknowledgement or delivery. Empty at full speed. */
   readonly latencies: number[];
 }
 

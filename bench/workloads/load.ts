@@ -6,36 +6,43 @@ import { JavaLoad } from '../load/java-load.ts';
 import { Driver, type Loads, type Metric, metrics, observe, type Result, warmUpNote } from '../load/measurements.ts';
 import { SdkLoad } from '../load/sdk-load.ts';
 import { modelGp3, type Variant, variantOf } from '../load/variants.ts';
-import { type Workload, workloadOf } from '../load/workloads.ts';
+import { needsJavaClient, type Workload, workloadOf } from '../load/workloads.ts';
 import { type Figure, formatValue, median } from '../report.ts';
 import { ifKafkaIsAvailable, type Settings, startKafka, startNaru } from '../systems.ts';
 
-/** The workloads of each system, separated by commas. The first system is compared with the others. */
-type Table = Readonly<Record<string, string>>;
+/** Both lists are separated by commas. The first system is compared with the others. */
+interface Table {
+  readonly systems: string;
+  readonly workloads: string;
+}
 
-const on = (systems: string, workloads: string): Table =>
-  Object.fromEntries(systems.split(',').map((system) => [system, workloads]));
-const standard = 'paced-3,full-3,paced-24,full-24,paced-100,many-100,full-100,paced-1000,full-1000';
-const short = 'full-3,full-24,paced-100,full-100';
+const on = (systems: string, workloads: string): Table => ({ systems, workloads });
+const short = 'full-24,paced-100,full-100';
 
 export const comparisons = {
-  load: { ...on('naru,kafka', standard), 'naru-unsynced': 'full-24,full-100,full-1000' },
-  'more-load': on('naru,kafka', 'single-3,backlog-3,batched-3,batched-24,batched-100,many-full-100,batched-1000'),
-  'sdk-load': on('naru,kafka', standard.replaceAll(/[^,]+/g, 'sdk-$&')),
+  load: on('naru,kafka', 'json-24,zstd-24,fan-out-24,transactions-24,replay-24,paced-100,write-100,many-full-100'),
   secured: on('naru+tls,kafka+tls', short),
-  synced: on('naru,kafka-synced', short),
-  gp3: on('naru+gp3,kafka-synced+gp3', short),
+  sustained: on('naru+tls,kafka+tls', 'sustained-24'),
+  gp3: on('naru+gp3,kafka+gp3,kafka-synced+gp3', short),
   floor: on('naru,floor', 'sdk-single-3,sdk-batched-3'),
   checkpoint: on('naru', 'checkpoint-100'),
   crash: on('naru', 'crash-1000'),
-  'without-queues': on('naru', 'full-24'),
 } satisfies Record<string, Table>;
 
 const headlines: Readonly<Record<string, readonly Metric[]>> = {
-  'full-3': ['rate'],
+  'json-24': ['rate', 'cpu'],
   'paced-100': ['p50', 'p99'],
-  'full-100': ['rate', 'cpu', 'memory'],
-  'full-1000': ['rate'],
+  'write-100': ['rate', 'memory'],
+};
+
+/** The README also shows the figure of these kinds in which Naru compares worst. */
+const comparable: readonly Metric[] = ['rate', 'consumed', 'cpu', 'cpuConsumed', 'p50', 'p99', 'memory'];
+
+const commonSettings: Settings = {
+  // By default, the files of a deleted topic would be removed during a later run.
+  'log.segment.delete.delay.ms': '100',
+  // Every run has new groups of one member, which have no other members to wait for.
+  'group.initial.rebalance.delay.ms': '0',
 };
 
 export const kafkaSettings: Settings = {
@@ -68,92 +75,131 @@ interface Column {
   isWarm?: boolean;
 }
 
+type Runner = (workload: Workload) => Promise<Result>;
+
 export async function benchLoad(table: Table, options: LoadOptions): Promise<Figure[]> {
   let columns = columnsOf(table, options);
   const isKafka = ({ variant }: Column): boolean => variant.product === 'kafka';
   const needsJava = columns.some((each) => isKafka(each) || each.workloads.some(({ client }) => client === 'java'));
   await using java = needsJava ? await ifKafkaIsAvailable('Kafka and its client', JavaLoad.launch) : undefined;
   if (java === undefined) {
-    const withSdk = ({ name }: Workload): Workload => workloadOf(name.replace(/^(sdk-)?/, 'sdk-'));
-    columns = columns.flatMap((each) => (isKafka(each) ? [] : { ...each, workloads: each.workloads.map(withSdk) }));
+    const withSdk = (workload: Workload): Workload[] => {
+      if (!needsJavaClient(workload)) return [workloadOf(workload.name.replace(/^(sdk-)?/, 'sdk-'))];
+      console.error(`Skipped ${workload.name}, which needs the Java client`);
+      return [];
+    };
+    columns = columns.flatMap((each) => (isKafka(each) ? [] : { ...each, workloads: each.workloads.flatMap(withSdk) }));
   }
-  // Kafka runs first, because its long warm-up also warms the client.
+  await using running = new AsyncDisposableStack();
+  const runners = new Map<Column, Runner>();
+  // Kafka starts first, because its long warm-up also warms the client.
   for (const column of columns.toSorted((a, b) => Number(isKafka(b)) - Number(isKafka(a)))) {
     console.error(column.variant.title);
-    await measure(column, { java, sdk: new SdkLoad() }, options).catch(reportFailure);
+    const runner = await start(column, { java, sdk: new SdkLoad() }, running, options).catch(reportFailure);
+    if (runner !== undefined) runners.set(column, runner);
+  }
+  for (const workload of columns[0]?.workloads ?? []) {
+    const withoutConsumers = options.withConsumers ? {} : { consumers: 0, groups: 0, lagMs: 0 };
+    await alternate(
+      [...runners],
+      { ...workload, ...withoutConsumers },
+      workload.kind === 'sustained' ? 1 : options.runs,
+    );
   }
   return figuresOf(columns);
 }
 
 function columnsOf(table: Table, { systems, workloads, baseline, withKafka }: LoadOptions): Column[] {
-  const names = systems?.split(',') ?? Object.keys(table);
+  const names = (systems ?? table.systems).split(',');
   const hasBaseline = names.some((name) => name.startsWith('baseline'));
   if (hasBaseline && baseline === undefined) throw new Error("the system 'baseline' needs --baseline DIRECTORY");
   if (!hasBaseline && baseline !== undefined) names.push((names[0] as string).replace(/^[^+]+/, 'baseline'));
   return names
     .map(variantOf)
     .filter(({ product }) => withKafka || product !== 'kafka')
-    .map((variant) => {
-      const list = workloads ?? table[variant.name] ?? Object.values(table)[0] ?? '';
-      return { variant, workloads: list.split(',').map(workloadOf), results: new Map() };
-    });
+    .map((variant) => ({
+      variant,
+      workloads: (workloads ?? table.workloads).split(',').map(workloadOf),
+      results: new Map(),
+    }));
 }
 
 /** A failure leaves its cells empty, and keeps the other figures of a long run. */
-function reportFailure(error: unknown): Result[] {
+function reportFailure(error: unknown): undefined {
   console.error(error);
   process.exitCode = 1;
-  return [];
 }
 
-async function measure(column: Column, loads: Loads, options: LoadOptions): Promise<void> {
-  const { variant, workloads, results } = column;
+/** Starts a system and warms it up. It stays idle between its runs, until `running` is disposed of. */
+async function start(
+  column: Column,
+  loads: Loads,
+  running: AsyncDisposableStack,
+  options: LoadOptions,
+): Promise<Runner> {
+  const { variant, workloads } = column;
   const { product, isSecure } = variant;
   using _disk = variant.isOnGp3 ? modelGp3() : undefined;
   column.syncMs = Number(execFileSync(process.execPath, [join(import.meta.dirname, '../limits/sync.ts')]));
-  if (product === 'floor') return measureFloor(column, options);
-  // By default, the files of a deleted topic would be removed during a later workload.
+  if (product === 'floor') return (workload) => measureFloor(workload, options);
   const settings = {
-    'log.segment.delete.delay.ms': '100',
+    ...commonSettings,
     ...(product === 'kafka' && kafkaSettings),
     ...(product === 'naru' && options.overrides),
     ...variant.settings,
   };
   const checkout = product === 'baseline' ? options.baseline : undefined;
-  await using system = await (product === 'kafka' ? startKafka : startNaru)({ settings, isSecure, checkout });
-  await using driver = new Driver(system, loads, options.scale);
+  const system = running.use(await (product === 'kafka' ? startKafka : startNaru)({ settings, isSecure, checkout }));
+  const driver = running.use(new Driver(system, loads, options.scale));
   const startMs = performance.now();
-  const elapsed = (): number => Math.round((performance.now() - startMs) / 1_000);
-  const secondsMax = options.warmUpSeconds ?? (product === 'kafka' ? 480 : 120) * options.scale;
-  column.isWarm = await driver.warmUp([...new Set(workloads.map(({ client }) => client))], secondsMax);
-  column.warmUpSeconds = elapsed();
-  for (const workload of workloads) {
-    const consumers = options.withConsumers ? workload.consumers : 0;
-    const runs = await driver.measure({ ...workload, consumers }, options.runs).catch(reportFailure);
-    results.set(workload.name, runs);
-    const medians = metricsOf(workload).flatMap((metric) => {
-      const value = median(runs.map((run) => run[metric]));
-      return Number.isNaN(value) ? [] : `${metric} ${formatValue(value, metrics[metric][1])}`;
-    });
-    console.error(`  ${workload.name} (at ${elapsed()} s): ${medians.join(', ')}`);
+  const secondsMax = options.warmUpSeconds ?? (product === 'kafka' ? 900 : 120) * options.scale;
+  column.isWarm = await driver.warmUp(workloads, secondsMax);
+  column.warmUpSeconds = Math.round((performance.now() - startMs) / 1_000);
+  return (workload) => driver.measure(workload);
+}
+
+/** The systems take turns, and every other round reverses their order, so a drift of the machine affects them all. */
+async function alternate(runners: readonly [Column, Runner][], workload: Workload, runs: number): Promise<void> {
+  for (let round = 0; round < runs; round++) {
+    for (const [{ variant, results }, run] of round % 2 === 0 ? runners : runners.toReversed()) {
+      // A run may start servers, too.
+      using _disk = variant.isOnGp3 ? modelGp3() : undefined;
+      const result = await run(workload).catch(reportFailure);
+      if (result === undefined) continue;
+      results.set(workload.name, [...(results.get(workload.name) ?? []), result]);
+      const values = metricsOf(workload)
+        .filter((metric) => Number.isFinite(result[metric]))
+        .map((metric) => `${metric} ${formatValue(result[metric], metrics[metric][1])}`);
+      console.error(`  ${workload.name} on ${variant.name}: ${values.join(', ')}`);
+    }
   }
 }
 
-async function measureFloor({ workloads, results }: Column, { runs, scale }: LoadOptions): Promise<void> {
-  for (const workload of workloads) {
-    await using floor = await Floor.start(workload);
-    const [nodes, measured] = [{ pids: floor.pids, brokerPids: floor.pids }, [] as Result[]];
-    while (measured.length < runs) measured.push(await observe(nodes, floor, 2 * scale, workload.seconds * scale));
-    results.set(workload.name, measured);
-  }
+async function measureFloor(workload: Workload, { scale }: LoadOptions): Promise<Result> {
+  await using floor = await Floor.start(workload);
+  return await observe({ pids: floor.pids, brokerPids: floor.pids }, floor, 3 * scale, workload.seconds * scale);
 }
 
-function metricsOf({ kind, rate }: Workload): Metric[] {
+function metricsOf({ kind, rate, consumers, groups }: Workload): Metric[] {
   if (kind === 'crash') return ['rate', 'memory', 'restart'];
   if (kind === 'checkpoint') return ['p50', 'p99', 'usualP99', 'worstP99', 'writes', 'memory'];
   if (kind === 'backlog') return ['consumed', 'cpuConsumed', 'compiler', 'p50', 'p99'];
-  if (rate === 0) return ['rate', 'consumed', 'cpu', 'compiler', 'writes', 'memory'];
-  return ['rate', 'p50', 'p99', 'cpu', 'compiler', 'writes'];
+  if (kind === 'replay') return ['consumed', 'cpuConsumed', 'mainThreadConsumed', 'compiler'];
+  const common: Metric[] = [
+    'rate',
+    ...(consumers + groups > 0 ? ['consumed' as const] : []),
+    'cpu',
+    'mainThread',
+    'compiler',
+  ];
+  if (kind === 'sustained') return [...common, 'p50', 'p99', 'worstWindowP99', 'memory', 'memoryGrowth'];
+  return rate === 0 ? [...common, 'writes', 'memory'] : [...common, 'p50', 'p99'];
+}
+
+/** The factor by which Naru is behind Kafka. It is below 1 where Naru is ahead, and 0 without a comparison. */
+function disadvantageOf(metric: Metric, { value, kafka = Number.NaN, unit }: Figure): number {
+  if (!comparable.includes(metric)) return 0;
+  return (unit === 'records/s' ? kafka / value : value / kafka) || 0;
 }
 
 function figuresOf(columns: readonly Column[]): Figure[] {
@@ -165,15 +211,19 @@ function figuresOf(columns: readonly Column[]): Figure[] {
     const runs = Object.fromEntries(columns.map((column) => [column.variant.title, valuesOf(column)]));
     return { name, unit, value: value as number, kafka, runs };
   };
-  const workloads = new Map(columns.flatMap((column) => column.workloads).map((each) => [each.name, each]));
-  const measured = [...workloads.values()].flatMap((workload) =>
-    metricsOf(workload).map((metric): Figure => {
+  const rows = (columns[0]?.workloads ?? []).flatMap((workload) =>
+    metricsOf(workload).map((metric) => {
       const [label, unit] = metrics[metric];
       const name = `${workload.title}: ${label}`;
       const row = figure(name, unit, ({ results }) => results.get(workload.name)?.map((run) => run[metric]) ?? []);
-      return headlines[workload.name]?.includes(metric) ? { ...row, headline: name } : row;
+      return { row, isHeadline: headlines[workload.name]?.includes(metric), disadvantage: disadvantageOf(metric, row) };
     }),
   );
+  const [worst] = rows.toSorted((a, b) => b.disadvantage - a.disadvantage);
+  const measured = rows.map(({ row, isHeadline }): Figure => {
+    if (row === worst?.row) return { ...row, headline: `${row.name}, Naru's worst result` };
+    return isHeadline ? { ...row, headline: row.name } : row;
+  });
   const cut = columns.filter(({ isWarm }) => isWarm === false).map(({ variant }) => variant.title);
   return [
     figure('Before the load: one sync', 'ms', ({ syncMs }) => [syncMs]),
