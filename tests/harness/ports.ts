@@ -23,10 +23,15 @@ export async function freePortOffset(brokers: number, coordinators: number): Pro
   for (let attempt = 0; attempt < 50; attempt++) {
     // The ports stay below the range that is used for outgoing connections, which starts at 32768 on Linux.
     const offset = 1_000 + 100 * Math.floor(Math.random() * 200);
-    const probed = await Promise.all(ports.map((port) => probe(port + offset, 'localhost')));
-    if (!probed.includes(undefined)) return offset;
+    const probed = await Promise.all(ports.map((port) => isFreeOnLocalhost(port + offset)));
+    if (!probed.includes(false)) return offset;
   }
   throw new Error('no free range of ports found in 50 attempts');
+}
+
+/** The name may resolve to ::1 first, and a node then listens on both addresses. */
+async function isFreeOnLocalhost(port: number): Promise<boolean> {
+  return (await probe(port, '127.0.0.1')) !== undefined && (await probe(port, 'localhost')) !== undefined;
 }
 
 /** Listens on a port and releases it. Returns the port, or undefined if it is in use. */

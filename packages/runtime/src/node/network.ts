@@ -1,4 +1,4 @@
-import { type AddressInfo, connect as connectSocket, createServer, type Server, type Socket } from 'node:net';
+import { connect as connectSocket, createServer, type Server, type Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { formatMs } from '../clock.ts';
 import type { AdmitConnection } from '../descriptors/connection-share.ts';
@@ -15,6 +15,7 @@ import {
   type NetworkListenOptions,
 } from '../network.ts';
 import { toTlsError } from '../tls-error.ts';
+import { bind, unbind } from './bind.ts';
 import { NodeConnection } from './connection.ts';
 import { toNetworkError } from './network-error.ts';
 import { acceptWithReusedReads, withReusedReads } from './socket-reads.ts';
@@ -22,9 +23,6 @@ import { nodeTimers } from './timers.ts';
 import { routeByProtocol } from './tls/protocol-detection.ts';
 import { TlsAcceptor } from './tls/tls-acceptor.ts';
 import { secure } from './tls/tls-client.ts';
-
-/** The number of connections that the kernel queues until this process accepts them. */
-const backlogMax = 1_024;
 
 const socketOptions = {
   noDelay: true,
@@ -80,23 +78,16 @@ function admitted(admit: AdmitConnection | undefined, onSocket: OnSocket): OnSoc
   };
 }
 
-function listenRaw(address: Address, pauseOnConnect: boolean, onSocket: OnSocket): Promise<Listener> {
-  return new Promise((resolve, reject) => {
-    const server = createServer({ ...socketOptions, pauseOnConnect }, onSocket);
-    server.once('error', (error) => reject(toNetworkError(error, 'cannot listen on', address)));
-    server.listen({ host: address.host || undefined, port: address.port, backlog: backlogMax }, () => {
-      // A later error means that one connection could not be accepted because no file descriptor was free. The peer
-      // detects the failure, and the server continues.
-      server.removeAllListeners('error').on('error', () => {});
-      const { port } = server.address() as AddressInfo;
-      resolve({ address: { host: address.host, port }, close: () => close(server) });
-    });
-  });
+async function listenRaw(address: Address, pauseOnConnect: boolean, onSocket: OnSocket): Promise<Listener> {
+  const options = { ...socketOptions, pauseOnConnect };
+  const server = createServer(options, onSocket);
+  const port = await bind(server, address, options);
+  return { address: { host: address.host, port }, close: () => close(server) };
 }
 
 /** The callback of `server.close` waits until all open connections have closed, but the port is free after one turn. */
 function close(server: Server): Promise<void> {
-  server.close();
+  unbind(server);
   return new Promise((resolve) => setImmediate(resolve));
 }
 
