@@ -14,6 +14,8 @@ export * from './group-by.ts';
 export * from './host-id.ts';
 export * from './lazy-collections.ts';
 export * from './network.ts';
+export * from './object-store/location.ts';
+export * from './object-store/object-store.ts';
 export * from './random.ts';
 export * from './runtime.ts';
 export * from './scheduling/index.ts';

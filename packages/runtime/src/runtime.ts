@@ -2,6 +2,7 @@ import type { Clock, Timers } from './clock.ts';
 import type { DescriptorBudget } from './descriptors/descriptor-budget.ts';
 import type { Disk } from './disk.ts';
 import type { Network } from './network.ts';
+import type { ObjectStoreAccess } from './object-store/object-store.ts';
 import type { Random } from './random.ts';
 import type { StoreFactory } from './store.ts';
 import type { Workers } from './workers/task.ts';
@@ -11,7 +12,7 @@ import type { Workers } from './workers/task.ts';
  * `createCoordinator(runtime, config)`. `main.ts` passes the real runtime (`@naru/runtime/node`), and simulations pass
  * a seeded runtime (`@naru/runtime/simulated`) to the same code.
  */
-export interface Runtime {
+export interface Runtime extends ObjectStoreAccess {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;

@@ -1,5 +1,6 @@
 export { diskContract } from './disk-contract.ts';
 export { connectionContract, networkContract } from './network-contract.ts';
+export { objectStoreContract } from './object-store-contract.ts';
 export { storeContract } from './store-contract.ts';
 export { timersContract } from './timers-contract.ts';
 export { workersContract } from './workers-contract.ts';

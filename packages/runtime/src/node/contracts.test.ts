@@ -7,6 +7,7 @@ import {
   connectionContract,
   diskContract,
   networkContract,
+  objectStoreContract,
   storeContract,
   type TestIdentity,
   timersContract,
@@ -50,6 +51,7 @@ async function makeWorld(): Promise<World> {
 describe('the Node runtime', () => {
   diskContract(makeWorld);
   storeContract(makeWorld);
+  objectStoreContract(makeWorld);
   networkContract(makeWorld);
   timersContract(makeWorld);
   workersContract(makeWorld);

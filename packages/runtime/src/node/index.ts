@@ -3,6 +3,7 @@ import { nodeClock } from './clock.ts';
 import { nodeDisk } from './disk.ts';
 import { readMachineId } from './machine-id.ts';
 import { nodeNetwork } from './network.ts';
+import { openObjectStore } from './object-stores/open.ts';
 import { nodeRandom } from './random.ts';
 import { nodeStores } from './store.ts';
 import { nodeTimers } from './timers.ts';
@@ -11,6 +12,7 @@ import { nodeWorkers } from './workers.ts';
 export { createClientRuntime } from './client-runtime.ts';
 export { NodeConnection } from './connection.ts';
 export { type HttpRequest, type HttpResponse, httpRequest } from './http-request.ts';
+export { importPeer } from './import-peer.ts';
 export { toNetworkError } from './network-error.ts';
 export { openFilesLimit } from './open-files-limit.ts';
 export { readBytes } from './read-bytes.ts';
@@ -26,6 +28,7 @@ export function createNodeRuntime(): Runtime {
     network: nodeNetwork,
     machineId: readMachineId(),
     workers: nodeWorkers,
+    openObjectStore,
   };
 }
 export { ignoreInGit, ignoreNodeDirectory } from './ignore-in-git.ts';

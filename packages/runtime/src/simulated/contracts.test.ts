@@ -2,6 +2,7 @@ import { describe } from 'vitest';
 import {
   diskContract,
   networkContract,
+  objectStoreContract,
   storeContract,
   timersContract,
   type World,
@@ -33,6 +34,7 @@ async function makeWorld(): Promise<World> {
 describe('the simulated runtime', () => {
   diskContract(makeWorld);
   storeContract(makeWorld);
+  objectStoreContract(makeWorld);
   networkContract(makeWorld);
   timersContract(makeWorld);
   workersContract(makeWorld);

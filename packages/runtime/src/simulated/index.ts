@@ -1,3 +1,4 @@
+export { type BucketFaults, SimulatedBucket } from './bucket.ts';
 export { type SimulatedCertificate, simulatedCertificate } from './certificates.ts';
 export { type DiskTimes, diskTimesDefault, SimulatedDisk } from './disk.ts';
 export type { DiskImage, ImageEntry } from './disk-image.ts';

@@ -1,5 +1,8 @@
 import { assert } from '../assert.ts';
+import { GuardedStore } from '../object-store/guarded-store.ts';
+import { parseStoreUrl } from '../object-store/location.ts';
 import type { Runtime } from '../runtime.ts';
+import type { SimulatedBucket } from './bucket.ts';
 import type { SimulatedDisk } from './disk.ts';
 import type { EventLoop } from './event-loop.ts';
 import type { PowerLossMode } from './file-content.ts';
@@ -17,6 +20,12 @@ export interface PowerLoss {
   readonly silent?: boolean;
 }
 
+/** What the machines of a simulation share. */
+interface Surroundings {
+  readonly network: SimulatedNetwork;
+  bucket(url: string): SimulatedBucket;
+}
+
 /**
  * A machine with one process. The machine, its disk and the error of its clock persist across restarts of the process.
  */
@@ -26,7 +35,7 @@ export class SimulatedNode {
   readonly descriptors: DescriptorFaults = { openFilesMax: Number.POSITIVE_INFINITY, losesWritesOfClosedFiles: false };
   readonly workers: WorkerFaults = { delay: { minMs: 0.05, meanMs: 1 }, deaths: 0 };
   readonly #loop: EventLoop;
-  readonly #network: SimulatedNetwork;
+  readonly #surroundings: Surroundings;
   readonly #random: SeededRandom;
   #process: SimulatedProcess;
   #runtime: Runtime;
@@ -36,11 +45,11 @@ export class SimulatedNode {
   #wallDrift = 0;
 
   /** @internal Created by `Simulation.addNode`. */
-  constructor(name: string, loop: EventLoop, network: SimulatedNetwork, disk: SimulatedDisk, random: SeededRandom) {
+  constructor(name: string, loop: EventLoop, surroundings: Surroundings, disk: SimulatedDisk, random: SeededRandom) {
     this.name = name;
     this.disk = disk;
     this.#loop = loop;
-    this.#network = network;
+    this.#surroundings = surroundings;
     this.#random = random;
     [this.#process, this.#runtime] = this.#start();
   }
@@ -74,7 +83,7 @@ export class SimulatedNode {
   losePower(options: PowerLoss = {}): void {
     const silent = options.silent ?? false;
     this.#end(silent);
-    if (silent) this.#network.powerOff(this.name);
+    if (silent) this.#surroundings.network.powerOff(this.name);
     this.disk.losePower(options.unsynced ?? 'random');
   }
 
@@ -82,7 +91,7 @@ export class SimulatedNode {
   restart(): Runtime {
     assert(!this.alive, `${this.name} is running`);
     [this.#process, this.#runtime] = this.#start();
-    this.#network.powerOn(this.name);
+    this.#surroundings.network.powerOn(this.name);
     return this.#runtime;
   }
 
@@ -111,7 +120,7 @@ export class SimulatedNode {
   #end(silent: boolean): void {
     if (!this.#process.alive) return;
     this.#process.end();
-    this.#network.onProcessEnded(this.#process, silent);
+    this.#surroundings.network.onProcessEnded(this.#process, silent);
   }
 
   #start(): [SimulatedProcess, Runtime] {
@@ -127,8 +136,10 @@ export class SimulatedNode {
       random: this.#random.fork(`life-${this.#lives}`),
       disk: new ProcessDisk(this.disk, process, this.descriptors),
       stores: new ProcessStores(this.disk, process),
-      network: this.#network.networkOf(process),
+      network: this.#surroundings.network.networkOf(process),
       workers: simulatedWorkers(process, this.#random.fork(`workers-${this.#lives}`), this.workers),
+      openObjectStore: (url) =>
+        new GuardedStore(parseStoreUrl(url), this.#surroundings.bucket(url).backendOf(process), runtime.timers),
     };
     return [process, runtime];
   }

@@ -1,5 +1,7 @@
 import { assert } from '../assert.ts';
 import { poisonReleasedBytes } from '../buffer-pool.ts';
+import { parseStoreUrl } from '../object-store/location.ts';
+import { SimulatedBucket } from './bucket.ts';
 import { type DiskTimes, diskTimesDefault, SimulatedDisk } from './disk.ts';
 import { EventLoop } from './event-loop.ts';
 import { networkDelayDefault, SimulatedNetwork } from './network.ts';
@@ -36,6 +38,7 @@ export class Simulation {
   readonly #trace: Trace;
   readonly #diskTimes: DiskTimes;
   readonly #nodes = new Map<string, SimulatedNode>();
+  readonly #buckets = new Map<string, SimulatedBucket>();
 
   constructor(options: SimulationOptions) {
     poisonReleasedBytes();
@@ -58,9 +61,18 @@ export class Simulation {
     const random = this.#root.fork(`node ${name}`);
     const disk = new SimulatedDisk(this.#loop, random.fork('disk'), this.#diskTimes);
     this.network.addHost(name);
-    const node = new SimulatedNode(name, this.#loop, this.network, disk, random);
+    const node = new SimulatedNode(name, this.#loop, this, disk, random);
     this.#nodes.set(name, node);
     return node;
+  }
+
+  /** The object store that nodes reach at `url`, which is empty at first. */
+  bucket(url: string): SimulatedBucket {
+    const location = parseStoreUrl(url);
+    const name = [location.endpoint, location.bucket, location.path].join(' ');
+    const bucket = this.#buckets.get(name) ?? new SimulatedBucket(this.#loop, this.#root.fork(`bucket ${name}`));
+    this.#buckets.set(name, bucket);
+    return bucket;
   }
 
   get nodes(): readonly SimulatedNode[] {

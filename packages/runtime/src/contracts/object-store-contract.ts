@@ -1,0 +1,71 @@
+import { randomBytes } from 'node:crypto';
+import { describe, expect } from 'vitest';
+import { type ObjectStore, objectStoreOf } from '../object-store/object-store.ts';
+import { inWorld } from './in-world.ts';
+import type { MakeWorld, World } from './world.ts';
+
+const cases: Record<string, (store: ObjectStore) => Promise<void>> = {
+  async 'get returns the bytes of a put, which may be repeated'(store) {
+    for (const size of [0, 1, 3_000_001]) {
+      const bytes = randomBytes(size + 2).subarray(1, -1);
+      await Promise.all([store.put(`a/b/${size}`, bytes), store.put(`a/b/${size}`, bytes)]);
+      (await store.get(`a/b/${size}`)).fill(0);
+      expect((await store.get(`a/b/${size}`)).equals(bytes)).toBe(true);
+    }
+  },
+
+  async 'a range ends with the object'(store) {
+    await store.put('digits', Buffer.from('0123456789'));
+    for (const start of [0, 3, 9, 10, 11]) {
+      expect(String(await store.get('digits', { start, length: 4 }))).toBe('0123456789'.slice(start, start + 4));
+    }
+  },
+
+  async 'a deleted object is neither found nor listed, and can be deleted again'(store) {
+    await store.put('a/b/c', Buffer.from('1'));
+    await store.delete('a/b/c');
+    await store.delete('a/b/c');
+    await expect(store.get('a/b/c')).rejects.toMatchObject({ code: 'not-found' });
+    await expect(store.get('a/b/c', { start: 0, length: 1 })).rejects.toThrow(`cannot read a/b/c in ${store.url}`);
+    expect(await Array.fromAsync(store.list(''))).toEqual([]);
+  },
+
+  async 'list yields the keys with a prefix in order'(store) {
+    const keys = ['B', 'a/1/x', 'a/10/x', 'a/2', 'ab', 'b/1'];
+    for (const key of keys.toReversed()) await store.put(key, Buffer.from(key));
+    for (const prefix of ['', 'a', 'a/', 'a/1', 'a/1/', 'a/2', 'c/']) {
+      const expected = keys.filter((key) => key.startsWith(prefix)).map((key) => ({ key, size: key.length }));
+      expect(await Array.fromAsync(store.list(prefix))).toEqual(expected);
+    }
+  },
+
+  async 'a key cannot lead out of the store'(store) {
+    for (const key of ['../a', 'a/../../b', '/a', 'a//b', '.uploads/a']) {
+      await expect(store.get(key)).rejects.toMatchObject({ code: 'misconfigured' });
+      await expect(Array.fromAsync(store.list(key))).rejects.toMatchObject({ code: 'misconfigured' });
+    }
+  },
+
+  async 'close fails pending and later requests'(store) {
+    const pending = store.get('a');
+    store.close();
+    await expect(pending).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(store.delete('a')).rejects.toMatchObject({ code: 'unavailable' });
+  },
+};
+
+/** The behaviour of every `ObjectStore`. `urlOf` returns the URL of an empty store. */
+export function objectStoreContract(
+  make: MakeWorld,
+  urlOf = (world: World): string => `file://${world.directory}/the%20store`,
+): void {
+  describe('object store contract', () => {
+    for (const [title, body] of Object.entries(cases)) {
+      inWorld(make)(title, async (world) => {
+        const store = objectStoreOf(world.runtime, urlOf(world));
+        await world.settle(store.prepare());
+        await world.settle(body(store)).finally(() => store.close());
+      });
+    }
+  });
+}

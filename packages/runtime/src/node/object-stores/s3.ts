@@ -1,0 +1,132 @@
+import { createHash } from 'node:crypto';
+import process from 'node:process';
+import { addAbortSignal, type Readable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
+import type * as Aws from '@aws-sdk/client-s3';
+import type { ListingPage, StoreBackend } from '../../object-store/guarded-store.ts';
+import type { StoreLocation } from '../../object-store/location.ts';
+import { type ByteRange, ObjectStoreError } from '../../object-store/object-store.ts';
+import { importPeer } from '../import-peer.ts';
+
+/** Hashing this much occupies the event loop for less than a millisecond. */
+const hashSliceBytes = 128 * 1024;
+
+/** A bucket of Amazon S3 or a compatible server. AWS's library finds the credentials in the environment. */
+export class S3Backend implements StoreBackend {
+  readonly #location: StoreLocation;
+  readonly #prefix: string;
+  #client: Aws.S3 | undefined;
+
+  constructor(location: StoreLocation) {
+    this.#location = location;
+    this.#prefix = location.path.slice(1);
+  }
+
+  async put(key: string, Body: Uint8Array, abortSignal: AbortSignal): Promise<void> {
+    const request = { ...this.#object(key), Body, ContentMD5: await md5Of(Body) };
+    await this.#call('s3:PutObject', (client) => client.putObject(request, { abortSignal }));
+  }
+
+  get(key: string, range: ByteRange | undefined, abortSignal: AbortSignal): Promise<Buffer> {
+    const request = { ...this.#object(key), Range: range && `bytes=${range.start}-${range.start + range.length - 1}` };
+    return this.#call('s3:GetObject and s3:ListBucket', async (client) => {
+      try {
+        const { Body } = await client.getObject(request, { abortSignal });
+        return Buffer.concat(await addAbortSignal(abortSignal, Body as Readable).toArray());
+      } catch (error) {
+        // The range starts beyond the end of the object.
+        if (statusOf(error) === 416) return Buffer.alloc(0);
+        throw error;
+      }
+    });
+  }
+
+  async list(prefix: string, token: string | undefined, abortSignal: AbortSignal): Promise<ListingPage> {
+    const request = { Bucket: this.#location.bucket, Prefix: this.#prefix + prefix, ContinuationToken: token };
+    const page = await this.#call('s3:ListBucket', (client) => client.listObjectsV2(request, { abortSignal }));
+    const { Contents = [], IsTruncated, NextContinuationToken } = page;
+    // The library reads any web page as an empty listing.
+    if (IsTruncated === undefined || (IsTruncated && !NextContinuationToken)) {
+      throw new ObjectStoreError('misconfigured', 'the response is not a listing of S3; check the endpoint');
+    }
+    return {
+      objects: Contents.map(({ Key = '', Size = 0 }) => ({ key: Key.slice(this.#prefix.length), size: Size })),
+      next: IsTruncated ? NextContinuationToken : undefined,
+    };
+  }
+
+  async delete(key: string, abortSignal: AbortSignal): Promise<void> {
+    await this.#call('s3:DeleteObject', (client) => client.deleteObject(this.#object(key), { abortSignal }));
+  }
+
+  close(): void {
+    this.#client?.destroy();
+  }
+
+  #object(key: string): { Bucket: string | undefined; Key: string } {
+    return { Bucket: this.#location.bucket, Key: this.#prefix + key };
+  }
+
+  async #call<Result>(permission: string, call: (client: Aws.S3) => Promise<Result>): Promise<Result> {
+    if (!this.#client) {
+      const library = await importPeer<typeof Aws>('@aws-sdk/client-s3', {
+        missing: (message) => new ObjectStoreError('misconfigured', message),
+      });
+      this.#client ??= createClient(library, this.#location);
+    }
+    return call(this.#client).catch((error) => {
+      throw toStoreError(error, permission);
+    });
+  }
+}
+
+function createClient({ S3 }: typeof Aws, location: StoreLocation): Aws.S3 {
+  const { env } = process;
+  const endpoint = location.endpoint || env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL;
+  const client = new S3({
+    region: location.region || env.AWS_REGION || env.AWS_DEFAULT_REGION || 'us-east-1',
+    followRegionRedirects: true,
+    // Content-MD5 protects uploads, and not every compatible server knows the newer checksums.
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    ...(endpoint ? { endpoint, forcePathStyle: true } : {}),
+  });
+  // The signature covers Content-MD5. The library would hash the body again, and block the event loop meanwhile.
+  client.middlewareStack.add(
+    (next) => (call) => {
+      const { headers } = call.request as { headers: Record<string, string> };
+      if ('ContentMD5' in call.input) headers['x-amz-content-sha256'] = 'UNSIGNED-PAYLOAD';
+      return next(call);
+    },
+    { step: 'build' },
+  );
+  return client;
+}
+
+async function md5Of(bytes: Uint8Array): Promise<string> {
+  const hash = createHash('md5');
+  for (let start = 0; start < bytes.length; start += hashSliceBytes) {
+    if (start > 0) await setImmediate();
+    hash.update(bytes.subarray(start, start + hashSliceBytes));
+  }
+  return hash.digest('base64');
+}
+
+function toStoreError(error: NodeJS.ErrnoException, permission: string): ObjectStoreError {
+  const { name, code = name, message } = error;
+  // A status of 404 alone may come from a proxy, and is no evidence that the object is missing.
+  if (name === 'NoSuchKey') return new ObjectStoreError('not-found', 'the object does not exist');
+  if (name === 'NoSuchBucket') return new ObjectStoreError('no-store', 'the bucket does not exist; check its name');
+  if (name === 'CredentialsProviderError') {
+    const advice = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the host a role';
+    return new ObjectStoreError('denied', `no credentials were found; ${advice}`);
+  }
+  if (statusOf(error) === 401 || statusOf(error) === 403 || name === 'ExpiredToken') {
+    return new ObjectStoreError('denied', `${name}; check that the credentials are valid and permit ${permission}`);
+  }
+  return new ObjectStoreError('unavailable', `${code}: ${message.split('\n')[0]}`);
+}
+
+function statusOf(error: unknown): number | undefined {
+  return (error as Partial<Aws.S3ServiceException>).$metadata?.httpStatusCode;
+}

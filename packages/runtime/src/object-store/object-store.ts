@@ -1,0 +1,74 @@
+/**
+ * Immutable objects outside the cluster, in a bucket or a shared directory. The store may be unreachable or apply a
+ * request late, but it keeps and lists what it has confirmed. Every request has a deadline that includes its body, and
+ * fails with `ObjectStoreError`.
+ *
+ * A key consists of names of `[A-Za-z0-9_.-]` that are separated by slashes. No name starts with a dot, and no key is a
+ * directory of another key.
+ */
+export interface ObjectStore {
+  readonly url: string;
+  /**
+   * Turns a directory into a store. No other call does so, because a missing mount would then look like an empty store.
+   * It has no effect on a bucket or on an existing store.
+   */
+  prepare(): Promise<void>;
+  /** Writes an object atomically and durably, and may be repeated. `bytes` must not change, even after a failure. */
+  put(key: string, bytes: Uint8Array): Promise<void>;
+  /** Returns bytes that belong to the caller. A range that extends beyond the object gives fewer bytes. */
+  get(key: string, range?: ByteRange): Promise<Buffer>;
+  /** Yields the objects whose keys start with `prefix`, in the order of their keys. */
+  list(prefix: string): AsyncIterable<ListedObject>;
+  /** Succeeds also if the object does not exist. */
+  delete(key: string): Promise<void>;
+  /** Fails all pending and later requests with `unavailable`. */
+  close(): void;
+}
+
+export interface ByteRange {
+  readonly start: number;
+  /** At least 1. */
+  readonly length: number;
+}
+
+export interface ListedObject {
+  readonly key: string;
+  readonly size: number;
+}
+
+export type ObjectStoreErrorCode =
+  /** The store has responded that it does not have the object. */
+  | 'not-found'
+  /** The bucket does not exist, or the directory is not a store. */
+  | 'no-store'
+  /** The credentials are missing or wrong, or do not permit the request. */
+  | 'denied'
+  /** The request can be repeated. A write may have been applied, or may still be applied. */
+  | 'unavailable'
+  /** The URL is invalid, or the store's library is not installed. */
+  | 'misconfigured';
+
+export class ObjectStoreError extends Error {
+  override readonly name = 'ObjectStoreError';
+  readonly code: ObjectStoreErrorCode;
+
+  constructor(code: ObjectStoreErrorCode, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+export function isObjectStoreError(error: unknown, code?: ObjectStoreErrorCode): error is ObjectStoreError {
+  return error instanceof ObjectStoreError && (code === undefined || error.code === code);
+}
+
+export interface ObjectStoreAccess {
+  /** Call it through `objectStoreOf`. The runtime of a client does not have it. */
+  readonly openObjectStore?: (url: string) => ObjectStore;
+}
+
+/** Opens a store without contacting it. Throws `misconfigured` for an invalid URL. */
+export function objectStoreOf(runtime: ObjectStoreAccess, url: string): ObjectStore {
+  if (!runtime.openObjectStore) throw new ObjectStoreError('misconfigured', 'this process has no object stores');
+  return runtime.openObjectStore(url);
+}
