@@ -30,7 +30,7 @@ export const pureNodeModules = [
 
 /** Folder → its layer. A file belongs to the innermost folder in the list. */
 export const layers: Readonly<Record<string, Layer>> = {
-  'packages/runtime': { packages: [], node: 'anything' },
+  'packages/runtime': { packages: [], drivers: ['@aws-sdk/client-s3'], node: 'anything' },
   'packages/rpc': { packages: ['runtime'], node: 'anything' },
   'packages/config': { packages: [] },
   'packages/observability': { packages: ['runtime'] },
