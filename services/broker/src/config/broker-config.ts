@@ -13,6 +13,7 @@ import { type AccessConfig, accessOf, accessRemarks, authorizationSettings } fro
 import { brokerIdOf } from './broker-id.ts';
 import { connectionsPerAddress } from './connections-per-address.ts';
 import { dataDirectoriesOf } from './data-directories.ts';
+import { givenSettings } from './given-settings.ts';
 import { boundedGroupSettings, checkGroupBounds } from './group-bounds.ts';
 import { brokerPrincipalsOf, interBrokerSecuritySettings } from './inter-broker-security.ts';
 import { withKafkaForms } from './kafka-forms.ts';
@@ -102,6 +103,8 @@ export type BrokerConfig = Omit<Parsed, 'broker.id' | 'node.id'> & {
   readonly connectionsPerAddress: ReadonlyMap<string, number>;
   /** Undefined without `authorizer.class.name`. */
   readonly access: AccessConfig | undefined;
+  /** The settings that the file or the flags specify. */
+  readonly givenSettings: ReadonlyMap<string, string>;
   readonly topicDefaults: LogConfig;
   /**
    * Whether `offsets.topic.replication.factor` was specified. If so, `__consumer_offsets` is created only when that
@@ -191,6 +194,7 @@ export function parseBrokerConfig(
     listenerLimits,
     connectionsPerAddress: perAddress as ReadonlyMap<string, number>,
     access,
+    givenSettings: givenSettings(brokerConfigDefinition, forms.settings),
     topicDefaults: topicDefaultsOf(parsed),
     isOffsetsFactorGiven: brokerConfigDefinition.isGiven('offsets.topic.replication.factor', settings),
     isTransactionsFactorGiven: brokerConfigDefinition.isGiven('transaction.state.log.replication.factor', settings),

@@ -70,7 +70,8 @@ const logSettings = {
     type: 'list',
     default: ['delete'],
     oneOf: ['delete', 'compact'],
-    doc: 'How old records are removed: delete (by retention), compact (the last record of every key is kept), or both.',
+    allowsEmpty: true,
+    doc: 'How old records are removed: delete (by retention), compact (the last record of every key is kept), or both. An empty list keeps all records.',
   },
   'min.cleanable.dirty.ratio': {
     type: 'double',

@@ -56,6 +56,7 @@ export const topicDefaultSettings = {
     type: 'list',
     default: ['delete'],
     oneOf: ['delete', 'compact'],
+    allowsEmpty: true,
     doc: 'Topic default: cleanup.policy.',
   },
   'log.cleaner.min.cleanable.ratio': {

@@ -151,7 +151,7 @@ class KafkaFetch {
       const requested = this.#reader.find(one.topic, one.partition) as SessionPartition;
       results.set(requested, resultOf(one, this.#call.request.isolationLevel));
     }
-    const topics = new Map<string, { topic: string; topicId: string; partitions: PartitionResult[] }>();
+    const topics: { topic: string; topicId: string; partitions: PartitionResult[] }[] = [];
     const hints: LeaderHint[] = [];
     for (const requested of isIncremental ? results.keys() : partitions) {
       // A partition that the request repeats has the result of its last position.
@@ -163,13 +163,14 @@ class KafkaFetch {
       if (isIncremental && !isNews) continue;
       if (result.currentLeader) hints.push(result.currentLeader as LeaderHint);
       const { topic, topicId } = requested;
-      const group = topics.get(topic || topicId) ?? { topic, topicId, partitions: [] };
-      topics.set(topic || topicId, group);
-      group.partitions.push(result);
+      // As in Kafka, the response keeps the order of the request, even if that repeats a topic.
+      const group = topics.at(-1);
+      if (group?.topic === topic && group.topicId === topicId) group.partitions.push(result);
+      else topics.push({ topic, topicId, partitions: [result] });
     }
     return {
       sessionId: session?.id ?? noSession,
-      topics: [...topics.values()],
+      topics,
       nodeEndpoints: nodeEndpointsOf(this.#deps.admin.publisher.image, hints, this.#call.caller.listener),
     };
   }
