@@ -2,6 +2,7 @@ import { type activity, RpcError } from '@naru/rpc';
 import { Alarm, groupBy, type Timers } from '@naru/runtime';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
+import { retainedStart } from '../../metadata/partition-state.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { GroupShard } from '../coordinator/group-shard.ts';
 import type { ShareProgress } from '../coordinator/share-progress.ts';
@@ -49,8 +50,8 @@ export class LossMonitor {
 
   metadataChanged({ partitionsChanged, topicsDeleted }: MetadataDelta): void {
     for (const { topic, partition, before, after } of partitionsChanged) {
-      const from = before?.state?.deletedBelow ?? 0;
-      if ((after.state?.deletedBelow ?? 0) <= from) continue;
+      const from = retainedStart(before?.state);
+      if (retainedStart(after.state) <= from) continue;
       for (const shard of this.#shards) shard.deletionRecorded(topic, partition, from);
     }
     if (topicsDeleted.length > 0) for (const shard of this.#shards) shard.topicsDeleted();

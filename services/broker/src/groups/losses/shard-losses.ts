@@ -3,6 +3,7 @@ import type { activity } from '@naru/rpc';
 import type { Clock } from '@naru/runtime';
 import { type TopicImage, topicById } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import { retainedStart } from '../../metadata/partition-state.ts';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { GroupShard } from '../coordinator/group-shard.ts';
 import type { GroupRecord } from '../records/group-record.ts';
@@ -239,7 +240,7 @@ export class ShardLosses {
 }
 
 function deletedBelow(topic: TopicImage | undefined, partition: number): number {
-  return topic?.partitions[partition]?.state?.deletedBelow ?? 0;
+  return retainedStart(topic?.partitions[partition]?.state);
 }
 
 function recordOf({ group, topicId, partition }: Place, value: LossValue | null): LossRecord {
