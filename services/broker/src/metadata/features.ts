@@ -37,6 +37,12 @@ export const supportedFeatures = {
   replica_comparison: 1,
   /** 1: tells other replicas which of its records have expired by the times of its own files. */
   file_ages: 1,
+  /** 1: keeps all records of a topic whose `cleanup.policy` is empty. */
+  empty_cleanup_policy: 1,
+  /** 1: takes part in the rounds of a backup. */
+  backup: 1,
+  /** 1: serves records from the object store, and keeps `retained_from` and `tiered_end` in the partition state. */
+  tiered_storage: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;
