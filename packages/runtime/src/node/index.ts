@@ -9,6 +9,7 @@ import { nodeStores } from './store.ts';
 import { nodeTimers } from './timers.ts';
 import { nodeWorkers } from './workers.ts';
 
+export { bind, sharedPortWarning, unbind } from './bind.ts';
 export { createClientRuntime } from './client-runtime.ts';
 export { NodeConnection } from './connection.ts';
 export { type HttpRequest, type HttpResponse, httpRequest } from './http-request.ts';
