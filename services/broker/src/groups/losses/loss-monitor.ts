@@ -50,8 +50,8 @@ export class LossMonitor {
 
   metadataChanged({ partitionsChanged, topicsDeleted }: MetadataDelta): void {
     for (const { topic, partition, before, after } of partitionsChanged) {
-      const from = retainedStart(before?.state);
-      if (retainedStart(after.state) <= from) continue;
+      const from = retainedStart(before?.state) ?? 0;
+      if ((retainedStart(after.state) ?? 0) <= from) continue;
       for (const shard of this.#shards) shard.deletionRecorded(topic, partition, from);
     }
     if (topicsDeleted.length > 0) for (const shard of this.#shards) shard.topicsDeleted();

@@ -240,7 +240,7 @@ export class ShardLosses {
 }
 
 function deletedBelow(topic: TopicImage | undefined, partition: number): number {
-  return retainedStart(topic?.partitions[partition]?.state);
+  return retainedStart(topic?.partitions[partition]?.state) ?? 0;
 }
 
 function recordOf({ group, topicId, partition }: Place, value: LossValue | null): LossRecord {
