@@ -1,0 +1,162 @@
+import { crc32 } from 'node:zlib';
+import { type ByteRange, isObjectStoreError, type ObjectStore } from '@naru/runtime';
+import { BackupObjectError, decodeDocument, encodeDocument, hashOf, type ObjectId } from './document.ts';
+import { type Block, decodeFooter, type Footer } from './footer.ts';
+import { type ListedPoint, objectKey, parsePointName, pointsFolder } from './keys.ts';
+import { type DataObject, decodeManifest, type Manifest, type PartitionId } from './manifest.ts';
+import { decodePoint, type Point } from './point.ts';
+
+/** Has one marker for each backup, so that the backups of a store are found without listing their objects. */
+const markersFolder = 'backups/';
+
+/** The verified content of a data object. */
+export interface LoadedObject {
+  readonly footer: Footer;
+  readonly batches: Uint8Array;
+}
+
+/** Returns the ids of the backups in a store. */
+export async function listBackups(store: ObjectStore): Promise<string[]> {
+  const ids: string[] = [];
+  for await (const { key } of store.list(markersFolder)) ids.push(key.slice(markersFolder.length));
+  return ids;
+}
+
+/**
+ * One backup in a store. Everything that it returns is verified by a chain of hashes that begins with the name of a
+ * point. The methods throw `BackupObjectError` and `ObjectStoreError`.
+ */
+export class BackupStore {
+  readonly id: string;
+  readonly #store: ObjectStore;
+
+  constructor(store: ObjectStore, id: string) {
+    this.id = id;
+    this.#store = store;
+  }
+
+  /** Oldest first. A point is usable as soon as it is listed, even if its runner has failed before the commit. */
+  async listPoints(): Promise<ListedPoint[]> {
+    const points: ListedPoint[] = [];
+    for await (const key of this.list(pointsFolder)) {
+      const point = parsePointName(key.slice(pointsFolder.length));
+      if (point !== undefined) points.push(point);
+    }
+    return points.sort((a, b) => a.round - b.round || a.timeMs - b.timeMs);
+  }
+
+  async loadPoint(name: string): Promise<Point> {
+    return decodePoint(this.#keyOf(pointsFolder + name), await this.pointBytes(name));
+  }
+
+  async pointBytes(name: string): Promise<Uint8Array> {
+    const key = this.#keyOf(pointsFolder + name);
+    const listed = parsePointName(name);
+    if (listed === undefined) throw new BackupObjectError('missing', key, 'this is not the name of a point');
+    return verified(key, await this.#get(key), listed);
+  }
+
+  async loadManifest(partition: PartitionId, id: ObjectId): Promise<Manifest> {
+    const key = this.#keyOf(objectKey(partition, id, 'manifest'));
+    return decodeManifest(key, verified(key, await this.#get(key), id));
+  }
+
+  async loadFooter(partition: PartitionId, object: DataObject): Promise<Footer> {
+    const key = this.#keyOf(objectKey(partition, object, 'data'));
+    const bytes = await this.#get(key, { start: object.sizeBytes, length: object.footerBytes });
+    return decodeFooter(key, verified(key, bytes, object));
+  }
+
+  /** Returns the batches of one or more adjacent blocks, with one request. */
+  async loadBlocks(partition: PartitionId, object: DataObject, blocks: readonly Block[]): Promise<Uint8Array> {
+    const key = this.#keyOf(objectKey(partition, object, 'data'));
+    const length = blocks.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    return verifiedBlocks(key, await this.#get(key, { start: blocks[0]?.position ?? 0, length }), blocks);
+  }
+
+  async loadObject(partition: PartitionId, object: DataObject): Promise<LoadedObject> {
+    const key = this.#keyOf(objectKey(partition, object, 'data'));
+    return decodeDataObject(key, await this.#get(key), object);
+  }
+
+  /**
+   * Yields the objects that end after `fromOffset`, in order, while `readAhead` further downloads run. The first object
+   * may begin with batches below that offset.
+   */
+  async *objects(manifest: Manifest, fromOffset = manifest.startOffset, readAhead = 0): AsyncGenerator<LoadedObject> {
+    const loading: Promise<LoadedObject>[] = [];
+    for (const object of manifest.objects) {
+      if (object.endOffset <= fromOffset) continue;
+      const loaded = this.loadObject(manifest, object);
+      // The error is thrown when the turn of this object comes.
+      loaded.catch(() => {});
+      loading.push(loaded);
+      if (loading.length > readAhead) yield* loading.splice(0, 1);
+    }
+    yield* loading;
+  }
+
+  writeMarker(clusterId: string): Promise<void> {
+    return this.#store.put(markersFolder + this.id, encodeDocument({ cluster_id: clusterId }));
+  }
+
+  deleteMarker(): Promise<void> {
+    return this.#store.delete(markersFolder + this.id);
+  }
+
+  /** Returns the id of the cluster that has last enabled the backup. */
+  async readMarker(): Promise<string> {
+    const key = markersFolder + this.id;
+    return decodeDocument(key, await this.#get(key), (fields) => fields.text('cluster_id'));
+  }
+
+  // The following keys are relative to the backup, as in `keys.ts`.
+
+  put(key: string, bytes: Uint8Array): Promise<void> {
+    return this.#store.put(this.#keyOf(key), bytes);
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#store.delete(this.#keyOf(key));
+  }
+
+  async *list(folder: string): AsyncGenerator<string> {
+    for await (const { key } of this.#store.list(this.#keyOf(folder))) yield key.slice(this.id.length + 1);
+  }
+
+  #keyOf(relative: string): string {
+    return `${this.id}/${relative}`;
+  }
+
+  async #get(key: string, range?: ByteRange): Promise<Uint8Array> {
+    try {
+      return await this.#store.get(key, range);
+    } catch (error) {
+      const isMissing = isObjectStoreError(error, 'not-found');
+      throw isMissing ? new BackupObjectError('missing', key, 'the store does not have it') : error;
+    }
+  }
+}
+
+/** Throws `BackupObjectError`. */
+export function decodeDataObject(key: string, bytes: Uint8Array, object: DataObject): LoadedObject {
+  const footer = decodeFooter(key, verified(key, bytes.subarray(object.sizeBytes), object));
+  return { footer, batches: verifiedBlocks(key, bytes.subarray(0, object.sizeBytes), footer.blocks) };
+}
+
+function verified(key: string, bytes: Uint8Array, { hash }: ObjectId): Uint8Array {
+  if (hashOf(bytes) !== hash) throw new BackupObjectError('damaged', key, 'its content does not match its hash');
+  return bytes;
+}
+
+function verifiedBlocks(key: string, bytes: Uint8Array, blocks: readonly Block[]): Uint8Array {
+  let at = 0;
+  for (const { position, sizeBytes, crc } of blocks) {
+    if (crc32(bytes.subarray(at, at + sizeBytes)) !== crc) {
+      throw new BackupObjectError('damaged', key, `the block at position ${position} does not match its CRC`);
+    }
+    at += sizeBytes;
+  }
+  if (at !== bytes.length) throw new BackupObjectError('damaged', key, 'its size does not match its footer');
+  return bytes;
+}
