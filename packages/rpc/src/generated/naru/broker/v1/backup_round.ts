@@ -13,7 +13,7 @@ export const protobufFileName = "naru/broker/v1/backup_round.proto";
 
 /**
  * The messages with which the runner of a backup directs the other brokers. The calls belong to the service Peer, and
- * fail with FAILED_PRECONDITION and a sentence for the operator.
+ * fail with a sentence for the operator: as ABORTED if the store is at fault, and otherwise as FAILED_PRECONDITION.
  */
 
 export interface ProbeBackupRequest {

@@ -451,9 +451,27 @@ export interface ConfigAlteration {
   resource: ConfigResource | undefined;
   set: { [key: string]: string };
   remove: string[];
+  /** Only between brokers. `set` has the result on the metadata of the forwarding broker, which older controllers store. */
+  listEdits?: ListEdits | undefined;
 }
 
 export interface ConfigAlteration_SetEntry {
+  key: string;
+  value: string;
+}
+
+/** Comma-separated items to add to, or remove from, settings that are lists. */
+export interface ListEdits {
+  append: { [key: string]: string };
+  subtract: { [key: string]: string };
+}
+
+export interface ListEdits_AppendEntry {
+  key: string;
+  value: string;
+}
+
+export interface ListEdits_SubtractEntry {
   key: string;
   value: string;
 }
@@ -4628,7 +4646,7 @@ export const AlterConfigsRequest: MessageFns<AlterConfigsRequest> = {
 };
 
 function createBaseConfigAlteration(): ConfigAlteration {
-  return { resource: undefined, set: globalThis.Object.create(null), remove: [] };
+  return { resource: undefined, set: globalThis.Object.create(null), remove: [], listEdits: undefined };
 }
 
 export const ConfigAlteration: MessageFns<ConfigAlteration> = {
@@ -4641,6 +4659,9 @@ export const ConfigAlteration: MessageFns<ConfigAlteration> = {
     });
     for (const v of message.remove) {
       writer.uint32(26).string(v!);
+    }
+    if (message.listEdits !== undefined) {
+      ListEdits.encode(message.listEdits, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -4685,6 +4706,14 @@ export const ConfigAlteration: MessageFns<ConfigAlteration> = {
             message.remove.push(reader.string());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.listEdits = ListEdits.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4723,6 +4752,183 @@ export const ConfigAlteration_SetEntry: MessageFns<ConfigAlteration_SetEntry> = 
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseConfigAlteration_SetEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListEdits(): ListEdits {
+  return { append: globalThis.Object.create(null), subtract: globalThis.Object.create(null) };
+}
+
+export const ListEdits: MessageFns<ListEdits> = {
+  encode(message: ListEdits, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    globalThis.Object.entries(message.append).forEach(([key, value]: [string, string]) => {
+      ListEdits_AppendEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    globalThis.Object.entries(message.subtract).forEach(([key, value]: [string, string]) => {
+      ListEdits_SubtractEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListEdits {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListEdits();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = ListEdits_AppendEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.append[entry1.key] = entry1.value;
+            }
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            const entry2 = ListEdits_SubtractEntry.decode(reader, reader.uint32());
+            if (entry2.value !== undefined) {
+              message.subtract[entry2.key] = entry2.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListEdits_AppendEntry(): ListEdits_AppendEntry {
+  return { key: "", value: "" };
+}
+
+export const ListEdits_AppendEntry: MessageFns<ListEdits_AppendEntry> = {
+  encode(message: ListEdits_AppendEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListEdits_AppendEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListEdits_AppendEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListEdits_SubtractEntry(): ListEdits_SubtractEntry {
+  return { key: "", value: "" };
+}
+
+export const ListEdits_SubtractEntry: MessageFns<ListEdits_SubtractEntry> = {
+  encode(message: ListEdits_SubtractEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListEdits_SubtractEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListEdits_SubtractEntry();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
