@@ -1,4 +1,6 @@
+import { assert } from '@naru/runtime';
 import type { LogName } from '../../log/log-manager-options.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
 import { reasonToRemove } from '../core/removal-rules.ts';
 import { EndGate } from './end-gate.ts';
 import { GateContext, type GateOptions, type WithheldRemoval } from './gate-context.ts';
@@ -72,6 +74,13 @@ export class RemovalGate {
     for (const log of logs.findByName(name)) {
       if (log.topicId !== name.topicId && image().deletedTopicIds.has(log.topicId)) await this.removeReplica(log);
     }
+  }
+
+  /** Moves the start of a log that a restore is downloading. The backup has its records. Throws `StorageError`. */
+  async startDownloadAt(log: PartitionLog, offset: number): Promise<void> {
+    assert(this.#context.options.self() === undefined, 'a broker downloads its logs before it registers');
+    if (offset > log.logEndOffset) await log.lifecycle.truncateFullyAndStartAt(this.#context.permit, offset);
+    else if (offset > log.logStartOffset) await log.lifecycle.deleteRecordsBefore(this.#context.permit, offset);
   }
 
   /** Sets a log aside that the metadata cannot account for. Its records stay on disk. Throws `StorageError`. */
