@@ -1,7 +1,8 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { Server as TlsServer } from 'node:tls';
 import type { Address } from '@naru/runtime';
-import { toNetworkError } from '@naru/runtime/node';
+import { bind, unbind } from '@naru/runtime/node';
 import { HttpError } from './http-error.ts';
 import type { HttpRequest, HttpResponse, Method } from './route-table.ts';
 
@@ -19,14 +20,9 @@ export const limits = {
 
 /** Fails with a `NetworkError` when the port is in use. */
 export async function listen(server: Server, address: Address): Promise<void> {
-  const { host, port } = address;
   server.on('clientError', refuse);
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', (error) => reject(toNetworkError(error, 'cannot listen on', address)));
-    server.listen({ port, ...(host === '' ? {} : { host }) }, resolve);
-  });
-  // Any later error means that a single connection could not be accepted, which the affected client detects.
-  server.removeAllListeners('error').on('error', () => {});
+  // These are the options that Node gives to the connections of HTTP and HTTPS servers.
+  await bind(server, address, { allowHalfOpen: !(server instanceof TlsServer), noDelay: true });
 }
 
 /** Returns the requested address with the port that the server has bound. */
@@ -36,7 +32,7 @@ export function boundAddress(server: Server, { host, port }: Address): Address {
 }
 
 export async function close(server: Server): Promise<void> {
-  const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+  const closed = new Promise<void>((resolve) => unbind(server, () => resolve()));
   server.closeAllConnections();
   await closed;
 }

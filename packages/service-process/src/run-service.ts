@@ -14,8 +14,8 @@ import {
   withLines,
 } from '@naru/config';
 import { createLogger, type Logger, type LogLevel, type LogThreshold, Metrics, type Notice } from '@naru/observability';
-import { type Address, formatAddress, type Runtime, type Timer } from '@naru/runtime';
-import { createNodeRuntime, ignoreNodeDirectory } from '@naru/runtime/node';
+import { type Address, formatAddress, NetworkError, type Runtime, type Timer } from '@naru/runtime';
+import { createNodeRuntime, ignoreNodeDirectory, sharedPortWarning } from '@naru/runtime/node';
 import { parseArguments, type ServiceArguments } from './arguments.ts';
 import { limitHeapGrowth } from './heap-growth.ts';
 import { LogOutput } from './log-output.ts';
@@ -123,6 +123,7 @@ export async function runService<Config>(
     }
   } catch (error) {
     reportFailure(service.name, { isSupervised, streams }, linesOf(error));
+    if (isSupervised && error instanceof NetworkError) streams.out(`code ${error.code}`);
     return 1;
   }
 }
@@ -165,6 +166,11 @@ async function runProcess<Config>(
     reportFailure(service.name, options, [`unexpected error: ${oneLine(error)}; see ${log} for details`]);
     output.close();
     process.exit(1);
+  });
+  process.on('warning', ({ code, message }: NodeJS.ErrnoException) => {
+    if (code !== sharedPortWarning) return;
+    logger.warn({}, message);
+    if (isSupervised) streams.out(`warning ${message}`);
   });
   for (const remark of remarks) {
     streams.error(`${service.name}: ${remark}`);

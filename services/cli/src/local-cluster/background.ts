@@ -171,8 +171,8 @@ function idOf(node: Process): string | undefined {
  */
 function processes(): readonly Process[] {
   if (!existsSync('/proc/self/cmdline')) {
-    const lines = execFileSync('ps', ['-A', '-o', 'pid=,args='], { encoding: 'utf8' }).split('\n');
-    return lines.map((line) => line.trim().split(/\s+/)).map(([pid, ...argv]) => ({ pid: Number(pid), argv }));
+    const lines = execFileSync('ps', ['-A', '-ww', '-o', 'pid=,args='], { encoding: 'utf8' }).split('\n');
+    return lines.map((line) => ({ pid: Number.parseInt(line, 10), argv: argumentsIn(line, program()) }));
   }
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
   return pids.flatMap((pid) => {
@@ -182,4 +182,16 @@ function processes(): readonly Process[] {
       return [];
     }
   });
+}
+
+/**
+ * Returns `path` and the arguments after it in a line of `ps`, which does not distinguish the spaces between arguments
+ * from those within them. A value therefore extends to the next flag or setting.
+ */
+export function argumentsIn(line: string, path: string): string[] {
+  const [, rest] = line.trimEnd().split(` ${path} `);
+  if (rest === undefined) return [];
+  const [, kind = '', action, operands = ''] = /^(\S+) ?([a-z][a-z-]*(?= |$))? ?(.*)/.exec(rest) ?? [];
+  const words = operands.split(/ (?=--?[a-z]|[\w.]+=)|(?<=(?:^| )--?[a-z][\w.-]*) /);
+  return [path, kind, action ?? '', ...words].filter((word) => word !== '');
 }

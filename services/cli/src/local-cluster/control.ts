@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { CommandError } from '../command.ts';
+import { quoted } from '../doctor/finding.ts';
 import { type ClusterLayout, defaultDataDirectory, type NodeKind, readLayout } from './layout.ts';
 import type { NodeStatus } from './node-process.ts';
 
@@ -98,5 +99,5 @@ export function successOf(response: ControlResponse | undefined, dataDirectory: 
 
 /** The flag that a suggested command needs for this directory. */
 export function dataDirFlag(dataDirectory: string): string {
-  return dataDirectory === defaultDataDirectory ? '' : ` --data-dir ${dataDirectory}`;
+  return dataDirectory === defaultDataDirectory ? '' : ` --data-dir ${quoted(dataDirectory)}`;
 }

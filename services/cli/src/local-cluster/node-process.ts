@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { Condition, Notice } from '@naru/observability';
+import { quoted } from '../doctor/finding.ts';
 import type { NodeLayout, ServiceName } from './layout.ts';
 
 export type NodeState = 'starting' | 'running' | 'down';
@@ -23,6 +24,7 @@ export interface NodeStart {
   readonly onDeath: (status: NodeStatus) => void;
   /** The node reports that a condition has started, persists or has ended. */
   readonly onNotice: (name: string, notice: Notice) => void;
+  readonly onWarning: (name: string, line: string) => void;
 }
 
 /** Time limit for a graceful shutdown, after which the node is killed, milliseconds. */
@@ -52,7 +54,7 @@ export class NodeProcess {
     return { name: this.name, state: this.#state, pid, reason: this.#reason, conditions: this.#conditions };
   }
 
-  /** Resolves when the node is ready. If the node exits earlier, rejects with the error that it printed. */
+  /** Resolves when the node is ready. If the node exits earlier, rejects with its error and the error's code. */
   async start(): Promise<void> {
     if (this.#state !== 'down') throw new Error(`${this.name} is already ${this.#state}`);
     const { node, properties } = this.#start;
@@ -70,6 +72,7 @@ export class NodeProcess {
     this.#stopping = false;
     let lastLine = '';
     let failure: string | undefined;
+    let failureCode: string | undefined;
     createInterface({ input: child.stderr as NodeJS.ReadableStream }).on('line', (line) => {
       if (line.trim() !== '') lastLine = line.trim();
     });
@@ -90,13 +93,16 @@ export class NodeProcess {
       createInterface({ input: child.stdout as NodeJS.ReadableStream }).on('line', (line) => {
         if (line.startsWith('notice ')) this.#noticed(JSON.parse(line.slice('notice '.length)) as Notice);
         if (line.startsWith('failed ')) failure = this.#failureOf(JSON.parse(line.slice('failed '.length)) as string[]);
+        if (line.startsWith('code ')) failureCode = line.slice('code '.length);
+        if (line.startsWith('warning ')) this.#start.onWarning(this.name, line.slice('warning '.length));
         if (!line.startsWith('ready') || this.#state !== 'starting') return;
         this.#state = 'running';
         resolve();
       });
-      void this.#ended.then(() =>
-        reject(new Error(`${this.name} did not start: ${failure ?? (lastLine || this.#reason)}`)),
-      );
+      void this.#ended.then(() => {
+        const error = new Error(`${this.name} did not start: ${failure ?? (lastLine || this.#reason)}`);
+        reject(Object.assign(error, { code: failureCode }));
+      });
     });
   }
 
@@ -105,7 +111,7 @@ export class NodeProcess {
    * path.
    */
   #failureOf(lines: readonly string[]): string {
-    return lines.join('; ').replaceAll('--config FILE', `--config ${this.#start.properties}`);
+    return lines.join('; ').replaceAll('--config FILE', `--config ${quoted(this.#start.properties)}`);
   }
 
   #noticed(notice: Notice): void {

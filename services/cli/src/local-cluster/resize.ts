@@ -6,6 +6,7 @@ import { createNodeRuntime } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
 import { readCoordinatorConfig } from '../commands/coordinator-actions.ts';
 import { describeTopics, readClientSettings } from '../connection.ts';
+import { quoted } from '../doctor/finding.ts';
 import {
   bootstrapServers,
   brokersMax,
@@ -96,7 +97,7 @@ function quorumOf({ dataDirectory }: Resizable, node: NodeLayout): QuorumClient 
 }
 
 function toolFlags({ dataDirectory, layout }: Resizable): string {
-  const settings = layout().isSecure ? ` --command-config ${clientFile(dataDirectory)}` : '';
+  const settings = layout().isSecure ? ` --command-config ${quoted(clientFile(dataDirectory))}` : '';
   return `--bootstrap-server ${bootstrapServers(layout())}${settings}`;
 }
 

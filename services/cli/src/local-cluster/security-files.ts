@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { quoted } from '../doctor/finding.ts';
 
 /** The super user that a secure cluster creates on its first start. */
 export const firstUser = 'admin';
@@ -96,7 +97,7 @@ export function clientSettingsText(dataDirectory: string, servers: string): stri
   const mechanism = firstUserMechanism.toLowerCase();
   return `Connections use TLS, and clients must authenticate. The user ${firstUser} has all permissions.
 Tools of Naru and Kafka:
-  --bootstrap-server ${servers} --command-config ${clientFile(dataDirectory)}
+  --bootstrap-server ${servers} --command-config ${quoted(clientFile(dataDirectory))}
 Programs in Java: load ${clientFile(dataDirectory)} into the Properties of the client.
 Programs in TypeScript:
   import { readFileSync } from "node:fs";

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { formatProperties, parseProperties } from '@naru/config';
+import { quoted } from '../doctor/finding.ts';
 import { bootstrapServers, type ClusterLayout, type ServiceName, serviceNames } from './layout.ts';
 import {
   authorityFile,
@@ -37,7 +38,7 @@ export function serviceUrl(name: ServiceName, { isSecure, portOffset }: ClusterL
 
 /** Tells the user how to reach the service. */
 export function serviceLine(dataDirectory: string, name: ServiceName, layout: ClusterLayout): string {
-  const access = `curl --cacert ${authorityFile(dataDirectory)} --user ${firstUser}:$(cat ${passwordFile(dataDirectory)}) `;
+  const access = `curl --cacert ${quoted(authorityFile(dataDirectory))} --user ${firstUser}:$(cat ${quoted(passwordFile(dataDirectory))}) `;
   return `${services[name].title}: ${layout.isSecure ? access : ''}${serviceUrl(name, layout)}\n`;
 }
 

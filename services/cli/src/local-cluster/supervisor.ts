@@ -4,6 +4,7 @@ import { formatProperties, parseProperties } from '@naru/config';
 import type { Notice } from '@naru/observability';
 import { createNodeRuntime, ignoreInGit } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
+import { quoted } from '../doctor/finding.ts';
 import { askControl, type ControlRequest, type ControlResponse, serveControl } from './control.ts';
 import {
   type ClusterLayout,
@@ -32,7 +33,7 @@ export interface SupervisorOptions {
   readonly onStarting?: () => void;
   /** A running node has exited unexpectedly, or a coordinator could not start. */
   readonly onDeath?: (status: NodeStatus) => void;
-  /** A node reports that a condition has started, persists or has ended. */
+  /** A node warns, or reports that a condition has started, persists or has ended. */
   readonly onNotice?: (node: string, line: string) => void;
   /** Called after `naru cluster stop` has stopped the nodes. */
   readonly onStopRequested?: () => void;
@@ -66,7 +67,7 @@ export class Supervisor {
     const running = await askControl(options.dataDirectory, { command: 'status' });
     if (running?.ok) {
       throw new CommandError(
-        `a cluster is already running in ${options.dataDirectory} (pid ${running.pid}); stop it with: naru cluster stop --data-dir ${options.dataDirectory}`,
+        `a cluster is already running in ${options.dataDirectory} (pid ${running.pid}); stop it with: naru cluster stop --data-dir ${quoted(options.dataDirectory)}`,
       );
     }
     const supervisor = new Supervisor(options);
@@ -78,8 +79,8 @@ export class Supervisor {
       await supervisor.#startAll();
     } catch (error) {
       await supervisor.stop();
-      const { message } = error as Error;
-      const hint = message.includes('address is in use') ? '; --port-offset N adds N to every port of the cluster' : '';
+      const { message, code } = error as NodeJS.ErrnoException;
+      const hint = code === 'address-in-use' ? '; --port-offset N adds N to every port of the cluster' : '';
       throw new CommandError(`${message}${hint}`);
     }
     supervisor.#notices.completed();
@@ -151,6 +152,7 @@ export class Supervisor {
       properties,
       onDeath: (status) => this.#options.onDeath?.(status),
       onNotice: (name, notice) => this.#notices.add(name, notice),
+      onWarning: (name, line) => this.#options.onNotice?.(name, line),
     });
     this.#nodes.set(node.name, added);
     return added;
@@ -251,6 +253,8 @@ export class Supervisor {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     }
     if (node.kind === 'broker') existing = withConsoleServices(existing, dataDirectory, layout);
+    // The console's printed address has this name, which need not resolve to the default of 127.0.0.1.
+    existing['metrics.host'] ??= 'localhost';
     const settings = node.kind === 'broker' ? brokerSettings : {};
     updateFile(
       file,
