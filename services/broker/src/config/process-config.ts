@@ -1,6 +1,7 @@
 import { ConfigError, joinProblems, type ProviderSources, resolveProviders, UnknownKeyError } from '@naru/config';
 import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './broker-config.ts';
 import { jaasOf, namesIn, settingVariables, usersOf, type Variable } from './environment.ts';
+import { UnusedTlsError } from './tls-config.ts';
 import { isKnownKey } from './unsupported-settings.ts';
 
 type Values = Readonly<Record<string, string>>;
@@ -73,8 +74,7 @@ function reasonUnusable(key: string, overrides: Values): string | undefined {
 
 /** Applications read `KAFKA_*` variables as well, for example their TLS settings. That must not stop a broker. */
 function isForOtherPrograms(problem: ConfigError): boolean {
-  const isOfClient = /^ssl\./.test(problem.key) && problem.message.includes('protects nothing');
-  return isOfClient || problem instanceof UnknownKeyError || problem.key === 'log.level';
+  return problem instanceof UnusedTlsError || problem instanceof UnknownKeyError || problem.key === 'log.level';
 }
 
 function namesOf(key: string): readonly string[] {

@@ -98,7 +98,7 @@ export function listenerTlsOf(
   const isUsed = encrypted.length > 0 || general['coordinator.security.protocol'] === 'SSL';
   if (!isUsed && asking !== undefined) {
     const fix = 'add one, such as listeners=SSL://:9093, or remove the setting';
-    problems.add([new ConfigError(asking, `'${asking}' protects nothing, because no listener uses SSL: ${fix}`)]);
+    problems.add([new UnusedTlsError(asking, `'${asking}' protects nothing, because no listener uses SSL: ${fix}`)]);
   }
   const values = encrypted.map(({ listener: name, protocol }): [string, ListenerTlsValues] => {
     const own = ofListeners.get(name) ?? {};
@@ -193,3 +193,6 @@ export function listenerOverrides(
     }),
   );
 }
+
+/** A general TLS setting is given, but nothing uses TLS. */
+export class UnusedTlsError extends ConfigError {}
