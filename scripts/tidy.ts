@@ -9,6 +9,7 @@ import { missingRows } from './tidy/catalogue-rows.ts';
 import { importCircles } from './tidy/import-circles.ts';
 import { layering } from './tidy/layering.ts';
 import { brokenLinks } from './tidy/links.ts';
+import { unportable } from './tidy/portability.ts';
 import { readExceptions, shrunk, withoutExceptions, writeExceptions } from './tidy/ratchet.ts';
 import { missingFiles, missingPages, unknownLabels } from './tidy/references.ts';
 import { readRepository } from './tidy/repository.ts';
@@ -36,6 +37,7 @@ const problems = [
   ...brokenLinks(repository),
   ...missingFiles(repository),
   ...missingPages(repository),
+  ...unportable(repository),
   ...differentVersions(repository),
   ...pages.flatMap(unknownSettings),
   ...pages.flatMap((page) => unknownFlags(page, commands)),

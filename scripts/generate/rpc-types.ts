@@ -50,7 +50,7 @@ function runBuf(root: string, args: readonly string[]): void {
 /** The files of `generatedFolder` below `root`. */
 function filesIn(root: string): string[] {
   return readdirSync(join(root, generatedFolder), { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
+    .filter((entry) => entry.isFile() && !entry.name.startsWith('.'))
     .map((entry) => relative(root, join(entry.parentPath, entry.name)))
     .sort();
 }

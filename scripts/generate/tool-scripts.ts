@@ -1,6 +1,7 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tools } from '../../services/cli/src/command-table.ts';
+import { repositoryFiles } from '../repository-files.ts';
 
 /** The commands that npm installs. Unlike the scripts of bin/, they need Node in the PATH, but no shell. */
 const npmFolder = 'services/cli/bin';
@@ -43,8 +44,5 @@ function npmCommand(command: string): string {
 }
 
 export function existingToolScripts(root: string): string[] {
-  const paths = ['bin', npmFolder].flatMap((folder) =>
-    readdirSync(join(root, folder)).map((name) => `${folder}/${name}`),
-  );
-  return paths.filter((path) => path !== 'bin/naru');
+  return repositoryFiles(root, ['bin', npmFolder]).filter((path) => path !== 'bin/naru');
 }

@@ -23,7 +23,7 @@ describe.each(targetNames)('%s', async (name) => {
 });
 
 test('every file with inputs has a target', () => {
-  const files = readdirSync(join(import.meta.dirname, 'inputs'));
+  const files = readdirSync(join(import.meta.dirname, 'inputs')).filter((file) => !file.startsWith('.'));
   expect(targetNames).toEqual(expect.arrayContaining(files.map((file) => file.replace(/\.txt$/, ''))));
 });
 

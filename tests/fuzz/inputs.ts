@@ -10,6 +10,7 @@ const lineBytesMax = 4_096;
 const plainInputs = { bytesMax: 256, countMax: 30 } as const;
 
 export const targetNames: readonly string[] = readdirSync(join(directory, 'targets'))
+  .filter((file) => file.endsWith('.ts'))
   .map((file) => file.replace(/\.ts$/, ''))
   .sort();
 

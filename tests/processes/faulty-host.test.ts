@@ -198,7 +198,7 @@ test.each(['.logstart', '.log'])(
 test('a clock that is eight days ahead deletes nothing, and a wrong bit costs one segment', async () => {
   const preload = join(root, 'clock.cjs');
   writeFileSync(preload, 'const now = Date.now; Date.now = () => now() + 8 * 86400000;');
-  start([1], all, { NODE_OPTIONS: `--require ${preload}` });
+  start([1], all, { NODE_OPTIONS: `--require "${preload}"` });
   start([2, 3]);
   await create(all);
   await write(0, 4_000);

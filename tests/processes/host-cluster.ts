@@ -57,7 +57,7 @@ export class HostCluster implements AsyncDisposable {
   /** `program` is the `naru` command of any release. */
   async start(names = this.names, program = launcher('naru')): Promise<void> {
     const starts = names.map((name) => {
-      const options = `NODE_OPTIONS=--require ${join(this.folder, `clock-${this.hostOf(name)}.cjs`)}`;
+      const options = `NODE_OPTIONS=--require "${join(this.folder, `clock-${this.hostOf(name)}.cjs`)}"`;
       const command = ['env', options, program, name.startsWith('b') ? 'broker' : 'coordinator'];
       const node = new NodeProcess(this.folder, name, { command, settings: this.#settingsOf(name) });
       this.#nodes.set(name, node);

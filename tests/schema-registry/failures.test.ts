@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url';
 import { Client } from '@naru/client';
 import { SchemaRegistryClient } from '@naru/schema-registry';
 import { startCluster, type TestCluster } from '@naru/testing';
@@ -25,7 +26,7 @@ function persistentClient(url: string): SchemaRegistryClient {
 
 async function startProcess(topic: string): Promise<ServerProcess & { url: string }> {
   const server = Object.assign(new ServerProcess('schema-registry'), { url: `http://127.0.0.1:${await freePort()}` });
-  const file = new URL('../../config/schema-registry.properties', import.meta.url).pathname;
+  const file = fileURLToPath(new URL('../../config/schema-registry.properties', import.meta.url));
   const overrides = [
     `--listeners=${server.url}`,
     `--kafkastore.bootstrap.servers=${cluster.bootstrapServers}`,

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { InvariantViolation } from './checkers.ts';
 import { commitsOldTermsByCounting } from './rules.ts';
@@ -12,7 +13,7 @@ describe('scenarios', () => {
     const text = readFileSync(new URL(name, directory), 'utf8');
     const title = text.split('\n')[0]?.replace(/^# /, '') ?? name;
     test(`${name}: ${title}`, async () => {
-      await expect(runScenario(text)).toMatchFileSnapshot(new URL(name, directory).pathname);
+      await expect(runScenario(text)).toMatchFileSnapshot(fileURLToPath(new URL(name, directory)));
     });
   }
 });
