@@ -1,10 +1,10 @@
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import type { Consumer, StreamsGroupDescription } from '@naru/client';
 import type { KafkaRelease } from '../harness/kafka-release.ts';
 import { Program, run } from '../harness/processes.ts';
+import { waitUntil } from '../harness/wait.ts';
 import type { World } from './suite.ts';
 
 /** A `WordCount.java` that has run in a classic group, has counted "ferry" twice, and has stopped. */
@@ -114,9 +114,8 @@ async function checkRecords({ release, world, verdict }: CountedWords): Promise<
   verdict('streams group: Kafka decodes its records', isClean, `${unread} ${stderr.slice(-500)}`);
 }
 
-async function until(isDone: () => Promise<boolean>): Promise<boolean> {
-  for (const endMs = Date.now() + waitMs; Date.now() < endMs; await setTimeout(250)) if (await isDone()) return true;
-  return false;
+function until(isDone: () => Promise<boolean>): Promise<boolean> {
+  return waitUntil(isDone, waitMs, 250);
 }
 
 class Instance extends Program {
