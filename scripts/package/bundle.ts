@@ -5,6 +5,7 @@ import { type OutputChunk, type Plugin, rolldown } from 'rolldown';
 import { consolePage } from './console-page.ts';
 import { isLazyBuiltIn, lazyBuiltIns } from './lazy-built-ins.ts';
 import { bundleName, isInstalledWith, type Manifest, readManifest, root } from './manifest.ts';
+import { isOptionalPeer, optionalPeers } from './optional-peers.ts';
 import { workerProgram } from './worker-program.ts';
 
 /** The oldest Node version that the published packages support. */
@@ -32,17 +33,21 @@ export interface Bundling {
 /** Writes each source as an ES module (`.js`) and as CommonJS (`.cjs`). */
 export async function writeBundles(bundling: Bundling): Promise<void> {
   const { service, sources, dist, formats, manifest, commit, isProgram = false } = bundling;
+  const hasOptionalFormats = manifest.name === '@naru/schema-registry';
+  const isLeftToPlugin = (id: string): boolean =>
+    (isProgram && isLazyBuiltIn(id)) || (hasOptionalFormats && isOptionalPeer(manifest, id));
   const pageInputs: string[] = [];
   const bundle = await rolldown({
     cwd: service,
     input: Object.fromEntries(Object.entries(sources).map(([subpath, source]) => [bundleName(subpath), source])),
     platform: 'node',
-    external: (id) => isInstalledWith(manifest, id) || (isExternal(id) && !(isProgram && isLazyBuiltIn(id))),
+    external: (id) => !isLeftToPlugin(id) && (isInstalledWith(manifest, id) || isExternal(id)),
     plugins: [
       versionOnly(commit),
       consolePage((path) => pageInputs.push(path)),
       workerProgram({ external: isExternal, transform: { target } }),
       isProgram && lazyBuiltIns(),
+      hasOptionalFormats && optionalPeers(manifest),
     ],
     transform: { target },
     // Loading a Naru module has no side effects, except for the entry points of programs.
@@ -65,7 +70,7 @@ export async function writeBundles(bundling: Bundling): Promise<void> {
         // Jest runs CommonJS, in which it does not support import().
         dynamicImportInCjs: false,
         entryFileNames: `[name].${extension}`,
-        chunkFileNames: `shared/[name].${extension}`,
+        chunkFileNames: `${hasOptionalFormats ? '' : 'shared/'}[name].${extension}`,
       });
       chunks.push(...output.filter((part) => part.type === 'chunk'));
     }
@@ -97,7 +102,7 @@ export function isExternal(id: string): boolean {
 function checkImports(manifest: Manifest, chunks: readonly OutputChunk[]): void {
   const own = new Set(chunks.map((chunk) => chunk.fileName));
   for (const imported of chunks.flatMap((chunk) => [...chunk.imports, ...chunk.dynamicImports])) {
-    if (own.has(imported) || isBuiltin(imported)) continue;
+    if (own.has(imported) || imported.startsWith('./') || isBuiltin(imported)) continue;
     if (!isInstalledWith(manifest, imported))
       throw new Error(`${manifest.name} imports ${imported}: add it to its dependencies`);
   }

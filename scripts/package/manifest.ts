@@ -9,9 +9,12 @@ export interface Manifest {
   readonly name: string;
   readonly version: string;
   readonly exports: Readonly<Record<string, unknown>>;
+  /** The subpaths that only other workspaces import. */
+  readonly unpublishedExports?: readonly string[];
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
   readonly peerDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependenciesMeta?: Readonly<Record<string, unknown>>;
 }
 
 /** The name of the repository's manifest while the published manifest replaces it. */
@@ -32,9 +35,15 @@ export function sourcesOf({ name, exports }: Manifest): Record<string, string> {
   );
 }
 
+/** The entries of the published package. */
+export function publishedSourcesOf(manifest: Manifest): Record<string, string> {
+  const entries = Object.entries(sourcesOf(manifest));
+  return Object.fromEntries(entries.filter(([subpath]) => !manifest.unpublishedExports?.includes(subpath)));
+}
+
 /** Leaves out the entry that only Naru's other packages import. */
 export function publicSourcesOf(manifest: Manifest): Record<string, string> {
-  const { './internal': _, ...sources } = sourcesOf(manifest);
+  const { './internal': _, ...sources } = publishedSourcesOf(manifest);
   return sources;
 }
 

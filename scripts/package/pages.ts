@@ -60,7 +60,7 @@ export function withLinksTo(pages: ReadonlySet<string>, text: string, from: stri
 export function withSdkImports(text: string): string {
   return text
     .replaceAll(/(?<=from ')naru(?='|\/opentelemetry')/g, '@naru/client')
-    .replaceAll(/(?<=from ')naru(?=\/(?:streams|testing)')/g, '@naru');
+    .replaceAll(/(?<=from ')naru(?=\/(?:streams|schema-registry|testing)')/g, '@naru');
 }
 
 /** The path of a link's target in the repository. */

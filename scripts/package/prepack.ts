@@ -7,13 +7,13 @@ import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeBundles } from './bundle.ts';
 import { writeDeclarations } from './declarations.ts';
-import { publicSourcesOf, publishManifest, readManifest, root, sourcesOf } from './manifest.ts';
+import { publicSourcesOf, publishedSourcesOf, publishManifest, readManifest, root } from './manifest.ts';
 import { publishPages } from './pages.ts';
 
 const service = process.cwd();
 const dist = join(service, 'dist');
 const manifest = readManifest(service);
-const sources = sourcesOf(manifest);
+const sources = publishedSourcesOf(manifest);
 rmSync(dist, { recursive: true, force: true });
 await writeBundles({ service, sources, dist, formats: ['es', 'cjs'], manifest });
 writeDeclarations(service, publicSourcesOf(manifest), dist, manifest);

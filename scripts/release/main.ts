@@ -23,7 +23,7 @@ Usage: npm run release [-- flags]
   --help
 
 The archive 'linux' needs Node on the host; the other archives include Node.
-The target 'npm' is the packages naru, @naru/client, @naru/streams and @naru/testing.
+The target 'npm' is the packages naru, @naru/client, @naru/streams, @naru/schema-registry and @naru/testing.
 `;
 
 interface Flags {

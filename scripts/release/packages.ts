@@ -2,7 +2,7 @@ import { readManifest, root } from '../package/manifest.ts';
 import { run } from './run.ts';
 
 /** The workspaces that are released as npm packages, besides `naru` itself. */
-const services = ['client', 'streams', 'testing'];
+const services = ['client', 'streams', 'schema-registry', 'testing'];
 
 /** Writes the npm packages into the directory, and returns the names of their files. */
 export function writePackages(directory: string): string[] {

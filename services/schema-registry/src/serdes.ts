@@ -14,6 +14,7 @@ import {
 } from './codecs/codecs.ts';
 import type { CodecOptions, FormatOptions } from './codecs/format.ts';
 import { writeFrame } from './codecs/framing.ts';
+import { checkLibraries } from './codecs/libraries.ts';
 import { serializerSettings } from './codecs/settings.ts';
 import { asSchemaError, SchemaError } from './errors.ts';
 import type { SchemaReference, SchemaType } from './schema.ts';
@@ -77,7 +78,7 @@ export function avroSerde<T = unknown>(
   return new FormatSerde(registry, 'AVRO', options);
 }
 
-/** Creates a serde for Protobuf. Throws if an option is invalid. */
+/** Creates a serde for Protobuf. Throws if an option is invalid, or if `protobufjs` is not installed. */
 export function protobufSerde<T = unknown>(
   registry: SchemaRegistryClient,
   options: RegistrySerdeOptions = {},
@@ -85,7 +86,7 @@ export function protobufSerde<T = unknown>(
   return new FormatSerde(registry, 'PROTOBUF', options);
 }
 
-/** Creates a serde for JSON Schema. Throws if an option is invalid. */
+/** Creates a serde for JSON Schema. Throws if an option is invalid, or if `ajv` or `ajv-formats` is not installed. */
 export function jsonSchemaSerde<T = unknown>(
   registry: SchemaRegistryClient,
   options: RegistrySerdeOptions = {},
@@ -109,6 +110,7 @@ class FormatSerde<T> implements RegistrySerde<T> {
     if (!(registry instanceof SchemaRegistryClient)) {
       throw new TypeError("the first argument must be a client: new SchemaRegistryClient('http://localhost:8081')");
     }
+    checkLibraries(type);
     const { schema, references, message, subject, longs, wrapUnions, validate, wellKnownNames, ...settings } = options;
     const config = defineConfig(serializerSettings).parse(settings);
     if (schema && config['auto.register.schemas'] && (config['use.latest.version'] || config['use.schema.id'] >= 0)) {
