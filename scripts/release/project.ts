@@ -10,10 +10,14 @@ interface Locked {
   readonly version?: string;
   readonly link?: boolean;
   readonly dev?: boolean;
+  readonly dependencies?: Readonly<Record<string, string>>;
   readonly os?: readonly string[];
   readonly cpu?: readonly string[];
   readonly libc?: readonly string[];
 }
+
+/** An optional peer of the npm package. Archives include it, so that a restore onto new hosts needs no npm registry. */
+const s3Library = '@aws-sdk/client-s3';
 
 /**
  * Writes a package.json and a package-lock.json with only the production dependencies, in the versions that the
@@ -28,10 +32,10 @@ export function writeProject(directory: string, processors?: readonly Processor[
     name: 'naru',
     version,
     license,
-    dependencies: { ...(dependencies as object), ...bundled },
+    dependencies: { ...(dependencies as object), ...bundled, [s3Library]: lockedVersion(s3Library) },
     optionalDependencies,
   };
-  const production = Object.entries(lockedPackages()).filter(
+  const production = Object.entries(withProduction(lockedPackages(), s3Library)).filter(
     ([path, entry]) =>
       path.startsWith('node_modules/') &&
       !entry.link &&
@@ -48,6 +52,20 @@ export function writeProject(directory: string, processors?: readonly Processor[
     requires: true,
     packages,
   });
+}
+
+/** Returns the lock file's entries with `name` and everything that it needs marked as production dependencies. */
+function withProduction(locked: Readonly<Record<string, Locked>>, name: string): Record<string, Locked> {
+  const result = { ...locked };
+  const paths = new Set([`node_modules/${name}`]);
+  for (const path of paths) {
+    result[path] = { ...locked[path], dev: false };
+    for (const needed of Object.keys(locked[path]?.dependencies ?? {})) {
+      const nested = `${path}/node_modules/${needed}`;
+      paths.add(nested in locked ? nested : `node_modules/${needed}`);
+    }
+  }
+  return result;
 }
 
 function runsOn({ os, cpu, libc }: Locked, processors: readonly Processor[]): boolean {

@@ -46,7 +46,8 @@ describe('the release', () => {
     expect(await readdir(release)).toEqual(
       expect.arrayContaining(['LICENSE', 'NOTICE.txt', 'README.md', 'bin', 'deploy', 'dist', 'sbom.cdx.json']),
     );
-    expect(await readdir(join(release, 'bin'))).toEqual(await readdir(join(root, 'bin')));
+    const tools = (await readdir(join(root, 'bin'))).filter((name) => !name.startsWith('.'));
+    expect(await readdir(join(release, 'bin'))).toEqual(tools);
   });
 
   test('lists the installed packages in its bill of materials, and has no others', async ({ skip }) => {
@@ -61,10 +62,18 @@ describe('the release', () => {
     );
     // A version that is installed in two places is listed once.
     expect(listed.sort()).toEqual([...new Set(versions)].sort());
-    expect(installed.filter((name) => packages[`node_modules/${name}`].dev)).toEqual([]);
+    // The client of S3 is a development package in the repository.
+    const others = installed.filter((name) => !/^(@aws|@smithy\/|bowser$)/.test(name));
+    expect(others.filter((name) => packages[`node_modules/${name}`].dev)).toEqual([]);
     expect(installed).toEqual(
       expect.arrayContaining(['@node-rs/crc32-linux-x64-gnu', '@node-rs/crc32-linux-arm64-gnu']),
     );
+  });
+
+  test('has the client of S3', async ({ skip }) => {
+    skip(missing !== undefined, missing);
+    const program = "typeof new (require('@aws-sdk/client-s3').S3Client)({ region: 'none' }).send";
+    expect(await runOrThrow(pinnedNode, ['-p', program], release)).toBe('function\n');
   });
 
   test('runs Connect and the schema registry', async ({ skip }) => {
