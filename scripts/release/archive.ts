@@ -1,31 +1,27 @@
-import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
-import { createReadStream, createWriteStream } from 'node:fs';
+import { createReadStream, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { createGzip } from 'node:zlib';
-import { ReleaseError } from './run.ts';
+import { gzipSync } from 'node:zlib';
+import { packTar, type TarEntry } from 'modern-tar';
 
 /**
  * Packs `folder` of `directory`. The same content gives the same archive: names are sorted, all files belong to root
- * and have the same time, and the permissions do not depend on the umask.
+ * and have the same time, and the permissions do not depend on the umask. The `tar` of macOS cannot do this.
  */
 export async function writeArchive(path: string, directory: string, folder: string, time: Date): Promise<void> {
-  const args = [
-    '--create',
-    '--format=gnu',
-    '--sort=name',
-    `--mtime=@${time.getTime() / 1000}`,
-    '--owner=root:0',
-    '--group=root:0',
-    '--mode=u+rw,go+r,go-w,a+X',
-    folder,
-  ];
-  const tar = spawn('tar', args, { cwd: directory, stdio: ['ignore', 'pipe', 'inherit'] });
-  const ended = once(tar, 'close');
-  await pipeline(tar.stdout, createGzip({ level: 6 }), createWriteStream(path));
-  const [status] = await ended;
-  if (status !== 0) throw new ReleaseError(`tar exited with status ${status}; GNU tar is needed`);
+  const entriesOf = (name: string): TarEntry[] => {
+    const source = join(directory, name);
+    const stats = statSync(source);
+    const common = { mode: stats.mode & 0o111 ? 0o755 : 0o644, mtime: time, uname: 'root', gname: 'root' };
+    if (stats.isFile()) return [{ header: { ...common, name, size: stats.size }, body: readFileSync(source) }];
+    const children = readdirSync(source).sort();
+    return [
+      { header: { ...common, name: `${name}/`, size: 0, type: 'directory' } },
+      ...children.flatMap((child) => entriesOf(`${name}/${child}`)),
+    ];
+  };
+  writeFileSync(path, gzipSync(await packTar(entriesOf(folder)), { level: 6 }));
 }
 
 export async function sha256(path: string): Promise<string> {

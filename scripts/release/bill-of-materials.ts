@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { lockedVersion, writeProject } from './project.ts';
+import { writeProject } from './project.ts';
 import { run } from './run.ts';
 import type { Source } from './source.ts';
-import type { Target } from './target.ts';
+import { runtimeVersion, type Target } from './target.ts';
 
 interface Component {
   readonly 'bom-ref': string;
@@ -42,7 +42,7 @@ export function billOfMaterials(directory: string, target: Target, source: Sourc
 }
 
 function node(): Component {
-  const version = lockedVersion('node');
+  const version = runtimeVersion;
   return {
     'bom-ref': `node@${version}`,
     type: 'platform',

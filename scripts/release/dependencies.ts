@@ -1,9 +1,9 @@
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundledPackages } from '../package/bundle.ts';
-import { lockedVersion, writeProject } from './project.ts';
+import { writeProject } from './project.ts';
 import { ReleaseError, run } from './run.ts';
-import type { Processor } from './target.ts';
+import { type Processor, runtimeVersion } from './target.ts';
 
 /**
  * Installs the production dependencies into `directory`, with the native modules for Linux with glibc on the given
@@ -20,11 +20,11 @@ export function installDependencies(directory: string, processor: Processor): st
   return modules;
 }
 
-/** Downloads the Node that the project pins, for the processor: `bin/node` and its licence. */
+/** Downloads Node for the processor: `bin/node` and its licence. */
 export function installRuntime(directory: string, processor: Processor): void {
   const name = `node-linux-${processor}`;
   mkdirSync(directory, { recursive: true });
-  npm(['pack', `${name}@${lockedVersion('node')}`], directory);
+  npm(['pack', `${name}@${runtimeVersion}`], directory);
   const archive = readdirSync(directory).find((file) => file.endsWith('.tgz'));
   if (archive === undefined) throw new ReleaseError(`npm pack wrote no archive of ${name}`);
   run('tar', ['-xzf', archive, '--strip-components=1', 'package/bin/node', 'package/LICENSE'], directory);

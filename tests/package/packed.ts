@@ -110,7 +110,7 @@ async function linkModules(copy: string): Promise<void> {
 }
 
 /** npm's errors if the registry is not reachable and the package is not in its cache. */
-const unreachable = /E(?:NOTFOUND|CONNREFUSED|CONNRESET|TIMEDOUT|AI_AGAIN|NETUNREACH|NOTCACHED)\b/;
+export const unreachable = /E(?:NOTFOUND|CONNREFUSED|CONNRESET|TIMEDOUT|AI_AGAIN|NETUNREACH|NOTCACHED)\b/;
 
 /** Installs packages into a project. Returns why that is not possible on this machine, or undefined after success. */
 export async function install(project: string, packages: readonly string[]): Promise<string | undefined> {
