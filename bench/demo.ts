@@ -2,13 +2,14 @@
  * `npm run demo`: sends lines to a replicated topic with acks=all, kills the leader with kill -9 in the middle, and
  * compares the sent lines with those that can be read. Exits with status 1 if an acknowledged line is missing.
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@naru/client';
 import { startLocalCluster } from '../tests/harness/local-cluster.ts';
 import { createTopic, partitionsOf } from '../tests/harness/topics.ts';
+import { waitUntil } from '../tests/harness/wait.ts';
 
 const topic = 'demo';
 const linesMax = 200_000;
@@ -89,13 +90,9 @@ async function readBack(client: Client): Promise<Map<string, number>> {
 }
 
 async function waitForFullIsr(client: Client): Promise<void> {
-  const deadline = performance.now() + 20_000;
-  while (performance.now() < deadline) {
-    const partitions = await partitionsOf(client, topic);
-    if (partitions.every((partition) => partition.isr.length === partition.replicas.length)) return;
-    await delay(100);
-  }
-  throw new Error('not all replicas were in sync again within 20 s');
+  const isInSync = async (): Promise<boolean> =>
+    (await partitionsOf(client, topic)).every(({ isr, replicas }) => isr.length === replicas.length);
+  if (!(await waitUntil(isInSync, 20_000, 100))) throw new Error('not all replicas were in sync again within 20 s');
 }
 
 async function main(): Promise<boolean> {

@@ -25,7 +25,8 @@ const unlessStrict: Skips = {
   'earlier releases come from the history of the repository':
     / > tests\/(compatibility\/|processes\/(rolling-upgrade|shared-hosts|foreign-files))/,
   'faults need the permission to mount and to create namespaces':
-    /^chaos > | > tests\/(chaos\/|processes\/(handover|resource-limits|waiting))/,
+    /^chaos > | > tests\/(chaos\/|processes\/(developer-machine|handover|resource-limits|waiting))/,
+  'a container may lack IPv6': /\/bind\.test\.ts > with IPv6/,
   'a sandbox may lack /dev/full': /\/(log-output|disk)\.system\.test\.ts > .*(full|space)/,
   'these parts need downloads, namespaces, IPv6 or loop devices': /^deploy > (?!checks >|monitoring >)/,
   'only the nightly profile installs node_exporter': /^deploy > monitoring > the dashboard hosts$/,
