@@ -192,6 +192,29 @@ const catalog = {
     why: 'Records stay on the disk, because their removal lacks evidence.',
     remedy: 'Correct the reported cause, such as a wrong clock. See docs/internals/removal.md.',
   },
+  'backup-overdue': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'the backup is no longer overdue',
+    why: 'The last complete restore point is older than two intervals, so a restore would lose more than planned.',
+    remedy: 'Correct the cause that `naru backup status` shows, such as an unreachable store or an offline partition.',
+  },
+  'backup-suspended': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'the backup is no longer suspended',
+    why: 'The cluster saves no restore points, because it was restored or another cluster writes to its backup.',
+    remedy:
+      'Make sure that no other cluster uses the backup, and run `naru backup resume`. Leave a rehearsal suspended.',
+  },
+  'backup-impaired': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'the latest round of the backup has found no fault on this broker',
+    why: 'The broker cannot use the store, or its records differ from those of another replica. Other brokers step in while they can.',
+    remedy:
+      'Correct the credentials, permissions or mount of the store on this broker. If replicas differ, see docs/operations/scrubbing.md.',
+  },
   'clock-wrong': {
     of: ['broker'],
     severity: 'warning',

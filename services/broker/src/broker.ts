@@ -31,6 +31,7 @@ import { returnConsumers } from './replication/return-consumers.ts';
 import { leaveGracefully } from './requests/admin/controlled-shutdown.ts';
 import type { ShareLeader } from './shares/share-leader.ts';
 import { changePolicyOf, openAuditLog } from './start/audit.ts';
+import { prepareBackup } from './start/backup.ts';
 import { type BrokerContext, Failure } from './start/broker-context.ts';
 import { type BrokerLinks, linkBrokers } from './start/broker-links.ts';
 import { type Cluster, clusterIdOf, coordinatorSessions, prepareMembership } from './start/cluster.ts';
@@ -139,7 +140,7 @@ export async function createBroker(
 
 /** Creates the parts in the order in which a record passes through them. `RunningParts` defines the shutdown order. */
 async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogThreshold | undefined): Promise<Broker> {
-  const { config, logger, metrics, health, failure, audit } = context;
+  const { config, logger, health, failure, audit } = context;
   const brokerId = config['broker.id'];
   const tls = openListenerTls(context);
   const links = linkBrokers(context, tls);
@@ -147,10 +148,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const http = await openHttpPort(context, links, logThreshold);
   const sessions = coordinatorSessions(context);
   const clusterId = await clusterIdOf(context, sessions);
-  health.watchDisk(disk);
-  health.conditions.watch('descriptors-exhausted', { trouble: () => context.runtime.descriptors?.trouble });
-  registerBrokerState(metrics, health);
-  metrics.gauge('naru_disk_free_bytes', 'Free space for the fullest data directory', () => disk.freeBytes);
+  observeResources(context, disk);
   const logs = await openStorage(context, disk, { clusterId, sessions });
   const { listeners, addresses, endpoints, logins } = await bindPorts(context, tls, links.gate);
 
@@ -168,7 +166,8 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const transactions = coordinateTransactions(context, parts);
   const shares = leadShares(context, parts);
   const activity = prepareActivity(context, cluster, replication, groups.coordinator);
-  const serving = { ...parts, transactions, shares, activity, logins, gate: links.gate, logThreshold };
+  const backup = prepareBackup(context, cluster, replication);
+  const serving = { ...parts, transactions, shares, backup, activity, logins, gate: links.gate, logThreshold };
   const handlers = createHandlers(context, serving);
 
   await joinCluster(context, cluster, control);
@@ -177,6 +176,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   for (const observe of [registerMetrics, inspectBroker])
     observe(context, { ...serving, logs, disk, listeners, front });
   const maintenance = prepareMaintenance(context, cluster, handlers.admin, http);
+  void backup.runner.start();
   health.phase = 'running';
   logger.info({ brokerId, endpoints: endpoints.map(formatEndpointUri), clusterId }, 'broker started');
   let closing: Promise<void> | undefined;
@@ -207,6 +207,13 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
       return closing;
     },
   };
+}
+
+function observeResources({ runtime, health, metrics }: BrokerContext, disk: DataDisks): void {
+  health.watchDisk(disk);
+  health.conditions.watch('descriptors-exhausted', { trouble: () => runtime.descriptors?.trouble });
+  registerBrokerState(metrics, health);
+  metrics.gauge('naru_disk_free_bytes', 'Free space for the fullest data directory', () => disk.freeBytes);
 }
 
 async function openHttpPort(

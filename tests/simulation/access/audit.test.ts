@@ -1,4 +1,11 @@
-import { brokerMethods, groupMethods, rebalancerMethods, shareMethods, transactionMethods } from '@naru/rpc';
+import {
+  backupMethods,
+  brokerMethods,
+  groupMethods,
+  rebalancerMethods,
+  shareMethods,
+  transactionMethods,
+} from '@naru/rpc';
 import { beforeAll, expect, test } from 'vitest';
 import { clientApis } from '../../../services/broker/src/requests/client-apis.ts';
 import { type ClientApi, defineApi } from '../../../services/broker/src/requests/define-api.ts';
@@ -10,7 +17,14 @@ import { AccessWorld } from './access-world.ts';
 import { everything } from './acls.ts';
 import { names } from './samples.ts';
 
-const methods = { ...brokerMethods, ...groupMethods, ...rebalancerMethods, ...shareMethods, ...transactionMethods };
+const methods = {
+  ...backupMethods,
+  ...brokerMethods,
+  ...groupMethods,
+  ...rebalancerMethods,
+  ...shareMethods,
+  ...transactionMethods,
+};
 const timeoutMs = 10_000;
 const topic = 'audited';
 const acl = {
@@ -105,6 +119,10 @@ const elsewhere: readonly (readonly [name: keyof typeof methods, request: object
     { topic, partition: 0, path: '/b' },
   ],
   ['alterRebalance', { id: 'a', cancel: true }, { errorCode: 0 }, { id: 'a', cancel: true }],
+  ['enableBackup', { url: 's3://a', intervalMs: 5 }, { errorCode: 0 }, { url: 's3://a', intervalMs: 5 }],
+  ['disableBackup', {}, { errorCode: 0 }, {}],
+  ['requestBackupPoint', {}, { errorCode: 0 }, {}],
+  ['resumeBackup', { force: true }, { errorCode: 0 }, { force: true }],
   ['unregisterBroker', { brokerId: 3 }, { errorCode: 0 }, { broker: 3 }],
 ];
 

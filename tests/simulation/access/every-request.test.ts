@@ -1,5 +1,6 @@
 import { type Api, apis, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
 import {
+  backupMethods,
   brokerMethods,
   groupMethods,
   permissionMethods,
@@ -21,7 +22,7 @@ import { kafkaSamples } from './kafka-samples.ts';
 import { names, type Sample } from './samples.ts';
 
 const methodOf = new Map(
-  [brokerMethods, groupMethods, permissionMethods, rebalancerMethods, shareMethods, transactionMethods]
+  [backupMethods, brokerMethods, groupMethods, permissionMethods, rebalancerMethods, shareMethods, transactionMethods]
     .flatMap((methods) => Object.values(methods))
     .map((one) => [one.path, one]),
 );

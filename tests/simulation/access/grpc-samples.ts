@@ -39,6 +39,11 @@ export const grpcSamples: Samples = {
   AlterPartitionReassignments: [{ request: { partitions: [{ topic, partition: 0, target: [], cancel: true }] } }],
   ListPartitionReassignments: [{ request: {} }],
   AlterRebalance: [{ request: { id: 'absent', cancel: true } }],
+  EnableBackup: [{ request: {} }],
+  DisableBackup: [{ request: {} }],
+  RequestBackupPoint: [{ request: {} }],
+  ResumeBackup: [{ request: {} }],
+  DescribeBackup: [{ request: {} }],
   DescribeRebalance: [{ request: {} }],
   ElectLeaders: [{ request: { partitions } }],
   UnregisterBroker: [

@@ -53,6 +53,11 @@ export function isExcluded({ excluded }: Pick<BackupState, 'excluded'>, topic: s
   return excluded.some((entry) => (entry.endsWith('*') ? topic.startsWith(entry.slice(0, -1)) : topic === entry));
 }
 
+/** Whether the round with which `begun` was written may still commit. */
+export function isRoundRunning(state: BackupState | undefined, begun: BackupState): boolean {
+  return state?.id === begun.id && state.round === begun.round && state.endedRound < state.round;
+}
+
 export function encodeBackupState(state: BackupState): Uint8Array {
   return encodeJson({
     version: 1,

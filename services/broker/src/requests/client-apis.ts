@@ -1,6 +1,13 @@
 import { createAclsApi, deleteAclsApi, describeAclsApi } from './admin/acls.ts';
 import { alterConfigsApi } from './admin/alter-configs.ts';
 import { alterReplicaLogDirsApi } from './admin/alter-replica-log-dirs.ts';
+import {
+  describeBackupApi,
+  disableBackupApi,
+  enableBackupApi,
+  requestBackupPointApi,
+  resumeBackupApi,
+} from './admin/backup.ts';
 import { alterClientQuotasApi, describeClientQuotasApi } from './admin/client-quotas.ts';
 import { createPartitionsApi } from './admin/create-partitions.ts';
 import { createTopicsApi } from './admin/create-topics.ts';
@@ -77,6 +84,7 @@ export const clientApis = [
   retryDeadJobsApi,
   deleteTopicsApi,
   describeAclsApi,
+  describeBackupApi,
   describeClientQuotasApi,
   describeConfigsApi,
   describeGroupsApi,
@@ -88,7 +96,9 @@ export const clientApis = [
   describeShareGroupOffsetsApi,
   describeTransactionsApi,
   describeUserScramCredentialsApi,
+  disableBackupApi,
   electLeadersApi,
+  enableBackupApi,
   endTransactionApi,
   findCoordinatorApi,
   heartbeatApi,
@@ -105,6 +115,8 @@ export const clientApis = [
   offsetDeleteApi,
   offsetFetchApi,
   readReplicaApi,
+  requestBackupPointApi,
+  resumeBackupApi,
   shareGroupDescribeApi,
   shareGroupHeartbeatApi,
   streamsGroupDescribeApi,

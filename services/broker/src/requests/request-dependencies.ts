@@ -1,6 +1,7 @@
 import type { CoordinatorStatus } from '@naru/coordinator-client';
 import type { ReportedCondition } from '@naru/observability';
 import type { broker } from '@naru/rpc';
+import type { BackupAdministration } from '../backup/administration.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { Authorizer } from '../security/authorizer.ts';
@@ -33,6 +34,7 @@ export interface RequestDependencies {
   readonly shares: ShareSessions;
   readonly listOffsets: { handle(request: broker.ListOffsetsRequest): Promise<broker.ListOffsetsResponse> };
   readonly producerIds: ProducerIds;
+  readonly backup: BackupAdministration;
   readonly admin: AdminDependencies;
   /** Undefined without an authorizer. */
   readonly acls: AclDependencies | undefined;

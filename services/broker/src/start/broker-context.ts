@@ -1,6 +1,8 @@
 import type { Logger, Metrics } from '@naru/observability';
 import type { Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
+import type { BackupAdministration } from '../backup/administration.ts';
+import type { BackupStore } from '../backup/core/backup-store.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
 import type { ClusterMembership } from '../metadata/membership.ts';
@@ -38,6 +40,7 @@ export interface BrokerContext extends CoordinatorAccess {
     replicas?: ReplicaManager;
     membership?: ClusterMembership;
     publisher?: MetadataPublisher;
+    backup?: { readonly admin: BackupAdministration; store(): BackupStore | undefined };
     shares?: ShareLeader;
   };
 }

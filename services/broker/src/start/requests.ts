@@ -38,6 +38,7 @@ import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
 import type { ShareLeader } from '../shares/share-leader.ts';
 import { signInOf } from './authentication.ts';
 import { aclsOf, authorizerOf } from './authorizer.ts';
+import type { Backup } from './backup.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 import type { Control } from './controller.ts';
@@ -54,6 +55,7 @@ export interface ServingParts {
   readonly groups: GroupDependencies;
   readonly transactions: Transactions;
   readonly shares: ShareLeader;
+  readonly backup: Backup;
   readonly producerIds: ProducerIds;
   readonly rpc: Rpc;
   readonly gate: BrokerGate;
@@ -111,6 +113,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
     shares: new ShareSessions(serving.shares, authorizer),
     listOffsets: new ListOffsetsHandler(replicas, leaders, scheduler),
     logs: { replicas, deadlines, publisher, storage: replication.logs, volume: runtime.disk },
+    backup: serving.backup.admin,
     health: serving.activity,
     producerIds: serving.producerIds,
     transactions: serving.transactions,
@@ -231,7 +234,7 @@ function kafkaFront(
 
 function grpcHosts(
   { runtime, config, logger, requests }: BrokerContext,
-  { cluster, replication, control, transactions, rpc, gate, activity }: ServingParts,
+  { cluster, replication, control, transactions, rpc, gate, activity, backup }: ServingParts,
   handlers: RequestDependencies,
   shared: SharedResources,
 ): (isForBrokers: boolean) => RpcHost {
@@ -256,6 +259,7 @@ function grpcHosts(
       ...shareProgressTable(handlers.groups.coordinator.shareProgress, authorizer),
       ...controllerTable(control.controller, authorizer),
       ...peerTable(cluster.publisher, transactions.peer, replication, authorizer),
+      ...backup.table(authorizer),
       ...activityTable(activity, authorizer),
       ...shareLeaderTable(handlers.shares.leader, authorizer),
     ],

@@ -23,6 +23,7 @@ const startOrder = [
   'groups',
   'transactions',
   'share partitions',
+  'backup',
   'leadership',
 ] as const;
 

@@ -15,7 +15,7 @@ export const protobufFileName = "naru/broker/v1/backup.proto";
 
 /** A field that is empty or 0 keeps its current value, or has its default. */
 export interface EnableBackupRequest {
-  /** Another URL than the current one starts a new backup. */
+  /** A store that does not have the current backup starts a new one. */
   url: string;
   intervalMs: number;
   /** The number of complete, scheduled points to keep. The default is the points of one week. */

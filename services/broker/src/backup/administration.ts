@@ -1,0 +1,202 @@
+import { durationText } from '@naru/observability';
+import type { backup } from '@naru/rpc';
+import { isObjectStoreError } from '@naru/runtime';
+import type { BackupState } from '../metadata/backup-state.ts';
+import { upgradeFor } from '../metadata/features.ts';
+import type { BackupContext } from './backup-context.ts';
+import { BackupStore } from './core/backup-store.ts';
+import { BackupObjectError } from './core/document.ts';
+import { type ListedPoint, parsePointName } from './core/keys.ts';
+import { ancestryOf, foreignPointOf } from './core/lineage.ts';
+import { within } from './limits.ts';
+import { probeEverywhere, withStore } from './probe.ts';
+import { BackupRefusal, checkNotTiered, settingsAfter } from './settings.ts';
+import { activityOf, statusOf } from './status.ts';
+
+/** Below the usual timeout of a client, so that the operator sees the cause. */
+const requestMsMax = 25_000;
+
+/** The changes that an operator makes. The methods throw `BackupRefusal`, `CoordinatorError` and `ObjectStoreError`. */
+export class BackupAdministration {
+  readonly #context: BackupContext;
+
+  constructor(context: BackupContext) {
+    this.#context = context;
+  }
+
+  /** Waits for a change, or for `describe`, within a deadline. */
+  async statusAfter(change: Promise<BackupState | undefined>): Promise<backup.BackupStatus | undefined> {
+    const { publisher, runtime } = this.#context;
+    const done = await within(
+      this.#context,
+      requestMsMax,
+      change.then((state) => ({ state })),
+    );
+    if (done !== undefined) return done.state && statusOf(publisher.image, runtime.clock.wallMs(), done.state);
+    throw new BackupRefusal('REQUEST_TIMED_OUT', 'The coordinators or the store did not respond in time.');
+  }
+
+  /** Without the coordinators, the last known state is the best answer. */
+  describe(): Promise<BackupState | undefined> {
+    return this.#context.znode.read().catch(() => this.#context.publisher.image.backup);
+  }
+
+  async enable(request: backup.EnableBackupRequest): Promise<BackupState> {
+    const { znode, publisher, runtime, brokerId } = this.#context;
+    const owner = await this.#owner();
+    const before = await znode.read();
+    const { url } = settingsAfter(request, before, publisher.image);
+    const continued = before && (before.url === url || (await this.#isAt(url, before))) ? before : undefined;
+    const id = continued?.id ?? Buffer.from(runtime.random.nextBytes(8)).toString('hex');
+    if (before !== continued) checkNotTiered(publisher.image, 'move to another store');
+    if (continued === undefined) await this.#probeNew(url, id);
+    else if (mayWrite(continued, owner)) await probeEverywhere(this.#context, { url, id });
+    return znode.update((current) => {
+      if (current?.id !== before?.id) throw changedMeanwhile();
+      const settings = settingsAfter(request, current, publisher.image);
+      if (current?.id !== id) {
+        const history = { point: undefined, complete: undefined, listedRound: 0, written: [] };
+        const start = { ...this.#restart(current?.round ?? 0), runnerId: brokerId, suspension: undefined };
+        return { id, ...settings, ...owner, ...start, ...history, check: 'none' };
+      }
+      if (current.isEnabled && current.url === url) return { ...current, ...settings };
+      return { ...current, ...settings, ...this.#restart(current.round), check: 'footers' };
+    });
+  }
+
+  async disable(): Promise<BackupState | undefined> {
+    const { znode, publisher } = this.#context;
+    const before = await znode.read();
+    if (!before?.isEnabled) return before;
+    return znode.update((current = before) => {
+      checkNotTiered(publisher.image, 'be disabled');
+      return { ...current, isEnabled: false, endedRound: current.round };
+    });
+  }
+
+  /** A running round does not count, because its cut may be older than the request. */
+  requestPoint(): Promise<BackupState> {
+    const { znode, publisher } = this.#context;
+    return znode.update((current) => {
+      if (!current?.isEnabled) throw notEnabled();
+      const { state, problem } = activityOf(publisher.image, current);
+      if (state === 'active') return { ...current, requestedRound: current.round + 1 };
+      const fix = state === 'suspended' ? " If no other cluster uses it, run 'naru backup resume'." : '';
+      throw new BackupRefusal('INVALID_REQUEST', `The backup is ${state}: ${problem}.${fix}`);
+    });
+  }
+
+  async resume({ force }: backup.ResumeBackupRequest): Promise<BackupState> {
+    const { znode, storeOf } = this.#context;
+    const owner = await this.#owner();
+    const located = await znode.read();
+    if (!located?.isEnabled) throw notEnabled();
+    const store = storeOf(located);
+    const points = await store.listPoints();
+    const before = { ...((await znode.read()) ?? located), point: located.point };
+    // After a recovery of the metadata, the store may have later points of this cluster than `/backup` knows.
+    const isRecovered = before.clusterId === owner.clusterId && before.generation !== owner.generation;
+    const parent = await parentFor(store, points, before, isRecovered);
+    const foreign = before.clusterId === owner.clusterId ? foreignPointOf(points, before) : points.at(-1);
+    if (!force && foreign !== undefined && !(isRecovered && foreign === parent)) this.#checkSilence(foreign, before);
+    await probeEverywhere(this.#context, before);
+    const complete = ancestryOf(points, parent?.name).find(({ kind }) => kind !== 'partial');
+    return znode.update((current) => {
+      if (current?.id !== before.id || !current.isEnabled) throw changedMeanwhile();
+      const listedRound = Math.max(current.listedRound, points.at(-1)?.round ?? 0);
+      return {
+        ...current,
+        ...owner,
+        ...this.#restart(Math.max(current.round, listedRound)),
+        // A point that was committed in the meantime is the better parent.
+        ...(current.point === before.point && { point: parent?.name, complete }),
+        suspension: undefined,
+        listedRound,
+        // The only reason to resume a backup that is not suspended is damage.
+        check: mayWrite(before, owner) ? 'records' : 'footers',
+      };
+    });
+  }
+
+  async #owner(): Promise<Owner> {
+    const { brokers, clusterId = '' } = this.#context.publisher.image;
+    const upgrade = upgradeFor(brokers, 'backup');
+    if (upgrade !== undefined) throw new BackupRefusal('UNSUPPORTED_VERSION', `The backup requires ${upgrade}.`);
+    return { clusterId, generation: await this.#context.znode.generation() };
+  }
+
+  /** Whether another URL leads to the same backup, as after a change of the endpoint. */
+  async #isAt(url: string, { id }: BackupState): Promise<boolean> {
+    try {
+      await withStore(this.#context, url, async (store) => void (await new BackupStore(store, id).readMarker()));
+      return true;
+    } catch (error) {
+      if (error instanceof BackupObjectError || isObjectStoreError(error, 'no-store')) return false;
+      throw error;
+    }
+  }
+
+  async #probeNew(url: string, id: string): Promise<void> {
+    try {
+      await probeEverywhere(this.#context, { url, id });
+    } catch (error) {
+      // A marker that stays only shows a backup without points.
+      withStore(this.#context, url, (store) => new BackupStore(store, id).deleteMarker()).catch(() => {});
+      throw error;
+    }
+  }
+
+  /** Ends the running round, and makes the next one due. */
+  #restart(round: number): Restart {
+    const enabledMs = Math.floor(this.#context.runtime.clock.wallMs());
+    const rounds = { round, endedRound: round, requestedRound: round + 1 };
+    return { isEnabled: true, enabledMs, ...rounds, scheduledMs: 0, failures: 0, problem: undefined };
+  }
+
+  #checkSilence({ timeMs }: ListedPoint, { intervalMs }: BackupState): void {
+    const waitMs = timeMs + 2 * intervalMs - this.#context.runtime.clock.wallMs();
+    if (waitMs <= 0) return;
+    const cause = `Another cluster has written a point at ${new Date(timeMs).toISOString()}, and may still be running.`;
+    const fix = `Stop it and try again in ${durationText(waitMs)}, or use --force if it is certainly gone.`;
+    throw new BackupRefusal('INVALID_REQUEST', `${cause} ${fix}`);
+  }
+}
+
+type Owner = Pick<BackupState, 'clusterId' | 'generation'>;
+type Restart = Pick<
+  BackupState,
+  'isEnabled' | 'enabledMs' | 'round' | 'endedRound' | 'requestedRound' | 'scheduledMs' | 'failures' | 'problem'
+>;
+
+function mayWrite(state: BackupState, { clusterId, generation }: Owner): boolean {
+  return state.suspension === undefined && state.clusterId === clusterId && state.generation === generation;
+}
+
+/** The latest readable point whose records are those of this cluster. */
+async function parentFor(
+  store: BackupStore,
+  points: readonly ListedPoint[],
+  state: BackupState,
+  isRecovered: boolean,
+): Promise<ListedPoint | undefined> {
+  const committed = parsePointName(state.point ?? '');
+  const own = committed === undefined ? [] : ancestryOf([...points, committed], committed.name);
+  const later = isRecovered ? points.filter(({ round }) => round > (committed?.round ?? 0)).reverse() : [];
+  for (const point of [...later, ...own]) {
+    try {
+      const { clusterId } = await store.loadPoint(point.name);
+      if (own.includes(point) || clusterId === state.clusterId) return point;
+    } catch (error) {
+      if (!(error instanceof BackupObjectError)) throw error;
+    }
+  }
+  return undefined;
+}
+
+function notEnabled(): BackupRefusal {
+  return new BackupRefusal('INVALID_REQUEST', "The backup is not enabled. Run 'naru backup enable' first.");
+}
+
+function changedMeanwhile(): BackupRefusal {
+  return new BackupRefusal('INVALID_REQUEST', 'Another request has just changed the backup. Check its status.');
+}

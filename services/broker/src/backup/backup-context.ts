@@ -1,0 +1,35 @@
+import type { Logger } from '@naru/observability';
+import type { Runtime } from '@naru/runtime';
+import type { BackupState } from '../metadata/backup-state.ts';
+import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import type { PeerChannels } from '../replication/peer-channels.ts';
+import type { BackupZnode } from './backup-znode.ts';
+import type { BackupStore } from './core/backup-store.ts';
+
+/** What all parts of the backup share on one broker. */
+export interface BackupContext {
+  readonly brokerId: number;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly publisher: MetadataPublisher;
+  /** Also reaches this broker. */
+  readonly peers: Pick<PeerChannels, 'call'>;
+  readonly znode: BackupZnode;
+  readonly storeOf: (state: Pick<BackupState, 'url' | 'id'>) => BackupStore;
+  /** Aborts when the broker stops. */
+  readonly signal: AbortSignal;
+}
+
+/** The text of a failure for the operator. It is short enough for `/backup`. */
+export function problemOf(error: unknown): string {
+  return (error instanceof Error ? error.message : String(error)).slice(0, 1_000);
+}
+
+export function partitionProblem({ topic, partition }: { topic: string; partition: number }, cause: string): string {
+  return problemOf(`partition ${topic}-${partition} is not saved: ${cause}`);
+}
+
+/** The topic that a `partitionProblem` names, which not every user may see. */
+export function topicOfProblem(problem: string): string | undefined {
+  return /^partition (\S+)-\d+ is not saved/.exec(problem)?.[1];
+}

@@ -1,0 +1,57 @@
+import { CoordinatorError, type CoordinatorSession, readTree, type TreeContent } from '@naru/coordinator-client';
+import { type BackupState, decodeBackupState, encodeBackupState } from '../metadata/backup-state.ts';
+import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
+import { paths } from '../metadata/znode-paths.ts';
+
+/** Its czxid is the generation of restored coordinators. */
+const recoveryPath = '/recovery';
+const writeAttempts = 10;
+
+/** The backup's access to the coordinators. The methods throw `CoordinatorError`. */
+export class BackupZnode {
+  readonly #current: () => CoordinatorSession | undefined;
+
+  constructor(session: () => CoordinatorSession | undefined) {
+    this.#current = session;
+  }
+
+  get #session(): CoordinatorSession {
+    const session = this.#current();
+    if (session?.state === 'connected') return session;
+    throw new CoordinatorError('connection-loss', 'the broker is not connected to the coordinators');
+  }
+
+  async read(): Promise<BackupState | undefined> {
+    const node = await this.#session.getData(paths.backup);
+    return node && decodeBackupState(node.path, node.data);
+  }
+
+  /** Changes `/backup` with a compare-and-set. `change` runs again after a conflict, and throws to give up. */
+  async update(change: (state: BackupState | undefined) => BackupState): Promise<BackupState> {
+    const path = paths.backup;
+    const session = this.#session;
+    for (let attempt = 1; ; attempt++) {
+      const node = await session.getData(path);
+      const next = change(node && decodeBackupState(path, node.data));
+      const data = encodeBackupState(next);
+      try {
+        await session.write([
+          node ? { kind: 'set-data', path, data, version: node.stat.version } : { kind: 'create', path, data },
+        ]);
+        return next;
+      } catch (error) {
+        if (attempt === writeAttempts || !isCoordinatorError(error, 'bad-version', 'node-exists')) throw error;
+      }
+    }
+  }
+
+  async generation(): Promise<number> {
+    return (await this.#session.exists(recoveryPath))?.czxid ?? 0;
+  }
+
+  /** Reads the tree without the remains of a recovery. */
+  async readTree(): Promise<TreeContent> {
+    const { nodes, zxid } = await readTree(this.#session);
+    return { nodes: nodes.filter(({ path }) => path !== '/' && !`${path}/`.startsWith(`${recoveryPath}/`)), zxid };
+  }
+}

@@ -1,0 +1,57 @@
+import type { DataObject, EpochStart, Manifest, PartitionId } from './manifest.ts';
+import { type BuildTerms, blockBytesOf } from './manifest-builder.ts';
+
+/** The records of a partition that a point must contain. */
+export interface CutRange extends PartitionId {
+  readonly startOffset: number;
+  readonly endOffset: number;
+}
+
+/** How a new manifest builds on its parent. */
+export interface Extension {
+  /** The objects that stay as they are. */
+  readonly base: Manifest;
+  /**
+   * An object whose batches from the end of `base` to `fromOffset` are written again. They come from the store, because
+   * the replicas may have deleted or compacted them.
+   */
+  readonly reopened: DataObject | undefined;
+  /** The batches from this offset on come from the log. */
+  readonly fromOffset: number;
+}
+
+export function wholeCopy({ topicId, partition, startOffset }: CutRange): Extension {
+  const base = { topicId, partition, startOffset, endOffset: startOffset, epochs: [], open: [], objects: [] };
+  return { base, reopened: undefined, fromOffset: startOffset };
+}
+
+/** The offset up to which a manifest has the records of a log. It is below the saved end after an unclean election. */
+export function commonEnd(parent: Manifest, cut: CutRange, logStart: number, logEpochs: readonly EpochStart[]): number {
+  const end = Math.min(parent.endOffset, cut.endOffset);
+  const firstOf = (epochs: readonly EpochStart[]): number => epochs[0]?.startOffset ?? end;
+  const comparableFrom = Math.max(cut.startOffset, logStart, firstOf(parent.epochs), firstOf(logEpochs));
+  return [...parent.epochs, ...logEpochs]
+    .map(({ startOffset }) => Math.max(startOffset, comparableFrom))
+    .filter((offset) => epochAt(parent.epochs, offset) !== epochAt(logEpochs, offset))
+    .reduce((lowest, offset) => Math.min(lowest, offset), end);
+}
+
+function epochAt(epochs: readonly EpochStart[], offset: number): number {
+  return epochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1;
+}
+
+/** Keeps the records of the parent from the start of the cut to `fromOffset`. */
+export function extensionOf(parent: Manifest, cut: CutRange, fromOffset: number, terms: BuildTerms): Extension {
+  const { startOffset } = cut;
+  const objects = parent.objects.filter((object) => object.endOffset > startOffset && object.baseOffset < fromOffset);
+  const [first] = objects;
+  if (first === undefined || first.baseOffset > startOffset || fromOffset <= startOffset) return wholeCopy(cut);
+  // Otherwise a slow partition would collect one tiny object in every round.
+  const isSmall = (objects.at(-1) ?? first).sizeBytes < blockBytesOf(terms) / 2 && cut.endOffset > fromOffset;
+  const reopened = isSmall || fromOffset < parent.endOffset ? objects.pop() : undefined;
+  const last = objects.at(-1);
+  if (last === undefined) return { base: wholeCopy(cut).base, reopened, fromOffset };
+  const firstEpoch = epochAt(parent.epochs, first.baseOffset);
+  const epochs = parent.epochs.filter((each) => each.epoch >= firstEpoch && each.startOffset < last.endOffset);
+  return { base: { ...parent, startOffset, endOffset: last.endOffset, epochs, objects }, reopened, fromOffset };
+}

@@ -1,0 +1,114 @@
+import { type backupRound, peerMethods } from '@naru/rpc';
+import { sleep } from '@naru/runtime';
+import { type BackupState, isExcluded } from '../metadata/backup-state.ts';
+import { applySnapshot } from '../metadata/metadata-builder.ts';
+import type { MetadataImage, PartitionImage } from '../metadata/metadata-image.ts';
+import { dependsOnStore } from '../metadata/tiered-topics.ts';
+import { type BackupContext, partitionProblem } from './backup-context.ts';
+import { type PartitionId, partitionKey } from './core/manifest.ts';
+import type { SavedZnode } from './core/point.ts';
+import { callTimeoutMs, holdMsMax } from './timing.ts';
+
+const attemptsMax = 3;
+/** Long enough for a new leader to learn its latest offset. */
+const retryMs = 200;
+
+export interface Cut {
+  readonly timeMs: number;
+  readonly tree: readonly SavedZnode[];
+  readonly image: MetadataImage;
+  /** The brokers that have kept their records since before the cut. */
+  readonly brokerIds: readonly number[];
+  readonly partitions: readonly CutPartition[];
+  /** Undefined if the cut is the committed state of one instant. */
+  readonly flaw: string | undefined;
+}
+
+export interface CutPartition extends PartitionId {
+  readonly topic: string;
+  readonly placement: PartitionImage;
+  /** Only its end is saved. */
+  readonly isExcluded: boolean;
+  /** Undefined if its leader has not reported it. */
+  readonly range: backupRound.PartitionCut | undefined;
+}
+
+interface Report {
+  readonly wasHeld: boolean;
+  readonly ranges: ReadonlyMap<string, backupRound.PartitionCut>;
+}
+
+/** Finds the high watermarks of all partitions at one instant. */
+export async function takeCut(context: BackupContext, state: BackupState): Promise<Cut> {
+  for (let attempt = 1; ; attempt++) {
+    const cut = await attemptCut(context, state, attempt);
+    if (cut.flaw === undefined || attempt === attemptsMax) return cut;
+    await sleep(context.runtime.timers, attempt * retryMs, context.signal);
+  }
+}
+
+async function attemptCut(context: BackupContext, state: BackupState, attempt: number): Promise<Cut> {
+  const { peers, publisher, runtime } = context;
+  const { round } = state;
+  // Only brokers that have just responded are held, so that a dead broker does not delay the clients of the others.
+  const joined = await askEach(publisher.image.brokers.keys(), (id) =>
+    peers.call(id, peerMethods.joinRound, { round, keepsAll: true, kept: [], endsDelay: false }, callTimeoutMs),
+  );
+  const held = await askEach(joined.keys(), (id) =>
+    peers.call(id, peerMethods.holdCut, { round, attempt }, callTimeoutMs),
+  );
+  // This is the instant of the cut: every hold has begun, and none has been released.
+  const reports = await askEach(held.keys(), async (id): Promise<Report> => {
+    const { wasHeld, partitions } = await peers.call(id, peerMethods.releaseCut, { round, attempt }, callTimeoutMs);
+    return { wasHeld, ranges: new Map(partitions.map((range) => [partitionKey(range), range])) };
+  });
+  const { nodes, zxid } = await context.znode.readTree();
+  // The publisher reports znodes that cannot be decoded.
+  const image = applySnapshot(publisher.image, nodes, zxid, () => {});
+  return {
+    timeMs: Math.floor(runtime.clock.wallMs()),
+    tree: nodes.filter(({ stat }) => stat.ephemeralOwner === ''),
+    image,
+    brokerIds: [...joined.keys()],
+    ...matchReports(image, state, reports),
+  };
+}
+
+/**
+ * The image is newer than the cut. If it still has the leader epoch of a report, no later leader can have committed
+ * anything at the instant of the cut.
+ */
+function matchReports(
+  image: MetadataImage,
+  backup: BackupState,
+  reports: ReadonlyMap<number, Report>,
+): Pick<Cut, 'partitions' | 'flaw'> {
+  const partitions: CutPartition[] = [];
+  let flaw: string | undefined;
+  for (const topic of image.topics.values()) {
+    const excluded = topic.markedForDeletion || (isExcluded(backup, topic.name) && !dependsOnStore(topic));
+    for (const [partition, placement] of topic.partitions.entries()) {
+      const id = { topic: topic.name, topicId: topic.id, partition };
+      const { leader = -1, leaderEpoch, retainedFrom = Number.POSITIVE_INFINITY } = placement.state ?? {};
+      const report = reports.get(leader);
+      const reported = report?.ranges.get(partitionKey(id));
+      const isCurrent = reported !== undefined && reported.leaderEpoch === leaderEpoch;
+      // The metadata of the leader may not have shown yet that the partition has remote records.
+      const range = isCurrent ? { ...reported, startOffset: Math.min(reported.startOffset, retainedFrom) } : undefined;
+      partitions.push({ ...id, placement, isExcluded: excluded, range });
+      if (excluded) continue;
+      if (!isCurrent) flaw ??= partitionProblem(id, 'no leader has reported its latest offset');
+      else if (!report?.wasHeld) flaw ??= `the brokers did not all respond within ${holdMsMax} ms`;
+    }
+  }
+  return { partitions, flaw };
+}
+
+/** Returns the responses of the brokers that have responded. */
+export async function askEach<Response>(
+  brokerIds: Iterable<number>,
+  ask: (brokerId: number) => Promise<Response>,
+): Promise<Map<number, Response>> {
+  const results = await Promise.allSettled([...brokerIds].map(async (id) => [id, await ask(id)] as const));
+  return new Map(results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])));
+}

@@ -1,0 +1,219 @@
+import type { backupRound } from '@naru/rpc';
+import { ObjectStoreError, workersOf } from '@naru/runtime';
+import type { PartitionLog } from '../log/partition-log.ts';
+import { type BackupState, isRoundRunning } from '../metadata/backup-state.ts';
+import { topicById } from '../metadata/metadata-image.ts';
+import type { PartitionState } from '../metadata/partition-state.ts';
+import type { Hold } from '../replication/high-watermark-hold.ts';
+import type { Partition } from '../replication/partition.ts';
+import type { Delay, RemovalDelay } from '../replication/removal/removal-delay.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { BackupContext } from './backup-context.ts';
+import { haveSameValues } from './compacted-digest.ts';
+import { BackupObjectError } from './core/document.ts';
+import { type PartitionId, partitionKey } from './core/manifest.ts';
+import { type RateLimit, Slots, within } from './limits.ts';
+import { type PartitionJob, wasCleaned } from './partition-job.ts';
+import { holdMsMax, leaseMs, pollMs } from './timing.ts';
+import { upload } from './upload.ts';
+import { ReplicasDiffer, witness } from './witness.ts';
+
+/** An upload holds one data object in memory. A witness holds one only for a compacted log. */
+const jobsPerRole = 4;
+
+export interface ParticipantOptions extends BackupContext {
+  readonly replicas: ReplicaManager;
+  readonly delay: RemovalDelay;
+  readonly rates: Readonly<Record<'copy' | 'fetch', RateLimit>>;
+}
+
+interface HeldCut {
+  readonly attempt: number;
+  readonly sinceMs: number;
+  readonly hold: Hold;
+  readonly partitions: backupRound.PartitionCut[];
+}
+
+interface JoinedRound {
+  readonly state: BackupState;
+  readonly delay: Delay;
+  readonly jobs: Map<number, Promise<backupRound.Upload>>;
+  /** The first needed offset by `partitionKey`. Undefined until the cut, when everything is needed. */
+  kept?: ReadonlyMap<string, number>;
+  cut?: HeldCut;
+  hasSeenMarker?: boolean;
+  renewedMs: number;
+  steps: number;
+}
+
+/** The part of every broker in a round. It acts only on the calls of the runner, and gives up when they stop. */
+export class Participant {
+  /** The duration of the latest hold. */
+  heldMs = 0;
+  readonly #options: ParticipantOptions;
+  readonly #uploads = new Slots(jobsPerRole);
+  readonly #witnesses = new Slots(jobsPerRole);
+  readonly #digests = new Slots(1);
+  #round: JoinedRound | undefined;
+  #fault: { readonly round: number; readonly error: Error } | undefined;
+
+  constructor(options: ParticipantOptions) {
+    this.#options = options;
+  }
+
+  /** A fault in the latest round. If other replicas have stepped in, nothing else shows it. */
+  get problem(): string | undefined {
+    const { endedRound = 0 } = this.#options.publisher.image.backup ?? {};
+    if (this.#fault === undefined || this.#fault.round < endedRound) return undefined;
+    return `this broker could not save or confirm a partition in the backup: ${this.#fault.error.message}`;
+  }
+
+  async join(request: backupRound.JoinRoundRequest): Promise<backupRound.JoinRoundResponse> {
+    const { publisher, runtime } = this.#options;
+    // A broker that joined after the cut could already have compacted the records of that cut.
+    if (request.keepsAll) {
+      const { backup } = await publisher.waitUntil((image) => (image.backup?.round ?? 0) >= request.round, pollMs);
+      if (backup?.round === request.round && !(this.#round && this.#isRunning(this.#round))) this.#begin(backup);
+    }
+    const round = this.#joined(request.round);
+    if (!request.keepsAll) round.kept = new Map(request.kept.map((each) => [partitionKey(each), each.fromOffset]));
+    round.renewedMs = runtime.clock.monotonicMs();
+    if (request.endsDelay) round.delay.end();
+    else round.delay.progressed();
+    return { steps: round.steps };
+  }
+
+  /**
+   * The starts are read now and not at the release. By then another broker may have acknowledged a commit from after
+   * the cut, and its client may have deleted the records that it had processed.
+   */
+  hold({ round: number, attempt }: backupRound.HoldCutRequest): backupRound.HoldCutResponse {
+    const { replicas, runtime } = this.#options;
+    const round = this.#joined(number);
+    if (attempt > (round.cut?.attempt ?? 0)) {
+      const sinceMs = runtime.clock.monotonicMs();
+      const hold = replicas.highWatermarks.hold(holdMsMax);
+      const partitions = replicas.hosted.flatMap(({ partition }) =>
+        partition?.state.knowsLatestOffset ? this.#cutOf(partition) : [],
+      );
+      round.cut = { attempt, sinceMs, hold, partitions };
+    }
+    return {};
+  }
+
+  release({ round, attempt }: backupRound.ReleaseCutRequest): backupRound.ReleaseCutResponse {
+    const { cut } = this.#joined(round);
+    if (cut?.attempt !== attempt) throw new Error('the broker has missed the cut');
+    this.heldMs = Math.min(holdMsMax, this.#options.runtime.clock.monotonicMs() - cut.sinceMs);
+    return { wasHeld: cut.hold.release(), partitions: cut.partitions };
+  }
+
+  /** A job can take hours, so the runner polls it, and each call has a short deadline. */
+  async save(request: backupRound.SavePartitionRequest): Promise<backupRound.SavePartitionResponse> {
+    const round = this.#joined(request.round);
+    const job = round.jobs.get(request.job) ?? this.#start(round, request);
+    round.jobs.set(request.job, job);
+    const upload = await within(this.#options, pollMs, job).catch((error: Error) => {
+      const isFault = [ObjectStoreError, BackupObjectError, ReplicasDiffer].some((kind) => error instanceof kind);
+      if (isFault) this.#fault = { round: request.round, error };
+      throw error;
+    });
+    if (upload !== undefined) round.jobs.delete(request.job);
+    return { upload };
+  }
+
+  close(): void {
+    this.#round?.cut?.hold.release();
+    this.#round?.delay.end();
+  }
+
+  #begin(state: BackupState): void {
+    const neededFrom = (log: PartitionLog): number => {
+      if (!this.#isRunning(round)) return Number.POSITIVE_INFINITY;
+      return round.kept === undefined ? 0 : (round.kept.get(partitionKey(log)) ?? Number.POSITIVE_INFINITY);
+    };
+    const delay = this.#options.delay.begin({ stallMs: leaseMs, neededFrom });
+    const renewedMs = this.#options.runtime.clock.monotonicMs();
+    const round: JoinedRound = { state, delay, jobs: new Map(), renewedMs, steps: 0 };
+    this.#round = round;
+  }
+
+  #isRunning({ state, renewedMs }: JoinedRound): boolean {
+    const { publisher, runtime, signal } = this.#options;
+    const isLeased = !signal.aborted && runtime.clock.monotonicMs() - renewedMs < leaseMs;
+    return isLeased && isRoundRunning(publisher.image.backup, state);
+  }
+
+  #joined(number: number): JoinedRound {
+    if (this.#round?.state.round === number && this.#isRunning(this.#round)) return this.#round;
+    throw new Error(`the broker is not part of round ${number}`);
+  }
+
+  #stateOf({ topicId, partition }: PartitionId): PartitionState | undefined {
+    return topicById(this.#options.publisher.image, topicId)?.partitions[partition]?.state;
+  }
+
+  #cutOf({ log, leaderEpoch, highWatermark, confirmedStartOffset }: Partition): backupRound.PartitionCut {
+    const { retainedFrom, deletedBelow = 0 } = this.#stateOf(log) ?? {};
+    // A log start without evidence may be the result of damage, and must not remove records from the backup.
+    const startOffset = retainedFrom ?? Math.max(deletedBelow, confirmedStartOffset);
+    return {
+      topicId: log.topicId,
+      partition: log.partition,
+      leaderEpoch,
+      startOffset: Math.min(startOffset, highWatermark),
+      endOffset: highWatermark,
+      lastEpoch: log.logStartOffset < highWatermark ? log.leaderEpochs.epochOf(highWatermark - 1) : -1,
+    };
+  }
+
+  #start(round: JoinedRound, request: backupRound.SavePartitionRequest): Promise<backupRound.Upload> {
+    const { runtime } = this.#options;
+    const lateMs = runtime.clock.monotonicMs() + request.budgetMs;
+    return (request.upload ? this.#witnesses : this.#uploads).run(async () => {
+      const job = this.#jobOf(round, request);
+      this.#checkLog(round, job);
+      // With a wrong endpoint, every object would look missing, and all records would be uploaded to the wrong place.
+      if (!round.hasSeenMarker) await job.store.readMarker();
+      round.hasSeenMarker = true;
+      const result = request.upload
+        ? await witness(job, request.upload, (own, stored, comparison) =>
+            this.#digests.run(() => haveSameValues(own, stored, { ...comparison, workers: workersOf(runtime) })),
+          )
+        : await upload(job, round.state.check, () => runtime.clock.monotonicMs() >= lateMs);
+      this.#checkLog(round, job);
+      return result;
+    });
+  }
+
+  #jobOf(round: JoinedRound, { cut, parent, timeMs }: backupRound.SavePartitionRequest): PartitionJob {
+    const { replicas, storeOf, logger, rates, signal } = this.#options;
+    const { state } = this.#joined(round.state.round);
+    const log = cut && replicas.partitionById(cut.topicId, cut.partition)?.log;
+    if (cut === undefined || log === undefined) throw new Error('the broker has no replica of the partition');
+    return {
+      log,
+      store: storeOf(state),
+      cut,
+      parent,
+      terms: { round: state.round, timeMs, objectBytes: state.objectBytes },
+      isTiered: this.#stateOf(cut)?.retainedFrom !== undefined,
+      logger,
+      step: async (direction, bytes = 0) => {
+        if (direction !== undefined) await rates[direction].take(bytes, signal);
+        this.#joined(state.round).steps++;
+      },
+    };
+  }
+
+  /** Throws unless the log still has the records of the cut. */
+  #checkLog(round: JoinedRound, { log, cut }: PartitionJob): void {
+    this.#joined(round.state.round);
+    const knowsEpoch = cut.lastEpoch >= 0 && log.logStartOffset < cut.endOffset;
+    const hasDiverged = knowsEpoch && log.leaderEpochs.epochOf(cut.endOffset - 1) !== cut.lastEpoch;
+    if (log.state.kind !== 'open') throw new Error(`the log is ${log.state.kind}`);
+    if (log.logEndOffset < cut.endOffset || hasDiverged) throw new Error('the log was truncated after the cut');
+    // The cleaner may have removed values of the cut in favour of later ones.
+    if (wasCleaned(log) && !round.delay.hasKept(log)) throw new Error('compaction could not wait for the backup');
+  }
+}

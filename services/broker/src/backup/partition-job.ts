@@ -1,0 +1,89 @@
+import type { Logger } from '@naru/observability';
+import { batchesOf } from '@naru/record';
+import type { backupRound } from '@naru/rpc';
+import { releaseAll } from '@naru/runtime';
+import type { PartitionLog } from '../log/partition-log.ts';
+import type { BackupStore } from './core/backup-store.ts';
+import type { ObjectId } from './core/document.ts';
+import type { Extension } from './core/extension.ts';
+import type { Manifest } from './core/manifest.ts';
+import type { BuildTerms } from './core/manifest-builder.ts';
+
+/** Small enough that one step does not delay the requests of clients. */
+const readBytes = 256 * 1024;
+
+/** The work of one replica on one partition in a round. */
+export interface PartitionJob {
+  readonly log: PartitionLog;
+  readonly store: BackupStore;
+  readonly cut: backupRound.PartitionCut;
+  readonly parent: ObjectId | undefined;
+  readonly terms: BuildTerms;
+  /** The partition has records that exist only in the store. */
+  readonly isTiered: boolean;
+  readonly logger: Logger;
+  /** Counts progress and applies the rate limit. Throws if the round has ended. */
+  readonly step: (direction?: 'copy' | 'fetch', bytes?: number) => Promise<void>;
+}
+
+/** What a new manifest consists of. */
+export interface Source {
+  readonly base: Manifest;
+  /** Yields the batches that follow `base`. Each chunk is valid until the next one is requested. */
+  readonly read: () => AsyncIterable<Uint8Array>;
+}
+
+/** Whether a cleaner has changed this log, or the log from which it was copied. */
+export function wasCleaned(log: PartitionLog): boolean {
+  return log.manifestEntry.removedBelow !== undefined;
+}
+
+export async function sourceOf(job: PartitionJob, extension: Extension, endOffset: number): Promise<Source> {
+  const { base, reopened, fromOffset } = extension;
+  const loaded = reopened && (await job.store.loadObject(base, reopened));
+  return {
+    base: loaded && base.objects.length > 0 ? { ...base, open: loaded.footer.openBefore } : base,
+    read: async function* () {
+      if (loaded !== undefined) yield batchesBetween(loaded.batches, base.endOffset, fromOffset);
+      yield* readLog(job, firstReadOffset(job, fromOffset), endOffset);
+    },
+  };
+}
+
+function batchesBetween(batches: Uint8Array, startOffset: number, endOffset: number): Uint8Array {
+  const positionOf = (offset: number): number => {
+    for (const { header, position } of batchesOf(batches)) if (header.lastOffset >= offset) return position;
+    return batches.length;
+  };
+  return batches.subarray(positionOf(startOffset), positionOf(endOffset));
+}
+
+/**
+ * If a tiered partition has lost records before they were saved, its manifest continues after them, because a new
+ * manifest would also lose the remote records. A witness that still has the records rejects this.
+ */
+function firstReadOffset({ log, cut, isTiered, logger }: PartitionJob, fromOffset: number): number {
+  const { topic, partition, logStartOffset } = log;
+  if (!isTiered || fromOffset === cut.startOffset || logStartOffset <= fromOffset) return fromOffset;
+  logger.error({ topic, partition, fromOffset, logStartOffset }, 'records are neither in the backup nor in this log');
+  return logStartOffset;
+}
+
+async function* readLog(
+  { log, step }: PartitionJob,
+  fromOffset: number,
+  endOffset: number,
+): AsyncGenerator<Uint8Array> {
+  for (let offset = fromOffset; offset < endOffset; ) {
+    await step();
+    const read = await log.read(offset, readBytes, endOffset);
+    if (read.kind === 'damaged') throw new Error(`the log is damaged at offset ${read.damage.offset}`);
+    if (read.kind !== 'batches' || read.sizeBytes === 0) throw new Error(`the log no longer has offset ${offset}`);
+    try {
+      yield* read.records;
+    } finally {
+      releaseAll(read.records);
+    }
+    offset = read.nextOffset;
+  }
+}

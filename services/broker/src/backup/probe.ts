@@ -1,0 +1,67 @@
+import { type backupRound, peerMethods } from '@naru/rpc';
+import { type ObjectStore, ObjectStoreError, objectStoreOf } from '@naru/runtime';
+import type { BackupState } from '../metadata/backup-state.ts';
+import { type BackupContext, problemOf } from './backup-context.ts';
+import { BackupStore } from './core/backup-store.ts';
+import { within } from './limits.ts';
+import { BackupRefusal } from './settings.ts';
+import { probeTimeoutMs } from './timing.ts';
+
+/** Proves that every registered broker can use the store, and that it is the same store. Throws `BackupRefusal`. */
+export async function probeEverywhere(
+  context: BackupContext,
+  { url, id }: Pick<BackupState, 'url' | 'id'>,
+): Promise<void> {
+  const { peers, publisher } = context;
+  const refuseFor = (brokerId: number) => (error: unknown) => {
+    const hint = 'Every broker must reach the same store, with permission to put, get, list and delete.';
+    throw new BackupRefusal('INVALID_CONFIG', `Broker ${brokerId} cannot use the store: ${problemOf(error)}. ${hint}`);
+  };
+  await withStore(context, url, async (store) => {
+    await store.prepare();
+    await new BackupStore(store, id).writeMarker(publisher.image.clusterId ?? '');
+  }).catch(refuseFor(context.brokerId));
+  const request = { url, backupId: id, point: '' };
+  await Promise.all(
+    [...publisher.image.brokers.keys()].map((brokerId) =>
+      peers.call(brokerId, peerMethods.probeBackup, request, probeTimeoutMs).catch(refuseFor(brokerId)),
+    ),
+  );
+}
+
+/** Serves `ProbeBackup`. */
+export async function probe(
+  context: BackupContext,
+  request: backupRound.ProbeBackupRequest,
+): Promise<backupRound.ProbeBackupResponse> {
+  await withStore(context, request.url, async (opened) => {
+    const store = new BackupStore(opened, request.backupId);
+    if (request.point !== '') return void (await store.pointBytes(request.point));
+    const key = `probe-${context.brokerId}`;
+    await store.readMarker();
+    await store.put(key, new Uint8Array(1));
+    await store.listPoints();
+    await store.delete(key);
+  });
+  return {};
+}
+
+/** An operator waits for the result, so the deadline is shorter than that of the store. */
+export async function withStore(
+  context: BackupContext,
+  url: string,
+  work: (store: ObjectStore) => Promise<void>,
+): Promise<void> {
+  const store = objectStoreOf(context.runtime, url);
+  const timeoutMs = (2 * probeTimeoutMs) / 3;
+  try {
+    const isDone = await within(
+      context,
+      timeoutMs,
+      work(store).then(() => true),
+    );
+    if (!isDone) throw new ObjectStoreError('unavailable', `${store.url} did not respond within ${timeoutMs} ms`);
+  } finally {
+    store.close();
+  }
+}

@@ -1,0 +1,121 @@
+import { peerMethods } from '@naru/rpc';
+import { type BackupState, isRoundRunning } from '../metadata/backup-state.ts';
+import { type BackupContext, problemOf } from './backup-context.ts';
+import { BackupObjectError, hashOf } from './core/document.ts';
+import { parsePointName, pointName, pointsFolder } from './core/keys.ts';
+import { foreignPointOf } from './core/lineage.ts';
+import { encodePoint, type Point } from './core/point.ts';
+import { type Cut, takeCut } from './cut.ts';
+import { runnerOf } from './status.ts';
+import { probeTimeoutMs } from './timing.ts';
+import { Transfers } from './transfers.ts';
+
+/** Enough for the points whose writes are still under way in the store. */
+const writtenMax = 32;
+
+/** One round, from the moment at which `/backup` has recorded its number. */
+export class Round {
+  readonly #context: BackupContext;
+  readonly #state: BackupState;
+  readonly #kind: 'scheduled' | 'requested';
+  readonly #begunMs: number;
+
+  constructor(context: BackupContext, state: BackupState, kind: 'scheduled' | 'requested') {
+    this.#context = context;
+    this.#state = state;
+    this.#kind = kind;
+    this.#begunMs = Math.floor(context.runtime.clock.wallMs());
+  }
+
+  /** Records the outcome in `/backup` and returns the new state. Throws if it cannot be recorded. */
+  async run(): Promise<BackupState> {
+    const outcome = await this.#savePoint().catch((error: unknown) => this.#failure(problemOf(error)));
+    const state = await this.#record({ ...outcome, endedRound: this.#state.round });
+    const { point, problem = outcome.suspension } = outcome;
+    const { logger } = this.#context;
+    if (problem === undefined) logger.info({ point }, 'saved a restore point');
+    else logger.warn({ round: state.round, point, problem }, 'the backup has no complete point from this round');
+    return state;
+  }
+
+  async #savePoint(): Promise<Partial<BackupState>> {
+    const state = this.#state;
+    const store = this.#context.storeOf(state);
+    // The listing comes first, so that a store that is down delays neither acknowledgements nor removals.
+    const points = await store.listPoints();
+    const foreign = foreignPointOf(points, state);
+    if (foreign !== undefined) return { suspension: `another cluster has written the point ${foreign.name}` };
+    const parent = await this.#loadParent();
+    const cut = await takeCut(this.#context, state);
+    const { partitions, problem } = await new Transfers(this.#context, state, cut, parent).run();
+    const point: Point = {
+      round: state.round,
+      timeMs: cut.timeMs,
+      kind: problem === undefined ? this.#kind : 'partial',
+      parentHash: parsePointName(state.point ?? '')?.hash,
+      clusterId: state.clusterId,
+      partitions,
+      tree: cut.tree,
+    };
+    const bytes = encodePoint(point);
+    const hash = hashOf(bytes);
+    const name = pointName(point, hash);
+    // Without this record, the next runner would take the point of a crashed runner for that of another cluster.
+    const written = [...state.written, hash].slice(-writtenMax);
+    await this.#record({ written, listedRound: Math.max(state.listedRound, points.at(-1)?.round ?? 0) });
+    await store.put(pointsFolder + name, bytes);
+    await this.#readBack(cut, name);
+    if (problem !== undefined) return { point: name, ...this.#failure(problem) };
+    const schedule = this.#kind === 'scheduled' && { scheduledMs: this.#begunMs };
+    const complete = { name, timeMs: point.timeMs };
+    return { point: name, complete, failures: 0, problem: undefined, check: 'none', ...schedule };
+  }
+
+  async #loadParent(): Promise<Point | undefined> {
+    const store = this.#context.storeOf(this.#state);
+    try {
+      if (this.#state.point !== undefined) return await store.loadPoint(this.#state.point);
+      await store.readMarker();
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof BackupObjectError)) throw error;
+      throw new Error(`${error.message}; put the object back, or continue without it with 'naru backup resume'`);
+    }
+  }
+
+  /** Another broker, on another host if possible, must find the point in its store. */
+  async #readBack({ brokerIds }: Cut, point: string): Promise<void> {
+    const { brokerId, peers, publisher } = this.#context;
+    const others = brokerIds.filter((id) => id !== brokerId);
+    const remote = others.filter((id) => publisher.lastHosts.get(id) !== publisher.lastHosts.get(brokerId));
+    const request = { url: this.#state.url, backupId: this.#state.id, point };
+    let cause = '';
+    for (const id of [remote, others].find((ids) => ids.length > 0) ?? [brokerId]) {
+      try {
+        await peers.call(id, peerMethods.probeBackup, request, probeTimeoutMs);
+        return;
+      } catch (error) {
+        cause = `broker ${id} could not read the new point: ${problemOf(error)}`;
+      }
+    }
+    throw new Error(cause);
+  }
+
+  /** The cause may be this broker, so the next one tries. */
+  #failure(problem: string): Partial<BackupState> {
+    const { publisher, brokerId } = this.#context;
+    return { problem, failures: this.#state.failures + 1, runnerId: runnerOf(publisher.image, brokerId + 1) };
+  }
+
+  async #record(change: Partial<BackupState>): Promise<BackupState> {
+    const { znode, signal } = this.#context;
+    signal.throwIfAborted();
+    // A snapshot that was taken during this round shows it as running.
+    const generation = await znode.generation();
+    return znode.update((current) => {
+      const isOwn = current?.generation === generation && isRoundRunning(current, this.#state);
+      if (!isOwn) throw new Error('the round was superseded');
+      return { ...current, ...change };
+    });
+  }
+}

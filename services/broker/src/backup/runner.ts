@@ -1,0 +1,142 @@
+import { isDeepStrictEqual } from 'node:util';
+import { ObjectStoreError, sleep, type Timer } from '@naru/runtime';
+import type { BackupState } from '../metadata/backup-state.ts';
+import { type BackupContext, problemOf } from './backup-context.ts';
+import { expire } from './expiry.ts';
+import { Round } from './round.ts';
+import { activityOf, restoredCluster, runnerOf } from './status.ts';
+import { callTimeoutMs } from './timing.ts';
+
+/** The wait after a round without a complete point doubles from here up to the interval. */
+const retryMsMin = 500;
+
+/**
+ * Starts the rounds while `/backup` names this broker, or an absent broker before it. Two brokers that both believe
+ * this do no harm, because a round can commit only until the next one begins. Without a backup, it does nothing.
+ */
+export class Runner {
+  /** Why the latest expiry on this broker has failed. */
+  expiryProblem: string | undefined;
+  readonly #context: BackupContext;
+  #seen: BackupState | undefined;
+  // Monotonic times, so that a wall clock that jumps cannot stop the rounds.
+  #dueMs = 0;
+  #roundSeenMs = 0;
+  /** The broker epoch in which the generation was compared. A recovery ends all registrations. */
+  #checkedEpoch: number | undefined;
+  #timer: Timer | undefined;
+  #isBusy = false;
+  #isExpiring = false;
+
+  constructor(context: BackupContext) {
+    this.#context = context;
+  }
+
+  async start(): Promise<void> {
+    const { publisher, signal } = this.#context;
+    signal.addEventListener('abort', () => this.#timer?.cancel());
+    while (!signal.aborted) {
+      const { backup, brokers } = publisher.image;
+      this.#consider();
+      await publisher.waitUntil((next) => next.backup !== backup || (backup !== undefined && next.brokers !== brokers));
+    }
+  }
+
+  #consider(): void {
+    const { publisher, runtime, brokerId, signal } = this.#context;
+    const { image } = publisher;
+    const state = image.backup;
+    this.#timer?.cancel();
+    if (state === undefined || signal.aborted) return;
+    this.#observe(state);
+    if (runnerOf(image, state.runnerId) !== brokerId || !state.isEnabled || state.suspension !== undefined) {
+      this.expiryProblem = undefined;
+      return;
+    }
+    if (this.#isBusy || activityOf(image, state).state === 'paused') return;
+    const epoch = image.brokers.get(brokerId)?.epoch;
+    const retryMs = state.failures === 0 ? 0 : Math.min(state.intervalMs, retryMsMin * 2 ** state.failures);
+    const waitMs = Math.max(this.#dueMs, this.#roundSeenMs + retryMs) - runtime.clock.monotonicMs();
+    if (waitMs <= 0) void this.#work(state, epoch, 'scheduled');
+    else if (state.requestedRound > state.endedRound) void this.#work(state, epoch, 'requested');
+    else if (epoch !== this.#checkedEpoch) void this.#work(state, epoch, undefined);
+    else this.#timer = runtime.timers.after(Math.ceil(waitMs), () => this.#consider());
+  }
+
+  #observe(state: BackupState): void {
+    const { clock } = this.#context.runtime;
+    const { round, scheduledMs, intervalMs } = state;
+    if (round !== this.#seen?.round) this.#roundSeenMs = clock.monotonicMs();
+    if (scheduledMs !== this.#seen?.scheduledMs || intervalMs !== this.#seen.intervalMs) {
+      this.#dueMs = clock.monotonicMs() + intervalMs - Math.max(0, clock.wallMs() - scheduledMs);
+    }
+    this.#seen = state;
+  }
+
+  /** Suspends the backup of a restored cluster. Otherwise runs a round of this kind, if one is given. */
+  async #work(
+    seen: BackupState,
+    epoch: number | undefined,
+    kind: 'scheduled' | 'requested' | undefined,
+  ): Promise<void> {
+    const { publisher, runtime, logger, signal, brokerId } = this.#context;
+    this.#isBusy = true;
+    try {
+      if (!(await this.#isOwner(seen)))
+        await this.#change(seen, { suspension: restoredCluster, endedRound: seen.round });
+      else if (kind !== undefined) {
+        const begun = await this.#change(seen, { round: seen.round + 1, runnerId: brokerId });
+        const ended = await new Round(this.#context, begun, kind).run();
+        if (ended.scheduledMs !== begun.scheduledMs) void this.#expire(ended);
+        await publisher.waitUntil(({ backup }) => (backup?.endedRound ?? 0) >= ended.round, callTimeoutMs);
+      }
+      this.#checkedEpoch = epoch;
+    } catch (error) {
+      logger.debug({ err: error }, 'could not record a round of the backup');
+      await sleep(runtime.timers, retryMsMin, signal).catch(() => {});
+    }
+    this.#isBusy = false;
+    this.#consider();
+  }
+
+  async #isOwner({ clusterId, generation }: BackupState): Promise<boolean> {
+    const { publisher, znode } = this.#context;
+    return clusterId === publisher.image.clusterId && generation === (await znode.generation());
+  }
+
+  /** Changes `/backup` unless it differs from the state on which the decision was based. */
+  async #change(seen: BackupState, change: Partial<BackupState>): Promise<BackupState> {
+    const { publisher, znode } = this.#context;
+    const changed = await znode.update((current) => {
+      if (!isDeepStrictEqual(current, seen)) throw new Error('the state of the backup has changed');
+      return { ...seen, ...change };
+    });
+    await publisher.waitUntil(({ backup }) => !isDeepStrictEqual(backup, seen), callTimeoutMs);
+    return changed;
+  }
+
+  async #expire(committed: BackupState): Promise<void> {
+    if (this.#isExpiring) return;
+    this.#isExpiring = true;
+    const { logger, znode, signal } = this.#context;
+    const ownState = async (): Promise<BackupState> => {
+      const state = await znode.read();
+      const isSame = state?.id === committed.id && state.enabledMs === committed.enabledMs && !signal.aborted;
+      if (isSame && state.isEnabled && state.suspension === undefined && (await this.#isOwner(state))) return state;
+      throw new Error('the backup was disabled, suspended or resumed');
+    };
+    try {
+      const store = this.#context.storeOf(committed);
+      const points = await store.listPoints();
+      // The state is read after the listing, so it accounts for every listed point of this cluster.
+      const deleted = await expire(store, { ...(await ownState()), point: committed.point }, points, ownState);
+      if (deleted > 0) logger.info({ deleted }, 'deleted the expired objects of the backup');
+      this.expiryProblem = undefined;
+    } catch (error) {
+      if (error instanceof ObjectStoreError)
+        this.expiryProblem = `expired objects stay in the backup: ${problemOf(error)}`;
+      if (!signal.aborted) logger.warn({ err: error }, 'could not delete the expired objects of the backup');
+    }
+    this.#isExpiring = false;
+  }
+}

@@ -1,0 +1,73 @@
+import { durationText } from '@naru/observability';
+import type { backup } from '@naru/rpc';
+import type { BackupState } from '../metadata/backup-state.ts';
+import { upgradeFor } from '../metadata/features.ts';
+import type { MetadataImage } from '../metadata/metadata-image.ts';
+import { parsePointName } from './core/keys.ts';
+
+export const restoredCluster = 'the cluster or its metadata was restored';
+/** With a very short interval, a single election would otherwise make the backup overdue. */
+const overdueMsMin = 10_000;
+
+export function statusOf(image: MetadataImage, nowMs: number, state = image.backup): backup.BackupStatus | undefined {
+  if (state === undefined) return undefined;
+  const { url, intervalMs, retainedPoints, round, endedRound, requestedRound } = state;
+  return {
+    ...activityOf(image, state),
+    url,
+    backupId: state.id,
+    intervalMs,
+    retainedPoints,
+    excludedTopics: [...state.excluded],
+    runnerId: runnerOf(image, state.runnerId),
+    round,
+    endedRound,
+    requestedRound,
+    lastPoint: describePoint(state.point),
+    lastComplete: describePoint(state.complete?.name),
+    ageMs: ageOf(state, nowMs),
+  };
+}
+
+export function activityOf(
+  { brokers, clusterId }: MetadataImage,
+  state: BackupState,
+): { readonly state: 'disabled' | 'suspended' | 'paused' | 'active'; readonly problem: string } {
+  if (!state.isEnabled) return { state: 'disabled', problem: '' };
+  const suspension = state.clusterId === clusterId ? state.suspension : restoredCluster;
+  if (suspension !== undefined) return { state: 'suspended', problem: suspension };
+  const upgrade = upgradeFor(brokers, 'backup');
+  if (upgrade !== undefined) return { state: 'paused', problem: `the backup waits for ${upgrade}` };
+  return { state: 'active', problem: state.problem ?? '' };
+}
+
+/** The registered broker with this id or the next one, in a circle. */
+export function runnerOf({ brokers }: MetadataImage, fromId: number): number {
+  const ids = [...brokers.keys()].sort((a, b) => a - b);
+  return ids.find((id) => id >= fromId) ?? ids[0] ?? fromId;
+}
+
+export function ageOf({ complete, enabledMs }: BackupState, nowMs: number): number {
+  return Math.max(0, Math.floor(nowMs) - (complete?.timeMs ?? enabledMs));
+}
+
+/** The text of the condition `backup-overdue`. It omits the cause, which can name topics. */
+export function overdueText(image: MetadataImage, nowMs: () => number): string | undefined {
+  const state = image.backup;
+  if (!state?.isEnabled || activityOf(image, state).state === 'suspended') return undefined;
+  const ageMs = ageOf(state, nowMs());
+  if (Math.min(ageMs, nowMs() - state.enabledMs) <= Math.max(2 * state.intervalMs, overdueMsMin)) return undefined;
+  return `the backup has had no complete restore point for ${durationText(ageMs)}; 'naru backup status' shows the cause`;
+}
+
+/** The text of the condition `backup-suspended`. */
+export function suspendedText(image: MetadataImage): string | undefined {
+  const activity = image.backup && activityOf(image, image.backup);
+  if (activity?.state !== 'suspended') return undefined;
+  return `the backup is suspended, because ${activity.problem}; if no other cluster uses it, run 'naru backup resume'`;
+}
+
+function describePoint(name = ''): backup.BackupPoint | undefined {
+  const point = parsePointName(name);
+  return point && { name, round: point.round, timeMs: point.timeMs, kind: point.kind };
+}

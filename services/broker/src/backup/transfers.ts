@@ -1,0 +1,158 @@
+import { type backupRound, peerMethods, RpcError } from '@naru/rpc';
+import { forEachConcurrently } from '../log/concurrently.ts';
+import { type BackupState, isRoundRunning } from '../metadata/backup-state.ts';
+import { isAlive } from '../metadata/metadata-image.ts';
+import { type BackupContext, partitionProblem, problemOf } from './backup-context.ts';
+import { partitionKey } from './core/manifest.ts';
+import { pairsOf } from './core/pairs.ts';
+import type { Point, SavedPartition } from './core/point.ts';
+import { askEach, type Cut, type CutPartition } from './cut.ts';
+import { within } from './limits.ts';
+import { callTimeoutMs, renewalMs, roundMsMin, stallMs } from './timing.ts';
+
+/** A broker gets no more jobs in a round after this many in a row have not reached it, or its store. */
+const outagesMax = 3;
+
+type Job = Omit<backupRound.SavePartitionRequest, 'round' | 'job' | 'budgetMs' | 'timeMs'>;
+
+/** The runner's side of the uploads of one round. */
+export class Transfers {
+  readonly #context: BackupContext;
+  readonly #state: BackupState;
+  readonly #cut: Cut;
+  readonly #lateMs: number;
+  /** By `partitionKey`. An entry is that of the parent until its partition is saved. */
+  readonly #saved: Map<string, SavedPartition>;
+  readonly #pending = new Map<CutPartition, backupRound.PartitionCut>();
+  readonly #outages = new Map<number, number>();
+  #jobs = 0;
+  #problem: string | undefined;
+
+  constructor(context: BackupContext, state: BackupState, cut: Cut, parent: Point | undefined) {
+    this.#context = context;
+    this.#state = state;
+    this.#cut = cut;
+    this.#lateMs = context.runtime.clock.monotonicMs() + Math.max(state.intervalMs, roundMsMin);
+    // The absence of a topic is no evidence of its deletion.
+    const inherited = parent?.partitions.filter(({ topicId }) => !cut.image.deletedTopicIds.has(topicId)) ?? [];
+    this.#saved = new Map(inherited.map((saved) => [partitionKey(saved), saved]));
+    this.#problem = cut.flaw;
+  }
+
+  /** Returns the partitions of the point, and why it is partial if it is. */
+  async run(): Promise<{ readonly partitions: SavedPartition[]; readonly problem: string | undefined }> {
+    for (const partition of this.#cut.partitions) this.#plan(partition);
+    const saving = forEachConcurrently(this.#pending, async ([partition, range]) => {
+      const cause = await this.#save(partition, range);
+      if (cause !== undefined) this.#problem ??= partitionProblem(partition, cause);
+      this.#pending.delete(partition);
+    });
+    await this.#keepRecordsDuring(saving.then(() => true));
+    return { partitions: [...this.#saved.values()], problem: this.#problem };
+  }
+
+  #plan(partition: CutPartition): void {
+    const { range, isExcluded } = partition;
+    const key = partitionKey(partition);
+    const before = this.#saved.get(key) ?? emptyAt(partition, 0);
+    if (isExcluded || (range !== undefined && range.startOffset === range.endOffset)) {
+      this.#saved.set(key, emptyAt(partition, (range ?? before).endOffset));
+      return;
+    }
+    const isSaved = range !== undefined && this.#state.check === 'none' && isUnchanged(before, range);
+    this.#saved.set(key, { ...before, isBehind: !isSaved });
+    if (range !== undefined && !isSaved) this.#pending.set(partition, range);
+  }
+
+  /** Returns why the partition is not saved up to the cut, or undefined if it is. */
+  async #save(partition: CutPartition, cut: backupRound.PartitionCut): Promise<string | undefined> {
+    const { publisher, logger } = this.#context;
+    const { image, brokerIds } = this.#cut;
+    const key = partitionKey(partition);
+    const before = this.#saved.get(key) as SavedPartition;
+    const members = (partition.placement.state?.isr ?? [])
+      .filter((member) => isAlive(image, member) && brokerIds.includes(member.brokerId))
+      .map(({ brokerId }) => brokerId)
+      .filter((id) => (this.#outages.get(id) ?? 0) < outagesMax);
+    let cause = 'too few of its replicas are in sync and available for an upload and its witness';
+    for (const [uploader, witness] of pairsOf(partition.placement, members, publisher.lastHosts)) {
+      this.#checkRunning();
+      try {
+        const upload = await this.#runJob(uploader, { cut, parent: before.manifest, upload: undefined });
+        const witnessed = await this.#runJob(witness, { cut, parent: before.manifest, upload });
+        const { manifest, endOffset, lastEpoch, sizeBytes } = witnessed;
+        const isBehind = endOffset < cut.endOffset;
+        const { startOffset } = cut;
+        this.#saved.set(key, { ...before, startOffset, endOffset, lastEpoch, sizeBytes, manifest, isBehind });
+        return isBehind ? `its upload has reached offset ${endOffset} of ${cut.endOffset}, and continues` : undefined;
+      } catch (error) {
+        cause = problemOf(error);
+        const details = { topic: partition.topic, partition: partition.partition, uploader, witness, cause };
+        logger.warn(details, 'a pair of replicas could not save a partition');
+      }
+    }
+    return cause;
+  }
+
+  async #runJob(brokerId: number, job: Job): Promise<backupRound.Upload> {
+    const { peers, runtime } = this.#context;
+    const budgetMs = Math.max(0, Math.round(this.#lateMs - runtime.clock.monotonicMs()));
+    const request = { ...job, round: this.#state.round, job: ++this.#jobs, budgetMs, timeMs: this.#cut.timeMs };
+    try {
+      for (;;) {
+        const { upload } = await peers.call(brokerId, peerMethods.savePartition, request, callTimeoutMs);
+        if (upload === undefined) continue;
+        this.#outages.delete(brokerId);
+        return upload;
+      }
+    } catch (error) {
+      const isOutage = !(error instanceof RpcError && error.code === 'failed-precondition');
+      if (isOutage) this.#outages.set(brokerId, (this.#outages.get(brokerId) ?? 0) + 1);
+      throw new Error(`broker ${brokerId}: ${problemOf(error)}`, { cause: error });
+    }
+  }
+
+  /** Tells the brokers repeatedly which records are still needed. */
+  async #keepRecordsDuring(saving: Promise<true>): Promise<void> {
+    const { clock } = this.#context.runtime;
+    const steps = new Map<number, number>();
+    let progressedMs = clock.monotonicMs();
+    const renew = (endsDelay: boolean): void => {
+      const kept = [...this.#pending.values()].map((range) => this.#keptOf(range));
+      const request = { round: this.#state.round, keepsAll: false, kept, endsDelay };
+      void askEach(this.#cut.brokerIds, async (id) => {
+        const response = await this.#context.peers.call(id, peerMethods.joinRound, request, callTimeoutMs);
+        if (response.steps !== steps.get(id)) progressedMs = clock.monotonicMs();
+        steps.set(id, response.steps);
+      });
+    };
+    renew(false);
+    while (!(await within(this.#context, renewalMs, saving))) {
+      this.#checkRunning();
+      renew(clock.monotonicMs() - progressedMs >= stallMs);
+    }
+    renew(true);
+  }
+
+  /** A whole copy may turn out to be necessary, so the saved records are kept too. */
+  #keptOf({ topicId, partition, startOffset }: backupRound.PartitionCut): backupRound.KeptRecords {
+    return { topicId, partition, fromOffset: startOffset };
+  }
+
+  #checkRunning(): void {
+    const { publisher, signal } = this.#context;
+    signal.throwIfAborted();
+    if (!isRoundRunning(publisher.image.backup, this.#state)) throw new Error('the round was superseded');
+  }
+}
+
+/** A leader whose records are all remote does not know the last epoch. */
+function isUnchanged(saved: SavedPartition, range: backupRound.PartitionCut): boolean {
+  const hasSameEpoch = range.lastEpoch < 0 || range.lastEpoch === saved.lastEpoch;
+  return saved.startOffset === range.startOffset && saved.endOffset === range.endOffset && hasSameEpoch;
+}
+
+function emptyAt({ topic, topicId, partition }: CutPartition, offset: number): SavedPartition {
+  const range = { startOffset: offset, endOffset: offset };
+  return { topic, topicId, partition, ...range, lastEpoch: -1, sizeBytes: 0, manifest: undefined, isBehind: false };
+}

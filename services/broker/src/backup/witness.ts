@@ -1,0 +1,99 @@
+import { isDeepStrictEqual } from 'node:util';
+import { batchesOf } from '@naru/record';
+import type { backupRound } from '@naru/rpc';
+import type { CompactedCopy, Comparison } from './compacted-digest.ts';
+import { hashOf } from './core/document.ts';
+import { commonEnd, type Extension, extensionOf, wholeCopy } from './core/extension.ts';
+import type { Abort } from './core/footer.ts';
+import { encodeManifest, type Manifest } from './core/manifest.ts';
+import { ManifestBuilder } from './core/manifest-builder.ts';
+import { type PartitionJob, type Source, sourceOf, wasCleaned } from './partition-job.ts';
+import { summaryOf } from './upload.ts';
+
+/** `haveSameValues`, within the broker's limit on memory. */
+export type CompareCopies = (
+  own: CompactedCopy,
+  stored: CompactedCopy,
+  comparison: Omit<Comparison, 'workers'>,
+) => Promise<boolean>;
+
+export class ReplicasDiffer extends Error {
+  override readonly name = 'ReplicasDiffer';
+
+  constructor() {
+    super('its records differ from those that another replica has uploaded');
+  }
+}
+
+interface Derived extends CompactedCopy {
+  readonly manifest: Manifest;
+  readonly hash: string;
+  readonly recordsCount: number;
+}
+
+/** Throws unless the store has the records of this replica, which must lead to the same manifest. */
+export async function witness(
+  job: PartitionJob,
+  upload: backupRound.Upload,
+  compare: CompareCopies,
+): Promise<backupRound.Upload> {
+  const { store, cut, log } = job;
+  if (upload.manifest === undefined) throw new Error('the upload has no manifest');
+  const stored = await store.loadManifest(cut, upload.manifest);
+  const extension = await expectedExtension(job, upload);
+  const source = await sourceOf(job, extension, Math.min(stored.endOffset, cut.endOffset));
+  const own = await derive(job, source);
+  const added = stored.objects.slice(source.base.objects.length);
+  if (own.hash === upload.manifest.hash) {
+    // The store has verified each body against its checksum, so the footer proves the whole object.
+    for (const object of added) {
+      await job.step('fetch', object.footerBytes);
+      await store.loadFooter(cut, object);
+    }
+    return { ...upload, ...summaryOf(stored) };
+  }
+  if (!upload.isCompacted && !wasCleaned(log)) throw new ReplicasDiffer();
+
+  // Replicas compact their logs independently, so only their latest values must agree.
+  const countsTombstones = extension.fromOffset > cut.startOffset;
+  if (stored.endOffset !== cut.endOffset || (countsTombstones && log.removedBelow > extension.fromOffset)) {
+    throw new Error('the compacted log must be copied whole');
+  }
+  const read = async function* (): AsyncGenerator<Uint8Array> {
+    for (const object of added) {
+      await job.step('fetch', object.sizeBytes);
+      yield (await store.loadObject(cut, object)).batches;
+    }
+  };
+  const copy = await derive(job, { base: source.base, read });
+  if (copy.hash !== upload.manifest.hash || !isDeepStrictEqual(own.manifest.open, stored.open))
+    throw new ReplicasDiffer();
+  const stableOffset = stored.open[0]?.firstOffset ?? stored.endOffset;
+  const keysMax = Math.max(own.recordsCount, copy.recordsCount);
+  const comparison = { startOffset: cut.startOffset, stableOffset, countsTombstones, keysMax };
+  if (!(await compare(own, copy, comparison))) throw new ReplicasDiffer();
+  return { ...upload, ...summaryOf(stored) };
+}
+
+async function expectedExtension(job: PartitionJob, { isWhole }: backupRound.Upload): Promise<Extension> {
+  const { log, cut } = job;
+  if (isWhole || job.parent === undefined) return wholeCopy(cut);
+  const parent = await job.store.loadManifest(cut, job.parent);
+  return extensionOf(parent, cut, commonEnd(parent, cut, log.logStartOffset, log.leaderEpochs.entries), job.terms);
+}
+
+async function derive({ terms }: PartitionJob, { base, read }: Source): Promise<Derived> {
+  const builder = new ManifestBuilder(base, terms);
+  const aborts: (readonly Abort[])[] = [];
+  let recordsCount = 0;
+  for await (const chunk of read()) {
+    for (const { header, bytes } of batchesOf(chunk)) {
+      builder.add(header, bytes);
+      recordsCount += header.recordsCount;
+      if (builder.isFull) aborts.push(builder.seal().aborts);
+    }
+  }
+  if (builder.pendingBytes > 0) aborts.push(builder.seal().aborts);
+  const { manifest } = builder;
+  return { manifest, hash: hashOf(encodeManifest(manifest)), recordsCount, aborts: aborts.flat(), read };
+}
