@@ -3,6 +3,7 @@ import type { backup } from '@naru/rpc';
 import { isObjectStoreError } from '@naru/runtime';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { upgradeFor } from '../metadata/features.ts';
+import { dependsOnStore } from '../metadata/tiered-topics.ts';
 import type { BackupContext } from './backup-context.ts';
 import { BackupStore } from './core/backup-store.ts';
 import { BackupObjectError } from './core/document.ts';
@@ -10,11 +11,12 @@ import { type ListedPoint, parsePointName } from './core/keys.ts';
 import { ancestryOf, foreignPointOf } from './core/lineage.ts';
 import { within } from './limits.ts';
 import { probeEverywhere, withStore } from './probe.ts';
-import { BackupRefusal, checkNotTiered, settingsAfter } from './settings.ts';
+import { BackupRefusal, type BackupSettings, checkNotTiered, settingsAfter } from './settings.ts';
 import { activityOf, statusOf } from './status.ts';
 
 /** Below the usual timeout of a client, so that the operator sees the cause. */
 const requestMsMax = 25_000;
+const noHistory = { point: undefined, complete: undefined, suspension: undefined, listedRound: 0, written: [] };
 
 /** The changes that an operator makes. The methods throw `BackupRefusal`, `CoordinatorError` and `ObjectStoreError`. */
 export class BackupAdministration {
@@ -55,9 +57,8 @@ export class BackupAdministration {
       if (current?.id !== before?.id) throw changedMeanwhile();
       const settings = settingsAfter(request, current, publisher.image);
       if (current?.id !== id) {
-        const history = { point: undefined, complete: undefined, listedRound: 0, written: [] };
-        const start = { ...this.#restart(current?.round ?? 0), runnerId: brokerId, suspension: undefined };
-        return { id, ...settings, ...owner, ...start, ...history, check: 'none' };
+        const start = this.#restart(current?.round ?? 0);
+        return { id, ...settings, ...owner, ...start, ...noHistory, runnerId: brokerId, check: 'none' };
       }
       if (current.isEnabled && current.url === url) return { ...current, ...settings };
       return { ...current, ...settings, ...this.#restart(current.round), check: 'footers' };
@@ -87,7 +88,7 @@ export class BackupAdministration {
   }
 
   async resume({ force }: backup.ResumeBackupRequest): Promise<BackupState> {
-    const { znode, storeOf } = this.#context;
+    const { znode, storeOf, publisher } = this.#context;
     const owner = await this.#owner();
     const located = await znode.read();
     if (!located?.isEnabled) throw notEnabled();
@@ -96,7 +97,8 @@ export class BackupAdministration {
     const before = { ...((await znode.read()) ?? located), point: located.point };
     // After a recovery of the metadata, the store may have later points of this cluster than `/backup` knows.
     const isRecovered = before.clusterId === owner.clusterId && before.generation !== owner.generation;
-    const parent = await parentFor(store, points, before, isRecovered);
+    const maySkip = force || ![...publisher.image.topics.values()].some(dependsOnStore);
+    const parent = await parentFor(store, points, before, { isRecovered, maySkip });
     const foreign = before.clusterId === owner.clusterId ? foreignPointOf(points, before) : points.at(-1);
     if (!force && foreign !== undefined && !(isRecovered && foreign === parent)) this.#checkSilence(foreign, before);
     await probeEverywhere(this.#context, before);
@@ -126,9 +128,9 @@ export class BackupAdministration {
   }
 
   /** Whether another URL leads to the same backup, as after a change of the endpoint. */
-  async #isAt(url: string, { id }: BackupState): Promise<boolean> {
+  async #isAt(url: string, { id, point }: BackupState): Promise<boolean> {
     try {
-      await withStore(this.#context, url, async (store) => void (await new BackupStore(store, id).readMarker()));
+      await withStore(this.#context, url, (store) => new BackupStore(store, id).checkIsCurrent(point));
       return true;
     } catch (error) {
       if (error instanceof BackupObjectError || isObjectStoreError(error, 'no-store')) return false;
@@ -149,7 +151,7 @@ export class BackupAdministration {
   /** Ends the running round, and makes the next one due. */
   #restart(round: number): Restart {
     const enabledMs = Math.floor(this.#context.runtime.clock.wallMs());
-    const rounds = { round, endedRound: round, requestedRound: round + 1 };
+    const rounds = { round, endedRound: round, checkRound: round, requestedRound: round + 1 };
     return { isEnabled: true, enabledMs, ...rounds, scheduledMs: 0, failures: 0, problem: undefined };
   }
 
@@ -163,10 +165,7 @@ export class BackupAdministration {
 }
 
 type Owner = Pick<BackupState, 'clusterId' | 'generation'>;
-type Restart = Pick<
-  BackupState,
-  'isEnabled' | 'enabledMs' | 'round' | 'endedRound' | 'requestedRound' | 'scheduledMs' | 'failures' | 'problem'
->;
+type Restart = Omit<BackupState, keyof (BackupSettings & Owner & typeof noHistory) | 'id' | 'runnerId' | 'check'>;
 
 function mayWrite(state: BackupState, { clusterId, generation }: Owner): boolean {
   return state.suspension === undefined && state.clusterId === clusterId && state.generation === generation;
@@ -177,7 +176,7 @@ async function parentFor(
   store: BackupStore,
   points: readonly ListedPoint[],
   state: BackupState,
-  isRecovered: boolean,
+  { isRecovered, maySkip }: { readonly isRecovered: boolean; readonly maySkip: boolean },
 ): Promise<ListedPoint | undefined> {
   const committed = parsePointName(state.point ?? '');
   const own = committed === undefined ? [] : ancestryOf([...points, committed], committed.name);
@@ -188,6 +187,9 @@ async function parentFor(
       if (own.includes(point) || clusterId === state.clusterId) return point;
     } catch (error) {
       if (!(error instanceof BackupObjectError)) throw error;
+      if (maySkip) continue;
+      const fix = 'Put the object back, or use --force to give up the remote records that no earlier point has.';
+      throw new BackupRefusal('INVALID_REQUEST', `Tiered topics depend on a point, but ${error.message}. ${fix}`);
     }
   }
   return undefined;

@@ -3,6 +3,7 @@ import { sleep } from '@naru/runtime';
 import { type BackupState, isExcluded } from '../metadata/backup-state.ts';
 import { applySnapshot } from '../metadata/metadata-builder.ts';
 import type { MetadataImage, PartitionImage } from '../metadata/metadata-image.ts';
+import { awaitsMembers } from '../metadata/partition-state.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
 import { type BackupContext, partitionProblem } from './backup-context.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
@@ -52,7 +53,7 @@ async function attemptCut(context: BackupContext, state: BackupState, attempt: n
   const { round } = state;
   // Only brokers that have just responded are held, so that a dead broker does not delay the clients of the others.
   const joined = await askEach(publisher.image.brokers.keys(), (id) =>
-    peers.call(id, peerMethods.joinRound, { round, keepsAll: true, kept: [], endsDelay: false }, callTimeoutMs),
+    peers.call(id, peerMethods.joinRound, { round, keepsAll: true, kept: [] }, callTimeoutMs),
   );
   const held = await askEach(joined.keys(), (id) =>
     peers.call(id, peerMethods.holdCut, { round, attempt }, callTimeoutMs),
@@ -92,7 +93,8 @@ function matchReports(
       const { leader = -1, leaderEpoch, retainedFrom = Number.POSITIVE_INFINITY } = placement.state ?? {};
       const report = reports.get(leader);
       const reported = report?.ranges.get(partitionKey(id));
-      const isCurrent = reported !== undefined && reported.leaderEpoch === leaderEpoch;
+      const isCurrent =
+        reported !== undefined && reported.leaderEpoch === leaderEpoch && isCredible(reported, placement);
       // The metadata of the leader may not have shown yet that the partition has remote records.
       const range = isCurrent ? { ...reported, startOffset: Math.min(reported.startOffset, retainedFrom) } : undefined;
       partitions.push({ ...id, placement, isExcluded: excluded, range });
@@ -102,6 +104,11 @@ function matchReports(
     }
   }
   return { partitions, flaw };
+}
+
+/** A leader that has restarted with an emptied or older log must not shorten the backup. */
+function isCredible({ endOffset }: backupRound.PartitionCut, { state }: PartitionImage): boolean {
+  return state !== undefined && !awaitsMembers(state) && endOffset >= (state.tieredEnd?.offset ?? 0);
 }
 
 /** Returns the responses of the brokers that have responded. */

@@ -1,7 +1,7 @@
 import type { backupRound } from '@naru/rpc';
 import { ObjectStoreError, workersOf } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
-import { type BackupState, isRoundRunning } from '../metadata/backup-state.ts';
+import { type BackupState, checkOf, isRoundRunning } from '../metadata/backup-state.ts';
 import { topicById } from '../metadata/metadata-image.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
 import type { Hold } from '../replication/high-watermark-hold.ts';
@@ -41,7 +41,7 @@ interface JoinedRound {
   /** The first needed offset by `partitionKey`. Undefined until the cut, when everything is needed. */
   kept?: ReadonlyMap<string, number>;
   cut?: HeldCut;
-  hasSeenMarker?: boolean;
+  hasCurrentStore?: boolean;
   renewedMs: number;
   steps: number;
 }
@@ -78,8 +78,7 @@ export class Participant {
     const round = this.#joined(request.round);
     if (!request.keepsAll) round.kept = new Map(request.kept.map((each) => [partitionKey(each), each.fromOffset]));
     round.renewedMs = runtime.clock.monotonicMs();
-    if (request.endsDelay) round.delay.end();
-    else round.delay.progressed();
+    round.delay.progressed();
     return { steps: round.steps };
   }
 
@@ -173,14 +172,14 @@ export class Participant {
     return (request.upload ? this.#witnesses : this.#uploads).run(async () => {
       const job = this.#jobOf(round, request);
       this.#checkLog(round, job);
-      // With a wrong endpoint, every object would look missing, and all records would be uploaded to the wrong place.
-      if (!round.hasSeenMarker) await job.store.readMarker();
-      round.hasSeenMarker = true;
+      // In a wrong or outdated store, objects would look missing, and whole logs would be uploaded there.
+      if (!round.hasCurrentStore) await job.store.checkIsCurrent(round.state.point);
+      round.hasCurrentStore = true;
       const result = request.upload
         ? await witness(job, request.upload, (own, stored, comparison) =>
             this.#digests.run(() => haveSameValues(own, stored, { ...comparison, workers: workersOf(runtime) })),
           )
-        : await upload(job, round.state.check, () => runtime.clock.monotonicMs() >= lateMs);
+        : await upload(job, checkOf(round.state, job.parent), () => runtime.clock.monotonicMs() >= lateMs);
       this.#checkLog(round, job);
       return result;
     });

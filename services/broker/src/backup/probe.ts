@@ -21,7 +21,7 @@ export async function probeEverywhere(
     await store.prepare();
     await new BackupStore(store, id).writeMarker(publisher.image.clusterId ?? '');
   }).catch(refuseFor(context.brokerId));
-  const request = { url, backupId: id, point: '' };
+  const request = { url, backupId: id, key: '', hash: '' };
   await Promise.all(
     [...publisher.image.brokers.keys()].map((brokerId) =>
       peers.call(brokerId, peerMethods.probeBackup, request, probeTimeoutMs).catch(refuseFor(brokerId)),
@@ -29,14 +29,36 @@ export async function probeEverywhere(
   );
 }
 
+/** If the round has other hosts than the writer's, one of them must find the document in its store. */
+export async function confirmElsewhere(
+  { peers, publisher: { lastHosts } }: BackupContext,
+  { url, id: backupId }: BackupState,
+  brokerIds: readonly number[],
+  { writerId, key, hash }: { readonly writerId: number; readonly key: string; readonly hash: string },
+): Promise<void> {
+  let cause: string | undefined;
+  for (const id of brokerIds.filter((each) => lastHosts.get(each) !== lastHosts.get(writerId))) {
+    try {
+      await peers.call(id, peerMethods.probeBackup, { url, backupId, key, hash }, probeTimeoutMs);
+      return;
+    } catch (error) {
+      cause = `broker ${id} could not read what broker ${writerId} has written: ${problemOf(error)}`;
+    }
+  }
+  if (cause !== undefined) throw new Error(cause);
+}
+
 /** Serves `ProbeBackup`. */
 export async function probe(
   context: BackupContext,
   request: backupRound.ProbeBackupRequest,
 ): Promise<backupRound.ProbeBackupResponse> {
+  if (request.key !== '') {
+    await context.storeOf({ url: request.url, id: request.backupId }).verifyDocument(request.key, request.hash);
+    return {};
+  }
   await withStore(context, request.url, async (opened) => {
     const store = new BackupStore(opened, request.backupId);
-    if (request.point !== '') return void (await store.pointBytes(request.point));
     const key = `probe-${context.brokerId}`;
     await store.readMarker();
     await store.put(key, new Uint8Array(1));

@@ -1,13 +1,12 @@
-import { peerMethods } from '@naru/rpc';
 import { type BackupState, isRoundRunning } from '../metadata/backup-state.ts';
 import { type BackupContext, problemOf } from './backup-context.ts';
 import { BackupObjectError, hashOf } from './core/document.ts';
 import { parsePointName, pointName, pointsFolder } from './core/keys.ts';
 import { foreignPointOf } from './core/lineage.ts';
 import { encodePoint, type Point } from './core/point.ts';
-import { type Cut, takeCut } from './cut.ts';
+import { takeCut } from './cut.ts';
+import { confirmElsewhere } from './probe.ts';
 import { runnerOf } from './status.ts';
-import { probeTimeoutMs } from './timing.ts';
 import { Transfers } from './transfers.ts';
 
 /** Enough for the points whose writes are still under way in the store. */
@@ -63,8 +62,9 @@ export class Round {
     // Without this record, the next runner would take the point of a crashed runner for that of another cluster.
     const written = [...state.written, hash].slice(-writtenMax);
     await this.#record({ written, listedRound: Math.max(state.listedRound, points.at(-1)?.round ?? 0) });
-    await store.put(pointsFolder + name, bytes);
-    await this.#readBack(cut, name);
+    const key = pointsFolder + name;
+    await store.put(key, bytes);
+    await confirmElsewhere(this.#context, state, cut.brokerIds, { writerId: this.#context.brokerId, key, hash });
     if (problem !== undefined) return { point: name, ...this.#failure(problem) };
     const schedule = this.#kind === 'scheduled' && { scheduledMs: this.#begunMs };
     const complete = { name, timeMs: point.timeMs };
@@ -79,26 +79,8 @@ export class Round {
       return undefined;
     } catch (error) {
       if (!(error instanceof BackupObjectError)) throw error;
-      throw new Error(`${error.message}; put the object back, or continue without it with 'naru backup resume'`);
+      throw new Error(`${error.message}; check the store, and put the object back or run 'naru backup resume'`);
     }
-  }
-
-  /** Another broker, on another host if possible, must find the point in its store. */
-  async #readBack({ brokerIds }: Cut, point: string): Promise<void> {
-    const { brokerId, peers, publisher } = this.#context;
-    const others = brokerIds.filter((id) => id !== brokerId);
-    const remote = others.filter((id) => publisher.lastHosts.get(id) !== publisher.lastHosts.get(brokerId));
-    const request = { url: this.#state.url, backupId: this.#state.id, point };
-    let cause = '';
-    for (const id of [remote, others].find((ids) => ids.length > 0) ?? [brokerId]) {
-      try {
-        await peers.call(id, peerMethods.probeBackup, request, probeTimeoutMs);
-        return;
-      } catch (error) {
-        cause = `broker ${id} could not read the new point: ${problemOf(error)}`;
-      }
-    }
-    throw new Error(cause);
   }
 
   /** The cause may be this broker, so the next one tries. */

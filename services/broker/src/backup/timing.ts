@@ -7,7 +7,7 @@ export const callTimeoutMs = 2 * pollMs;
 export const renewalMs = 1_000;
 /** A broker leaves a round whose runner has been silent for this long. */
 export const leaseMs = 15_000;
-/** Removals stop waiting after this time without progress, so that DeleteRecords succeeds within its usual timeout. */
+/** Deletions stop waiting after this time without progress, which is less than the usual timeout of DeleteRecords. */
 export const stallMs = 20_000;
 /** A round may take one interval, or this long if that is longer, before uploads stop early. */
 export const roundMsMin = 60_000;

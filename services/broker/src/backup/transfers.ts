@@ -1,17 +1,20 @@
 import { type backupRound, peerMethods, RpcError } from '@naru/rpc';
 import { forEachConcurrently } from '../log/concurrently.ts';
-import { type BackupState, isRoundRunning } from '../metadata/backup-state.ts';
+import { type BackupState, checkOf, isRoundRunning } from '../metadata/backup-state.ts';
 import { isAlive } from '../metadata/metadata-image.ts';
 import { type BackupContext, partitionProblem, problemOf } from './backup-context.ts';
+import { objectKey } from './core/keys.ts';
 import { partitionKey } from './core/manifest.ts';
 import { pairsOf } from './core/pairs.ts';
 import type { Point, SavedPartition } from './core/point.ts';
 import { askEach, type Cut, type CutPartition } from './cut.ts';
 import { within } from './limits.ts';
+import { confirmElsewhere } from './probe.ts';
 import { callTimeoutMs, renewalMs, roundMsMin, stallMs } from './timing.ts';
 
 /** A broker gets no more jobs in a round after this many in a row have not reached it, or its store. */
 const outagesMax = 3;
+const beyondAllOffsets = 2 ** 52;
 
 type Job = Omit<backupRound.SavePartitionRequest, 'round' | 'job' | 'budgetMs' | 'timeMs'>;
 
@@ -59,7 +62,8 @@ export class Transfers {
       this.#saved.set(key, emptyAt(partition, (range ?? before).endOffset));
       return;
     }
-    const isSaved = range !== undefined && this.#state.check === 'none' && isUnchanged(before, range);
+    const isSaved =
+      range !== undefined && checkOf(this.#state, before.manifest) === 'none' && isUnchanged(before, range);
     this.#saved.set(key, { ...before, isBehind: !isSaved });
     if (range !== undefined && !isSaved) this.#pending.set(partition, range);
   }
@@ -81,6 +85,10 @@ export class Transfers {
         const upload = await this.#runJob(uploader, { cut, parent: before.manifest, upload: undefined });
         const witnessed = await this.#runJob(witness, { cut, parent: before.manifest, upload });
         const { manifest, endOffset, lastEpoch, sizeBytes } = witnessed;
+        if (manifest !== undefined && publisher.lastHosts.get(uploader) === publisher.lastHosts.get(witness)) {
+          const document = { writerId: uploader, key: objectKey(cut, manifest, 'manifest'), hash: manifest.hash };
+          await confirmElsewhere(this.#context, this.#state, brokerIds, document);
+        }
         const isBehind = endOffset < cut.endOffset;
         const { startOffset } = cut;
         this.#saved.set(key, { ...before, startOffset, endOffset, lastEpoch, sizeBytes, manifest, isBehind });
@@ -117,26 +125,25 @@ export class Transfers {
     const { clock } = this.#context.runtime;
     const steps = new Map<number, number>();
     let progressedMs = clock.monotonicMs();
-    const renew = (endsDelay: boolean): void => {
-      const kept = [...this.#pending.values()].map((range) => this.#keptOf(range));
-      const request = { round: this.#state.round, keepsAll: false, kept, endsDelay };
+    const renew = (): void => {
+      // Clients wait for deletions, so a stall ends their delay. Nobody waits for compaction.
+      const isStalled = clock.monotonicMs() - progressedMs >= stallMs;
+      const kept = [...this.#pending.values()].map(({ topicId, partition, startOffset }) => {
+        return { topicId, partition, fromOffset: isStalled ? beyondAllOffsets : startOffset };
+      });
+      const request = { round: this.#state.round, keepsAll: false, kept };
       void askEach(this.#cut.brokerIds, async (id) => {
         const response = await this.#context.peers.call(id, peerMethods.joinRound, request, callTimeoutMs);
         if (response.steps !== steps.get(id)) progressedMs = clock.monotonicMs();
         steps.set(id, response.steps);
       });
     };
-    renew(false);
+    renew();
     while (!(await within(this.#context, renewalMs, saving))) {
       this.#checkRunning();
-      renew(clock.monotonicMs() - progressedMs >= stallMs);
+      renew();
     }
-    renew(true);
-  }
-
-  /** A whole copy may turn out to be necessary, so the saved records are kept too. */
-  #keptOf({ topicId, partition, startOffset }: backupRound.PartitionCut): backupRound.KeptRecords {
-    return { topicId, partition, fromOffset: startOffset };
+    renew();
   }
 
   #checkRunning(): void {

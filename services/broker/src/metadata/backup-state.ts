@@ -35,6 +35,8 @@ export interface BackupState {
   /** Rounds run without waiting for the schedule until this one has ended. */
   readonly requestedRound: number;
   readonly check: SavedCheck;
+  /** The check applies to the manifests up to this round. A checked partition gets a new manifest. */
+  readonly checkRound?: number | undefined;
   /** The name of the committed point. */
   readonly point: string | undefined;
   /** The latest complete point. */
@@ -51,6 +53,10 @@ export interface BackupState {
 
 export function isExcluded({ excluded }: Pick<BackupState, 'excluded'>, topic: string): boolean {
   return excluded.some((entry) => (entry.endsWith('*') ? topic.startsWith(entry.slice(0, -1)) : topic === entry));
+}
+
+export function checkOf({ check, checkRound = 0 }: BackupState, manifest?: { readonly round: number }): SavedCheck {
+  return manifest !== undefined && manifest.round <= checkRound ? check : 'none';
 }
 
 /** Whether the round with which `begun` was written may still commit. */
@@ -78,6 +84,7 @@ export function encodeBackupState(state: BackupState): Uint8Array {
     scheduled_at: state.scheduledMs,
     requested_round: state.requestedRound,
     check: state.check,
+    check_round: state.checkRound,
     point: state.point,
     complete_point: state.complete?.name,
     complete_at: state.complete?.timeMs,
@@ -111,6 +118,7 @@ export function decodeBackupState(path: string, data: Uint8Array): BackupState {
     scheduledMs: long('scheduled_at'),
     requestedRound: long('requested_round'),
     check: checks.find((check) => check === fields.text('check')) ?? fields.fail('the check is unknown'),
+    checkRound: fields.has('check_round') ? long('check_round') : undefined,
     point: fields.optionalText('point'),
     complete: complete === undefined ? undefined : { name: complete, timeMs: long('complete_at') },
     failures: long('failures'),

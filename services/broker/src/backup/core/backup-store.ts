@@ -46,14 +46,17 @@ export class BackupStore {
   }
 
   async loadPoint(name: string): Promise<Point> {
-    return decodePoint(this.#keyOf(pointsFolder + name), await this.pointBytes(name));
-  }
-
-  async pointBytes(name: string): Promise<Uint8Array> {
     const key = this.#keyOf(pointsFolder + name);
     const listed = parsePointName(name);
     if (listed === undefined) throw new BackupObjectError('missing', key, 'this is not the name of a point');
-    return verified(key, await this.#get(key), listed);
+    return decodePoint(key, verified(key, await this.#get(key), listed));
+  }
+
+  /** Throws unless the store has the committed point of the backup, or its marker before the first point. */
+  async checkIsCurrent(point: string | undefined): Promise<void> {
+    await (point === undefined
+      ? this.readMarker()
+      : this.#get(this.#keyOf(pointsFolder + point), { start: 0, length: 1 }));
   }
 
   async loadManifest(partition: PartitionId, id: ObjectId): Promise<Manifest> {
@@ -112,6 +115,11 @@ export class BackupStore {
 
   // The following keys are relative to the backup, as in `keys.ts`.
 
+  async verifyDocument(relative: string, hash: string): Promise<void> {
+    const key = this.#keyOf(relative);
+    verified(key, await this.#get(key), { hash });
+  }
+
   put(key: string, bytes: Uint8Array): Promise<void> {
     return this.#store.put(this.#keyOf(key), bytes);
   }
@@ -144,7 +152,7 @@ export function decodeDataObject(key: string, bytes: Uint8Array, object: DataObj
   return { footer, batches: verifiedBlocks(key, bytes.subarray(0, object.sizeBytes), footer.blocks) };
 }
 
-function verified(key: string, bytes: Uint8Array, { hash }: ObjectId): Uint8Array {
+function verified(key: string, bytes: Uint8Array, { hash }: Pick<ObjectId, 'hash'>): Uint8Array {
   if (hashOf(bytes) !== hash) throw new BackupObjectError('damaged', key, 'its content does not match its hash');
   return bytes;
 }

@@ -35,7 +35,10 @@ export interface RequestBackupPointRequest {
 }
 
 export interface ResumeBackupRequest {
-  /** Takes over although another cluster has written a point within the last two intervals. */
+  /**
+   * Takes over although another cluster has written a point within the last two intervals, or although tiered
+   * topics may lose records because the latest point is unreadable.
+   */
   force: boolean;
 }
 

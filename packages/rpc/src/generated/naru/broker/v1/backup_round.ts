@@ -19,8 +19,9 @@ export const protobufFileName = "naru/broker/v1/backup_round.proto";
 export interface ProbeBackupRequest {
   url: string;
   backupId: string;
-  /** The name of a point to read. Without it, the broker reads the marker, and writes, lists and deletes an object. */
-  point: string;
+  /** A manifest or point to verify. Without it, the broker reads the marker, and writes, lists and deletes an object. */
+  key: string;
+  hash: string;
 }
 
 export interface ProbeBackupResponse {
@@ -32,13 +33,12 @@ export interface JoinRoundRequest {
   keepsAll: boolean;
   /** After the cut, the partitions that are not saved yet. */
   kept: KeptRecords[];
-  /** The round has ended or makes no progress, so removals wait no longer. */
-  endsDelay: boolean;
 }
 
 export interface KeptRecords {
   topicId: string;
   partition: number;
+  /** Deletions beyond this offset wait. Compaction waits for as long as the partition is listed. */
   fromOffset: number;
 }
 
@@ -120,7 +120,7 @@ export interface SavePartitionResponse {
 }
 
 function createBaseProbeBackupRequest(): ProbeBackupRequest {
-  return { url: "", backupId: "", point: "" };
+  return { url: "", backupId: "", key: "", hash: "" };
 }
 
 export const ProbeBackupRequest: MessageFns<ProbeBackupRequest> = {
@@ -131,8 +131,11 @@ export const ProbeBackupRequest: MessageFns<ProbeBackupRequest> = {
     if (message.backupId !== "") {
       writer.uint32(18).string(message.backupId);
     }
-    if (message.point !== "") {
-      writer.uint32(26).string(message.point);
+    if (message.key !== "") {
+      writer.uint32(26).string(message.key);
+    }
+    if (message.hash !== "") {
+      writer.uint32(34).string(message.hash);
     }
     return writer;
   },
@@ -171,7 +174,15 @@ export const ProbeBackupRequest: MessageFns<ProbeBackupRequest> = {
               break;
             }
 
-            message.point = reader.string();
+            message.key = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.hash = reader.string();
             continue;
           }
         }
@@ -223,7 +234,7 @@ export const ProbeBackupResponse: MessageFns<ProbeBackupResponse> = {
 };
 
 function createBaseJoinRoundRequest(): JoinRoundRequest {
-  return { round: 0, keepsAll: false, kept: [], endsDelay: false };
+  return { round: 0, keepsAll: false, kept: [] };
 }
 
 export const JoinRoundRequest: MessageFns<JoinRoundRequest> = {
@@ -236,9 +247,6 @@ export const JoinRoundRequest: MessageFns<JoinRoundRequest> = {
     }
     for (const v of message.kept) {
       KeptRecords.encode(v!, writer.uint32(26).fork()).join();
-    }
-    if (message.endsDelay !== false) {
-      writer.uint32(32).bool(message.endsDelay);
     }
     return writer;
   },
@@ -278,14 +286,6 @@ export const JoinRoundRequest: MessageFns<JoinRoundRequest> = {
             }
 
             message.kept.push(KeptRecords.decode(reader, reader.uint32()));
-            continue;
-          }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.endsDelay = reader.bool();
             continue;
           }
         }
