@@ -1,4 +1,6 @@
 import { objectKey, pointName } from '@naru/broker/backup';
+import { openSession } from '@naru/coordinator-client';
+import { encodeBroker } from '../../../services/broker/src/metadata/znode-codecs.ts';
 import { expect, test } from 'vitest';
 import { backupWorld, range, topic, url } from './backup-world.ts';
 
@@ -152,4 +154,36 @@ test('bad requests name their cause and change nothing, and a disabled backup co
   expect(state().round).toBe(1);
   expect(await enable({ url: `${url}?timeout.ms=5000`, replacesExclusions: true })).toMatchObject({ id, round: 2 });
   expect((await point()).partitions).toMatchObject([{ startOffset: 0, endOffset: 3 }]);
+});
+
+test('rounds pause while a broker of an earlier release is registered', async () => {
+  const { cluster, sim, run, call, enable, state } = await backupWorld({}, { brokers: 1 });
+  await enable({ intervalMs: 1_000 });
+  const session = await run(openSession(cluster.client.runtime, { servers: ['c1:2181'] }));
+  const registration = cluster.broker(1).publisher.image.brokers.get(1) ?? expect.unreachable();
+  const data = encodeBroker({ ...registration, features: {} });
+  await run(session.write([{ kind: 'create', path: '/brokers/ids/9', data, ephemeral: true }]));
+  await sim.runFor(3_000);
+  expect((await call('describeBackup')).status).toMatchObject({ state: 'paused', round: 1 });
+  expect((await call('enableBackup')).errorMessage).toContain('an upgrade of broker 9');
+  await run(session.close());
+  await sim.runUntil(() => state().endedRound > 1);
+  expect(state().problem).toBeUndefined();
+});
+
+test('a witness whose store hangs delays a deletion only until the round has stalled, and does not delay a stop', async () => {
+  const { cluster, sim, run, client, bucket, send, call, enable } = await backupWorld({}, { brokers: 2 });
+  await enable();
+  await send(3);
+  bucket.faultsOf.set('b2', { outage: 'hang' });
+  await call('requestBackupPoint');
+  await sim.runFor(500);
+  const deletion = client.admin().deleteRecords([{ topic, partition: 0, beforeOffset: 2 }]).orThrow();
+  await sim.runFor(5_000);
+  expect(cluster.logOf(1, topic)?.logStartOffset).toBe(0);
+  await run(deletion);
+  const { clock } = cluster.client.runtime;
+  const stoppingMs = clock.monotonicMs();
+  await run(cluster.closeBroker(2));
+  expect(clock.monotonicMs() - stoppingMs).toBeLessThan(2_000);
 });
