@@ -1,7 +1,7 @@
 import { objectKey, pointName } from '@naru/broker/backup';
 import { openSession } from '@naru/coordinator-client';
-import { encodeBroker } from '../../../services/broker/src/metadata/znode-codecs.ts';
 import { expect, test } from 'vitest';
+import { encodeBroker } from '../../../services/broker/src/metadata/znode-codecs.ts';
 import { backupWorld, range, topic, url } from './backup-world.ts';
 
 test('each point extends its parent, and a slow partition does not collect tiny objects', async () => {
@@ -178,7 +178,10 @@ test('a witness whose store hangs delays a deletion only until the round has sta
   bucket.faultsOf.set('b2', { outage: 'hang' });
   await call('requestBackupPoint');
   await sim.runFor(500);
-  const deletion = client.admin().deleteRecords([{ topic, partition: 0, beforeOffset: 2 }]).orThrow();
+  const deletion = client
+    .admin()
+    .deleteRecords([{ topic, partition: 0, beforeOffset: 2 }])
+    .orThrow();
   await sim.runFor(5_000);
   expect(cluster.logOf(1, topic)?.logStartOffset).toBe(0);
   await run(deletion);

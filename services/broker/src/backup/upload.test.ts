@@ -15,7 +15,12 @@ import { ReplicasDiffer, witness } from './witness.ts';
 const id = { topicId: 'topic', partition: 0 };
 
 /** A job on a replica that has only the records from `logStartOffset` on. */
-function jobOf(store: BackupStore, entries: readonly Entry[], logStartOffset = 0, parent?: backupRound.ManifestId): PartitionJob {
+function jobOf(
+  store: BackupStore,
+  entries: readonly Entry[],
+  logStartOffset = 0,
+  parent?: backupRound.ManifestId,
+): PartitionJob {
   const local = entries.slice(logStartOffset);
   const firsts = local.filter(({ epoch }, index) => epoch !== local[index - 1]?.epoch);
   const log = {
@@ -71,7 +76,9 @@ test('rounds follow appends and truncations without the local copies of saved re
 test.each([{ key: 1 }, { epoch: 1 }])('a witness rejects an upload that differs in %o', (difference) =>
   withStore(async (store) => {
     const entry: Entry = { offset: 0, epoch: 0, producerId: 0, kind: 'value', key: 0 };
-    await expect(save(jobOf(store, [{ ...entry, ...difference }]), jobOf(store, [entry]))).rejects.toThrow(ReplicasDiffer);
+    await expect(save(jobOf(store, [{ ...entry, ...difference }]), jobOf(store, [entry]))).rejects.toThrow(
+      ReplicasDiffer,
+    );
   }),
 );
 

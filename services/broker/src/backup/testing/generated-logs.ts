@@ -29,12 +29,18 @@ export function isMarker(kind: Entry['kind']): kind is 'commit' | 'abort' {
 
 export function outcomeOf(log: readonly Entry[], { producerId, offset }: Entry): Entry['kind'] | 'open' {
   if (producerId === 0) return 'commit';
-  return log.find((each) => each.offset > offset && each.producerId === producerId && isMarker(each.kind))?.kind ?? 'open';
+  return (
+    log.find((each) => each.offset > offset && each.producerId === producerId && isMarker(each.kind))?.kind ?? 'open'
+  );
 }
 
 export function batchOf({ offset, epoch, producerId, kind, key }: Entry): Uint8Array {
   const producer = { producerId, producerEpoch: 0 };
-  const record = { key: Uint8Array.of(key), value: kind === 'value' ? Uint8Array.of(offset) : null, timestampMs: offset };
+  const record = {
+    key: Uint8Array.of(key),
+    value: kind === 'value' ? Uint8Array.of(offset) : null,
+    timestampMs: offset,
+  };
   const batch = isMarker(kind)
     ? encodeMarker({ ...producer, outcome: kind, coordinatorEpoch: 0 }, offset)
     : encodeBatch({ ...producer, isTransactional: producerId > 0, capacityBytes: 0, records: [record] });
