@@ -134,7 +134,7 @@ export class HdfsServer extends LoopbackServer implements FileServer {
 }
 
 const Bucket = 'bulk';
-const [accessKey, secretKey] = ['local', 'local-secret'];
+const [accessKey, readerKey, secretKey] = ['local', 'reader', 'local-secret'];
 
 /** SeaweedFS with one bucket. */
 export class S3Server extends LoopbackServer implements FileServer {
@@ -157,7 +157,10 @@ export class S3Server extends LoopbackServer implements FileServer {
   static async start(): Promise<S3Server> {
     const weed = await obtainProgram('weed', { conda: 'seaweedfs' });
     const server = new S3Server('seaweedfs', await freePort());
-    const identities = [{ name: 'local', credentials: [{ accessKey, secretKey }], actions: ['Admin'] }];
+    const identities = [
+      { name: 'local', credentials: [{ accessKey, secretKey }], actions: ['Admin'] },
+      { name: 'reader', credentials: [{ accessKey: readerKey, secretKey }], actions: ['Read', 'List'] },
+    ];
     writeFileSync(join(server.directory, 's3.json'), JSON.stringify({ identities }));
     const command = [weed, '-logtostderr', 'server', '-dir=.', '-ip=127.0.0.1', '-ip.bind=127.0.0.1'];
     command.push('-master.telemetry=false', '-master.electionTimeout=200ms', '-master.heartbeatInterval=50ms');
@@ -175,6 +178,17 @@ export class S3Server extends LoopbackServer implements FileServer {
       return true;
     };
     return server.launch({ command, isReady });
+  }
+
+  /** The URL of an object store in the bucket. */
+  storeUrl(prefix: string): string {
+    return `s3://${Bucket}/${prefix}?endpoint=${this.url}`;
+  }
+
+  /** The variables with which a process can use `storeUrl`. */
+  environment(isReadOnly = false): Record<string, string> {
+    const AWS_ACCESS_KEY_ID = isReadOnly ? readerKey : accessKey;
+    return { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY: secretKey, AWS_EC2_METADATA_DISABLED: 'true' };
   }
 
   async paths(directory: string): Promise<string[]> {

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
+import { mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ListingPage, StoreBackend } from '../../object-store/guarded-store.ts';
 import { type ByteRange, type ListedObject, ObjectStoreError } from '../../object-store/object-store.ts';
@@ -10,6 +10,8 @@ const markerName = '@naru-store';
 const uploadsName = '.uploads';
 const abandonedAfterMs = 86_400_000;
 const pageSize = 1000;
+/** On one machine, the brokers share the file system. The smaller of these amounts is left to them. */
+const reserve = { bytes: 2 ** 30, share: 0.05 } as const;
 
 /** A mount that hangs blocks a thread for each request, and the node's own disks need the rest of the pool. */
 const requestsMax = 2;
@@ -39,6 +41,7 @@ export class DirectoryBackend implements StoreBackend {
   put(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
     return request(signal, async () => {
       await this.#requireMarker();
+      await this.#requireSpace(bytes.length);
       const upload = join(await this.#uploadsDirectory(), randomUUID());
       const path = join(this.#root, key);
       const publish = (): Promise<void> => mkdir(dirname(path), { recursive: true }).then(() => rename(upload, path));
@@ -108,6 +111,13 @@ export class DirectoryBackend implements StoreBackend {
     if (await stat(join(this.#root, markerName)).catch(ignoreMissing)) return;
     const advice = 'check the path, and that the shared file system is mounted on this host';
     throw new ObjectStoreError('no-store', `the directory is not a store, because ${markerName} is missing; ${advice}`);
+  }
+
+  async #requireSpace(bytes: number): Promise<void> {
+    const { bavail, blocks, bsize } = await statfs(this.#root);
+    // Some network file systems report no size.
+    if (blocks === 0 || bavail * bsize - bytes >= Math.min(reserve.bytes, blocks * bsize * reserve.share)) return;
+    throw new Error(`the file system is nearly full, with ${Math.floor((bavail * bsize) / 2 ** 20)} MiB left`);
   }
 
   /** The first call also removes the incomplete files of processes that were killed. */

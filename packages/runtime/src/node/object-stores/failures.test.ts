@@ -1,0 +1,103 @@
+import { once } from 'node:events';
+import { mkdirSync, mkdtempDisposableSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { GuardedStore } from '../../object-store/guarded-store.ts';
+import { parseStoreUrl } from '../../object-store/location.ts';
+import type { ObjectStore } from '../../object-store/object-store.ts';
+import { nodeTimers } from '../timers.ts';
+import { openObjectStore } from './open.ts';
+import { S3Backend } from './s3.ts';
+
+test.each([
+  'backups',
+  'file://host/backups',
+  'gs://bucket',
+  's3://',
+  's3://key:secret@bucket',
+  's3://host:9000/bucket',
+  's3://bucket?endpont=http://host',
+  's3://bucket?endpoint=host:9000',
+  's3://bucket?timeout.ms=soon',
+  'file:///100%',
+])('%s is rejected', (url) => {
+  expect(() => parseStoreUrl(url)).toThrow(/^invalid URL of the store: (?!.*secret)/);
+});
+
+test('a directory that has lost its mount is not an empty store, and stays empty', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'naru-store-'));
+  const store = openObjectStore(`file://${directory.path}`);
+  await store.prepare();
+  await store.put('a', Buffer.from('1'));
+  rmSync(directory.path, { recursive: true });
+  mkdirSync(directory.path);
+  const calls = [
+    store.get('a'),
+    store.put('b/c', Buffer.from('2')),
+    store.delete('a'),
+    Array.fromAsync(store.list('')),
+  ];
+  expect(await Promise.allSettled(calls)).toMatchObject(calls.map(() => ({ reason: { code: 'no-store' } })));
+  expect(readdirSync(directory.path)).toEqual([]);
+});
+
+test('the listing of a directory continues across pages', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'naru-store-'));
+  const store = openObjectStore(`file://${directory.path}`);
+  await store.prepare();
+  const keys = ['a', 'a-1', 'b', 'c'].flatMap((name) => {
+    mkdirSync(join(directory.path, name));
+    return Array.from({ length: name === 'c' ? 1 : 340 }, (_, i) => `${name}/${i}`);
+  });
+  for (const key of keys) writeFileSync(join(directory.path, key), '');
+  expect(await Array.fromAsync(store.list(''), ({ key }) => key)).toEqual(keys.sort());
+});
+
+async function storeBehind(listener: RequestListener, timers = nodeTimers): Promise<ObjectStore> {
+  vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true').stubEnv('AWS_PROFILE', undefined);
+  vi.stubEnv('AWS_ACCESS_KEY_ID', 'test').stubEnv('AWS_SECRET_ACCESS_KEY', 'test');
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const location = parseStoreUrl(`s3://bucket?endpoint=http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const store = new GuardedStore(location, new S3Backend(location), timers);
+  onTestFinished(() => {
+    store.close();
+    server.close();
+    vi.unstubAllEnvs();
+  });
+  return store;
+}
+
+test('the deadline ends a body that stalls, and closes its connection', async () => {
+  let expire = (): void => {};
+  let closed: Promise<unknown> | undefined;
+  const after = (_: number, callback: () => void) => {
+    expire = callback;
+    return { cancel: () => {} };
+  };
+  const stall: RequestListener = (_, response) => {
+    closed = once(response, 'close');
+    response.writeHead(200, { 'content-length': 2 }).write('1', () => setTimeout(expire, 50));
+  };
+  const store = await storeBehind(stall, { ...nodeTimers, after });
+  await expect(store.get('a')).rejects.toThrow('no complete response');
+  await closed;
+});
+
+test('a body that breaks off is not a shorter object', async () => {
+  const store = await storeBehind((_, response) => {
+    response.writeHead(200, { 'content-length': 2 }).write('1', () => response.destroy());
+  });
+  await expect(store.get('a')).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+test('a web server is neither an empty store nor evidence of a missing object', async () => {
+  const store = await storeBehind(({ url }, response) => {
+    response.writeHead(url?.includes('list-type') ? 200 : 404).end('<html><body>Welcome</body></html>');
+  });
+  await expect(Array.fromAsync(store.list(''))).rejects.toMatchObject({ code: 'misconfigured' });
+  await expect(store.get('a')).rejects.toMatchObject({ code: 'unavailable' });
+});
