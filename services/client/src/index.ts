@@ -9,6 +9,7 @@ export * from './admin/acl-results.ts';
 export { Admin, Admin as AdminCalls } from './admin/admin.ts';
 export * from './admin/admin-options.ts';
 export * from './admin/admin-results.ts';
+export type * from './admin/backup-results.ts';
 export type * from './admin/condition-results.ts';
 export type { ApiVersionRange, FeatureMetadata, FeatureUpdate } from './admin/feature-admin.ts';
 export type { GroupLoss } from './admin/group-losses.ts';

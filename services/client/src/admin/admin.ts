@@ -1,5 +1,6 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import { attachParts, partsOf } from './admin-parts.ts';
+import { BackupCalls } from './calls/backup-calls.ts';
 import { ClusterCalls } from './calls/cluster-calls.ts';
 import { GroupCalls } from './calls/group-calls.ts';
 import { KafkaJsCalls } from './calls/kafkajs-calls.ts';
@@ -30,6 +31,7 @@ export class Admin {
       ReplicaCalls,
       SecurityCalls,
       TransactionCalls,
+      BackupCalls,
       KafkaJsCalls,
     ];
     for (const { prototype } of mixins) {
@@ -71,4 +73,5 @@ export interface Admin
     ReplicaCalls,
     SecurityCalls,
     TransactionCalls,
+    BackupCalls,
     KafkaJsCalls {}
