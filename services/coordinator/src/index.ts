@@ -1,4 +1,5 @@
 export { AdministrationError } from './administration/errors.ts';
+export { installBackup, type RestoreProgress, restoreProgress } from './administration/install-backup.ts';
 export { addCoordinator, electCoordinator, removeCoordinator, replaceCoordinator } from './administration/members.ts';
 export { leaderAmong, QuorumClient } from './administration/quorum-client.ts';
 export { type RestoreOptions, restoreCoordinator } from './administration/restore.ts';

@@ -33,7 +33,7 @@ export type BrokerPhase = 'starting' | 'recovery' | 'running' | 'leaving' | 'sto
 /** The current activity of a broker during startup or shutdown. */
 interface Step {
   readonly name: 'start-slow' | 'stop-slow';
-  readonly text: string;
+  readonly text: string | (() => string);
   readonly sinceMs: number;
 }
 
@@ -56,7 +56,7 @@ export class BrokerHealth {
   }
 
   /** `text` describes the broker's activity, or is undefined when the step is complete. */
-  begin(name: Step['name'], text: string | undefined): void {
+  begin(name: Step['name'], text: Step['text'] | undefined): void {
     this.#step = text === undefined ? undefined : { name, text, sinceMs: this.#clock.monotonicMs() };
   }
 
@@ -126,7 +126,8 @@ export class BrokerHealth {
     const step = this.#step;
     if (step?.name !== name) return undefined;
     const tookMs = this.#clock.monotonicMs() - step.sinceMs;
-    return tookMs < stepMsMax ? undefined : `${step.text}, for ${durationText(tookMs)} so far`;
+    const text = typeof step.text === 'string' ? step.text : step.text();
+    return tookMs < stepMsMax ? undefined : `${text}, for ${durationText(tookMs)} so far`;
   }
 }
 

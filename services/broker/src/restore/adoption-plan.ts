@@ -2,7 +2,8 @@ import { groupBy } from '@naru/runtime';
 import { compareLogEnds } from '../metadata/log-ends.ts';
 import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
 import * as change from '../metadata/partition-change.ts';
-import type { Member, PartitionState } from '../metadata/partition-state.ts';
+import { type Member, type PartitionState, retainedStart } from '../metadata/partition-state.ts';
+import { isTiered } from '../metadata/tiered-topics.ts';
 import { type Catalog, type CatalogTopic, catalogOf } from './catalog.ts';
 import type { LogReport, ReportedLog } from './log-report.ts';
 
@@ -90,13 +91,24 @@ function adoptTopic(
     const holders = holdersOf(byPartition.has(partition) ? partition : count - 1);
     return [...holders.splice(partition % holders.length), ...holders];
   });
-  const restored = input.image.topics.get(name)?.partitions;
+  const restored = input.image.topics.get(name);
+  const config = known?.config ?? cautiousConfig(name, logs);
+  const retainedFromOf = (partition: number): number | undefined => {
+    const state = restored?.id === topicId ? restored.partitions[partition]?.state : undefined;
+    return isTiered(config) ? (retainedStart(state) ?? 0) : state?.retainedFrom;
+  };
   return {
     name,
     assignment: { adding: new Map(), removing: new Map(), ...known?.assignment, topicId, replicas },
-    config: known?.config ?? cautiousConfig(name, logs),
+    config,
     states: replicas.map((ids, partition) =>
-      stateOf(input, ids, byPartition.get(partition) ?? [], restored?.[partition]?.state),
+      stateOf(
+        input,
+        ids,
+        byPartition.get(partition) ?? [],
+        restored?.partitions[partition]?.state,
+        retainedFromOf(partition),
+      ),
     ),
     isGuessed: known === undefined,
   };
@@ -121,6 +133,7 @@ function stateOf(
   replicas: readonly number[],
   logs: readonly Replica[],
   restored: PartitionState | undefined,
+  retainedFrom: number | undefined,
 ): PartitionState {
   const [best] = logs.toSorted((a, b) => compareLogEnds(b, a));
   // If no log was reported, only a broker that did not report can have records.
@@ -133,5 +146,5 @@ function stateOf(
           .map(({ brokerId, brokerEpoch }) => ({ brokerId, brokerEpoch }));
   const leaderEpoch = Math.max(restored?.leaderEpoch ?? 0, ...logs.map((log) => log.leaderEpoch)) + epochStep;
   const controllerEpoch = image.controllerEpoch + epochStep;
-  return change.adopt({ leaderEpoch, isr, controllerEpoch, firstEpoch: restored?.firstEpoch });
+  return change.adopt({ leaderEpoch, isr, controllerEpoch, firstEpoch: restored?.firstEpoch, retainedFrom });
 }

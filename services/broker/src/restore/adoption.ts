@@ -1,5 +1,6 @@
 import { type CoordinatorSession, readTree, type WriteOperation, type Znode } from '@naru/coordinator-client';
 import type { Logger } from '@naru/observability';
+import { encodeBackupState } from '../metadata/backup-state.ts';
 import { applySnapshot } from '../metadata/metadata-builder.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
 import { encodePartitionState } from '../metadata/partition-state-codec.ts';
@@ -25,6 +26,8 @@ export const recoveryPaths = {
   done: '/recovery/done',
   lock: '/recovery/lock',
   lost: (brokerId: number): string => `/recovery/lost-${brokerId}`,
+  /** The state of the broker's download from a backup. */
+  progress: (brokerId: number): string => `/recovery/progress-${brokerId}`,
   /** Names the parts of the broker's report. */
   report: (brokerId: number): string => `/recovery/report-${brokerId}`,
   /** The metadata accounts for the logs of this broker. */
@@ -134,7 +137,7 @@ function clusterContents(input: AdoptionInput, znodes: Znodes): Content[] {
   const block = znodes.get(paths.producerIdBlock);
   const allocated = block === undefined ? 0 : decodeProducerIdBlock(block.path, block.data).last;
   const last = Math.max(allocated, generation, ...reports.map(({ producerIdMax }) => producerIdMax)) + producerIdStep;
-  const [{ defaults, brokerDefaults }] = catalogsOf(input);
+  const [{ defaults, brokerDefaults, backup }] = catalogsOf(input);
   const inherited = new Map([[clusterDefaults, defaults], ...(brokerDefaults ?? [])]);
   const configs = [...new Set([...inherited.keys(), ...(brokerDefaults ? image.brokerConfigs.keys() : [])])].map(
     (key): Content => {
@@ -146,6 +149,7 @@ function clusterContents(input: AdoptionInput, znodes: Znodes): Content[] {
     [paths.producerIdBlock, encodeProducerIdBlock({ brokerId: 0, first: last, last })],
     [paths.controllerEpoch, encodeControllerEpoch(image.controllerEpoch + epochStep)],
     ...configs,
+    ...(backup === undefined ? [] : [[paths.backup, encodeBackupState(backup)] as const]),
   ];
 }
 

@@ -1,3 +1,4 @@
+import { type BackupState, decodeBackupState, encodeBackupState } from '../metadata/backup-state.ts';
 import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
 import { assignmentOf } from '../metadata/topic-draft.ts';
 import {
@@ -19,6 +20,8 @@ export interface Catalog {
   /** The same settings of single brokers, by broker id. Undefined in a catalog of release 0.3.0. */
   readonly brokerDefaults?: ReadonlyMap<string, ConfigOverrides> | undefined;
   readonly topics: ReadonlyMap<string, CatalogTopic>;
+  /** Locates the remote records of tiered topics. */
+  readonly backup?: BackupState | undefined;
 }
 
 export interface CatalogTopic {
@@ -45,11 +48,12 @@ export function catalogOf(image: MetadataImage): Catalog {
     new Map([...(image.brokerConfigs.get(key) ?? [])].filter(([name]) => isInherited(name)));
   const configured = [...image.brokerConfigs.keys()].filter((key) => key !== clusterDefaults);
   const brokerDefaults = new Map(configured.map((id) => [id, inheritedOf(id)]));
-  return { zxid: image.zxid, brokers: [...brokers], defaults: inheritedOf(clusterDefaults), brokerDefaults, topics };
+  const { zxid, backup } = image;
+  return { zxid, brokers: [...brokers], defaults: inheritedOf(clusterDefaults), brokerDefaults, topics, backup };
 }
 
-/** Lines of JSON: a header, the defaults, the contents of the two znodes of each topic, and the defaults of brokers. */
-function encodeCatalog({ zxid, brokers, defaults, brokerDefaults, topics }: Catalog): Uint8Array[] {
+/** Lines of JSON: a header, the defaults, the two znodes of each topic, the defaults of brokers, and `/backup`. */
+function encodeCatalog({ zxid, brokers, defaults, brokerDefaults, topics, backup }: Catalog): Uint8Array[] {
   return [
     encodeJson({
       version: 1,
@@ -57,10 +61,12 @@ function encodeCatalog({ zxid, brokers, defaults, brokerDefaults, topics }: Cata
       brokers,
       topics: [...topics.keys()],
       configured: brokerDefaults && [...brokerDefaults.keys()],
+      has_backup: backup && true,
     }),
     encodeConfig(defaults),
     ...[...topics.values()].flatMap(({ assignment, config }) => [encodeTopic(assignment), encodeConfig(config)]),
     ...[...(brokerDefaults?.values() ?? [])].map(encodeConfig),
+    ...(backup === undefined ? [] : [encodeBackupState(backup)]),
   ];
 }
 
@@ -82,6 +88,9 @@ function decodeCatalog(source: string, lines: readonly Uint8Array[]): Catalog {
       ? new Map(header.texts('configured').map((id, index) => [id, decodeConfig(source, line(topicsEnd + index))]))
       : undefined,
     topics: new Map(header.texts('topics').map((name, index) => [name, topicAt(index)])),
+    backup: header.flag('has_backup')
+      ? decodeBackupState(source, line(topicsEnd + header.texts('configured').length))
+      : undefined,
   };
 }
 

@@ -20,6 +20,7 @@ import { reportOf } from '../restore/log-report.ts';
 import { MetadataBackup } from '../restore/metadata-backup.ts';
 import { hasAnchor, writeAnchor } from '../restore/metadata-witness.ts';
 import type { BrokerContext } from './broker-context.ts';
+import { RestoreStep } from './restore-step.ts';
 
 const retryMs = 1_000;
 const outdated =
@@ -44,6 +45,7 @@ export class CoordinatorLink {
   /** Contains only quorums that were verified to serve this cluster. */
   readonly #known = new KnownQuorum();
   readonly #backup: MetadataBackup;
+  readonly #restore: RestoreStep;
   #opened: Promise<void> | undefined;
   /** The view of the latest session. */
   #latest = new KnownQuorum();
@@ -56,6 +58,7 @@ export class CoordinatorLink {
     const { runtime, config, logger } = context;
     this.#context = context;
     this.#options = options;
+    this.#restore = new RestoreStep(context, options.logs);
     const delayMs = config['metadata.backup.delay.ms'];
     const directories = delayMs < 0 ? [] : config.dataDirectories;
     this.#backup = new MetadataBackup({
@@ -102,7 +105,7 @@ export class CoordinatorLink {
         this.#latest = known;
         return session;
       }
-      await sleep(runtime.timers, retryMs * (0.5 + runtime.random.nextFloat()), signal);
+      await sleep(runtime.timers, this.#restore.shorten(retryMs) * (0.5 + runtime.random.nextFloat()), signal);
     }
   }
 
@@ -114,8 +117,9 @@ export class CoordinatorLink {
     void this.#backup.moveAnchor();
   }
 
-  close(): Promise<void> {
-    return this.#backup.close();
+  async close(): Promise<void> {
+    await this.#restore.stop();
+    await this.#backup.close();
   }
 
   /** A restore is an operator's decision to go back, and the registration rejects another cluster. */
@@ -139,9 +143,12 @@ export class CoordinatorLink {
       await this.#backup.save();
     }
     if (await session.exists(recoveryPaths.done)) {
+      await this.#restore.stop();
       if (!(await session.exists(recoveryPaths.adopted(identity.brokerId)))) await this.#joinLate(session);
       return true;
     }
+    // The logs of a broker that has been registered are newer than any backup that the coordinators name.
+    if (this.#backup.zxid === 0 && !(await this.#restore.advance(session))) return false;
     // An offline directory may hold the newest records, so only the operator can decide to continue without it.
     const mayReport = !logs.directories.hasOffline || (await session.exists(recoveryPaths.lost(identity.brokerId)));
     if (mayReport && this.#reportedGeneration !== known.generation) {

@@ -110,11 +110,15 @@ export async function runAction(argv: readonly string[]): Promise<number> {
   const [operand = ''] = positional;
   if (action.operand !== undefined && operand === '')
     throw new UsageError(`${action.operand} is missing: ${usageOf(name)}`);
-  const overrides = keyValues('override', values.override);
-  const config = (await combinedConfig(values.config, overrides)) ?? readCoordinatorConfig(values.config, overrides);
-  const report = (line: string): void => void process.stdout.write(`${line}\n`);
-  await action.run(new QuorumClient(createNodeRuntime(), config, report), operand, values);
+  await action.run(await quorumClientOf(values.config, values.override), operand, values);
   return 0;
+}
+
+/** Returns a client with the settings of `--config` and `--override`, which prints its steps. */
+export async function quorumClientOf(file: string, pairs: readonly string[]): Promise<QuorumClient> {
+  const overrides = keyValues('override', pairs);
+  const config = (await combinedConfig(file, overrides)) ?? readCoordinatorConfig(file, overrides);
+  return new QuorumClient(createNodeRuntime(), config, (line) => void process.stdout.write(`${line}\n`));
 }
 
 /** Reads the file of a coordinator or of ZooKeeper. */
@@ -168,6 +172,11 @@ async function restore(client: QuorumClient, values: Values, snapshot?: SavedSta
   const clusterId = values['cluster-id'] ?? (layout && clusterIdIn(parent, layout));
   const brokers = idsIn('brokers') ?? (layout === undefined ? [] : idsOf(layout, 'broker'));
   const lostBrokers = idsIn('without-brokers') ?? [];
+  await withCopies((copyOf) => restoreCoordinator(client, { snapshot, clusterId, brokers, lostBrokers, copyOf }));
+}
+
+/** Lets `work` read a temporary copy of a coordinator's data directory. */
+export async function withCopies<T>(work: (copyOf: (directory: string) => string) => Promise<T>): Promise<T> {
   const scratch = mkdtempSync(join(tmpdir(), 'naru-restore-'));
   const copyOf = (directory: string): string => {
     for (const name of ['meta.json', 'raft', 'raft.before', 'snapshots']) {
@@ -177,7 +186,7 @@ async function restore(client: QuorumClient, values: Values, snapshot?: SavedSta
     return scratch;
   };
   try {
-    await restoreCoordinator(client, { snapshot, clusterId, brokers, lostBrokers, copyOf });
+    return await work(copyOf);
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }

@@ -32,6 +32,13 @@ export interface RestoreOptions {
   readonly lostBrokers?: readonly number[];
   /** Returns a copy of the data directory to read, because even opening LevelDB rewrites its files. */
   readonly copyOf?: (directory: string) => string;
+  readonly source?: BackupSource;
+}
+
+/** The backup from which the brokers download their logs. Its other fields are only passed on to them. */
+export interface BackupSource {
+  readonly request: string;
+  readonly description: string;
 }
 
 interface LocalState {
@@ -66,11 +73,7 @@ export async function restoreCoordinator(client: QuorumClient, options: RestoreO
     const tree = snapshot?.tree ?? local.tree;
     checkCluster(snapshot ? 'the snapshot' : config['data.dir'], treeIdOf(tree), [...clusterIds, treeIdOf(local.tree)]);
     if (snapshot === undefined) checkSurvivor(client, local, running, options);
-    const lastIndex = Math.max(tree.zxid, local.lastIndex, ...running.map(({ commitIndex }) => commitIndex));
-    const nowMs = Math.floor(client.runtime.clock.wallMs());
-    const generation = nextGeneration(lastIndex, nowMs, self.id);
-    const state = encodePersistent(restoredRecords(tree, generation, nowMs, options), generation);
-    await install(client, local, generation, state);
+    await installGeneration(client, { local, tree, running }, options);
     const source = treeIdOf(tree) === undefined ? 'no metadata' : `the metadata of zxid ${tree.zxid}`;
     client.report(
       `coordinator ${self.id} is the only voter of cluster ${treeIdOf(tree) ?? options.clusterId}, with ${source}`,
@@ -78,6 +81,19 @@ export async function restoreCoordinator(client: QuorumClient, options: RestoreO
   });
   client.report("Start it first. The other coordinators of 'members' copy its state and become voters when they run.");
   client.report('When every broker has reported its logs, the brokers adopt their topics and serve clients again.');
+}
+
+/** Replaces the state of the stopped coordinator with `tree`, at an index beyond every log that is known. */
+export async function installGeneration(
+  client: QuorumClient,
+  { local, tree, running }: { readonly local: LocalState; readonly tree: Tree; readonly running: readonly Running[] },
+  options: RestoreOptions,
+): Promise<void> {
+  const lastIndex = Math.max(tree.zxid, local.lastIndex, ...running.map(({ commitIndex }) => commitIndex));
+  const nowMs = Math.floor(client.runtime.clock.wallMs());
+  const generation = nextGeneration(lastIndex, nowMs, client.self.id);
+  const state = encodePersistent(restoredRecords(tree, generation, nowMs, options), generation);
+  await install(client, local, generation, state);
 }
 
 /** A leader of an earlier release does not report the cluster id. */
@@ -125,7 +141,7 @@ function directoryOf({ runtime, config }: QuorumClient, path: string): NodeDirec
 }
 
 /** Applies the whole log, because the lost majority may have committed entries without notifying this node. */
-async function readLocal(client: QuorumClient, path: string): Promise<LocalState> {
+export async function readLocal(client: QuorumClient, path: string): Promise<LocalState> {
   const directory = directoryOf(client, path);
   const machine = new TreeMachine();
   try {
@@ -161,7 +177,7 @@ function restoredRecords(tree: Tree, generation: number, nowMs: number, options:
   const unfinished = tree.znodes.has(donePath) ? {} : jsonAt(tree, recoveryPath);
   const brokers = options.brokers?.length ? options.brokers : (unfinished.brokers ?? []);
   const baseZxid = treeIdOf(tree) === undefined ? 0 : (unfinished.base_zxid ?? tree.zxid);
-  create(recoveryPath, { version: 1, base_zxid: baseZxid, brokers });
+  create(recoveryPath, { version: 1, base_zxid: baseZxid, brokers, source: options.source ?? unfinished.source });
   for (const brokerId of new Set(options.lostBrokers)) create(lostPath(brokerId));
   return records;
 }

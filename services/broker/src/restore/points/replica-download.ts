@@ -1,0 +1,100 @@
+import { batchesOf, encodeMarker } from '@naru/record';
+import type { LoadedObject } from '../../backup/core/backup-store.ts';
+import type { DataObject, Manifest } from '../../backup/core/manifest.ts';
+import type { SavedPartition } from '../../backup/core/point.ts';
+import { assignOffsets } from '../../log/log-validator.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import type { PartitionState } from '../../metadata/partition-state.ts';
+import type { RemovalGate } from '../../replication/removal/removal-gate.ts';
+import { epochStep } from '../adoption-plan.ts';
+import type { Outcomes } from './outcomes.ts';
+import { RestoreError } from './selection.ts';
+
+export interface ReplicaSource {
+  readonly saved: SavedPartition;
+  /** Undefined if the log starts empty. */
+  readonly manifest: Manifest | undefined;
+  /** The state in the point. */
+  readonly state: PartitionState | undefined;
+}
+
+/**
+ * Fills one log from a point. Every byte depends only on the point, so all replicas become equal, and the end of the
+ * log is all that is needed to continue after a crash.
+ */
+export class ReplicaDownload {
+  readonly saved: SavedPartition;
+  /** The objects of the log, including those that it already has. */
+  readonly objects: readonly DataObject[];
+  readonly #source: ReplicaSource;
+  readonly #log: PartitionLog;
+  readonly #gate: RemovalGate;
+  readonly #startOffset: number;
+
+  constructor(source: ReplicaSource, log: PartitionLog, gate: RemovalGate) {
+    this.saved = source.saved;
+    this.#source = source;
+    this.#log = log;
+    this.#gate = gate;
+    this.#startOffset = localStartOf(source);
+    this.objects = source.manifest?.objects.filter(({ endOffset }) => endOffset > this.#startOffset) ?? [];
+  }
+
+  lacks({ endOffset }: DataObject): boolean {
+    return endOffset > this.#log.logEndOffset;
+  }
+
+  /** Appends block by block, so that segments keep their configured size. */
+  async append({ footer, batches }: LoadedObject): Promise<void> {
+    const log = this.#log;
+    for (const { position, sizeBytes } of footer.blocks) {
+      let rest = batches.subarray(position, position + sizeBytes);
+      for (const { header, bytes } of batchesOf(rest)) {
+        if (header.lastOffset < Math.max(log.logEndOffset, this.#startOffset)) {
+          rest = rest.subarray(bytes.length);
+          continue;
+        }
+        // The start may lie inside the first batch, which is appended whole.
+        if (log.sizeBytes === 0) await this.#gate.startDownloadAt(log, Math.min(header.baseOffset, this.#startOffset));
+        this.#appendBatches(rest);
+        break;
+      }
+    }
+    // The disk works during the next downloads. A failure is permanent, so `finish` reports it.
+    log.flush().catch(() => {});
+  }
+
+  /** Ends the open transactions, and makes the log durable. */
+  async finish(outcomes: Outcomes, timeMs: number): Promise<void> {
+    const { saved, manifest, state } = this.#source;
+    const log = this.#log;
+    await this.#gate.startDownloadAt(log, this.#startOffset);
+    if (log.logEndOffset < saved.endOffset) this.#fail(`the batches end at ${log.logEndOffset}`);
+    // The original cluster has written other batches at these offsets, in the epochs that followed the cut.
+    const leaderEpoch = Math.max(saved.lastEpoch, state?.leaderEpoch ?? 0) + epochStep;
+    for (const open of manifest?.open.slice(log.logEndOffset - saved.endOffset) ?? []) {
+      const marker = encodeMarker({ ...open, outcome: await outcomes.of(saved, open), coordinatorEpoch: 0 }, timeMs);
+      assignOffsets(marker, { baseOffset: log.logEndOffset, leaderEpoch, logAppendTimeMs: undefined });
+      this.#appendBatches(marker);
+    }
+    await log.flush();
+  }
+
+  #appendBatches(batches: Uint8Array): void {
+    const fetchOffset = this.#log.logEndOffset;
+    const { kind } = this.#log.followerAppender.append(batches, { fetchOffset });
+    if (kind !== 'appended') this.#fail(`${kind} after offset ${fetchOffset}`);
+  }
+
+  #fail(reason: string): never {
+    throw new RestoreError(`the backup of ${this.saved.topic}-${this.saved.partition} is not a valid log: ${reason}`);
+  }
+}
+
+/** A tiered partition leaves its remote records in the store, except for open transactions and the last object. */
+function localStartOf({ saved, manifest, state }: ReplicaSource): number {
+  if (manifest === undefined) return saved.endOffset;
+  if (state?.retainedFrom === undefined) return saved.startOffset;
+  const needed = Math.min(state.deletedBelow ?? 0, manifest.open[0]?.firstOffset ?? saved.endOffset - 1);
+  return Math.max(saved.startOffset, manifest.objects.find(({ endOffset }) => endOffset > needed)?.baseOffset ?? 0);
+}
