@@ -10,7 +10,7 @@ export type CommandFlags = ReadonlyMap<string, ReadonlySet<string>>;
 /** Returns the flags of every command except `broker` and `coordinator`, which accept any setting as a flag. */
 export async function declaredFlags(): Promise<CommandFlags> {
   const folder = join(import.meta.dirname, '../../services/cli/src/commands');
-  const files = readdirSync(folder).filter((file) => !file.endsWith('.test.ts'));
+  const files = readdirSync(folder).filter((file) => file.endsWith('.ts') && !file.endsWith('.test.ts'));
   const modules = await Promise.all(files.map((file) => import(join(folder, file)) as Promise<{ command?: Command }>));
   return new Map(
     modules.flatMap(({ command }) =>
