@@ -99,6 +99,9 @@ test('Avro works at once, and each other format after the command that its error
   const [protobuf, json] = ['protobufjs@8', 'ajv@8 ajv-formats@3'];
   const needs = (packages: string): unknown => expect.stringMatching(`^ConfigError: .*run "npm install ${packages}"$`);
   await expectLines(works, needs(protobuf), needs(json));
+  // An application may have older versions for other purposes.
+  expect(await install(project, ['protobufjs@7', 'ajv@6'])).toBeUndefined();
+  await expectLines(works, needs(protobuf), needs(json));
   expect(await install(project, [protobuf])).toBeUndefined();
   await expectLines(works, works, needs(json));
   expect(await install(project, json.split(' '))).toBeUndefined();

@@ -2,7 +2,10 @@ import { ConfigError } from '@naru/config';
 import type { SchemaType } from '../schema.ts';
 import { optionalPeers } from './optional-peers.ts';
 
-/** The packages that each format needs, as arguments of `npm install`. */
+/**
+ * The packages that each format needs, as arguments of `npm install`. The manifest also permits older major versions,
+ * so that an application that has one for another purpose can use Avro. They lack modules that the formats load.
+ */
 const libraries: Readonly<Record<SchemaType, readonly string[]>> = {
   AVRO: [],
   PROTOBUF: ['protobufjs@8'],
