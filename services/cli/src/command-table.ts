@@ -54,6 +54,7 @@ export const commands: CommandTable = {
     summary: 'Spread bytes and leaders evenly over the brokers',
     load: () => import('./commands/rebalance.ts'),
   },
+  backup: { summary: 'Back up the cluster, and restore it or one topic', load: () => import('./commands/backup.ts') },
   drain: { summary: 'Move all replicas off a broker', load: () => import('./commands/drain.ts') },
   'reassign-partitions': {
     summary: 'Move partitions to other brokers',
