@@ -133,9 +133,9 @@ export async function mavenClassPath(name: string, artifacts: readonly string[])
 
 function pomOf(artifacts: readonly string[]): string {
   const dependencies = artifacts.map((artifact) => {
-    const [group, id, version] = artifact.split(':');
+    const [group, id, version, classifier] = artifact.split(':');
     const coordinates = `<groupId>${group}</groupId><artifactId>${id}</artifactId><version>${version}</version>`;
-    return `<dependency>${coordinates}</dependency>`;
+    return `<dependency>${coordinates}${classifier ? `<classifier>${classifier}</classifier>` : ''}</dependency>`;
   });
   return [
     '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>',

@@ -33,7 +33,7 @@ import { requestLimitSettings, requestSettings } from './settings/request-settin
 import { shareGroupSettings } from './settings/share-group-settings.ts';
 import { compactionSettings, scrubSettings, storageSettings } from './settings/storage-settings.ts';
 import { streamsGroupSettings } from './settings/streams-group-settings.ts';
-import { topicDefaultSettings, topicDefaultsOf } from './settings/topic-defaults.ts';
+import { localRetentionSettings, topicDefaultSettings, topicDefaultsOf } from './settings/topic-defaults.ts';
 import { transactionSettings } from './settings/transaction-settings.ts';
 import {
   clientAuthRemarks,
@@ -130,7 +130,7 @@ interface NodeFacts {
 }
 
 /** An invalid value of these settings is only a remark, because earlier releases started with any value. */
-const toleratedSettings = { ...shareGroupSettings, ...backupSettings };
+const toleratedSettings = { ...shareGroupSettings, ...backupSettings, ...localRetentionSettings };
 
 function checkSettings(settings: ConfigInput): CheckedConfig<typeof brokerConfigDefinition.settings> {
   const { values, problems, remarks } = brokerConfigDefinition.check(settings);
@@ -139,6 +139,13 @@ function checkSettings(settings: ConfigInput): CheckedConfig<typeof brokerConfig
     values,
     problems: problems.filter((problem) => !tolerated.includes(problem)),
     remarks: [...remarks, ...tolerated.map(({ message }) => `${message}; the default is used`)],
+  };
+}
+
+function givenFactors(settings: ConfigInput): Pick<BrokerConfig, 'isOffsetsFactorGiven' | 'isTransactionsFactorGiven'> {
+  return {
+    isOffsetsFactorGiven: brokerConfigDefinition.isGiven('offsets.topic.replication.factor', settings),
+    isTransactionsFactorGiven: brokerConfigDefinition.isGiven('transaction.state.log.replication.factor', settings),
   };
 }
 
@@ -196,8 +203,7 @@ export function parseBrokerConfig(
     access,
     givenSettings: givenSettings(brokerConfigDefinition, forms.settings),
     topicDefaults: topicDefaultsOf(parsed),
-    isOffsetsFactorGiven: brokerConfigDefinition.isGiven('offsets.topic.replication.factor', settings),
-    isTransactionsFactorGiven: brokerConfigDefinition.isGiven('transaction.state.log.replication.factor', settings),
+    ...givenFactors(settings),
     ownCoordinator: service?.ownCoordinator,
     remarks: [
       ...forms.remarks,

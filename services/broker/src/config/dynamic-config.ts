@@ -29,6 +29,8 @@ const names = [
   'log.roll.ms',
   'log.retention.ms',
   'log.retention.bytes',
+  'log.local.retention.ms',
+  'log.local.retention.bytes',
   'log.index.interval.bytes',
   'log.index.size.max.bytes',
   'log.segment.delete.delay.ms',

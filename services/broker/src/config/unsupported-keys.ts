@@ -60,7 +60,6 @@ export const unsupportedKeys: readonly UnsupportedKeys[] = [
     reason: 'Java classes cannot be loaded',
     refusedUnless: noValue,
   },
-  { keys: 'remote.log.storage.system.enable', reason: 'tiered storage is not supported', refusedUnless: /^false$/i },
   {
     keys: 'group.coordinator.threads group.coordinator.background.threads',
     dynamic: {
@@ -176,8 +175,6 @@ export const unsupportedKeys: readonly UnsupportedKeys[] = [
     keys: 'log.local.retention.* log.remote.* remote.* rsm.config.* rlmm.config.*',
     dynamic: {
       'follower.fetch.last.tiered.offset.enable': flag,
-      'log.local.retention.bytes': { type: 'long', min: -2 },
-      'log.local.retention.ms': { type: 'long', min: -2 },
       'log.remote.copy.lag.bytes': { type: 'long', min: -1 },
       'log.remote.copy.lag.ms': { type: 'long', min: -1 },
       'remote.fetch.max.wait.ms': positive,
@@ -188,7 +185,7 @@ export const unsupportedKeys: readonly UnsupportedKeys[] = [
       'remote.log.manager.follower.thread.pool.size': positive,
       'remote.log.reader.threads': positive,
     },
-    reason: 'tiered storage is not supported',
+    reason: "tiered storage uses the object store of 'naru backup enable', and needs no plug-in or tuning",
   },
   {
     keys: `

@@ -75,7 +75,6 @@ test.each([
   ['process.roles', 'controller', "see 'naru coordinator --help'"],
   ['listener.name.internal.ssl.engine.factory.class', 'x', 'Java classes cannot be loaded'],
   ['authorizer.class.name', 'com.example.RangerAuthorizer', 'Java classes cannot be loaded'],
-  ['remote.log.storage.system.enable', 'true', 'tiered storage is not supported'],
 ])('%s=%s requests an unsupported feature, and is rejected with the reason', (key, value, reason) => {
   const parse = () => parseBrokerConfig({ 'broker.id': 1, [key]: value });
   expect(parse).toThrow(ConfigError);
@@ -87,6 +86,7 @@ test.each([
   ['super.users', 'User:admin'],
   ['zookeeper.connect', ''],
   ['remote.log.storage.system.enable', 'false'],
+  ['remote.log.storage.system.enable', 'true'],
   ['compression.type', 'producer'],
   ['sasl.mechanism.inter.broker.protocol', 'PLAIN'],
   ['delegation.token.secret.key', 'x'],

@@ -296,7 +296,8 @@ export class ControllerTerm {
   #rules(): TopicRules {
     const { random, topicConfig, settings } = this.#options;
     const { numPartitions, defaultReplicationFactor } = settings;
-    return { guard: this.#guard, random, topicConfig, numPartitions, defaultReplicationFactor };
+    const topicDefaults = settings.topicDefaults?.();
+    return { guard: this.#guard, random, topicConfig, topicDefaults, numPartitions, defaultReplicationFactor };
   }
 
   #liveTopic(name: string): TopicImage | Refusal {

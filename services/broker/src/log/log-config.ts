@@ -44,6 +44,33 @@ const logSettings = {
     min: -1,
     doc: 'The oldest segments are deleted while a partition is larger than this, in bytes. -1 means no limit.',
   },
+  'remote.storage.enable': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether old records leave the disks and are read from the object store of the backup, which must be enabled.',
+  },
+  'local.retention.ms': {
+    type: 'long',
+    default: -2,
+    min: -2,
+    doc: 'With remote.storage.enable, how long saved records also stay on the disks, in milliseconds. -2 means the value of retention.ms.',
+  },
+  'local.retention.bytes': {
+    type: 'long',
+    default: -2,
+    min: -2,
+    doc: 'With remote.storage.enable, how much of a partition stays on the disks, in bytes. -2 means the value of retention.bytes.',
+  },
+  'remote.log.copy.disable': {
+    type: 'boolean',
+    default: false,
+    doc: 'With remote.storage.enable, whether all further records stay on the disks. Remote records remain readable.',
+  },
+  'remote.log.delete.on.disable': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether remote.storage.enable may become false, which deletes the records that are no longer on the disks.',
+  },
   'max.message.bytes': {
     type: 'int',
     default: 1024 * 1024 + 12,
@@ -163,6 +190,25 @@ export function isCompacted(config: Pick<LogConfig, 'cleanup.policy'>): boolean 
 export function segmentAgeMaxMs(config: LogConfig): number {
   if (!isCompacted(config)) return config['segment.ms'];
   return Math.min(config['segment.ms'], config['max.compaction.lag.ms']);
+}
+
+/** The value of `local.retention.*` that stands for the total retention. */
+export const sameAsTotal = -2;
+
+/** The configuration by which the local segments of a tiered log expire. */
+export function localRetentionOf(config: LogConfig): LogConfig {
+  const limit = (unit: 'ms' | 'bytes'): number => {
+    if (config[`local.retention.${unit}`] !== sameAsTotal) return config[`local.retention.${unit}`];
+    return config[`retention.${unit}`];
+  };
+  return { ...config, 'cleanup.policy': ['delete'], 'retention.ms': limit('ms'), 'retention.bytes': limit('bytes') };
+}
+
+/** Only whole segments leave the disk, so those of a tiered log are a fraction of its local retention. */
+export function segmentBytesMax(config: LogConfig): number {
+  const localBytes = config['remote.storage.enable'] ? config['local.retention.bytes'] : unlimited;
+  if (localBytes < 0) return config['segment.bytes'];
+  return Math.min(config['segment.bytes'], Math.max(localBytes / 4, logSettings['segment.bytes'].min));
 }
 
 export const defaultLogConfig: LogConfig = logConfigDefinition.parse({});

@@ -5,6 +5,8 @@ export type StorageErrorCode =
   | 'failed'
   /** The disk is full. Nothing was written and the log is unchanged. */
   | 'full'
+  /** The object store cannot provide remote records now. The local log is not affected. */
+  | 'remote'
   /** The log was closed or its topic was deleted. */
   | 'closed'
   /**

@@ -88,10 +88,10 @@ export class SegmentLifecycle {
    * Rolls the active segment if it is old, even without an append, because only closed segments can be cleaned. Returns
    * whether the segment was rolled. Throws `StorageError`.
    */
-  rollWhenOld(nowMs: number): boolean {
+  rollWhenOld(nowMs: number, ageMsMax = segmentAgeMaxMs(this.#options.config())): boolean {
     const { active } = this.#segments;
     if (this.#health.state.kind !== 'open' || this.#isTruncating || active.isEmpty) return false;
-    if (nowMs - active.createdMs <= segmentAgeMaxMs(this.#options.config())) return false;
+    if (nowMs - active.createdMs <= ageMsMax) return false;
     try {
       this.roll(this.#bounds.logEndOffset);
     } catch (error) {
@@ -122,7 +122,11 @@ export class SegmentLifecycle {
   }
 
   /** Moves the log start offset forward, at most to the log end, and deletes the segments below it. */
-  async deleteRecordsBefore(_: RemovalPermit, offset: number): Promise<void> {
+  async deleteRecordsBefore(
+    _: RemovalPermit,
+    offset: number,
+    delayMs = this.#options.config()['file.delete.delay.ms'],
+  ): Promise<void> {
     const { logEndOffset } = this.#bounds;
     // The last segment can be deleted only after a roll.
     if (offset >= logEndOffset && this.#isUsable && !this.#segments.active.isEmpty) {
@@ -132,7 +136,7 @@ export class SegmentLifecycle {
         if (!isShortage(error)) throw this.#parts.fail(error);
       }
     }
-    await this.#remove(() => this.#cleanup.deleteBefore(offset, this.#options.config()['file.delete.delay.ms']));
+    await this.#remove(() => this.#cleanup.deleteBefore(offset, delayMs));
   }
 
   /**
@@ -141,8 +145,10 @@ export class SegmentLifecycle {
    */
   async expiredEnd(nowMs: number, highWatermark: number, config: LogConfig, fileTimesEnd?: number): Promise<number> {
     if (!this.#isUsable || !config['cleanup.policy'].includes('delete')) return 0;
-    const { truncations } = this.#bounds;
+    const { truncations, logStartOffset } = this.#bounds;
     const end = await this.#options.reader.expiredEnd(nowMs, highWatermark, config, fileTimesEnd);
+    // Records that have moved to the object store in the meantime have not expired.
+    if (logStartOffset !== this.#bounds.logStartOffset) return 0;
     return this.#isUsable && truncations === this.#bounds.truncations ? end : 0;
   }
 

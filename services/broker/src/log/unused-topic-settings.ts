@@ -3,7 +3,7 @@ import type { Settings } from '@naru/config';
 const replicaListFormat = "it must be a comma-separated list of partition:broker, or '*' for all replicas";
 const oneFormat = 'there is only one record format, v2';
 const asProduced = 'batches are stored as the producer compressed them';
-const notTiered = 'there is no tiered storage, so all segments are local';
+const savedByRounds = 'every round of the backup copies all committed records';
 const decidedByBroker = 'the broker manages this automatically';
 const flushed = 'flush.before.ack controls whether a response waits for a flush';
 
@@ -87,52 +87,19 @@ export const unusedTopicSettings = {
     withoutEffect: 'the followers limit the rate, with follower.replication.throttled.replicas',
     doc: 'The replicas whose replication is throttled on the leader.',
   },
-  'remote.storage.enable': {
-    type: 'boolean',
-    default: false,
-    refuse: (wanted) => (wanted ? 'there is no tiered storage' : undefined),
-    withoutEffect: notTiered,
-    doc: 'Whether old segments are moved to remote storage.',
-  },
-  'remote.log.copy.disable': {
-    type: 'boolean',
-    default: false,
-    withoutEffect: notTiered,
-    doc: 'Whether copying segments to remote storage is disabled.',
-  },
-  'remote.log.delete.on.disable': {
-    type: 'boolean',
-    default: false,
-    withoutEffect: notTiered,
-    doc: 'Whether remote segments are deleted when remote.storage.enable becomes false.',
-  },
   'remote.copy.lag.ms': {
     type: 'long',
     default: 0,
     min: -1,
-    withoutEffect: notTiered,
+    withoutEffect: savedByRounds,
     doc: 'The age at which a segment is copied to remote storage, in milliseconds.',
   },
   'remote.copy.lag.bytes': {
     type: 'long',
     default: -1,
     min: -1,
-    withoutEffect: notTiered,
+    withoutEffect: savedByRounds,
     doc: 'The distance from the log end at which a segment is copied to remote storage, in bytes.',
-  },
-  'local.retention.ms': {
-    type: 'long',
-    default: -2,
-    min: -2,
-    withoutEffect: notTiered,
-    doc: 'The retention time of the local part of a log. -2 means the value of retention.ms.',
-  },
-  'local.retention.bytes': {
-    type: 'long',
-    default: -2,
-    min: -2,
-    withoutEffect: notTiered,
-    doc: 'The retention size of the local part of a log. -2 means the value of retention.bytes.',
   },
   'message.format.version': {
     type: 'string',

@@ -1,5 +1,5 @@
 import { assert } from '@naru/runtime';
-import { type EpochRange, noLeader, type PartitionState } from './partition-state.ts';
+import { type EpochRange, noLeader, type PartitionState, retainedStart } from './partition-state.ts';
 
 // Every state of a partition is the result of one of these changes. A change keeps each field that it does not name.
 
@@ -78,8 +78,26 @@ export function nextEpoch(before: PartitionState): PartitionState {
   return derive(before, { leaderEpoch: before.leaderEpoch + 1 });
 }
 
-export function recordDeletion(before: PartitionState, deletedBelow: number | undefined): PartitionState {
-  return derive(before, { deletedBelow });
+/** Deletes records for good, also from the object store. */
+export function recordDeletion(before: PartitionState, offset: number | undefined): PartitionState {
+  if (before.retainedFrom === undefined || offset === undefined) return derive(before, { deletedBelow: offset });
+  // After a restore, the logs may start anywhere above this offset, so their start remains unrecorded.
+  const deletedBelow = before.deletedBelow === undefined ? undefined : Math.max(before.deletedBelow, offset);
+  return derive(before, { retainedFrom: offset, deletedBelow });
+}
+
+/** Permits the removal of local records that the object store retains. */
+export function recordOffload(
+  before: PartitionState,
+  deletedBelow: number,
+  tieredEnd: PartitionState['tieredEnd'],
+): PartitionState {
+  return derive(before, { retainedFrom: retainedStart(before) ?? 0, deletedBelow, tieredEnd });
+}
+
+/** Gives up the records that only the object store has. */
+export function endTiering(before: PartitionState, deletedBelow: number): PartitionState {
+  return derive(before, { retainedFrom: undefined, deletedBelow, tieredEnd: undefined });
 }
 
 /** Follows `elect` or `goOffline`, so that the removed replicas have no batch of the current epoch. */

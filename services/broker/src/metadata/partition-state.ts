@@ -48,7 +48,7 @@ export interface PartitionState {
    */
   readonly deletedBelow?: number | undefined;
   /**
-   * Set while a tiered partition has deleted local records that it still retains. Clients see this offset as the log
+   * Set once a tiered partition has deleted local records that it still retains. Clients see this offset as the log
    * start, and the records from here to `deletedBelow` may exist only in the object store.
    */
   readonly retainedFrom?: number | undefined;

@@ -345,13 +345,14 @@ export function decodeControllerEpoch(path: string, data: Uint8Array): number {
   return epoch;
 }
 
-export function encodeClusterId(id: string): Uint8Array {
-  return encodeJson({ version: 1, id });
+/** Version 2 has the same fields. See `ReleaseBarrier`. */
+export function encodeClusterId(id: string, hasTieredTopics = false): Uint8Array {
+  return encodeJson({ version: hasTieredTopics ? 2 : 1, id });
 }
 
 export function decodeClusterId(path: string, data: Uint8Array): string {
   const fields = ZnodeFields.parse(path, data);
-  fields.version(1);
+  if (fields.integer('version') !== 1) fields.version(2);
   const id = fields.text('id');
   return id === '' ? fields.fail('id is empty') : id;
 }

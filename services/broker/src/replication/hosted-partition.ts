@@ -9,6 +9,7 @@ import { orderOf, steps, type Target } from './core/replica-lifecycle.ts';
 import type { LogIdentity, LogStore } from './log-store.ts';
 import { Partition, type PartitionOptions } from './partition.ts';
 import type { RemovalGate } from './removal/removal-gate.ts';
+import { requiredRestart } from './tiering/tiering-rules.ts';
 
 /** The delay before a role change that could not be completed is retried, in milliseconds. */
 const retryMs = 1_000;
@@ -195,12 +196,21 @@ export class HostedPartition {
       void this.#options.gate.comparison.afterRestart(partition.log, state.leaderEpoch);
       const isStillWanted = (): boolean =>
         this.#target.kind === 'leader' && this.#target.self === self && this.status === 'intact';
+      if (state.retainedFrom !== undefined) await this.#continueRemoteRecords(partition, state);
       await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
       if (!partition.isLeader) return;
       this.#retry = undefined;
       this.#options.events.led(partition);
     }
     partition.replica.stateObserved(state, version, replicas);
+  }
+
+  async #continueRemoteRecords({ replica, log }: Partition, state: LeaderTarget['state']): Promise<void> {
+    await replica.resign();
+    const offset = requiredRestart(state, log);
+    if (offset === undefined) return;
+    const { leader, leaderEpoch } = state;
+    await replica.trackTruncation(this.#options.gate.end.restartAsLeader(log, { leader, leaderEpoch }, offset));
   }
 
   #follow(partition: Partition, followed: FollowedLeader): void {

@@ -182,9 +182,14 @@ export class LocalReplica {
     this.#failWaiters(reason);
   }
 
-  /** Becomes idle, and waits for a truncation in progress. The log stays open: the log manager closes it. */
-  async stop(): Promise<void> {
+  /** The log stays open: the log manager closes it. */
+  stop(): Promise<void> {
     this.#isStopped = true;
+    return this.resign();
+  }
+
+  /** Becomes idle, and waits for a truncation in progress. */
+  async resign(): Promise<void> {
     this.becomeIdle();
     await this.#truncation;
   }

@@ -15,9 +15,12 @@ import { LocalReplica, type LocalReplicaOptions, type ReplicaState } from './loc
 import { PartitionFollower, type PartitionFollowerOptions } from './partition-follower.ts';
 import type { AppendOutcome, FollowerRequest, LeaderCheck, MarkersOutcome } from './partition-outcomes.ts';
 import type { DeletedRecords } from './removal/deleted-records.ts';
+import type { RemoteReader } from './tiering/remote-reader.ts';
+import { RetainedLog } from './tiering/retained-log.ts';
 import type { Watchers } from './watchers.ts';
 
 export interface PartitionOptions extends Omit<LocalReplicaOptions, 'onFollowerProgress'>, PartitionFollowerOptions {
+  readonly remote: RemoteReader;
   /** Called on a follower when its flushed offset or log start offset has increased, or consumers have arrived. */
   readonly onFollowerProgress: (partition: Partition) => void;
 }
@@ -36,6 +39,7 @@ export type Isolation = 'read_uncommitted' | 'read_committed';
  */
 export class Partition {
   readonly log: PartitionLog;
+  readonly retained: RetainedLog;
   readonly topic: string;
   readonly topicId: string;
   readonly index: number;
@@ -52,6 +56,7 @@ export class Partition {
   constructor(options: PartitionOptions) {
     const { log } = options;
     this.log = log;
+    this.retained = new RetainedLog(log, options.remote);
     this.topic = log.topic;
     this.topicId = log.topicId;
     this.index = log.partition;
@@ -68,19 +73,18 @@ export class Partition {
     return this.state.highWatermark;
   }
 
-  /** Read from the log, because retention advances the offset before the state machine is notified. */
+  /** The start that clients see. Replication uses `localStartOffset`, which is later if there are remote records. */
   get logStartOffset(): number {
+    return this.retained.startOffset;
+  }
+
+  get localStartOffset(): number {
     return this.log.logStartOffset;
   }
 
   /** On a leader: work on the records below this offset may be given up. See `StartGate.confirmedStart`. */
   get confirmedStartOffset(): number {
-    return this.#options.gate.start.confirmedStart(this.log, this.followerLogStarts);
-  }
-
-  /** The first offset that a restore point of this instant must contain. */
-  get startOffsetForBackup(): number {
-    return this.#options.gate.start.pendingStart(this.log);
+    return this.retained.startBefore(this.#options.gate.start.confirmedStart(this.log, this.followerLogStarts));
   }
 
   get deletions(): DeletedRecords {
@@ -168,7 +172,7 @@ export class Partition {
         batchBaseOffsets: noOffsets,
         endOffset: appended.lastOffset + 1,
         logAppendTimeMs: appended.logAppendTimeMs,
-        logStartOffset: this.log.logStartOffset,
+        logStartOffset: this.logStartOffset,
       };
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
@@ -181,7 +185,7 @@ export class Partition {
     { baseOffsets, endOffset, newFrom }: ProducerVerdict & { kind: 'duplicate' },
   ): AppendOutcome {
     const [baseOffset = -1] = baseOffsets;
-    const { logStartOffset } = this.log;
+    const { logStartOffset } = this;
     if (newFrom === records.length) {
       return {
         kind: 'appended',
@@ -233,16 +237,24 @@ export class Partition {
     return (isolation === 'read_committed' ? log.committed : log).readNow(offset, maxBytes, this.endFor(isolation));
   }
 
-  read(offset: number, maxBytes: number, isolation: Isolation = 'read_uncommitted'): Promise<ReadResult> {
+  /** Reads from the disk or from the object store. Throws `StorageError`. */
+  async read(offset: number, maxBytes: number, isolation: Isolation = 'read_uncommitted'): Promise<ReadResult> {
     const { log } = this;
-    return (isolation === 'read_committed' ? log.committed : log).read(offset, maxBytes, this.endFor(isolation));
+    const local = await (isolation === 'read_committed' ? log.committed : log).read(
+      offset,
+      maxBytes,
+      this.endFor(isolation),
+    );
+    if (local.kind !== 'out-of-range' || !this.retained.isRemote(offset)) return local;
+    return this.retained.readRemote(offset, maxBytes, isolation === 'read_committed');
   }
 
   /**
    * Checks whether the records that a client has read before `fetchOffset` match this log (KIP-320), using the same
-   * rule as for followers.
+   * rule as for followers. A remote position is checked when it is read.
    */
   checkPosition(reader: FollowerLogEnd): Reconciliation {
+    if (this.retained.isRemote(reader.fetchOffset)) return { kind: 'consistent' };
     return reconcile(reader, this.replica.logView);
   }
 
@@ -297,7 +309,7 @@ export class Partition {
     if (result.kind !== 'consistent') return result;
     this.replica.followerFetched(request);
     this.#options.gate.start.followerFetched(this.log, this.followerLogStarts);
-    if (request.logStartOffset < this.logStartOffset)
+    if (request.logStartOffset < this.log.logStartOffset)
       this.#options.gate.start.compare(this.log, request.brokerId, request.logStartOffset);
     return result;
   }

@@ -74,8 +74,8 @@ class FollowedPartition implements Watcher {
   }
 
   get hasUnsentOffsets(): boolean {
-    const { highWatermark, logStartOffset } = this.partition;
-    return highWatermark !== this.sentHighWatermark || logStartOffset !== this.sentLogStartOffset;
+    const { highWatermark, localStartOffset } = this.partition;
+    return highWatermark !== this.sentHighWatermark || localStartOffset !== this.sentLogStartOffset;
   }
 
   /** Whether another fetch from the same position would only show that the follower is alive. */
@@ -261,7 +261,7 @@ export class ReplicaFetchSession implements Expiring {
     const { position, partition } = followed;
     if (this.#followed.get(partition) !== followed) return;
     this.#drop(followed);
-    const { logStartOffset } = partition;
+    const { logStartOffset } = partition.log;
     const superseded = partition.state.supersedes(diverging?.endOffset);
     this.#rejections.push({ ...responseTo(position, errorCode), logStartOffset, diverging, superseded });
   }
@@ -382,12 +382,12 @@ function responseWith(
   position: Position,
   records: readonly Uint8Array[],
 ): PartitionResponse {
-  const { highWatermark, logStartOffset } = followed.partition;
+  const { highWatermark, localStartOffset } = followed.partition;
   followed.sentHighWatermark = highWatermark;
-  followed.sentLogStartOffset = logStartOffset;
+  followed.sentLogStartOffset = localStartOffset;
   const response = responseTo(position, errorCodes.NONE);
   response.highWatermark = highWatermark;
-  response.logStartOffset = logStartOffset;
+  response.logStartOffset = localStartOffset;
   response.removedBelow = followed.partition.log.removedBelow;
   response.records = records as Uint8Array[];
   return response;

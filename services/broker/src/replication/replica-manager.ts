@@ -35,6 +35,7 @@ import type { RemovalGate } from './removal/removal-gate.ts';
 import type { ReplicaSource } from './replica-fetch-server.ts';
 import { type LeaderAddress, ReplicaFetcher, type ReplicaFetcherConfig } from './replica-fetcher.ts';
 import type { Lookup, ReplicaLookup } from './replica-lookup.ts';
+import type { RemoteReader } from './tiering/remote-reader.ts';
 
 export interface ReplicaManagerOptions {
   readonly brokerId: number;
@@ -49,6 +50,7 @@ export interface ReplicaManagerOptions {
   readonly store: LogStore;
   readonly isrWriter: IsrWriter;
   readonly gate: RemovalGate;
+  readonly remote: RemoteReader;
   readonly logger: Logger;
   /** `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: number;
@@ -361,6 +363,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       gate,
       logger,
       traffic: this.traffic,
+      remote: this.#options.remote,
       hold: this.highWatermarks,
       onWake: this.#onWake,
       onFollowerProgress: this.#onFollowerProgress,

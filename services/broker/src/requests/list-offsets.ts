@@ -19,12 +19,14 @@ const latest = -1;
 const earliest = -2;
 /** The record with the largest timestamp (KIP-734). */
 const maxTimestamp = -3;
-/** Only Kafka's protocol has the timestamps of tiered storage. */
+/** The first record on the disk, the last one in the object store, and the first one that is not there yet. */
 const earliestLocal = -4;
 const latestTiered = -5;
 const earliestPendingUpload = -6;
 
 const unknown = -1;
+/** With this replica id in Kafka's protocol, a tool can also ask a follower. */
+const debuggingReplicaId = -2;
 
 /** Maximum number of timestamp searches per partition in one request. Each search may decompress a batch. */
 const searchesMax = 16;
@@ -108,6 +110,7 @@ export class ListOffsetsHandler {
     if (check !== 'leader') return resultOf(requested, codeOf[check]);
     const { logEndOffset } = found.partition.log;
     const { leaderEpoch } = found.partition;
+    if (requested.timestamp === earliestLocal) return lookUp(requested, found.partition, isolation);
     if (requested.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {
       return resultOf(requested, codeOf['not-leader']);
     }
@@ -166,20 +169,33 @@ async function lookUp(
   partition: Partition,
   isolation: Isolation,
 ): Promise<broker.PartitionOffset> {
-  const { log, logStartOffset } = partition;
+  const { retained } = partition;
   const { knowsLatestOffset } = partition.state;
   const found = resultOf(requested, errorCodes.NONE);
+  const at = async (offset: number): Promise<broker.PartitionOffset> => ({
+    ...found,
+    offset,
+    leaderEpoch: await retained.epochOf(offset),
+  });
   switch (requested.timestamp) {
     case earliest:
-      return { ...found, offset: logStartOffset, leaderEpoch: log.leaderEpochs.epochOf(logStartOffset) };
+      return at(partition.logStartOffset);
+    case earliestLocal:
+      return at(partition.localStartOffset);
+    case latestTiered:
+      return at(((await retained.savedEnd()) ?? 0) - 1);
+    case earliestPendingUpload: {
+      const offset = Math.max((await retained.savedEnd()) ?? Number.POSITIVE_INFINITY, partition.logStartOffset);
+      return offset < partition.highWatermark ? at(offset) : found;
+    }
     case latest:
       if (!knowsLatestOffset) return resultOf(requested, codeOf['offset-not-available']);
       return { ...found, offset: partition.endFor(isolation), leaderEpoch: partition.leaderEpoch };
     default: {
       const record =
         requested.timestamp === maxTimestamp
-          ? await log.maxTimestampOffset()
-          : await log.offsetForTimestamp(requested.timestamp);
+          ? await retained.maxTimestampOffset()
+          : await retained.offsetForTimestamp(requested.timestamp);
       if (record === undefined) return found;
       if (record.offset < partition.endFor(isolation)) {
         return { ...found, offset: record.offset, timestamp: record.timestampMs, leaderEpoch: record.leaderEpoch };
@@ -201,7 +217,6 @@ function resultOf(requested: broker.PartitionTimestamp, errorCode: number): brok
   };
 }
 
-/** There is no tiered storage: the earliest local offset equals the earliest offset, and no tiered offsets exist. */
 async function translate(
   deps: KafkaDependencies,
   request: KafkaRequest,
@@ -210,12 +225,12 @@ async function translate(
 ): Promise<KafkaResponse> {
   const requested: broker.PartitionTimestamp[] = request.topics.flatMap(({ name, partitions }) =>
     partitions
-      .filter(({ timestamp }) => !isTiered(timestamp))
+      .filter(({ timestamp }) => timestamp >= earliestPendingUpload)
       .map(({ partitionIndex, currentLeaderEpoch, timestamp }) => ({
         topic: name,
         partition: partitionIndex,
         currentLeaderEpoch,
-        timestamp: timestamp === earliestLocal ? earliest : timestamp,
+        timestamp,
       })),
   );
   const found = await listOffsetsApi.call(
@@ -223,16 +238,42 @@ async function translate(
     { isolationLevel: request.isolationLevel, partitions: requested },
     caller,
   );
+  const results =
+    request.replicaId === debuggingReplicaId
+      ? await deps.scheduler.map([...found.partitions.entries()], ([index, result]) =>
+          ofOwnLog(deps, requested[index] as broker.PartitionTimestamp, result),
+        )
+      : found.partitions;
   let next = 0;
   return {
     topics: request.topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex, timestamp }) => {
-        if (isTiered(timestamp)) return { partitionIndex, errorCode: tieredCode(timestamp), offset: unknown };
-        const { errorCode, offset, timestamp: at, leaderEpoch } = found.partitions[next++] as broker.PartitionOffset;
+        if (timestamp < earliestPendingUpload)
+          return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST, offset: unknown };
+        const { errorCode, offset, timestamp: at, leaderEpoch } = results[next++] as broker.PartitionOffset;
         return { partitionIndex, errorCode: codeFor(version, errorCode), timestamp: at, offset, leaderEpoch };
       }),
     })),
+  };
+}
+
+/** The bounds of this replica's log, in any role. `result` is that for a consumer, and includes the check of access. */
+async function ofOwnLog(
+  { replicas }: KafkaDependencies,
+  requested: broker.PartitionTimestamp,
+  result: broker.PartitionOffset,
+): Promise<broker.PartitionOffset> {
+  const found = replicas.find(requested.topic, '', requested.partition);
+  const isAdmitted = [errorCodes.NONE, codeOf['not-leader'], codeOf['offset-not-available']].includes(result.errorCode);
+  if (found.kind !== 'partition' || !isAdmitted) return result;
+  const { partition } = found;
+  if ([earliest, earliestLocal].includes(requested.timestamp)) return lookUp(requested, partition, 'read_uncommitted');
+  if (requested.timestamp !== latest) return result;
+  return {
+    ...resultOf(requested, errorCodes.NONE),
+    offset: partition.log.logEndOffset,
+    leaderEpoch: partition.leaderEpoch,
   };
 }
 
@@ -240,12 +281,4 @@ async function translate(
 function codeFor(version: number, errorCode: number): number {
   const isUnknown = version < offsetNotAvailableVersion && errorCode === errorCodes.OFFSET_NOT_AVAILABLE;
   return isUnknown ? errorCodes.LEADER_NOT_AVAILABLE : errorCode;
-}
-
-function isTiered(timestamp: number): boolean {
-  return timestamp <= latestTiered;
-}
-
-function tieredCode(timestamp: number): number {
-  return timestamp < earliestPendingUpload ? errorCodes.INVALID_REQUEST : errorCodes.NONE;
 }

@@ -111,20 +111,22 @@ export class BatchCache {
     if (inMemory !== undefined) return this.#keep(offset, inMemory);
     if (this.#failedAtEnd === this.endOffset) return undefined;
     budget.waiting.add(this.#onRead);
-    if (!this.#isReading && budget.diskReads < diskReadsMax) void this.#readDisk(offset, maxBytes);
+    // The object store has its own limit, and must not keep other groups from the disk while it hangs.
+    const slots = this.#partition.retained.isRemote(offset) ? 0 : 1;
+    if (!this.#isReading && budget.diskReads + slots <= diskReadsMax) void this.#readStored(offset, maxBytes, slots);
     return undefined;
   }
 
-  async #readDisk(offset: number, maxBytes: number): Promise<void> {
+  async #readStored(offset: number, maxBytes: number, slots: number): Promise<void> {
     const { endOffset } = this;
     this.#isReading = true;
-    this.#budget.diskReads++;
+    this.#budget.diskReads += slots;
     // The log reports errors and damage, after which another replica becomes the leader.
     const result = await this.#partition.read(offset, maxBytes, this.isolation).catch((error: unknown) => {
       if (!(error instanceof StorageError)) throw error;
     });
     this.#isReading = false;
-    this.#budget.diskReads--;
+    this.#budget.diskReads -= slots;
     const read = result?.kind === 'batches' ? this.#keep(offset, result) : undefined;
     if (read === undefined && offset >= this.#partition.confirmedStartOffset) this.#failedAtEnd = endOffset;
     if (this.#isClosed) this.close();

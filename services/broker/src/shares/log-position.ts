@@ -11,7 +11,7 @@ export async function resetOffsetOf(partition: Partition, reset: OffsetReset, wa
   const latest = Math.max(partition.highWatermark, partition.state.leader?.leadership.epochStartOffset ?? 0);
   if (reset.kind !== 'by-duration') return reset.kind === 'latest' ? latest : partition.confirmedStartOffset;
   try {
-    const found = await partition.log.offsetForTimestamp(Math.max(0, wallMs - reset.durationMs));
+    const found = await partition.retained.offsetForTimestamp(Math.max(0, wallMs - reset.durationMs));
     return Math.min(found?.offset ?? latest, latest);
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;

@@ -27,7 +27,7 @@ export function prepareController(
     membership,
     topicConfig: logConfigDefinition,
     dynamicConfig: dynamicConfigDefinition,
-    settings: controllerSettings(config),
+    settings: { ...controllerSettings(config), topicDefaults: () => context.dynamic.topicDefaults },
     timers,
     clock,
     random,

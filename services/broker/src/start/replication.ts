@@ -15,6 +15,7 @@ import { ReplicationThrottle } from '../replication/replication-throttle.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 import { storeOf } from './storage.ts';
+import { openRemoteReader, retainLocally } from './tiering.ts';
 
 export interface Replication {
   readonly replicas: ReplicaManager;
@@ -43,7 +44,8 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
     (name) => publisher.image.topics.get(name),
   );
   const witnesses = findWitnesses(context, cluster, peers);
-  const gate = openGate(context, cluster, { logs, isrWriter, peers, witnesses }, turnEnd);
+  const remote = openRemoteReader(context, cluster);
+  const gate = openGate(context, cluster, { logs, isrWriter, peers, witnesses, saved: remote.saved }, turnEnd);
   const replicas = new ReplicaManager({
     brokerId,
     clock,
@@ -55,6 +57,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
     interBrokerListener: config.listening.interBroker,
     store: storeOf(logs),
     gate,
+    remote,
     isrWriter,
     logger,
     lagTimeMaxMs: config['replica.lag.time.max.ms'],
@@ -71,15 +74,17 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
     onStorageFailed: (error, replica) => logs.directories.failed(error, replica),
   });
   late.replicas = replicas;
+  followCluster(context, cluster, replicas);
+  const retention = retainLocally(context, cluster, { replicas, gate, saved: remote.saved });
   health.watchReplicas(replicas, publisher);
   parts.started('replicas', async (shutdown) => {
     if (shutdown !== undefined)
       health.begin('stop-slow', `stopping: writing the logs in ${config['log.dirs']} to disk`);
+    retention.stop();
     await replicas.close();
     deadlines.close();
   });
   parts.started('leadership', () => replicas.setSelf(undefined));
-  followCluster(context, cluster, replicas);
   membership.subscribe({ onJoined: () => void logs.mover.resume() });
   return { replicas, logs, deadlines, turnEnd, leaders, peers, gate, witnesses };
 }
@@ -113,7 +118,7 @@ function findWitnesses(
 function openGate(
   context: BrokerContext,
   cluster: Cluster,
-  parts: Pick<GateOptions, 'logs' | 'isrWriter' | 'peers' | 'witnesses'>,
+  parts: Pick<GateOptions, 'logs' | 'isrWriter' | 'peers' | 'witnesses' | 'saved'>,
   turnEnd: TurnEnd,
 ): RemovalGate {
   const { runtime, config, logger, health, late } = context;

@@ -5,6 +5,11 @@ const mebibyte = 1024 * 1024;
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
+export const localRetentionSettings = {
+  'log.local.retention.ms': { type: 'long', default: -2, min: -2, doc: 'Topic default: local.retention.ms.' },
+  'log.local.retention.bytes': { type: 'long', default: -2, min: -2, doc: 'Topic default: local.retention.bytes.' },
+} as const satisfies Settings;
+
 /** The creation of topics, and the defaults of the settings that a topic can override (`log/log-config.ts`). */
 export const topicDefaultSettings = {
   'num.partitions': { type: 'int', default: 1, min: 1, doc: 'Default number of partitions of a new topic.' },
@@ -44,6 +49,7 @@ export const topicDefaultSettings = {
   'log.retention.minutes': { type: 'int', min: -1, doc: 'Topic default: retention.ms, in minutes.' },
   'log.retention.hours': { type: 'int', default: 168, min: -1, doc: 'Topic default: retention.ms, in hours.' },
   'log.retention.bytes': { type: 'long', default: -1, min: -1, doc: 'Topic default: retention.bytes.' },
+  ...localRetentionSettings,
   'log.index.interval.bytes': { type: 'int', default: 4_096, min: 0, doc: 'Topic default: index.interval.bytes.' },
   'log.index.size.max.bytes': {
     type: 'int',
@@ -123,6 +129,8 @@ export function topicDefaultsOf(parsed: ConfigValues<typeof topicDefaultSettings
     'index.interval.bytes': parsed['log.index.interval.bytes'],
     'retention.ms': parsed['log.retention.ms'] ?? retentionMs,
     'retention.bytes': parsed['log.retention.bytes'],
+    'local.retention.ms': parsed['log.local.retention.ms'],
+    'local.retention.bytes': parsed['log.local.retention.bytes'],
     'max.message.bytes': parsed['message.max.bytes'],
     'flush.before.ack': parsed['flush.before.ack'],
     'message.timestamp.type': parsed['log.message.timestamp.type'],

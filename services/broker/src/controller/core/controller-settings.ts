@@ -1,3 +1,4 @@
+import type { LogConfig } from '../../log/log-config.ts';
 import {
   type ConfigOverrides,
   defaultBrokerConfig,
@@ -8,6 +9,8 @@ import type { PartitionSettings } from './leader-election.ts';
 
 /** The settings of the controller, from the broker's configuration. */
 export interface ControllerSettings {
+  /** The current configuration of a topic without overrides. */
+  readonly topicDefaults?: () => LogConfig;
   readonly numPartitions: number;
   readonly defaultReplicationFactor: number;
   /**

@@ -14,6 +14,7 @@ import { lastEpochOf } from './first-epoch.ts';
 import { type ClusterView, decidePartition } from './leader-election.ts';
 import { type ControllerGuard, controllerCheck } from './planner.ts';
 import { type Refusal, refuse } from './refusal.ts';
+import { tieringProblem } from './tiering-change.ts';
 import { configProblem } from './topic-config-change.ts';
 import { caseCollision, collidingTopic, internalTopicRefusal, topicNameProblem } from './topic-name.ts';
 import { addedReplicas, partitionsPerTopicMax, replicasOf } from './topic-replicas.ts';
@@ -65,7 +66,9 @@ export function planCreateTopic(view: ClusterView, spec: TopicSpec, rules: Topic
   if (collision !== undefined) {
     return refuse('INVALID_TOPIC_EXCEPTION', `Topic '${spec.name}' collides with existing topic: ${collision}`);
   }
-  const problem = configProblem(rules.topicConfig, spec.configs);
+  const problem =
+    configProblem(rules.topicConfig, spec.configs) ??
+    tieringProblem(image, spec.name, spec.configs, rules.topicDefaults);
   if (problem !== undefined) return refuse('INVALID_CONFIG', problem);
   const assigned = replicasOf(view, spec, rules);
   if (!assigned.ok) return assigned;

@@ -75,5 +75,4 @@ test('every topic setting of Kafka 4.4 is accepted with its default', () => {
   };
   expect(problemOf(ofKafka)).toBeUndefined();
   expect(problemOf({ 'message.format.version': '2.8-IV1', 'message.downconversion.enable': 'true' })).toBeUndefined();
-  expect(problemOf({ 'remote.storage.enable': 'true' })).toContain('there is no tiered storage');
 });

@@ -7,6 +7,7 @@ import { paths } from '../../metadata/znode-paths.ts';
 import { type ClusterView, decidePartition } from './leader-election.ts';
 import { controllerCheck } from './planner.ts';
 import { type Refusal, refuse } from './refusal.ts';
+import { tieringProblem } from './tiering-change.ts';
 import { isInternalTopic } from './topic-name.ts';
 import type { TopicRules } from './topic-spec.ts';
 
@@ -24,7 +25,7 @@ export function planAlterTopicConfig(
   view: ClusterView,
   topic: TopicImage,
   change: ConfigChange,
-  rules: Pick<TopicRules, 'guard' | 'topicConfig'>,
+  rules: Pick<TopicRules, 'guard' | 'topicConfig' | 'topicDefaults'>,
 ): { readonly ok: true; readonly multis: readonly (readonly WriteOperation[])[] } | Refusal {
   const problem = configProblem(rules.topicConfig, change.set);
   if (problem !== undefined) return refuse('INVALID_CONFIG', problem);
@@ -37,6 +38,8 @@ export function planAlterTopicConfig(
     const fix = 'Keep cleanup.policy=compact, and lower segment.ms to free space sooner.';
     return refuse('INVALID_CONFIG', `Retention would erase the state that the brokers keep in '${topic.name}'. ${fix}`);
   }
+  const conflict = tieringProblem(view.image, topic.name, config, rules.topicDefaults);
+  if (conflict !== undefined) return refuse('INVALID_CONFIG', conflict);
   const path = paths.topicConfig(topic.name);
   const data = encodeConfig(config);
   const write: WriteOperation =

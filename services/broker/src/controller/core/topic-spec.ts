@@ -1,5 +1,6 @@
 import type { ConfigDefinition, Settings } from '@naru/config';
 import type { Random } from '@naru/runtime';
+import type { LogConfig } from '../../log/log-config.ts';
 import type { ConfigOverrides } from '../../metadata/metadata-image.ts';
 import type { ControllerGuard } from './planner.ts';
 
@@ -9,6 +10,7 @@ export interface TopicRules {
   readonly random: Random;
   /** The settings that a topic may override. Other keys are rejected. */
   readonly topicConfig: ConfigDefinition<Settings>;
+  readonly topicDefaults?: LogConfig | undefined;
   readonly numPartitions: number;
   readonly defaultReplicationFactor: number;
 }

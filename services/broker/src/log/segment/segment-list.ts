@@ -2,7 +2,7 @@ import type { Logger } from '@naru/observability';
 import { batchLayout, readInt64 } from '@naru/record';
 import { assert, type Disk, LazyMap, type Timers } from '@naru/runtime';
 import { budgetOf } from '../directories/space-budget.ts';
-import { type LogConfig, relativeOffsetMax, segmentAgeMaxMs } from '../log-config.ts';
+import { type LogConfig, relativeOffsetMax, segmentAgeMaxMs, segmentBytesMax } from '../log-config.ts';
 import type { CompactionMark } from './compaction-mark.ts';
 import { Segment } from './segment.ts';
 
@@ -205,7 +205,7 @@ export function mustRoll(
 ): boolean {
   if (nextOffset - active.baseOffset > relativeOffsetMax) return true;
   if (active.isEmpty) return false;
-  if (active.sizeBytes + records.length > config['segment.bytes']) return true;
+  if (active.sizeBytes + records.length > segmentBytesMax(config)) return true;
   const content = active.active;
   if (!content.hasIndexRoom(config['segment.index.bytes'])) return true;
   const firstMs = content.firstTimestampMs;

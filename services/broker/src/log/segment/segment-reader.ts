@@ -214,7 +214,7 @@ export async function findTimestamp(
  * Decodes only batches whose header indicates a match. Once the budget is exhausted, returns the first offset of such a
  * batch instead. A consumer that starts there may receive earlier records, but misses none.
  */
-function findInBatches(
+export function findInBatches(
   bytes: Uint8Array,
   timestampMs: number,
   fromOffset: number,

@@ -8,6 +8,7 @@ import type { FollowedLeader } from '../core/partition-state-machine.ts';
 import { permittedStart } from '../core/removal-rules.ts';
 import { judgeTruncation, type TruncationRequest } from '../core/truncation-rule.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
+import type { TierGate } from './tier-gate.ts';
 
 interface Refusal {
   readonly identity: LogName;
@@ -22,9 +23,11 @@ interface Refusal {
 export class EndGate {
   readonly #context: GateContext;
   readonly #options: GateOptions;
+  readonly #tier: TierGate;
   readonly #refusals = new Map<string, Refusal>();
 
-  constructor(context: GateContext) {
+  constructor(context: GateContext, tier: TierGate) {
+    this.#tier = tier;
     this.#context = context;
     this.#options = context.options;
   }
@@ -52,11 +55,23 @@ export class EndGate {
   async restart(log: PartitionLog, followed: FollowedLeader, request: TruncationRequest): Promise<boolean> {
     if (!(await this.#permits(log, followed, request))) return false;
     const end = Math.min(request.to, log.logEndOffset);
-    const recorded = Math.max(log.logStartOffset, permittedStart(end, this.#context.deletedBelow(log)));
+    const needsStore = log.logStartOffset < end && this.#context.partitionOf(log)?.state?.retainedFrom !== undefined;
+    const dispensable = needsStore ? await this.#tier.dispensableEnd(log) : this.#context.deletedBelow(log);
+    const recorded = Math.max(log.logStartOffset, permittedStart(end, dispensable));
     if (recorded < end) await this.#quarantine(log, recorded, followed);
     const reason = `the log of the leader starts at ${request.to}`;
     const permit = this.#context.announce(log, log.logStartOffset, log.logEndOffset, reason);
     await log.lifecycle.truncateFullyAndStartAt(permit, request.to);
+    return true;
+  }
+
+  /** Empties an elected log that does not continue the remote records. See `requiredRestart`. Throws `StorageError`. */
+  async restartAsLeader(log: PartitionLog, elected: FollowedLeader, offset: number): Promise<boolean> {
+    const from = Math.max(log.logStartOffset, await this.#tier.dispensableEnd(log));
+    if (from < log.logEndOffset) await this.#quarantine(log, from, elected);
+    const reason = `the elected log does not continue the records in the object store, which end at ${offset}`;
+    const permit = this.#context.announce(log, log.logStartOffset, log.logEndOffset, reason);
+    await log.lifecycle.truncateFullyAndStartAt(permit, offset);
     return true;
   }
 

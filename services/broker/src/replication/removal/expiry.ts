@@ -1,4 +1,5 @@
 import { peerMethods, type replication } from '@naru/rpc';
+import type { Manifest } from '../../backup/core/manifest.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
@@ -6,6 +7,7 @@ import { supports } from '../../metadata/features.ts';
 import { hostsOf } from '../../metadata/hosts.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
+import { expiredRemoteEnd } from '../tiering/tiering-rules.ts';
 import { termsOf, witnessTimeoutMs } from './cleanup-witnesses.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
 
@@ -46,9 +48,18 @@ export class Expiry {
     };
   }
 
-  async expiredOf(log: PartitionLog): Promise<Expired> {
+  /** The first offset that retention has not deleted. */
+  startOf(log: PartitionLog): number {
+    return Math.min(log.logStartOffset, this.#context.partitionOf(log)?.state?.retainedFrom ?? log.logStartOffset);
+  }
+
+  /** Remote records expire first, and only according to `manifest`. */
+  async expiredOf(log: PartitionLog, manifest?: Manifest): Promise<Expired> {
     const { witnesses, highWatermarkOf } = this.#options;
     const endAt = async (atMs: number, config: LogConfig, fileTimesEnd?: number): Promise<number> => {
+      const start = this.startOf(log);
+      const remoteEnd = manifest === undefined ? start : expiredRemoteEnd(manifest, start, log, config, atMs);
+      if (remoteEnd < log.logStartOffset) return remoteEnd;
       const highWatermark = highWatermarkOf(log) ?? 0;
       // A segment usually expires as a whole. But full followers can commit its last records only after they have
       // deleted the earlier ones, so its committed part does not wait while the ISR is too small.
@@ -57,7 +68,7 @@ export class Expiry {
     };
     const ownMs = Math.max(witnesses.clock.host.wallMs(), witnesses.clock.wallMs());
     const ownEnd = await endAt(ownMs, log.config);
-    if (ownEnd <= log.logStartOffset) return { end: 0 };
+    if (ownEnd <= this.startOf(log)) return { end: 0 };
 
     await witnesses.refresh();
     const terms = this.#termsOf(log);

@@ -6,9 +6,12 @@ import type { PartitionLog } from '../../log/partition-log.ts';
 import type { RemovalPermit } from '../../log/removal-permit.ts';
 import { brokersWithout } from '../../metadata/features.ts';
 import { type MetadataImage, type PartitionImage, topicById } from '../../metadata/metadata-image.ts';
-import type { Member } from '../../metadata/partition-state.ts';
+import type { Member, PartitionState } from '../../metadata/partition-state.ts';
 import type { IsrWriter } from '../../metadata/partition-state-writer.ts';
+import { mayRecordDeletion } from '../core/removal-rules.ts';
+import { writeState } from '../isr-change.ts';
 import type { PeerChannels } from '../peer-channels.ts';
+import type { SavedLogs } from '../tiering/saved-logs.ts';
 import type { CleanupWitnesses } from './cleanup-witnesses.ts';
 
 export interface GateOptions {
@@ -22,6 +25,7 @@ export interface GateOptions {
   readonly isrWriter: IsrWriter;
   readonly peers: Pick<PeerChannels, 'call'>;
   readonly witnesses: CleanupWitnesses;
+  readonly saved: SavedLogs;
   readonly logger: Logger;
   /** Called when the refused truncations or the damaged logs have changed. */
   readonly onRefusalsChanged: () => void;
@@ -54,9 +58,31 @@ export class GateContext {
     return brokersWithout(this.options.image().brokers, 'recorded_removals').length === 0;
   }
 
-  /** The recorded deletion. It has no limit while a broker deletes without recording it. */
+  /**
+   * The recorded deletion, which excludes the records that the object store retains. It has no limit while a broker
+   * deletes without recording it.
+   */
   deletedBelow(log: LogName): number | undefined {
+    const retainedFrom = this.partitionOf(log)?.state?.retainedFrom;
+    if (retainedFrom !== undefined) return retainedFrom;
     return this.areRemovalsRecorded ? this.partitionOf(log)?.state?.deletedBelow : Number.POSITIVE_INFINITY;
+  }
+
+  /** A log that starts above this offset has lost records. */
+  localStartMax(log: LogName): number | undefined {
+    const { retainedFrom, deletedBelow, tieredEnd } = this.partitionOf(log)?.state ?? {};
+    if (retainedFrom === undefined) return this.deletedBelow(log);
+    return Math.max(deletedBelow ?? Number.POSITIVE_INFINITY, tieredEnd?.offset ?? 0);
+  }
+
+  /** Tries once to record a removal in the current partition state, if this replica may do so. */
+  async changeState(log: LogName, change: (before: PartitionState) => PartitionState): Promise<boolean> {
+    const { topic, topicId, partition } = log;
+    const { state: before, stateVersion: expectedVersion = -1 } = this.partitionOf(log) ?? {};
+    const self = this.options.self();
+    if (before === undefined || self === undefined || !mayRecordDeletion(before, self)) return false;
+    const write = { topic, topicId, partition, state: change(before), expectedVersion, self, added: [] };
+    return (await writeState(this.options.isrWriter, write, this.options.logger)).kind === 'committed';
   }
 
   /** Logs a removal, and returns the permit that it needs. */

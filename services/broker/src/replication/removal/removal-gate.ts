@@ -7,6 +7,7 @@ import { GateContext, type GateOptions, type WithheldRemoval } from './gate-cont
 import { RepairGate } from './repair-gate.ts';
 import { ReplicaComparison } from './replica-comparison.ts';
 import { StartGate } from './start-gate.ts';
+import { TierGate } from './tier-gate.ts';
 
 /**
  * The only way to destroy records, because only it has a `RemovalPermit`. Each part collects the facts for its rule in
@@ -14,6 +15,7 @@ import { StartGate } from './start-gate.ts';
  */
 export class RemovalGate {
   readonly start: StartGate;
+  readonly tier: TierGate;
   readonly end: EndGate;
   readonly repair: RepairGate;
   readonly comparison: ReplicaComparison;
@@ -22,7 +24,8 @@ export class RemovalGate {
   constructor(options: GateOptions) {
     this.#context = new GateContext(options);
     this.start = new StartGate(this.#context);
-    this.end = new EndGate(this.#context);
+    this.tier = new TierGate(this.#context);
+    this.end = new EndGate(this.#context, this.tier);
     this.comparison = new ReplicaComparison(this.#context);
     this.repair = new RepairGate(this.#context);
   }
@@ -37,6 +40,7 @@ export class RemovalGate {
   metadataChanged(): void {
     this.#context.options.witnesses.metadataChanged();
     this.end.metadataChanged();
+    this.start.metadataChanged();
     for (const { retry } of [...this.withheld.values()]) retry?.();
   }
 

@@ -1,12 +1,14 @@
+import type { Manifest } from '../../backup/core/manifest.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { CleanupGate, LogName } from '../../log/log-manager-options.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { isAlive } from '../../metadata/metadata-image.ts';
 import { recordDeletion } from '../../metadata/partition-change.ts';
-import { agreedStart, hasLostStart, mayRecordDeletion, permittedStart } from '../core/removal-rules.ts';
+import { retainedStart } from '../../metadata/partition-state.ts';
+import { agreedStart, hasLostStart, permittedStart } from '../core/removal-rules.ts';
 import type { FollowerLogStarts } from '../follower-log-starts.ts';
-import { writeState } from '../isr-change.ts';
+import { unlessUnreachable } from '../tiering/saved-logs.ts';
 import { DeletedRecords } from './deleted-records.ts';
 import { Expiry } from './expiry.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
@@ -34,6 +36,10 @@ export class StartGate implements CleanupGate {
   readonly #completing = new Set<PartitionLog>();
   /** The latest call of `follow` for each log that waits for a round of the backup. */
   readonly #delayed = new Map<PartitionLog, () => void>();
+  /** The same for tiered logs that start before the leader, whose start stays when remote records are deleted. */
+  readonly #trailing = new Map<PartitionLog, () => void>();
+  /** The logs whose retention waits for the object store. */
+  readonly #loading = new Set<PartitionLog>();
   readonly #deleted = new WeakMap<PartitionLog, DeletedRecords>();
 
   constructor(context: GateContext) {
@@ -47,14 +53,14 @@ export class StartGate implements CleanupGate {
     return this.#options.witnesses.agreedMs();
   }
 
-  compactionOf(log: PartitionLog): CompactionPermit | undefined {
-    const permit = this.#expiry.compactionOf(log);
-    return permit && { ...permit, beforeSwap: (signal) => this.delay.wait(log, Number.MAX_SAFE_INTEGER, signal) };
+  metadataChanged(): void {
+    for (const retry of [...this.#trailing.values()]) retry();
   }
 
-  /** The log start offset after the deletion that is in progress. */
-  pendingStart(log: PartitionLog): number {
-    return Math.max(log.logStartOffset, this.#deleting.get(log)?.offset ?? 0);
+  compactionOf(log: PartitionLog): CompactionPermit | undefined {
+    if (this.#isTiered(log)) return undefined;
+    const permit = this.#expiry.compactionOf(log);
+    return permit && { ...permit, beforeSwap: (signal) => this.delay.wait(log, Number.MAX_SAFE_INTEGER, signal) };
   }
 
   deletionsOf(log: PartitionLog): DeletedRecords {
@@ -64,6 +70,21 @@ export class StartGate implements CleanupGate {
   }
 
   async applyRetention(log: PartitionLog): Promise<void> {
+    if (this.#expiry.startOf(log) === log.logStartOffset) return this.#expire(log);
+    if (this.#loading.has(log)) return;
+    this.#loading.add(log);
+    // Not awaited, so that the other logs do not wait for the store.
+    const expiry = this.#options.saved
+      .manifestOf(log)
+      .then((manifest) => this.#expire(log, manifest), unlessUnreachable);
+    void this.#logFailure(log, expiry).then(() => this.#loading.delete(log));
+  }
+
+  #isTiered(log: PartitionLog): boolean {
+    return log.config['remote.storage.enable'] || this.#context.partitionOf(log)?.state?.retainedFrom !== undefined;
+  }
+
+  async #expire(log: PartitionLog, manifest?: Manifest): Promise<void> {
     const surveyedMs = this.#deleted.get(log)?.surveyedMs ?? 0;
     if (this.#options.runtime.clock.monotonicMs() - surveyedMs > rememberedMs) this.#deleted.delete(log);
     const { withheld } = this.#context;
@@ -74,10 +95,10 @@ export class StartGate implements CleanupGate {
         withheld.set(log, { reason: 'retention waits for the coordinators, which must record the deletion' });
       return;
     }
-    const { end, dispute } = await this.#expiry.expiredOf(log);
+    const { end, dispute } = await this.#expiry.expiredOf(log, manifest);
     if (dispute !== undefined) withheld.set(log, { reason: dispute });
     else if (withheld.get(log)?.retry === undefined) withheld.delete(log);
-    if (end <= log.logStartOffset) return this.#completeRecord(log);
+    if (end <= this.#expiry.startOf(log)) return this.#completeRecord(log);
     this.#recording.add(log);
     // Not awaited, so that the deletions of many logs share a write.
     void this.#logFailure(log, this.deleteBefore(log, end, 'retention')).then(() => this.#recording.delete(log));
@@ -94,14 +115,14 @@ export class StartGate implements CleanupGate {
     if (offset > log.logEndOffset) return false;
     const recording = this.#record(log, offset);
     const needsRecord = context.areRemovalsRecorded && context.partitionOf(log)?.replicas.length !== 1;
-    const isRecorded = !needsRecord || (await recording);
+    const isRecorded = !(needsRecord || this.#isTiered(log)) || (await recording);
     if (context.partitionOf(log)?.state?.leader === this.#options.brokerId) await this.#survey(log, offset);
     const delay = this.delay.wait(log, offset);
     if (delay !== undefined) await delay;
     if (log.truncationsCount !== truncationsCount || log.lifecycle.isTruncating) return false;
     await this.#delete(
       log,
-      isRecorded ? offset : permittedStart(offset, context.partitionOf(log)?.state?.deletedBelow),
+      isRecorded ? offset : permittedStart(offset, retainedStart(context.partitionOf(log)?.state)),
       reason,
     );
     return isRecorded;
@@ -111,13 +132,15 @@ export class StartGate implements CleanupGate {
   follow(log: PartitionLog, leaderStart: number, isWanted: () => boolean, onAdvanced: () => void): void {
     const { withheld } = this.#context;
     if (withheld.get(log)?.retry !== undefined) withheld.delete(log);
+    this.#trailing.delete(log);
     if (!isWanted()) return;
+    const retry = (): void => this.follow(log, leaderStart, isWanted, onAdvanced);
     const permitted = permittedStart(leaderStart, this.#context.deletedBelow(log));
-    if (permitted < leaderStart) {
+    if ((this.#context.localStartMax(log) ?? 0) < leaderStart) {
       const reason = `the log of the leader starts at offset ${leaderStart}, but no such deletion is recorded`;
-      withheld.set(log, { reason, retry: () => this.follow(log, leaderStart, isWanted, onAdvanced) });
-    }
-    if (this.#postpones(log, permitted, () => this.follow(log, leaderStart, isWanted, onAdvanced))) return;
+      withheld.set(log, { reason, retry });
+    } else if (Math.max(permitted, log.logStartOffset) < leaderStart) this.#trailing.set(log, retry);
+    if (this.#postpones(log, permitted, retry)) return;
     void this.#logFailure(log, this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced));
   }
 
@@ -166,7 +189,7 @@ export class StartGate implements CleanupGate {
   /** Called when the log of another replica starts earlier. Records that were lost instead of deleted are repaired. */
   compare(log: PartitionLog, otherId: number, otherStart: number): void {
     const { logStartOffset: offset, directory: file } = log;
-    if (!hasLostStart(offset, otherStart, this.#context.deletedBelow(log))) return;
+    if (!hasLostStart(offset, otherStart, this.#context.localStartMax(log))) return;
     const other = this.#context.partitionOf(log)?.state?.isr.find(({ brokerId }) => brokerId === otherId);
     if (other === undefined || !isAlive(this.#options.image(), other)) return;
     const reason = `the log starts at ${offset} without a recorded deletion, and that of broker ${otherId} at ${otherStart}`;
@@ -177,6 +200,8 @@ export class StartGate implements CleanupGate {
   #completeRecord(log: PartitionLog): void {
     const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
     if (state?.leader !== this.#options.brokerId || this.#completing.has(log)) return;
+    // The local start of a tiered log is no deletion. `TierGate` records it.
+    if (state.retainedFrom !== undefined) return;
     let start: number | undefined;
     if (log.logStartOffset === 0 || replicas.length === 1) start = log.logStartOffset;
     else if (state.deletedBelow === undefined)
@@ -187,21 +212,11 @@ export class StartGate implements CleanupGate {
   }
 
   async #record(log: PartitionLog, offset: number): Promise<boolean> {
-    const { topic, topicId, partition } = log;
-    const { isrWriter, logger } = this.#options;
     for (let attempt = 0; attempt < recordAttempts; attempt++) {
-      const { state: before, stateVersion: expectedVersion = -1 } = this.#context.partitionOf(log) ?? {};
-      const self = this.#options.self();
-      if ((before?.deletedBelow ?? -1) >= offset) return true;
-      if (before === undefined || self === undefined || !mayRecordDeletion(before, self)) break;
-      if (!this.#context.areRemovalsRecorded && before.deletedBelow === undefined) break;
-      const state = recordDeletion(before, offset);
-      const outcome = await writeState(
-        isrWriter,
-        { topic, topicId, partition, state, expectedVersion, self, added: [] },
-        logger,
-      );
-      if (outcome.kind === 'committed') return true;
+      const recorded = retainedStart(this.#context.partitionOf(log)?.state);
+      if ((recorded ?? -1) >= offset) return true;
+      if (!this.#context.areRemovalsRecorded && recorded === undefined) break;
+      if (await this.#context.changeState(log, (before) => recordDeletion(before, offset))) return true;
     }
     return false;
   }

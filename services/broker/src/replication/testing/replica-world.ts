@@ -63,6 +63,7 @@ export class ReplicaWorld extends LogWorld {
       turnEnd: this.turnEnd,
       isrWriter: { changeIsr: () => new Promise(() => {}) },
       gate: permissiveGate,
+      remote: { saved: { stateOf: (_) => undefined } } as PartitionOptions['remote'],
       logger: silentLogger,
       traffic: new ReplicaTraffic(),
       onFollowerProgress: (flushed) => this.onFollowerProgress(flushed),

@@ -12,6 +12,7 @@ import { Access } from '../authorization/access.ts';
 import { need } from '../authorization/required-acls.ts';
 import { isolationOf } from '../isolation.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
+import { fetchRemote, type RemoteLimits } from './remote-fetch.ts';
 import type { ReplicaSelector } from './replica-selector.ts';
 import { StreamPartition } from './stream-partition.ts';
 import { type Wait, WaitingPositions } from './waiting-positions.ts';
@@ -47,6 +48,8 @@ const diskReadBytesMin = 1_048_576;
 /** The reads for one response count as at most this many bytes, unless `fetch.max.bytes` is larger. */
 const readBytesMax = 64 * diskReadBytesMin;
 const followerCheckIntervalMs = 250;
+/** As in Kafka, a fetch waits this long for remote records, whatever its `max_wait_ms`. Local records do not wait. */
+const remoteWaitMs = 500;
 
 /**
  * The fetch session of a gRPC stream. Fetches of Kafka's protocol use it through
@@ -227,6 +230,8 @@ export class FetchStreamSession implements Expiring {
   }
 
   readonly #onWake = (entry: StreamPartition): void => {
+    // A download can outlast its position.
+    if (this.#partitions.get(entry.partition) !== entry) return;
     this.#ready.add(entry);
     this.#unreported.add(entry);
     if (this.#want !== undefined) this.#options.turnEnd.schedule(this.#respondIfDue);
@@ -360,6 +365,7 @@ export class FetchStreamSession implements Expiring {
     let left = Math.min(this.#responseBytesMax(want), roomBytes);
     let bytes = 0;
     let diskBytes = 0;
+    let waitMs: number | undefined;
     for (const entry of this.#ready) {
       if (left <= 0 || bytes + diskBytes >= roomBytes) break;
       const { partition, requested } = entry;
@@ -370,7 +376,10 @@ export class FetchStreamSession implements Expiring {
       read.set(entry, now ?? nothingRead);
       if (now !== undefined) continue;
       diskBytes += Math.max(limit, diskReadBytesMin);
-      fromDisk.push(this.#readDisk(entry, { maxBytes: limit, isolation }, read));
+      if (entry.isRemote) {
+        waitMs ??= [...this.#ready].every(({ isRemote }) => isRemote) ? remoteWaitMs : 1;
+        fromDisk.push(this.#readRemote(entry, { maxBytes: limit, isolation, waitMs }, read));
+      } else fromDisk.push(this.#readDisk(entry, { maxBytes: limit, isolation }, read));
     }
     // More records would not fit, so the response does not wait for them.
     const isFull = roomBytes > 0 && bytes + diskBytes >= roomBytes && read.size < this.#ready.size;
@@ -387,6 +396,8 @@ export class FetchStreamSession implements Expiring {
       share?.memory.reserve(-(bytes + diskBytes));
       const total = sizes.reduce((sum, size) => sum + size, bytes);
       if (!this.#isClosed) this.#decide(requested, read, total);
+      // A remote partition that yielded nothing may have taken the place of one that has records.
+      if (waitMs !== undefined && total === 0) this.#options.turnEnd.schedule(this.#respondIfDue);
     });
   }
 
@@ -412,13 +423,35 @@ export class FetchStreamSession implements Expiring {
     return 0;
   }
 
-  #fail(entry: StreamPartition, outcome: Outcome): void {
+  /** Resolves with the number of bytes. A failure waits until a response is due, because clients retry immediately. */
+  async #readRemote(entry: StreamPartition, limits: RemoteLimits, read: Read): Promise<number> {
+    const result = await fetchRemote(entry, limits, this.#options.deadlines);
+    if (result.kind === 'batches') {
+      read.set(entry, result);
+      return result.sizeBytes;
+    }
+    read.delete(entry);
+    if (this.#partitions.get(entry.partition) !== entry) return 0;
+    if (result.kind !== 'diverging') {
+      if (result.kind === 'failed') entry.remoteFailure = result.message;
+      this.#unreported.add(entry);
+      this.#watch(entry);
+    } else if (entry.isAtFollower || !entry.isServed) this.#withdraw(entry);
+    else {
+      this.#remove(entry);
+      this.#failed.push({ ...emptyResult(entry.requested, entry.partition), diverging: result.end });
+    }
+    return 0;
+  }
+
+  #fail(entry: StreamPartition, outcome: Outcome, errorMessage = ''): void {
     this.#remove(entry);
     entry.partition.traffic.failedFetchRequests.add();
     if (outcome === 'out-of-range')
       entry.partition.deletions.missed(entry.requested.fetchOffset, entry.partition.logStartOffset);
     if (entry.isAtFollower) this.#reject(entry.requested, 'not-leader');
-    else this.#failed.push({ ...emptyResult(entry.requested, entry.partition), errorCode: codeOf[outcome] });
+    else
+      this.#failed.push({ ...emptyResult(entry.requested, entry.partition), errorCode: codeOf[outcome], errorMessage });
   }
 
   /**
@@ -474,7 +507,8 @@ export class FetchStreamSession implements Expiring {
       results.push(result);
     }
     for (const entry of this.#unreported) {
-      if (entry.isServed) results.push(emptyResult(entry.requested, entry.partition));
+      if (entry.remoteFailure !== undefined) this.#fail(entry, 'storage-failed', entry.remoteFailure);
+      else if (entry.isServed) results.push(emptyResult(entry.requested, entry.partition));
       else this.#withdraw(entry);
     }
     this.#unreported.clear();

@@ -11,6 +11,9 @@ export class StreamPartition implements Watcher {
   readonly partition: Partition;
   readonly requested: broker.PartitionFetch;
   readonly isAtFollower: boolean;
+  isDownloading = false;
+  /** Why the object store could not be read. The next response reports it. */
+  remoteFailure: string | undefined;
   readonly #leaderEpoch: number;
   readonly #selector: ReplicaSelector;
   readonly #onWake: (entry: StreamPartition) => void;
@@ -42,7 +45,12 @@ export class StreamPartition implements Watcher {
     return this.isAtFollower ? this.#selector.servesAsFollower(this.partition) : this.partition.isLeader;
   }
 
+  get isRemote(): boolean {
+    return this.partition.retained.isRemote(this.requested.fetchOffset);
+  }
+
   hasRecords(isolation: Isolation): boolean {
+    if (this.isDownloading || this.remoteFailure !== undefined) return false;
     return this.requested.fetchOffset < this.partition.endFor(isolation);
   }
 

@@ -1,5 +1,6 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { codeOf } from '../../../replication/error-codes.ts';
+import { unlessUnreachable } from '../../../replication/tiering/saved-logs.ts';
 import { Access, theCluster } from '../../authorization/access.ts';
 import { eachItem, type Rule } from '../../authorization/acl-rule.ts';
 import { need } from '../../authorization/required-acls.ts';
@@ -61,7 +62,8 @@ async function endOf(
   }
   // A replaced leader would report the records of its successor as truncated (row 65).
   if (!(await deps.leaders.confirm(found.partition))) return refused(partition, codeOf['not-leader']);
-  const { log } = found.partition;
-  const { epoch, endOffset } = log.leaderEpochs.endOffsetFor(leaderEpoch, log.logEndOffset);
+  const end = await found.partition.retained.endOfEpoch(leaderEpoch).catch(unlessUnreachable);
+  if (end === undefined) return refused(partition, codeOf['storage-failed']);
+  const { epoch, endOffset } = end;
   return { errorCode: errorCodes.NONE, partition, leaderEpoch: epoch, endOffset };
 }

@@ -1,0 +1,124 @@
+import type { Manifest } from '../../backup/core/manifest.ts';
+import { StorageError } from '../../log/log-errors.ts';
+import type { EpochEndOffset, FetchedBatches, TimestampOffset } from '../../log/log-types.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import type { RemoteReader } from './remote-reader.ts';
+import { type SavedLogs, unlessUnreachable } from './saved-logs.ts';
+import { decidedEnd, lossyEpochOf, savedEpochEnd, savedEpochOf } from './tiering-rules.ts';
+
+/** Less than the request timeout of clients, so that they receive a retriable error. */
+const searchTimeoutMs = 5_000;
+/** The wait for a detail that the response can do without. */
+const detailTimeoutMs = 500;
+
+/**
+ * A log as clients see it: the records that only the object store has, followed by the local ones. Without remote
+ * records, the store is not used. The methods throw `StorageError`.
+ */
+export class RetainedLog {
+  readonly #log: PartitionLog;
+  readonly #reader: RemoteReader;
+  readonly #saved: SavedLogs;
+
+  constructor(log: PartitionLog, reader: RemoteReader) {
+    this.#log = log;
+    this.#reader = reader;
+    this.#saved = reader.saved;
+  }
+
+  /** Comes from the metadata, so it is known after a restart and while the store is unreachable (B3). */
+  get startOffset(): number {
+    return this.startBefore(this.#log.logStartOffset);
+  }
+
+  /** The start that clients see if the local records begin at this offset. */
+  startBefore(localStart: number): number {
+    return localStart === 0 ? 0 : Math.min(localStart, this.#saved.stateOf(this.#log)?.retainedFrom ?? localStart);
+  }
+
+  isRemote(offset: number): boolean {
+    return offset < this.#log.logStartOffset && offset >= this.startOffset;
+  }
+
+  async readRemote(offset: number, maxBytes: number, isReadCommitted: boolean): Promise<FetchedBatches> {
+    const log = this.#log;
+    // The manifest is at least as recent as this offset.
+    const localStart = log.logStartOffset;
+    const manifest = await this.#manifestWith(offset);
+    const end = isReadCommitted ? decidedEnd(manifest, this.#saved.stateOf(log), log) : manifest.endOffset;
+    if (offset >= end) throw new StorageError('remote', `the transaction at offset ${end} has no saved outcome yet`);
+    const read = await this.#reader.read(manifest, offset, maxBytes, Math.min(end, localStart));
+    if (!isReadCommitted) return read;
+    return { ...read, aborted: await this.#reader.abortedBetween(manifest, offset, read.nextOffset) };
+  }
+
+  /** The first record whose timestamp is at least `timestampMs`. */
+  async offsetForTimestamp(timestampMs: number): Promise<TimestampOffset | undefined> {
+    for (let from = this.startOffset; ; ) {
+      const to = this.#log.logStartOffset;
+      if (from < to) {
+        const search = this.#manifestWith(to - 1).then((manifest) =>
+          this.#reader.findTimestamp(manifest, timestampMs, from, to),
+        );
+        const remote = await this.#saved.within(searchTimeoutMs, search);
+        if (remote !== undefined) return remote;
+      }
+      const local = await this.#log.offsetForTimestamp(timestampMs);
+      // Records that have left the disk in the meantime were in neither search.
+      from = Math.max(to, this.startOffset);
+      if (from >= this.#log.logStartOffset) return local;
+    }
+  }
+
+  /** The first record with the largest timestamp (KIP-734). */
+  async maxTimestampOffset(): Promise<TimestampOffset | undefined> {
+    const local = await this.#log.maxTimestampOffset();
+    const [from, to] = [this.startOffset, this.#log.logStartOffset];
+    if (from === to) return local;
+    const { objects } = await this.#saved.within(searchTimeoutMs, this.#manifestWith(to - 1));
+    const remote = objects.filter(({ baseOffset, endOffset }) => endOffset > from && baseOffset < to);
+    // The largest timestamp of the first object may belong to a deleted record.
+    for (const candidates of [remote, remote.slice(1)]) {
+      const largestMs = candidates.reduce((largest, { maxTimestampMs }) => Math.max(largest, maxTimestampMs), -1);
+      const found = largestMs >= (local?.timestampMs ?? 0) ? await this.offsetForTimestamp(largestMs) : local;
+      if (found !== undefined) return found;
+    }
+    return local;
+  }
+
+  /** The end of the records in the committed point. Undefined unless the topic is tiered and some were saved. */
+  async savedEnd(): Promise<number | undefined> {
+    if (!this.#log.config['remote.storage.enable']) return undefined;
+    return (await this.#saved.within(searchTimeoutMs, this.#saved.summaryOf(this.#log)))?.endOffset || undefined;
+  }
+
+  /** Returns -1 if the epoch of the record is unknown, as while the store is unreachable. */
+  async epochOf(offset: number): Promise<number> {
+    if (!this.isRemote(offset)) return this.#log.leaderEpochs.epochOf(offset);
+    const manifest = await this.#saved.within(detailTimeoutMs, this.#manifestWith(offset)).catch(unlessUnreachable);
+    return manifest === undefined ? -1 : savedEpochOf(manifest, offset);
+  }
+
+  /**
+   * See `LeaderEpochs.endOffsetFor`. Locally, all remote epochs seem to end at the local start. That is good enough
+   * while the store is unreachable, unless an election may have lost records that a consumer has read.
+   */
+  async endOfEpoch(epoch: number): Promise<EpochEndOffset> {
+    const { leaderEpochs, logStartOffset, logEndOffset } = this.#log;
+    const local = leaderEpochs.endOffsetFor(epoch, logEndOffset);
+    if (local.endOffset > logStartOffset || !this.isRemote(local.endOffset - 1)) return local;
+    const loading = this.#saved.within(detailTimeoutMs, this.#manifestWith(logStartOffset - 1));
+    const mayDiverge = epoch < lossyEpochOf(this.#saved.stateOf(this.#log));
+    const manifest = await (mayDiverge ? loading : loading.catch(unlessUnreachable));
+    return manifest === undefined || epoch === leaderEpochs.latest
+      ? local
+      : savedEpochEnd(manifest, epoch, logStartOffset);
+  }
+
+  /** A retained record that the point lacks is never skipped, because a later point or a repair may bring it back. */
+  async #manifestWith(offset: number): Promise<Manifest> {
+    const manifest = await this.#saved.manifestOf(this.#log);
+    if (manifest !== undefined && manifest.startOffset <= offset && offset < manifest.endOffset) return manifest;
+    throw new StorageError('remote', `the current restore point lacks offset ${offset}; see 'naru backup status'`);
+  }
+}

@@ -1,0 +1,94 @@
+import { ObjectStoreError } from '@naru/runtime';
+import { activityOf } from '../backup/status.ts';
+import { brokersWithout } from '../metadata/features.ts';
+import { topicById } from '../metadata/metadata-image.ts';
+import { ReleaseBarrier } from '../metadata/release-barrier.ts';
+import { dependsOnStore } from '../metadata/tiered-topics.ts';
+import type { RemovalGate } from '../replication/removal/removal-gate.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import { DownloadCache } from '../replication/tiering/download-cache.ts';
+import { LocalRetention } from '../replication/tiering/local-retention.ts';
+import { RemoteReader } from '../replication/tiering/remote-reader.ts';
+import { SavedLogs } from '../replication/tiering/saved-logs.ts';
+import type { BrokerContext } from './broker-context.ts';
+import type { Cluster } from './cluster.ts';
+
+export function openRemoteReader(
+  { runtime, dynamic, logger, metrics, late }: BrokerContext,
+  { publisher }: Cluster,
+): RemoteReader {
+  const saved = new SavedLogs({
+    runtime,
+    logger,
+    image: () => publisher.image,
+    store: () => {
+      const store = late.backup?.store();
+      if (store === undefined) throw new ObjectStoreError('no-store', 'the metadata names no backup');
+      return store;
+    },
+  });
+  const cache = new DownloadCache(runtime, () => dynamic.get('remote.log.manager.fetch.max.bytes.per.second'));
+  metrics.total(
+    'naru_remote_fetch_bytes_total',
+    'Bytes of tiered topics read from the object store',
+    () => cache.downloadedBytes,
+  );
+  metrics.total(
+    'naru_remote_fetch_errors_total',
+    'Failed reads of tiered topics from the object store',
+    () => saved.failuresCount,
+  );
+  return new RemoteReader(saved, cache, runtime.clock);
+}
+
+/** Has no timer and makes no call in a cluster without a backup. */
+export function retainLocally(
+  { runtime, config, logger, late }: BrokerContext,
+  { publisher, membership }: Cluster,
+  {
+    replicas,
+    gate,
+    saved,
+  }: { readonly replicas: ReplicaManager; readonly gate: RemovalGate; readonly saved: SavedLogs },
+): LocalRetention {
+  const topicIds = new Set<string>();
+  const barrier = new ReleaseBarrier();
+  const retention = new LocalRetention({
+    runtime,
+    logger,
+    gate,
+    saved,
+    image: () => publisher.image,
+    partitions: () =>
+      topicIds.size === 0
+        ? undefined
+        : replicas.hosted.flatMap(({ partition }) => (partition && topicIds.has(partition.topicId) ? partition : [])),
+    areOlderBrokersBarred: () =>
+      barrier.isRaised && brokersWithout(publisher.image.brokers, 'tiered_storage').length === 0,
+    isSuspended: () => {
+      const { image } = publisher;
+      return image.backup === undefined || activityOf(image, image.backup).state !== 'active';
+    },
+    requestRound: async () => {
+      await late.backup?.admin
+        .requestPoint()
+        .catch((err: unknown) => logger.debug({ err }, 'could not request a round'));
+    },
+  });
+  const updateBarrier = (): void => {
+    const { backup, controllerId } = publisher.image;
+    const decides = topicIds.size > 0 || (backup !== undefined && controllerId === config['broker.id']);
+    void barrier.set(membership.session, decides ? topicIds.size > 0 : undefined);
+  };
+  membership.subscribe({ onJoined: updateBarrier });
+  publisher.subscribe((image, { topicConfigsChanged, partitionsChanged }) => {
+    for (const id of topicIds) if (topicById(image, id) === undefined) topicIds.delete(id);
+    for (const topic of new Set([...topicConfigsChanged, ...partitionsChanged.map(({ topic }) => topic)])) {
+      if (dependsOnStore(topic)) topicIds.add(topic.id);
+      else topicIds.delete(topic.id);
+    }
+    updateBarrier();
+    void retention.run();
+  });
+  return retention;
+}
