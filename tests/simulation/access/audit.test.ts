@@ -119,7 +119,7 @@ const elsewhere: readonly (readonly [name: keyof typeof methods, request: object
     { topic, partition: 0, path: '/b' },
   ],
   ['alterRebalance', { id: 'a', cancel: true }, { errorCode: 0 }, { id: 'a', cancel: true }],
-  ['enableBackup', { url: 's3://a', intervalMs: 5 }, { errorCode: 0 }, { url: 's3://a', intervalMs: 5 }],
+  ['enableBackup', { intervalMs: 5 }, { errorCode: 0, status: { url: 's3://a' } }, { url: 's3://a', intervalMs: 5 }],
   ['disableBackup', {}, { errorCode: 0 }, {}],
   ['requestBackupPoint', {}, { errorCode: 0 }, {}],
   ['resumeBackup', { force: true }, { errorCode: 0 }, { force: true }],

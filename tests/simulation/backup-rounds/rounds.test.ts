@@ -61,17 +61,18 @@ test('an outage of the store is reported, and points resume after it, also witho
 });
 
 test('other replicas step in for a broker without the store, but no point names an upload without a witness', async () => {
-  const { cluster, bucket, send, enable, round, values, point } = await backupWorld();
+  const { cluster, bucket, send, enable, round, values } = await backupWorld();
   await enable();
   bucket.faultsOf.set('b2', { missing: true });
   await send(3);
   expect((await round()).problem).toBeUndefined();
   cluster.crashBroker(3);
   await send(3);
+  expect((await round()).problem).toContain('broker 2');
+  expect(await cluster.untilCondition(2, 'backup-impaired')).toContain('could not save or confirm');
   cluster.crashBroker(2);
   await cluster.sim.runFor(3_000);
-  expect((await round()).problem).toContain(`partition ${topic}-0 is not saved`);
-  expect(await point()).toMatchObject({ kind: 'partial', partitions: [{ isBehind: true }] });
+  expect((await round()).problem).toContain('no broker of another host');
   expect(await values()).toEqual(range(0, 3));
 });
 
@@ -189,4 +190,21 @@ test('a witness whose store hangs delays a deletion only until the round has sta
   const stoppingMs = clock.monotonicMs();
   await run(cluster.closeBroker(2));
   expect(clock.monotonicMs() - stoppingMs).toBeLessThan(2_000);
+});
+
+test('points are complete while topics are created all the time and a broker is down', async () => {
+  const { cluster, sim, run, client, send, enable, round } = await backupWorld();
+  await enable();
+  cluster.crashBroker(3);
+  await send(1);
+  const admin = client.admin();
+  let isCreating = true;
+  const creating = (async () => {
+    for (let i = 0; isCreating; i++)
+      await admin.createTopics([{ name: `t${i}`, partitions: 1, replicationFactor: 2 }]).orThrow();
+  })();
+  await sim.runFor(20);
+  expect((await round()).problem).toBeUndefined();
+  isCreating = false;
+  await run(creating);
 });

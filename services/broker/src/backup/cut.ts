@@ -2,7 +2,7 @@ import { type backupRound, peerMethods } from '@naru/rpc';
 import { sleep } from '@naru/runtime';
 import { type BackupState, isExcluded } from '../metadata/backup-state.ts';
 import { applySnapshot } from '../metadata/metadata-builder.ts';
-import type { MetadataImage, PartitionImage } from '../metadata/metadata-image.ts';
+import { type MetadataImage, type PartitionImage, topicById } from '../metadata/metadata-image.ts';
 import { awaitsMembers } from '../metadata/partition-state.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
 import { type BackupContext, partitionProblem } from './backup-context.ts';
@@ -20,6 +20,8 @@ export interface Cut {
   readonly image: MetadataImage;
   /** The brokers that have kept their records since before the cut. */
   readonly brokerIds: readonly number[];
+  /** The brokers that are registered or have replicas. */
+  readonly allBrokerIds: readonly number[];
   readonly partitions: readonly CutPartition[];
   /** Undefined if the cut is the committed state of one instant. */
   readonly flaw: string | undefined;
@@ -41,14 +43,20 @@ interface Report {
 
 /** Finds the high watermarks of all partitions at one instant. */
 export async function takeCut(context: BackupContext, state: BackupState): Promise<Cut> {
+  const before = context.publisher.image;
   for (let attempt = 1; ; attempt++) {
-    const cut = await attemptCut(context, state, attempt);
+    const cut = await attemptCut(context, state, attempt, before);
     if (cut.flaw === undefined || attempt === attemptsMax) return cut;
     await sleep(context.runtime.timers, attempt * retryMs, context.signal);
   }
 }
 
-async function attemptCut(context: BackupContext, state: BackupState, attempt: number): Promise<Cut> {
+async function attemptCut(
+  context: BackupContext,
+  state: BackupState,
+  attempt: number,
+  before: MetadataImage,
+): Promise<Cut> {
   const { peers, publisher, runtime } = context;
   const { round } = state;
   // Only brokers that have just responded are held, so that a dead broker does not delay the clients of the others.
@@ -66,12 +74,16 @@ async function attemptCut(context: BackupContext, state: BackupState, attempt: n
   const { nodes, zxid } = await context.znode.readTree();
   // The publisher reports znodes that cannot be decoded.
   const image = applySnapshot(publisher.image, nodes, zxid, () => {});
+  const { partitions, flaw } = matchReports(image, state, reports, before);
+  const replicas = partitions.flatMap(({ placement }) => placement.replicas);
   return {
     timeMs: Math.floor(runtime.clock.wallMs()),
     tree: nodes.filter(({ stat }) => stat.ephemeralOwner === ''),
     image,
     brokerIds: [...joined.keys()],
-    ...matchReports(image, state, reports),
+    allBrokerIds: [...new Set([...image.brokers.keys(), ...replicas])],
+    partitions,
+    flaw,
   };
 }
 
@@ -83,6 +95,7 @@ function matchReports(
   image: MetadataImage,
   backup: BackupState,
   reports: ReadonlyMap<number, Report>,
+  before: MetadataImage,
 ): Pick<Cut, 'partitions' | 'flaw'> {
   const partitions: CutPartition[] = [];
   let flaw: string | undefined;
@@ -92,7 +105,7 @@ function matchReports(
       const id = { topic: topic.name, topicId: topic.id, partition };
       const { leader = -1, leaderEpoch, retainedFrom = Number.POSITIVE_INFINITY } = placement.state ?? {};
       const report = reports.get(leader);
-      const reported = report?.ranges.get(partitionKey(id));
+      const reported = report && (report.ranges.get(partitionKey(id)) ?? rangeIfNew(id, placement, before));
       const isCurrent =
         reported !== undefined && reported.leaderEpoch === leaderEpoch && isCredible(reported, placement);
       // The metadata of the leader may not have shown yet that the partition has remote records.
@@ -104,6 +117,20 @@ function matchReports(
     }
   }
   return { partitions, flaw };
+}
+
+/**
+ * A partition that was created during the round, and whose first leader did not have it yet at the cut, was empty.
+ * Without this rule, a cluster that keeps creating topics would have no complete points.
+ */
+function rangeIfNew(
+  { topicId, partition }: PartitionId,
+  { state }: PartitionImage,
+  before: MetadataImage,
+): backupRound.PartitionCut | undefined {
+  const leaderEpoch = state?.firstEpoch ?? 0;
+  const isNew = topicById(before, topicId)?.partitions[partition] === undefined;
+  return isNew ? { topicId, partition, leaderEpoch, startOffset: 0, endOffset: 0, lastEpoch: -1 } : undefined;
 }
 
 /** A leader that has restarted with an emptied or older log must not shorten the backup. */

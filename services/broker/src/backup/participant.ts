@@ -92,9 +92,12 @@ export class Participant {
     if (attempt > (round.cut?.attempt ?? 0)) {
       const sinceMs = runtime.clock.monotonicMs();
       const hold = replicas.highWatermarks.hold(holdMsMax);
-      const partitions = replicas.hosted.flatMap(({ partition }) =>
-        partition?.state.knowsLatestOffset ? this.#cutOf(partition) : [],
-      );
+      const partitions = replicas.hosted.flatMap(({ partition }) => {
+        if (partition?.state.knowsLatestOffset) return this.#cutOf(partition);
+        // The runner must not mistake a leader that has resigned for one that has not begun.
+        const hasResigned = partition?.state.role === 'idle' && partition.highWatermark > 0;
+        return hasResigned ? { ...this.#cutOf(partition), leaderEpoch: -1 } : [];
+      });
       round.cut = { attempt, sinceMs, hold, partitions };
     }
     return {};

@@ -3,6 +3,7 @@ import { type ObjectStore, ObjectStoreError, objectStoreOf } from '@naru/runtime
 import type { BackupState } from '../metadata/backup-state.ts';
 import { type BackupContext, problemOf } from './backup-context.ts';
 import { BackupStore } from './core/backup-store.ts';
+import type { Cut } from './cut.ts';
 import { within } from './limits.ts';
 import { BackupRefusal } from './settings.ts';
 import { probeTimeoutMs } from './timing.ts';
@@ -29,15 +30,19 @@ export async function probeEverywhere(
   );
 }
 
-/** If the round has other hosts than the writer's, one of them must find the document in its store. */
+/** If the cluster has other hosts than the writer's, one of them must find the document in its store. */
 export async function confirmElsewhere(
   { peers, publisher: { lastHosts } }: BackupContext,
   { url, id: backupId }: BackupState,
-  brokerIds: readonly number[],
+  { brokerIds, allBrokerIds }: Cut,
   { writerId, key, hash }: { readonly writerId: number; readonly key: string; readonly hash: string },
 ): Promise<void> {
-  let cause: string | undefined;
-  for (const id of brokerIds.filter((each) => lastHosts.get(each) !== lastHosts.get(writerId))) {
+  const isElsewhere = (id: number): boolean => lastHosts.get(id) !== lastHosts.get(writerId);
+  if (!allBrokerIds.some(isElsewhere)) return;
+  // The host of a broker that is absent since this one has started is unknown. Any second broker must then do.
+  const knowsOtherHost = allBrokerIds.some((id) => lastHosts.has(id) && isElsewhere(id));
+  let cause = `no broker of another host is available to read what broker ${writerId} has written`;
+  for (const id of brokerIds.filter((each) => (knowsOtherHost ? isElsewhere(each) : each !== writerId))) {
     try {
       await peers.call(id, peerMethods.probeBackup, { url, backupId, key, hash }, probeTimeoutMs);
       return;
@@ -45,7 +50,7 @@ export async function confirmElsewhere(
       cause = `broker ${id} could not read what broker ${writerId} has written: ${problemOf(error)}`;
     }
   }
-  if (cause !== undefined) throw new Error(cause);
+  throw new Error(cause);
 }
 
 /** Serves `ProbeBackup`. */

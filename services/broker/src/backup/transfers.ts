@@ -87,7 +87,7 @@ export class Transfers {
         const { manifest, endOffset, lastEpoch, sizeBytes } = witnessed;
         if (manifest !== undefined && publisher.lastHosts.get(uploader) === publisher.lastHosts.get(witness)) {
           const document = { writerId: uploader, key: objectKey(cut, manifest, 'manifest'), hash: manifest.hash };
-          await confirmElsewhere(this.#context, this.#state, brokerIds, document);
+          await confirmElsewhere(this.#context, this.#state, this.#cut, document);
         }
         const isBehind = endOffset < cut.endOffset;
         const { startOffset } = cut;

@@ -20,8 +20,9 @@ export const enableBackupApi = defineApi(backupMethods.enableBackup, {
   cost: largeCost,
   rule: wholeRequest(alterCluster, () => theCluster, refused),
   handle: handler((admin, request) => admin.enable(request)),
-  audit: ({ url, intervalMs, retainedPoints, excludedTopics }, { errorCode }) => [
-    { url, intervalMs, retainedPoints, excludedTopics, errorCode },
+  // A URL that was not accepted may contain a secret.
+  audit: ({ intervalMs, retainedPoints, excludedTopics }, { errorCode, status }) => [
+    { url: status?.url, intervalMs, retainedPoints, excludedTopics, errorCode },
   ],
 });
 
