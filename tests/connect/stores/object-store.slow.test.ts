@@ -53,7 +53,7 @@ test('a wrong bucket, read-only credentials and a wrong secret have their own er
   const url = server.storeUrl('errors');
   await open(url).put('a', Buffer.from('1'));
   const missing = open(`s3://missing?endpoint=${server.url}`);
-  await expect(Array.fromAsync(missing.list(''))).rejects.toMatchObject({ code: 'no-store' });
+  await expect(missing.prepare()).rejects.toMatchObject({ code: 'no-store' });
   use(server.environment(true));
   await expect(open(url).put('b', Buffer.alloc(3_000_000))).rejects.toThrow('permit s3:PutObject');
   await expect(open(url).delete('a')).rejects.toMatchObject({ code: 'denied' });

@@ -81,6 +81,34 @@ test('a decided transaction commits, and no producer continues one across the re
   expect(known.map(({ transactionalId }) => transactionalId)).not.toContain('decided');
 });
 
+test('a transaction that began during the commit of its predecessor is aborted', async () => {
+  const disaster = await Disaster.start(1);
+  const { operator, cluster, sim } = disaster;
+  await operator.create('orders', everywhere);
+  const producer = operator.client.producer({ transactionalId: 't', lingerMs: 0 });
+  await sim.complete(producer.transaction((transaction) => transaction.send({ topic: 'orders', value: 'committed' })));
+  await sim.complete(producer.transaction().then((next) => next.send({ topic: 'orders', value: 'open' })));
+  const states = cluster.brokers.flatMap(({ transactions }) => transactions.shards.map((s) => s.transactions.get('t')));
+  expect(states).toMatchObject([{ ending: { status: 'prepare-commit' } }]);
+  await disaster.savePoint();
+  await disaster.restore();
+  await disaster.untilServing();
+  expect(await disaster.read('orders')).toEqual(['0=committed']);
+});
+
+test('a recovery from the brokers alone finds the backup again', async () => {
+  const { operator, cluster, sim } = await Disaster.start(1);
+  await sim.runFor(3_000);
+  const { clusterId, backup } = cluster.broker(1).publisher.image;
+  cluster.losePowerOfAll();
+  cluster.node('c1').disk.replace();
+  await operator.on(1, (client) => restoreCoordinator(client, { clusterId, brokers: [1, 2, 3] }));
+  await cluster.restartAll();
+  await sim.runFor(3_000);
+  const status = await operator.admin((admin) => admin.describeBackup());
+  expect(status).toMatchObject({ state: 'suspended', backupId: backup?.id, lastPoint: { name: backup?.point } });
+});
+
 test('a cluster on fewer brokers resumes the backup, and is restored again', async () => {
   const disaster = await Disaster.start(1);
   const { operator, cluster } = disaster;

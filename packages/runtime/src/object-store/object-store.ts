@@ -10,7 +10,7 @@ export interface ObjectStore {
   readonly url: string;
   /**
    * Turns a directory into a store. No other call does so, because a missing mount would then look like an empty store.
-   * It has no effect on a bucket or on an existing store.
+   * A bucket must exist already.
    */
   prepare(): Promise<void>;
   /** Writes an object atomically and durably, and may be repeated. `bytes` must not change, even after a failure. */

@@ -4,6 +4,7 @@ import { logConfigReader } from '../config/log-config-reader.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import { applySnapshot } from '../metadata/metadata-builder.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
+import { createIfMissing } from '../metadata/registration.ts';
 import { encodeJson } from '../metadata/znode-fields.ts';
 import { recoveryPaths } from '../restore/adoption.ts';
 import { BrokerDownload } from '../restore/points/broker-download.ts';
@@ -26,21 +27,25 @@ export class RestoreStep {
   }
 
   /**
-   * Publishes the progress of the download, which continues between sessions. Returns whether the logs can be reported.
+   * Publishes the progress of the download, which outlives a lost session. Returns whether the logs can be reported.
    * Throws `RestoreError` for a failure that needs an operator.
    */
   async advance(session: CoordinatorSession): Promise<boolean> {
     if (this.#completedMs !== undefined) return true;
     const { config, runtime, late } = this.#context;
     this.#download ??= await this.#start(session);
-    if (this.#download === undefined) return true;
-    await this.#download.wait(progressIntervalMs);
-    const { result, progress: text } = this.#download;
+    const download = this.#download;
+    if (download === undefined) return true;
     const path = recoveryPaths.progress(config['broker.id']);
-    const kind = (await session.exists(path)) === undefined ? 'create' : 'set-data';
-    await session.write([{ kind, path, data: encodeJson({ text, hasFailed: result instanceof Error }) }]);
-    if (result instanceof Error) throw result;
-    if (result === undefined) return false;
+    await createIfMissing(session, path, encodeJson({}));
+    for (;;) {
+      if ((await session.exists(recoveryPaths.done)) || this.#download !== download) return false;
+      const { result, progress: text } = download;
+      await session.write([{ kind: 'set-data', path, data: encodeJson({ text, hasFailed: result instanceof Error }) }]);
+      if (result instanceof Error) throw result;
+      if (result === 'complete') break;
+      await download.wait(progressIntervalMs);
+    }
     // The download has replaced the logs that were damaged at startup.
     await late.membership?.reportDamaged(this.#logs.damaged);
     this.#completedMs = runtime.clock.monotonicMs();

@@ -27,6 +27,8 @@ import { print } from './reporting.ts';
 import { criteriaOf, storeUrlOf, withStore } from './store.ts';
 
 const pollMs = 2_000;
+/** A broker that was just started again has not replaced the report of its failure yet. */
+const restartMs = 20_000;
 
 export async function restore(values: Values, url: string | undefined): Promise<void> {
   if (values.config === undefined) return restoreLocally(values, url);
@@ -118,6 +120,7 @@ function prepareDirectory(directory: string, layout: ClusterLayout, isSecure: bo
 export async function progress(values: Values): Promise<void> {
   if (values.config === undefined) throw new UsageError('missing required flag --config');
   const client = await quorumClientOf(values.config, values.override);
+  const patientUntilMs = performance.now() + (values.wait ? restartMs : 0);
   const printed = new Map<number, string>();
   for (; ; await delay(pollMs)) {
     const { description, isComplete, brokers } = await restoreProgress(client);
@@ -127,7 +130,9 @@ export async function progress(values: Values): Promise<void> {
       printed.set(id, text);
     }
     const failed = brokers.find(({ hasFailed }) => hasFailed);
-    if (failed) throw new CommandError(`broker ${failed.id} has stopped; remove the cause, and start it again`);
+    if (failed && performance.now() >= patientUntilMs) {
+      throw new CommandError(`broker ${failed.id} has stopped; remove the cause, and start it again`);
+    }
     if (!values.wait) throw new CommandError(`the restore of ${description} is not complete yet`);
   }
 }

@@ -22,6 +22,11 @@ export class S3Backend implements StoreBackend {
     this.#prefix = location.path.slice(1);
   }
 
+  /** Some servers would create a misspelled bucket at the first write, without the operator's protections. */
+  async prepare(abortSignal: AbortSignal): Promise<void> {
+    await this.list('', undefined, abortSignal);
+  }
+
   async put(key: string, Body: Uint8Array, abortSignal: AbortSignal): Promise<void> {
     const request = { ...this.#object(key), Body, ContentMD5: await md5Of(Body) };
     await this.#call('s3:PutObject', (client) => client.putObject(request, { abortSignal }));
