@@ -9,6 +9,7 @@ import { networkFaults } from './faults/networks.ts';
 import { operationFaults } from './faults/operations.ts';
 import { outageFaults } from './faults/outages.ts';
 import { processFaults } from './faults/processes.ts';
+import { storeFaults } from './faults/store.ts';
 import { type Workload, type WorkloadName, workloads } from './workload/workloads.ts';
 
 /** A workload with a fault. Each cell is run, judged and reported separately. */
@@ -78,6 +79,7 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'grow-and-shrink',
     'recover-coordinators',
   ],
+  backup: ['unmount-store', 'kill-everything', 'pause-leader', 'cut-leader', 'power-loss-everything'],
   // The number of faults is odd, so that consecutive seeds give each cell every combination of settings.
   streams: [
     'kill-leader',
@@ -108,7 +110,7 @@ function cell(workload: Workload, fault: Fault): Cell {
 }
 
 function faultNamed(name: string): Fault {
-  const fault = [...faults, ...groupFaults, ...hostFaults].find((one) => one.name === name);
+  const fault = [...faults, ...groupFaults, ...hostFaults, ...storeFaults].find((one) => one.name === name);
   if (fault === undefined) throw new Error(`no fault '${name}'`);
   return fault;
 }
@@ -132,6 +134,7 @@ export const smokeCells: readonly string[] = [
   'transactions/kill-leader',
   'streams/kill-leader',
   'queue/kill-leader',
+  'backup/unmount-store',
   'steady/power-loss-everything',
   'groups/group-storm',
   'steady/outage-kill-older',

@@ -28,6 +28,7 @@ import type { Dice } from '../cluster/power-loss.ts';
 import { ShimControl } from '../cluster/preload-shim.ts';
 import type { FaultContext, Targets } from '../faults/fault.ts';
 import { type ChaosNetwork, client, type Endpoint } from '../network/network.ts';
+import { CellBackup, tieredSettings } from '../workload/backup.ts';
 import { GroupMembers } from '../workload/groups/members.ts';
 import { type History, parseHistory } from '../workload/history.ts';
 import { jobTopics } from '../workload/queue/jobs.ts';
@@ -97,6 +98,7 @@ export class CellRun {
   #transactions: TransactionalClients | undefined;
   #streams: StreamsApplication | undefined;
   #queue: QueueWorkers | undefined;
+  #backup: CellBackup | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(options: CellRunOptions) {
@@ -136,6 +138,7 @@ export class CellRun {
         window.fullIsrMs = await this.#awaitFullIsr(cluster, window.toMs);
       }
       await this.#stop(cluster);
+      await this.#restore();
     } catch (error) {
       this.#violate('run', (error as Error).stack ?? String(error));
       window.toMs ||= monotonicMs();
@@ -182,6 +185,7 @@ export class CellRun {
       await this.#transactions?.close();
       await this.#streams?.close();
       await this.#queue?.close();
+      await this.#backup?.close();
       await this.#traffic?.close();
       await this.#cluster?.close();
       this.#options.network.heal();
@@ -219,13 +223,20 @@ export class CellRun {
     });
     this.#cluster = cluster;
     await cluster.start();
+    this.#backup = cell.workload.hasBackup && new CellBackup(cluster, this.#dice, (text) => this.#note(text));
+    await this.#backup?.enable();
     const configs = {
       'min.insync.replicas': String(Math.max(1, cluster.replicationFactor - 1)),
       'flush.before.ack': String(cell.workload.flushBeforeAck),
       'segment.bytes': String(cell.workload.segmentBytes),
     };
-    for (const [name, partitions] of this.#topics) await cluster.createTopic(name, partitions, configs);
+    for (const [name, partitions] of this.#topics)
+      await cluster.createTopic(name, partitions, { ...configs, ...(this.#isTiered(name) && tieredSettings) });
     return cluster;
+  }
+
+  #isTiered(name: string): boolean {
+    return this.#backup !== undefined && name !== topic;
   }
 
   /** The names and partition counts of the workload's topics. */
@@ -450,6 +461,7 @@ export class CellRun {
 
   /** Shuts the nodes down gracefully, because the logs on the disks are checked afterwards. */
   async #stop(cluster: ChaosCluster): Promise<void> {
+    if ((await this.#backup?.continues()) === false) this.#violate('B4', 'no point was complete after healing');
     await delay(300);
     this.#stopMs = monotonicMs();
     this.#note('the nodes shut down');
@@ -466,7 +478,15 @@ export class CellRun {
       );
     }
     this.#violations.push(...checkLeftovers(cluster.directory, cluster.namesOf('broker')));
-    this.#logs = this.#topics.flatMap(([name]) => readReplicaLogs(cluster.directory, cluster.namesOf('broker'), name));
+    this.#logs = this.#topics
+      .filter(([name]) => !this.#isTiered(name))
+      .flatMap(([name]) => readReplicaLogs(cluster.directory, cluster.namesOf('broker'), name));
+  }
+
+  async #restore(): Promise<void> {
+    if (this.#backup === undefined || this.#transactions === undefined || this.#violations.length > 0) return;
+    const lost = { topic, logs: this.#logs ?? [], transactions: this.#transactions.history };
+    this.#violations.push(...(await this.#backup.restore(lost)));
   }
 
   #judge(history: History, window: { readonly fromMs: number; readonly toMs: number }): void {

@@ -22,6 +22,8 @@ export interface Workload {
   readonly strategy: 'range' | 'cooperative-sticky';
   /** Additional clients write, copy and read transactions in separate topics. */
   readonly hasTransactions: boolean;
+  /** The cluster has a backup, and is restored from it in the end. Needs `hasTransactions`. */
+  readonly hasBackup?: true;
   /** A Streams application reads the topic. */
   readonly hasStreams: boolean;
   /** The workers of a share group process separate topics. Faults then aim at the plain one of those. */
@@ -73,6 +75,18 @@ const many: Workload = {
   partitions: 50,
   isKeyed: true,
   recordsPerSecond: 1_000,
+};
+
+const transactions: Workload = {
+  ...steady,
+  name: 'transactions',
+  doc: 'transactional producers and an exactly-once copy that are killed, frozen and replaced all the time; acks=all',
+  producers: 1,
+  consumers: 1,
+  recordsPerSecond: 100,
+  hasTransactions: true,
+  // The many processes of this workload share the machine with the nodes.
+  clientSlackMs: 2_000,
 };
 
 const queue: Workload = {
@@ -142,16 +156,12 @@ export const workloads = {
     members: 4,
     strategy: 'cooperative-sticky',
   },
-  transactions: {
-    ...steady,
-    name: 'transactions',
-    doc: 'transactional producers and an exactly-once copy that are killed, frozen and replaced all the time; acks=all',
-    producers: 1,
-    consumers: 1,
-    recordsPerSecond: 100,
-    hasTransactions: true,
-    // The many processes of this workload share the machine with the nodes.
-    clientSlackMs: 2_000,
+  transactions,
+  backup: {
+    ...transactions,
+    name: 'backup',
+    doc: 'as transactions, on tiered topics; then all disks are lost, and a random point is restored',
+    hasBackup: true,
   },
   streams: {
     ...steady,

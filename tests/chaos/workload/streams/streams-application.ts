@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { waitUntil } from '../../../harness/wait.ts';
 import { Agent, type AgentOptions } from '../../cluster/agent.ts';
 import { delay } from '../../cluster/monotonic.ts';
 import type { Dice } from '../../cluster/power-loss.ts';
@@ -154,14 +155,12 @@ export class StreamsApplication {
   }
 
   async #until(failure: string, condition: () => boolean): Promise<void> {
-    const deadline = performance.now() + progressTimeoutMs;
-    for (;;) {
+    const holds = (): boolean => {
       if (this.#isClosed || (this.#victims.size === 0 && !this.#instances.some((one) => one.isUp)))
         throw new Error('all instances have exited');
-      if (condition()) return;
-      if (performance.now() > deadline) throw new Error(`${failure} within ${progressTimeoutMs} ms`);
-      await delay(25);
-    }
+      return condition();
+    };
+    if (!(await waitUntil(holds, progressTimeoutMs))) throw new Error(`${failure} within ${progressTimeoutMs} ms`);
   }
 
   /** The run continues after a failed step, because the records show the cause. */

@@ -74,10 +74,20 @@ export class TransactionalClients {
 
   /** Resolves when each producer has committed a transaction. */
   async start(): Promise<void> {
-    const role: ReadersOptions = transactionalTopics;
-    await this.#readers.request({ command: 'read', process: this.#processOptions('readers'), role });
+    await this.#startReaders();
     await Promise.all([...this.#writers, this.#copier].map((one) => one.start()));
     await this.awaitCommits(0);
+  }
+
+  /** Copies and reads what the topics already have. */
+  async startWithoutWriters(): Promise<void> {
+    await this.#startReaders();
+    await this.#copier.start();
+  }
+
+  async #startReaders(): Promise<void> {
+    const role: ReadersOptions = transactionalTopics;
+    await this.#readers.request({ command: 'read', process: this.#processOptions('readers'), role });
   }
 
   /** Waits until each transactional id has committed a transaction after this time. */
