@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { cells } from './chaos/cells.ts';
 import { invariants } from './invariants.ts';
 import { mutants } from './simulation/mutants/mutants.ts';
-import { addedKinds, faultKinds, lateKinds } from './simulation/swarm/schedule.ts';
+import { addedKinds, backupKinds, faultKinds, lateKinds } from './simulation/swarm/schedule.ts';
 
 const root = join(import.meta.dirname, '..');
 const files = ['packages', 'services', 'tests'].flatMap((folder) =>
@@ -12,7 +12,13 @@ const files = ['packages', 'services', 'tests'].flatMap((folder) =>
     .filter((entry) => entry.isFile() && !entry.parentPath.includes('node_modules'))
     .map((entry) => join(entry.parentPath, entry.name)),
 );
-const faults: readonly string[] = [...cells.map((cell) => cell.fault.name), ...faultKinds, ...addedKinds, ...lateKinds];
+const faults: readonly string[] = [
+  ...cells.map((cell) => cell.fault.name),
+  ...faultKinds,
+  ...addedKinds,
+  ...lateKinds,
+  ...backupKinds,
+];
 
 interface Row {
   readonly row: number;
@@ -54,8 +60,8 @@ const cites = (text: string, row: number): boolean =>
 const withoutCode = [14, 19, 95];
 
 describe('docs/reference/failure-catalogue.md', () => {
-  test('has rows 1 to 100 in order', () => {
-    expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 100 }, (_, i) => i + 1));
+  test('has rows 1 to 109 in order', () => {
+    expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 109 }, (_, i) => i + 1));
   });
 
   test.each(rows)('row $row has a source, a rule, code and a guard', ({ fields }) => {
@@ -72,7 +78,7 @@ describe('docs/reference/failure-catalogue.md', () => {
       faults.some((fault) => fault === span || (span.endsWith('*') && fault.startsWith(span.slice(0, -1))));
     expect(spans(guard).filter((span) => !isFile(span) && !isKnown(span))).toEqual([]);
     const guardText = spans(guard).filter(isFile).map(textOf).join('\n');
-    const promises = [...guard.matchAll(/\b[LRCGZQ]\d+\b/g)].map(([name]) => name);
+    const promises = [...guard.matchAll(/\b[LRCGZQB]\d+\b/g)].map(([name]) => name);
     expect(promises.filter((name) => invariants[name] === undefined && !guardText.includes(name))).toEqual([]);
   });
 

@@ -7,7 +7,12 @@ const root = join(import.meta.dirname, '..');
 
 /** Folders of the checkers, by the names that docs/reference/invariants.md gives them. */
 const checkers: Readonly<Record<string, readonly string[]>> = {
-  simulation: ['tests/simulation/checkers', 'tests/simulation/swarm', 'tests/simulation/queues'],
+  simulation: [
+    'tests/simulation/checkers',
+    'tests/simulation/swarm',
+    'tests/simulation/queues',
+    'tests/simulation/backup',
+  ],
   chaos: ['tests/chaos/checker', 'tests/chaos/run'],
   raft: ['packages/raft/testing'],
 };
@@ -19,7 +24,7 @@ function reportedBy(folders: readonly string[]): ReadonlySet<string> {
     const directory = join(root, folder);
     for (const file of readdirSync(directory).filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts'))) {
       const text = readFileSync(join(directory, file), 'utf8');
-      for (const [, name] of text.matchAll(/'([LRCGZSTAQ]\d+)'/g)) names.add(name as string);
+      for (const [, name] of text.matchAll(/'([LRCGZSTAQB]\d+)'/g)) names.add(name as string);
       for (const [, name] of text.matchAll(/#violate\(\s*'(\w+)'/g)) names.add(name as string);
     }
   }
@@ -36,11 +41,11 @@ test('every invariant that a checker can report has a sentence', () => {
 
 test('docs/reference/invariants.md has every invariant with its sentence and its checkers', () => {
   const expected = Object.entries(invariants)
-    .filter(([name]) => /^[LRCGZSTAQ]\d+$/.test(name))
+    .filter(([name]) => /^[LRCGZSTAQB]\d+$/.test(name))
     .map(([name, sentence]) => {
       const places = reported.filter(({ names }) => names.has(name)).map(({ place }) => place);
       return `| ${name} | ${sentence} | ${places.join(', ') || 'tests'} |`;
     });
   const page = readFileSync(join(root, 'docs/reference/invariants.md'), 'utf8');
-  expect(page.split('\n').filter((line) => /^\| [LRCGZSTAQ]\d+ \|/.test(line))).toEqual(expected);
+  expect(page.split('\n').filter((line) => /^\| [LRCGZSTAQB]\d+ \|/.test(line))).toEqual(expected);
 });

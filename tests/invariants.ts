@@ -15,8 +15,8 @@ export const invariants: Readonly<Record<string, string>> = {
   L8: 'an index lookup returns the same result as a scan of the log',
   L9: 'compaction keeps the latest value of each key and preserves offsets',
   // Replicas and their leader.
-  R1: 'an elected leader has every committed record',
-  R2: 'every running member of the ISR and the ELR has every committed record',
+  R1: 'an elected leader has every committed record that is not remote (B1)',
+  R2: 'every running member of the ISR and the ELR has every committed record that is not remote (B1)',
   R3: 'a leader counts every replica that the controller could elect',
   R4: 'the high watermark never decreases, and covers only records that each counted member fetched in this epoch; a follower does not replace its log within an epoch',
   R5: 'each leader epoch has one leader, and every leader change increments the epoch',
@@ -24,8 +24,8 @@ export const invariants: Readonly<Record<string, string>> = {
   R7: 'a restarted broker is a new incarnation outside every ISR, and a recreated topic is a new topic',
   R8: 'a member of the ISR never truncates committed records',
   R9: 'the ISR is a subset of the replicas and contains the leader, and the ELR is empty if the ISR has `min.insync.replicas` members and at least two',
-  R10: 'committed records are on the disks of min.insync.replicas replicas',
-  R11: 'every acknowledged record is on at least one replica',
+  R10: 'committed records are on the disks of min.insync.replicas replicas until they are remote (B1)',
+  R11: 'every acknowledged record is on at least one replica, or is remote (B1)',
   // Clients.
   C1: 'a record acknowledged with acks=all can be read at its acknowledged offset',
   C2: 'all acknowledgements and reads of an offset refer to the same record',
@@ -92,6 +92,14 @@ export const invariants: Readonly<Record<string, string>> = {
   Q6: 'no write of share state with an outdated epoch or sequence number is applied',
   Q7: 'below the limits, a waiting member receives any available record, and the lag reaches zero after the faults have healed',
   Q8: 'a rejected or exhausted record remains a dead job until it is deleted, evicted or retried on request, and a confirmed retry has returned it to the queue',
+  // Backup and tiered storage.
+  B1: 'every committed record within retention is on every member of the ISR, or in the committed restore point with the end of its transaction',
+  B2: 'the objects of a retained point exist, and equal the committed log apart from compaction; they list the same aborted transactions as a scan',
+  B3: 'a retained record is found by its offset and its time, and is never reported as out of range or finished as lost',
+  B4: 'after the faults have healed, complete points resume and expired objects disappear',
+  B5: 'without the store, writes, local reads, elections and repairs continue while the disks have space',
+  B6: 'a complete point restores the committed state of one instant, and no transaction continues across the restore',
+  B7: 'a suspended cluster changes nothing in the store',
   // Streams applications.
   A1: 'with exactly_once_v2, the final tables equal the tables computed from the input',
   A2: 'with exactly_once_v2, no committed update is repeated, and only a cache can omit an update',

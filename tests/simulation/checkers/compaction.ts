@@ -52,6 +52,11 @@ export class CompactionChecker {
     for (const topic of compactedTopics) truth.watch(topic, listen);
   }
 
+  /** A restore has started this partition empty. */
+  emptied(partition: PartitionTruth): void {
+    this.#committed.delete(partition);
+  }
+
   /** The last value of every key that has one. */
   tableOf(partition: PartitionTruth): ReadonlyMap<string, string> {
     const table = new Map<string, string>();

@@ -28,9 +28,14 @@ export class Copies {
   /** By producer id and epoch: the process to which they were assigned. */
   readonly #producers = new Map<string, string>();
   readonly counts = { commits: 0, aborts: 0 };
+  readonly #firstAttempt: number;
+
+  constructor(firstAttempt = 0) {
+    this.#firstAttempt = firstAttempt;
+  }
 
   #of(copier: number): Copied {
-    const known = this.#copied.get(copier) ?? { position: 0, attempts: 0, ends: new Map() };
+    const known = this.#copied.get(copier) ?? { position: 0, attempts: this.#firstAttempt, ends: new Map() };
     this.#copied.set(copier, known);
     return known;
   }

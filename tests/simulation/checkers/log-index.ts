@@ -23,6 +23,7 @@ export async function checkIndexes(
   random: SeededRandom,
 ): Promise<void> {
   const name = `${node.name} ${topic}-${index}`;
+  const { logStartOffset } = log;
   const batches = segmentPaths(node.disk, log.directory).flatMap((path) => [...batchesOf(node.disk.contentOf(path))]);
   const records = batches.flatMap(({ header, bytes }) => {
     const key = `${topic}-${index} ${header.baseOffset} ${header.crc}`;
@@ -31,19 +32,21 @@ export async function checkIndexes(
       found = Array.from(decodeRecords(bytes), ({ offset, timestampMs }) => ({ offset, timestampMs }));
       stamps.set(key, found);
     }
-    return found;
+    return found.filter(({ offset }) => offset >= logStartOffset);
   });
   if (records.length === 0) return;
   for (let sample = 0; sample < samples; sample++) {
     const { offset, timestampMs } = records[random.nextInt(records.length)] as Stamp;
     const expected = batches.find(({ header }) => header.lastOffset >= offset)?.header.baseOffset;
     const result = await log.read(offset, 1, log.logEndOffset);
+    const answer = await log.offsetForTimestamp(timestampMs);
+    // A tiered topic has freed local segments since the scan.
+    if (log.logStartOffset !== logStartOffset) return;
     const [bytes] = result.kind === 'batches' ? result.records : [];
     const found = bytes === undefined ? undefined : [...batchesOf(bytes)][0]?.header.baseOffset;
     require(found === expected, 'L8', () =>
       `${name}: ${offset} was looked up in the batch at ${found}, but is in ${expected}`);
     const first = records.find((record) => record.timestampMs >= timestampMs)?.offset;
-    const answer = await log.offsetForTimestamp(timestampMs);
     require(answer?.offset === first, 'L8', () =>
       `${name}: the first record since ${timestampMs} is at ${first}, the index finds ${answer?.offset}`);
   }

@@ -179,6 +179,8 @@ export class ReplicaChecker {
     // A cleaner may have removed the batch (L9 checks the remaining records), or the run has damaged a part of the log
     // that is not read at startup.
     if (this.#isChanged(broker.id, replica)) return;
+    // B1 checks the records below the local log.
+    if (last.baseOffset < replica.log.logStartOffset && this.#world.parameters.backup !== undefined) return;
     // Records of one epoch have one writer (R5), so if the last batch matches, all earlier batches match.
     const node = this.#world.node(`b${broker.id}`);
     const [own] = cursor.read(node.disk, replica.log.directory, last.baseOffset, last.endOffset);
@@ -242,7 +244,9 @@ export class ReplicaChecker {
     const node = this.#world.node(`b${broker.id}`);
     const isChanged = this.#isChanged(broker.id, replica);
     if (isChanged) seen.cursor.forget();
-    const unread = isChanged ? Math.max(from, truth.highWatermark) : from;
+    // A log can start within a batch, and so can the high watermark of a replica that has just opened.
+    const isAtStart = from > 0 && from <= replica.log.logStartOffset;
+    const unread = isChanged || isAtStart ? Math.max(from, truth.highWatermark) : from;
     truth.commit(
       unread < highWatermark ? seen.cursor.read(node.disk, replica.log.directory, unread, highWatermark) : [],
       `b${broker.id} in epoch ${replica.leaderEpoch}`,

@@ -43,9 +43,11 @@ export function compareReplicas(
           `b${id} ${name}: ${describe(batch)} where ${expected && describe(expected)} is committed`);
       }
       if (onlyCommitted || replica.topic === 'churn') continue;
+      // B1 checks the records below the local log.
+      const emptyEnd = world.parameters.backup === undefined ? 0 : replica.log.logStartOffset;
       const last = committed.at(-1);
       require(last === undefined ||
-        (batches.at(-1)?.endOffset ?? 0) === last.endOffset ||
+        (batches.at(-1)?.endOffset ?? emptyEnd) === last.endOffset ||
         replica.topic === 'churn', 'L7', () =>
         `b${id} ${name}: ends at ${batches.at(-1)?.endOffset}, committed is ${last?.endOffset}`);
     }

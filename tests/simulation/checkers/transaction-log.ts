@@ -36,6 +36,8 @@ export class TransactionLogChecker {
   /** By partition of the source: the offset that transactions have committed for copiers. */
   readonly #offsets = new Map<number, number>();
   readonly #undecided = new Map<number, Map<number, number>>();
+  /** By partition and producer id: the outcome that a restore owes a transaction that is open in its point. */
+  readonly #owed = new Map<string, Outcome>();
 
   constructor(truth: Truth, records: TransactionalRecords) {
     this.#records = records;
@@ -65,6 +67,20 @@ export class TransactionLogChecker {
       return state.status === 'ongoing' || endingOf(state) !== undefined;
     });
     return [...states.map(([id, { status }]) => `${id} ${status}`), ...this.#open.keys()];
+  }
+
+  /** A restore commits the transactions that were decided so, aborts the others, and forgets all transactional ids. */
+  restored(): void {
+    for (const key of this.#open.keys()) {
+      const [partition = '', producerId] = key.split(' ');
+      const known = this.#byProducerId.get(Number(producerId));
+      if (known === undefined) continue;
+      const decided = endingOf(known.state);
+      const isCommit = decided?.status === 'prepare-commit' && partitionsOf(decided).includes(partition);
+      this.#owed.set(key, isCommit && !known.marked.has(partition) ? 'commit' : 'abort');
+    }
+    this.#known.clear();
+    this.#byProducerId.clear();
   }
 
   #changed(id: string, next: Transaction | null): void {
@@ -166,7 +182,9 @@ export class TransactionLogChecker {
       decided.producer.id === producerId &&
       decided.producer.epoch === producerEpoch &&
       partitionsOf(decided).includes(partition);
-    require(isDecision, 'T11', () =>
+    const owed = this.#owed.get(`${partition} ${producerId}`);
+    require(outcome === (owed ?? outcome), 'T1', () => `${partition}: the restore writes ${outcome} for ${producerId}`);
+    require(isDecision || owed !== undefined, 'T11', () =>
       `${partition}: ${outcome} of ${producerId}/${producerEpoch} at ${baseOffset}, while ${state && describe(state)}`);
     known?.marked.add(partition);
     this.#open.delete(`${partition} ${producerId}`);

@@ -29,8 +29,15 @@ export interface StoredBatch extends CommittedBatch {
 /** Called once for each batch when it is committed. */
 export type CommitListener = (batch: StoredBatch, partition: PartitionTruth) => void;
 
+export interface PartitionId {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+}
+
 /** The global truth that no single broker has: the highest high watermark of any leader, and the records below it. */
 export class PartitionTruth {
+  readonly id: PartitionId;
   readonly name: string;
   /** Committed batches without gaps, in order. */
   readonly committed: CommittedBatch[] = [];
@@ -38,8 +45,9 @@ export class PartitionTruth {
   readonly leaders = new Map<number, string>();
   readonly #listeners: readonly CommitListener[];
 
-  constructor(name: string, listeners: readonly CommitListener[]) {
-    this.name = name;
+  constructor(id: PartitionId, listeners: readonly CommitListener[]) {
+    this.id = id;
+    this.name = `${id.topic}-${id.partition}`;
     this.#listeners = listeners;
   }
 
@@ -93,6 +101,12 @@ export function describe({ baseOffset, endOffset, leaderEpoch, crc }: CommittedB
 export class Truth {
   readonly #byTopicId = new Map<string, PartitionTruth[]>();
   readonly #listeners = new Map<string, CommitListener[]>();
+  readonly #listenersOfAll: CommitListener[] = [];
+
+  /** Must be called before the first record is committed. */
+  watchAll(listener: CommitListener): void {
+    this.#listenersOfAll.push(listener);
+  }
 
   /** Must be called before the topic's first record is committed. */
   watch(topic: string, listener: CommitListener): void {
@@ -107,7 +121,8 @@ export class Truth {
     }
     let found = partitions[partition];
     if (found === undefined) {
-      found = new PartitionTruth(`${topic}-${partition}`, this.#listeners.get(topic) ?? []);
+      const listeners = [...this.#listenersOfAll, ...(this.#listeners.get(topic) ?? [])];
+      found = new PartitionTruth({ topic, topicId, partition }, listeners);
       partitions[partition] = found;
     }
     return found;

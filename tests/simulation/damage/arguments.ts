@@ -47,6 +47,7 @@ export function parseArguments(argv: readonly string[]) {
           .map((count) => ({ role, outage, directories: Number(count) }))
           .filter(({ directories }) => role !== 'coordinator' || directories === 1)
           .filter(({ directories }) => outage !== 'working' || (role === 'broker' && directories === 1))
+          .filter(({ directories }) => role !== 'store' || (outage === 'stopped' && directories === 1))
           .filter(() => role !== 'host' || outage === 'stopped' || outage === 'killed'),
       ),
     ),

@@ -1,8 +1,11 @@
 import type { DamageKind } from './file-damage.ts';
 
 export const dataDirectories = ['/data', '/data2'] as const;
-/** `host`: broker 1, coordinator 1 or both go back to a point of the history in `operations.ts`. */
-export const roles = ['broker', 'coordinator', 'host'] as const;
+/**
+ * `host`: broker 1, coordinator 1 or both go back to a point of the history in `operations.ts`. `store`: the cluster
+ * has a backup, from which it is restored in the end.
+ */
+export const roles = ['broker', 'coordinator', 'host', 'store'] as const;
 /**
  * `alone`: only the victim is killed. `stopped`, `killed`: the whole cluster. `lagging`: the whole cluster is killed
  * after node 3 of the victim's role has missed the last changes, so that only the victim and node 2 have them.
@@ -18,9 +21,9 @@ export const volumeFaults = ['swapped', 'failed', 'unmounted'] as const;
 
 /**
  * `unreadable`: a segment has a bad sector. `clock`: the wall clock of the host is eight days ahead or behind.
- * `whole-host`: a fault of `host-faults.ts` hits all nodes of a host.
+ * `whole-host`: a fault of `host-faults.ts` hits all nodes of a host. `disaster`: one of `store-disasters.ts`.
  */
-export const machineFaults = ['unreadable', 'clock', 'whole-host'] as const;
+export const machineFaults = ['unreadable', 'clock', 'whole-host', 'disaster'] as const;
 
 export interface Situation {
   readonly role: (typeof roles)[number];

@@ -42,6 +42,8 @@ function withoutIds(text: string): string {
 function pairOf({ role, path, damage }: Case): string {
   // The path of a fault that hits a whole host is LAYOUT:FAULT:DELAY.
   if (damage === 'whole-host') return `host ${path.split(':')[1]}`;
+  // One hash covers every byte of an object, so the kinds of damage differ little.
+  if (role === 'store') return `store ${damage === 'disaster' ? damage : fileTypeOf(path)}`;
   // Brokers and coordinators use the same extensions for different formats.
   const owner = role === 'coordinator' || path.includes(':c1') ? 'coordinator' : 'broker';
   return `${owner} ${fileTypeOf(path)} ${damage}`;

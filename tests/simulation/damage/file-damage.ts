@@ -106,7 +106,7 @@ function isWithin(path: string, root: string): boolean {
   return path.startsWith(root) && (path.length === root.length || path[root.length] === '/');
 }
 
-function damagedBytes(
+export function damagedBytes(
   bytes: Uint8Array,
   kind: Exclude<DamageKind, 'deleted' | 'older' | 'oldest' | 'foreign'>,
 ): Uint8Array {

@@ -2,6 +2,8 @@ import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
 import { Client } from '@naru/client';
 import { type Coordinator, type CoordinatorConfig, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { createSimulation, type DiskImage, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
+import { storeUrl } from '../backup/parameters.ts';
+import { replaceObjects, withWatchedStore } from '../backup/watched-store.ts';
 import type { Replica } from '../checkers/truth.ts';
 import { HostSpaces, hostOfNode, type Layout, layouts, onHost, rackSetting } from '../layouts.ts';
 import type { RunLog } from '../swarm/run-log.ts';
@@ -37,6 +39,8 @@ export interface SavedDisks {
   readonly directories: number;
   /** The default is one broker on each host. */
   readonly layout?: Layout;
+  /** The content of the backup's store. */
+  readonly objects?: ReadonlyMap<string, Buffer>;
 }
 
 export interface PartitionName {
@@ -61,6 +65,10 @@ export class Machines {
   memberIds: readonly number[] = ids;
   /** Further settings of these brokers. */
   settings: Record<string, unknown> = {};
+  /** The brokers that reach a wrong store. */
+  readonly misdirected = new Set<string>();
+  /** A node that exits with such an error stays down, and does not fail the case. */
+  expectedExit: RegExp | undefined;
   readonly #nodes = new Map<string, SimulatedNode>();
   readonly #startMs: number;
   #client: Client | undefined;
@@ -84,6 +92,7 @@ export class Machines {
       this.#nodes.set(host, node);
     }
     for (const node of this.sim.nodes) node.setWallOffset(this.#startMs);
+    replaceObjects(this.sim.bucket(storeUrl).objects, saved?.objects ?? []);
   }
 
   node(host: string): SimulatedNode {
@@ -100,10 +109,17 @@ export class Machines {
     return this.#client;
   }
 
+  restartClient(): void {
+    this.clientNode.crash();
+    this.clientNode.restart();
+    this.#client = undefined;
+  }
+
   save(): SavedDisks {
     const disks = new Map(this.nodes.map((host) => [host, this.node(host).disk.image()]));
     const { directories, layout } = this;
-    return { disks, directories, layout, elapsedMs: Math.ceil(this.#startMs + this.sim.nowMs) };
+    const objects = new Map(this.sim.bucket(storeUrl).objects);
+    return { disks, directories, layout, objects, elapsedMs: Math.ceil(this.#startMs + this.sim.nowMs) };
   }
 
   /** Starts any of the given nodes that are down, without waiting for them. */
@@ -113,7 +129,9 @@ export class Machines {
       const node = this.node(host);
       const runtime = node.restart();
       const ended = (error: unknown): void => {
-        if (node.alive && node.runtime === runtime) this.fail(new Violation('node ended', `${host}: ${error}`));
+        if (!node.alive || node.runtime !== runtime) return;
+        if (this.expectedExit?.test(`${error}`)) this.kill([host]);
+        else this.fail(new Violation('node ended', `${host}: ${error}`));
       };
       const opened = host.startsWith('b') ? this.#openBroker(host) : this.#openCoordinator(host);
       opened.then((part) => part.onFailure(ended), ended);
@@ -223,7 +241,8 @@ export class Machines {
       ...brokerSettings,
       ...this.settings,
     });
-    const runtime = onHost(this.layout, host, this.node(host).runtime);
+    const watcher = { isMisdirected: () => this.misdirected.has(host) };
+    const runtime = withWatchedStore(onHost(this.layout, host, this.node(host).runtime), watcher);
     const broker = await createBroker(runtime, config, { logger: this.runLog.loggerOf(host) });
     this.brokers.set(broker.id, broker);
     return broker;

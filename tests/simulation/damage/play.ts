@@ -18,6 +18,8 @@ import type { Ledger } from './ledger.ts';
 import { brokerHosts, coordinatorHosts, hosts, Machines, type SavedDisks } from './machines.ts';
 import { createQueue, workAndCrash } from './queue.ts';
 import { playRollback, prepareRollbacks, type Rollbacks } from './rollback.ts';
+import { playStoreCase, storeCases } from './store-cases.ts';
+import { prepareStore, type StorePast } from './store-history.ts';
 import { checkNothingIsGone, verify } from './verify.ts';
 import { Writes } from './writes.ts';
 
@@ -47,9 +49,11 @@ export class DamageCases {
   readonly #outages = new Map<string, Promise<Outage>>();
   readonly #rollbacks = new Map<string, Promise<Rollbacks>>();
   readonly #hostPasts = new Map<string, Promise<HostPast>>();
+  #storePast: Promise<StorePast> | undefined;
 
   /** Skips and counts the combinations that change nothing or produce the same disk as an earlier combination. */
   async list(situation: Situation): Promise<{ cases: Case[]; skipped: Case[] }> {
+    if (situation.role === 'store') return { cases: storeCases(situation, await this.#theStore()), skipped: [] };
     if (situation.role === 'host') return this.#listRollbacks(situation);
     const { saved, backups } = await this.#outage(situation);
     const image = saved.disks.get(victimOf(situation)) as DiskImage;
@@ -99,6 +103,11 @@ export class DamageCases {
 
   async play(chosen: Case, runLog = new RunLog()): Promise<CaseReport> {
     if (chosen.damage === 'whole-host') return this.#playHostFault(chosen, runLog);
+    if (chosen.role === 'store') {
+      const past = await this.#theStore();
+      const machines = new Machines(argumentsOf(chosen), runLog, past.saved);
+      return report(chosen, machines, () => playStoreCase(machines, past, chosen));
+    }
     if (chosen.role === 'host') {
       const rollbacks = await this.#rollbacksOf(chosen);
       const machines = new Machines(argumentsOf(chosen), runLog, rollbacks.saved);
@@ -135,6 +144,11 @@ export class DamageCases {
     const past = await preparing;
     const machines = new Machines(argumentsOf(chosen), runLog, past.saved);
     return report(chosen, machines, () => playHostFault(machines, past, hostCase));
+  }
+
+  #theStore(): Promise<StorePast> {
+    this.#storePast ??= prepareStore();
+    return this.#storePast;
   }
 
   #thePast({ directories = 1 }: Situation): Promise<Past> {

@@ -5,7 +5,7 @@ import { batchesIn } from '../checkers/truth.ts';
 import { require } from '../swarm/violation.ts';
 import { type Case, dataDirectories } from './cases.ts';
 import { lead, leadQuorum, transactionalProducer, victimId } from './history.ts';
-import { checkRecords, type Ledger, type Written } from './ledger.ts';
+import { checkRecords, type Ledger, type PartitionLedger, type Written } from './ledger.ts';
 import { ids, type Machines, type PartitionName } from './machines.ts';
 import { checkQueue } from './queue.ts';
 import { consumed, Writes } from './writes.ts';
@@ -136,7 +136,7 @@ async function checkReplicas(machines: Machines, ledger: Ledger): Promise<void> 
   const isSettled = (): boolean => machines.areInSync() && partitions.every(endsAgree) && !ids.some(isSwapping);
   await machines.until('all replicas are in sync', isSettled);
   for (const name of partitions) {
-    const expected = ledger.partitions.find((each) => each.topic === name.topic && each.partition === name.partition);
+    const expected = expectedOnDisks(machines, ledger, name);
     const logs = ids.map((id) => storedBatches(machines, id, name, expected?.startOffset ?? 0));
     // A clock that is ahead closes the segments of an internal topic early, and that replica compacts them first.
     const wasCompacted = ids.some((id) => machines.replica(id, name)?.log.manifestEntry.removedBelow !== undefined);
@@ -149,6 +149,16 @@ async function checkReplicas(machines: Machines, ledger: Ledger): Promise<void> 
         `${name.topic}-${name.partition} on b${ids[index]} and b3`);
     }
   }
+}
+
+/** The consumers have checked the records of a tiered topic that are only in the store. */
+function expectedOnDisks(machines: Machines, ledger: Ledger, name: PartitionName): PartitionLedger | undefined {
+  const expected = ledger.partitions.find((each) => each.topic === name.topic && each.partition === name.partition);
+  if (expected === undefined || !ledger.topics.get(name.topic)?.config['remote.storage.enable']) return expected;
+  return {
+    ...expected,
+    startOffset: Math.max(...ids.map((id) => machines.replica(id, name)?.log.logStartOffset ?? 0)),
+  };
 }
 
 function storedBatches(machines: Machines, brokerId: number, name: PartitionName, startOffset: number): Buffer {

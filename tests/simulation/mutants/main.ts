@@ -17,6 +17,7 @@ import {
   UsageError,
   wholeNumber,
 } from '../../harness/command-line.ts';
+import { backupSeedsBase } from '../backup/parameters.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
 import { drawParameters } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
@@ -70,7 +71,7 @@ function* seedsFor(
   options: Options,
 ): Generator<number, undefined> {
   const { seeds } = options;
-  const from = options.from + ((known?.seed ?? 0) > queueSeedsBase ? queueSeedsBase : 0);
+  const from = options.from + ([backupSeedsBase, queueSeedsBase].find((base) => (known?.seed ?? 0) > base) ?? 0);
   const isFresh = options.isFresh || known === undefined;
   if (!isFresh) yield known.seed;
   const all = Array.from({ length: seeds }, (_, index) => from + index);

@@ -1,4 +1,5 @@
 import { UsageError } from '../../harness/command-line.ts';
+import { backupMutants } from './backup-mutants.ts';
 import { coordinatorMutants } from './coordinator-mutants.ts';
 import { directoryMutants } from './directory-mutants.ts';
 import { electionMutants } from './election-mutants.ts';
@@ -410,6 +411,7 @@ export const mutants: readonly Mutant[] = [
   ...electionMutants,
   ...shareMutants,
   ...workerMutants,
+  ...backupMutants,
 ];
 
 /** Throws a UsageError if there is no such mutant. */

@@ -46,8 +46,9 @@ export class Queue {
     const checker = new ShareChecker(world, truth, parameters, topics);
     this.#topics = topics;
     this.checker = checker;
-    world.observeWire = (id, runtime) =>
-      withShareWire(runtime, world.workerHosts, (host, memberId) => checker.open(id, host, memberId));
+    world.wrappers.push((id, runtime) =>
+      withShareWire(runtime, world.workerHosts, (host, memberId) => checker.open(id, host, memberId)),
+    );
     const context = { world, runLog, checker, parameters, topics, fail: this.#fail };
     this.workers = world.workerHosts.map((_, index) => new QueueWorker(context, index));
   }

@@ -92,7 +92,8 @@ export class Churn {
   async #create(): Promise<void> {
     const admin = this.#client.admin({ 'default.api.timeout.ms': 3_000, 'request.timeout.ms': 1_000 });
     await this.#until(async () => {
-      const [outcome] = await admin.createTopics([{ name: churnTopic, partitions: 1, replicationFactor: 2 }]);
+      const configs = { ...this.#world.parameters.backup?.topicSettings };
+      const [outcome] = await admin.createTopics([{ name: churnTopic, partitions: 1, replicationFactor: 2, configs }]);
       return outcome?.error === undefined || outcome.error.code === 36;
     });
     await admin.close();

@@ -23,6 +23,8 @@ interface Surroundings {
   readonly client: Client;
   readonly log: TransactionLogChecker;
   readonly records: TransactionalRecords;
+  /** In a restored cluster: a number above those of the attempts that are in the logs. */
+  readonly firstAttempt?: number;
 }
 
 /** The hosts on which a copier can run. */
@@ -38,7 +40,7 @@ export function hostsOf(copier: number): readonly [string, string] {
 export class Copiers {
   readonly #options: Surroundings;
   readonly #random: SeededRandom;
-  readonly #copies = new Copies();
+  readonly #copies: Copies;
   /** The running copiers, by host. */
   readonly #running = new Map<string, Copier>();
   #starts = 0;
@@ -49,6 +51,7 @@ export class Copiers {
 
   constructor(options: Surroundings) {
     this.#options = options;
+    this.#copies = new Copies(options.firstAttempt);
     this.#random = options.world.sim.random.fork('copiers');
   }
 
@@ -135,7 +138,8 @@ export class Copiers {
   async #createTopic(): Promise<void> {
     const admin = this.#options.client.admin({ 'default.api.timeout.ms': 20_000 });
     const { partitions } = this.#options.parameters;
-    const topic = { name: copiesTopic, partitions, replicationFactor: 3, configs: { 'min.insync.replicas': 2 } };
+    const configs = { 'min.insync.replicas': 2, ...this.#options.world.parameters.backup?.topicSettings };
+    const topic = { name: copiesTopic, partitions, replicationFactor: 3, configs };
     for (;;) {
       const [made] = await admin.createTopics([topic]).catch((error: unknown) => {
         if (!(error instanceof KafkaError)) throw error;

@@ -14,7 +14,7 @@ import {
   running,
   type Scene,
 } from './scene.ts';
-import type { AmbushKind, FaultKind, HostKind, OperationKind, QueueKind } from './schedule.ts';
+import type { AmbushKind, BackupKind, FaultKind, HostKind, OperationKind, QueueKind } from './schedule.ts';
 import { damageSmallFile } from './small-files.ts';
 import { coordinatorPort, idOf, type World } from './world.ts';
 
@@ -135,7 +135,7 @@ const calls: readonly (DiskCall | undefined)[] = [
   'batch',
 ];
 
-type PlainKind = Exclude<FaultKind, AmbushKind | HostKind | OperationKind | QueueKind>;
+type PlainKind = Exclude<FaultKind, AmbushKind | HostKind | BackupKind | OperationKind | QueueKind>;
 
 export const actions: Readonly<Record<PlainKind, Action>> = {
   clog: (scene) => {

@@ -1,3 +1,5 @@
+import type { Backup } from '../backup/backup.ts';
+import { backupFaults } from '../backup/faults.ts';
 import { queueFaults } from '../queues/faults.ts';
 import type { Queue } from '../queues/queue.ts';
 import { ambushes } from './ambushes.ts';
@@ -18,7 +20,7 @@ import type { World } from './world.ts';
 /** The interval between the disk copies from which older files are restored. */
 const backupMs = 3_000;
 
-const allActions = { ...actions, ...ambushes, ...operations, ...queueFaults, ...hostFaults };
+const allActions = { ...actions, ...ambushes, ...operations, ...queueFaults, ...hostFaults, ...backupFaults };
 
 /** Injects the faults of a schedule. */
 export class FaultScript {
@@ -27,6 +29,7 @@ export class FaultScript {
   readonly #admin: AdminFaults;
   readonly #group: GroupMembers | undefined;
   readonly #queue: Queue | undefined;
+  readonly #backup: Backup | undefined;
   readonly #placement: Placement;
   readonly resizing: Resizing;
   readonly members: QuorumMembers;
@@ -45,6 +48,7 @@ export class FaultScript {
       readonly resizing: Resizing;
       readonly group: GroupMembers | undefined;
       readonly queue: Queue | undefined;
+      readonly backup: Backup | undefined;
     },
   ) {
     this.#world = world;
@@ -54,6 +58,7 @@ export class FaultScript {
     this.resizing = actors.resizing;
     this.#group = actors.group;
     this.#queue = actors.queue;
+    this.#backup = actors.backup;
     this.members = new QuorumMembers(world);
     this.atlas = new FaultAtlas(pick(world.brokerIds, world.sim.random.fork('atlas')));
   }
@@ -116,6 +121,7 @@ export class FaultScript {
       resizing: this.resizing,
       group: this.#group,
       queue: this.#queue,
+      backup: this.#backup,
       members: this.members,
       after: (ms, end) =>
         sim.at(ms, () => {

@@ -1,8 +1,10 @@
 import { type Delay, SeededRandom } from '@naru/runtime/simulated';
+import { type BackupParameters, backupSeedsBase, drawBackup } from '../backup/parameters.ts';
 import { type LayoutName, layoutNames, layouts } from '../layouts.ts';
 import { drawQueue, type QueueParameters, queueSeedsBase, queueSettings } from '../queues/parameters.ts';
 import {
   ambushWeathers,
+  drawBackupFaults,
   drawHostFaults,
   drawQueueFaults,
   drawSchedule,
@@ -99,6 +101,7 @@ export interface Parameters {
   readonly descriptorsMax: number | undefined;
   readonly transactions: TransactionParameters | undefined;
   readonly queue?: QueueParameters;
+  readonly backup?: BackupParameters;
   readonly brokerSettings: Readonly<Record<string, string | number | boolean>>;
   readonly coordinatorSettings: Readonly<Record<string, string | number | boolean>>;
   readonly networkDelay: Delay;
@@ -120,8 +123,36 @@ export interface Parameters {
 export type RunsWithTransactions = 'all' | 'some';
 
 export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'): Parameters {
+  if (seed > backupSeedsBase) return drawClusterWithBackup(seed);
   const cluster = seed > queueSeedsBase ? withQueue(drawCluster(seed, 'some')) : drawCluster(seed, runs);
   return runs === 'all' && layoutSeeds.has(seed % 32) ? withLayout(cluster) : cluster;
+}
+
+/**
+ * A complete point needs a moment in which every partition has a leader, so the run keeps only some of the usual
+ * faults. Its workloads are light, because a restored cluster follows.
+ */
+function drawClusterWithBackup(seed: number): Parameters {
+  const random = new SeededRandom(`backup ${seed}`);
+  const usual = seed % 3 === 0 ? withQueue(drawCluster(seed, 'some')) : drawCluster(seed, 'all');
+  const cluster = layoutSeeds.has(seed % 32) ? withLayout(usual) : usual;
+  const faultsMs = Math.min(cluster.faultsMs, 9_000);
+  const keptShare = pick([0.2, 0.5, 1], random);
+  const kept = cluster.faults
+    .filter(({ atMs }) => atMs < faultsMs && random.chance(keptShare))
+    .map((fault, id) => ({ ...fault, id }));
+  return {
+    ...cluster,
+    backup: drawBackup(random.fork('settings')),
+    coordinators: 3,
+    producers: cluster.producers.slice(0, 2),
+    transactions: cluster.transactions && { ...cluster.transactions, pauseMs: 150 },
+    hasAccess: false,
+    brokerSettings: { ...cluster.brokerSettings, 'log.retention.check.interval.ms': between(500, 2_000, random) },
+    faultsMs,
+    faults: [...kept, ...drawBackupFaults(random, kept.length, faultsMs)].sort((a, b) => a.atMs - b.atMs),
+    lastingFault: undefined,
+  };
 }
 
 /** Installs the cluster on three hosts. Retention checks are frequent, so that they meet the wrong clocks. */

@@ -1,4 +1,8 @@
 import type { Consumer } from '@naru/client';
+import type { Simulation } from '@naru/runtime/simulated';
+import { Backup, type BackupCounts } from '../backup/backup.ts';
+import { purgedTopic } from '../backup/parameters.ts';
+import { RestoredRun } from '../backup/restored-run.ts';
 import { AccessChecker, guardedTopic } from '../checkers/access.ts';
 import { ClientChecker } from '../checkers/client.ts';
 import { CompactionChecker, compactedTopics } from '../checkers/compaction.ts';
@@ -71,6 +75,8 @@ export interface RunReport {
   readonly transactions: number;
   /** Only in a run with a share group. */
   readonly queue?: ShareCounts;
+  /** Only in a run with a backup. */
+  readonly backup?: BackupCounts;
   readonly faults: Readonly<Record<string, number>>;
   /** Virtual milliseconds from the end of the faults until every ISR is complete. */
   readonly recoveredMs: number;
@@ -90,7 +96,7 @@ const uncaught = ['unhandledRejection', 'uncaughtException'] as const;
 export async function runSeed(parameters: Parameters, runLog = new RunLog()): Promise<RunReport> {
   const run = new Run(parameters, runLog);
   const unhandled = (error: unknown): void => {
-    if (!run.world.sim.hasGhost) run.world.sim.at(0, () => raise(error));
+    if (!run.sim.hasGhost) run.sim.at(0, () => raise(error));
   };
   for (const event of uncaught) process.on(event, unhandled);
   try {
@@ -138,10 +144,12 @@ class Run {
   readonly #group: GroupMembers | undefined;
   readonly #copiers: Copiers | undefined;
   readonly #queue: Queue | undefined;
+  readonly #backup: Backup | undefined;
   readonly #staleReader: StaleReader;
   readonly #script: FaultScript;
   /** Coordinators that stay down until the end. */
   readonly #dead = new Set<string>();
+  #restored: RestoredRun | undefined;
   #recoveredMs = -1;
   #isOver = false;
 
@@ -170,8 +178,9 @@ class Run {
     this.#placement = new Placement(this.world, operator);
     const resizing = new Resizing(this.world, operator, runLog);
     this.#queue = parameters.queue && new Queue(this.world, this.#truth, runLog, operator, parameters.queue);
+    this.#backup = parameters.backup && new Backup(this.world, this.#truth, runLog, operator);
     const actors = { admin: this.#churn, placement: this.#placement, resizing, group: this.#group, queue: this.#queue };
-    this.#script = new FaultScript(this.world, runLog, actors);
+    this.#script = new FaultScript(this.world, runLog, { ...actors, backup: this.#backup });
     this.#replicas = new ReplicaChecker(this.world, this.#truth, this.#script.atlas);
     this.world.observe({
       brokerStarted: () => {},
@@ -196,6 +205,11 @@ class Run {
     if (runLog.isPrinted) this.#logStates();
   }
 
+  /** The simulation that is running. A restored cluster has its own. */
+  get sim(): Simulation {
+    return (this.#restored ?? this).world.sim;
+  }
+
   #transactions(): Copiers | undefined {
     const { transactions } = this.#parameters;
     if (transactions === undefined) return undefined;
@@ -210,12 +224,14 @@ class Run {
     const { faults, faultsMs, brokers } = this.#parameters;
     this.world.startAll();
     await sim.runUntil(() => this.world.brokers.size === brokers);
+    if (this.#backup !== undefined) await sim.complete(this.#backup.enable());
     await sim.complete(this.#workload.createTopics());
+    this.#backup?.start();
     if (this.#queue !== undefined) await sim.complete(this.#queue.start());
     this.#workload.start();
     this.#group?.start();
     if (this.#parameters.hasTable) this.#table.start();
-    if (this.#queue === undefined) this.#registers.start();
+    if (this.#queue === undefined && this.#backup === undefined) this.#registers.start();
     this.#staleReader.start();
     this.#access?.start();
     this.#copiers?.start();
@@ -227,11 +243,23 @@ class Run {
     await this.#recover();
     await this.#queue?.drain();
     await this.#readEverything();
+    if (this.#backup !== undefined) await this.#backup.settle();
     await checkProgress({ sim, brokers: () => this.world.brokers.values() });
     this.#isOver = true;
     await this.#compare();
     await sim.complete(this.#workload.close());
     await this.#surviveLastingFault();
+    await this.#restore();
+  }
+
+  /** Restores a random point on empty machines. In some runs, the restored cluster is lost and restored as well. */
+  async #restore(): Promise<void> {
+    let lost = this.#backup;
+    for (let count = 1; lost !== undefined && count <= lost.parameters.restores; count++) {
+      this.#restored = new RestoredRun(lost, count, this.#runLog);
+      lost = await this.#restored.play();
+      this.world.sim.trace(this.sim.traceHash);
+    }
   }
 
   async #surviveLastingFault(): Promise<void> {
@@ -254,6 +282,7 @@ class Run {
     this.#runLog.write('FAULT', 'all faults end');
     const healedMs = sim.nowMs;
     this.#script.heal();
+    this.#backup?.endFaults();
     this.#restartHosts();
     // Coordinators that are stopping or outside the quorum cannot replace those that stay down.
     const isStopping = (id: number): boolean => this.world.isStopping(`c${id}`);
@@ -271,6 +300,7 @@ class Run {
     this.#workload.pauseSending();
     this.#copiers?.pause();
     if (!this.#script.resizing.isIdle) await this.#finishResizing();
+    if (this.#backup !== undefined) await this.#backup.recoverWithoutStore(() => this.#isHealthy());
     await sim.runUntil(() => this.#isHealthy(), recoveryMsMax);
     this.#recoveredMs = sim.nowMs - healedMs;
     this.#workload.resumeSending();
@@ -279,6 +309,7 @@ class Run {
     await sim.runUntil(() => this.#history.ackedCount > acked + 20, recoveryMsMax);
     this.#workload.pauseSending();
     this.#churn.stop();
+    this.#backup?.stop();
     this.#access?.stop();
     this.#table.stop();
     this.#registers.stop();
@@ -342,7 +373,7 @@ class Run {
   *#partitions(): Iterable<{ readonly topic: string; readonly partition: number }> {
     yield* this.#workload.partitions;
     if (this.world.control.stateOf(copiesTopic, 0) !== undefined) yield* this.#copiers?.partitions ?? [];
-    for (const topic of [guardedTopic, lettersTopic, ...compactedTopics]) {
+    for (const topic of [guardedTopic, lettersTopic, purgedTopic, ...compactedTopics]) {
       for (let partition = 0; this.world.control.stateOf(topic, partition) !== undefined; partition++) {
         yield { topic, partition };
       }
@@ -445,6 +476,7 @@ class Run {
       this.#failIfAnyFailed();
     }
     this.#queue?.checker.afterEvent();
+    this.#backup?.checker.afterEvent(host);
   }
 
   /** Throws the first error of a background loop. */
@@ -510,6 +542,7 @@ class Run {
 
   /** The state of the cluster, for a run that did not complete. */
   describeState(): string {
+    if (this.#restored !== undefined) return this.#restored.describeState();
     const lines = [`at ${this.world.sim.nowMs.toFixed(0)} ms; open sends ${this.#workload.openSends}`];
     for (const { name } of this.world.sim.nodes) {
       const node = this.world.node(name);
@@ -542,6 +575,7 @@ class Run {
       denied: this.#access?.denied ?? 0,
       transactions: this.#copiers?.counts.commits ?? 0,
       ...(this.#queue && { queue: this.#queue.checker.counts }),
+      ...(this.#backup && { backup: this.#backup.counts }),
       faults: Object.fromEntries(this.#script.counts),
       recoveredMs: this.#recoveredMs,
     };

@@ -1,4 +1,5 @@
 import type { SeededRandom } from '@naru/runtime/simulated';
+import type { Backup } from '../backup/backup.ts';
 import type { Queue } from '../queues/queue.ts';
 import type { FaultAtlas } from './fault-atlas.ts';
 import type { GroupMembers } from './group-members.ts';
@@ -22,6 +23,8 @@ export interface Scene {
   readonly group: GroupMembers | undefined;
   /** Undefined in a run without a share group. */
   readonly queue: Queue | undefined;
+  /** Undefined in a run without a backup. */
+  readonly backup: Backup | undefined;
   readonly members: QuorumMembers;
   /** Ends the fault after `ms`, unless all faults have been healed before. */
   after(ms: number, end: () => void): void;

@@ -90,6 +90,18 @@ export const queueKinds = [
 ] as const;
 export type QueueKind = (typeof queueKinds)[number];
 
+/** Faults of the backup and its store (`backup/faults.ts`). */
+export const backupKinds = [
+  'store-outage',
+  'store-outage-of-broker',
+  'slow-store',
+  'late-store-writes',
+  'wrong-store',
+  'interrupt-round',
+  'request-point',
+] as const;
+export type BackupKind = (typeof backupKinds)[number];
+
 /** Faults of all nodes of one host (`host-faults.ts`), in the runs that have a layout. */
 export const hostKinds = ['host-down', 'host-isolated', 'host-paused', 'host-full', 'host-clock'] as const;
 export type HostKind = (typeof hostKinds)[number];
@@ -116,6 +128,7 @@ export type FaultKind =
   | (typeof fileKinds)[number]
   | OperationKind
   | QueueKind
+  | BackupKind
   | HostKind
   | AmbushKind;
 
@@ -262,6 +275,19 @@ export function drawQueueFaults(random: SeededRandom, firstId: number, durationM
       kind,
       atMs: random.nextInt(durationMs),
       durationMs: 1 + random.nextInt(1_500),
+    }));
+}
+
+/** A run with a backup has its own faults, and more of those that change what a round has to save. */
+export function drawBackupFaults(random: SeededRandom, firstId: number, durationMs: number): readonly Fault[] {
+  const changes = ['move-partition', 'elect-preferred', 'recreate-topic', 'add-partition'] as const;
+  return ([...backupKinds, ...changes, 'interrupt-round'] as const)
+    .filter(() => random.chance(0.6))
+    .map((kind, index) => ({
+      id: firstId + index,
+      kind,
+      atMs: random.nextInt(durationMs),
+      durationMs: 1 + random.nextInt(3_000),
     }));
 }
 

@@ -76,7 +76,11 @@ export class Workload {
           name: topic.name,
           partitions: topic.partitions,
           replicationFactor: topic.replicas,
-          configs: { 'min.insync.replicas': topic.minInSync, 'flush.before.ack': topic.flushBeforeAck },
+          configs: {
+            'min.insync.replicas': topic.minInSync,
+            'flush.before.ack': topic.flushBeforeAck,
+            ...this.#world.parameters.backup?.topicSettings,
+          },
         },
       ]);
       // An earlier attempt may have created the topic although its response was lost. A new cluster may not have all

@@ -57,8 +57,8 @@ export class World {
   readonly copierHosts: readonly string[];
   /** Machines of the share group's workers. They are also in `clientHosts`. */
   readonly workerHosts: readonly string[];
-  /** Wraps the runtime of each broker that starts. */
-  observeWire = (_brokerId: number, runtime: Runtime): Runtime => runtime;
+  /** These wrap the runtime of each broker that starts. */
+  readonly wrappers: ((brokerId: number, runtime: Runtime) => Runtime)[] = [];
   readonly crashPoints: CrashPoints;
   /** The committed metadata, regardless of what any broker knows. */
   readonly control = new Control();
@@ -288,7 +288,7 @@ export class World {
     const guarded = this.crashPoints.guard(host, this.#runtimeOf(host));
     const { descriptorsMax } = this.parameters;
     const disk = descriptorsMax === undefined ? guarded.disk : withDescriptorBudget(guarded, descriptorsMax).disk;
-    const runtime = this.observeWire(id, { ...guarded, disk });
+    const runtime = this.wrappers.reduce<Runtime>((inner, wrap) => wrap(id, inner), { ...guarded, disk });
     const broker = await createBroker(runtime, config, { logger: this.#runLog.loggerOf(host) });
     if (!isCurrent()) return undefined;
     this.#brokers.set(id, broker);

@@ -1,5 +1,6 @@
 import { codeHash } from '../../../scripts/checks/code-hash.ts';
 import { type Check, type CheckRecord, Suite } from '../../../scripts/checks/record.ts';
+import { backupSeedsBase } from '../backup/parameters.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
 import { seedsThatFailed, seedsWithTransactionsThatFailed } from '../seeds.ts';
 import type { RunsWithTransactions } from '../swarm/parameters.ts';
@@ -27,7 +28,10 @@ export function activitySuite(transactions: RunsWithTransactions): Suite {
   return new Suite(`activity with transactions in ${transactions} runs`, hashOfRuns);
 }
 
-/** A seed with a share group follows every eighth seed. These are consecutive too, so that all weathers occur. */
+/**
+ * A seed with a share group follows every eighth seed, and one with a backup every tenth. These are consecutive too,
+ * so that all weathers occur.
+ */
 export function* consecutiveSeeds(
   first: number,
   count: number,
@@ -36,8 +40,9 @@ export function* consecutiveSeeds(
   const suite = seedSuite(transactions);
   for (let played = 1; played <= count; played++) {
     yield { suite, id: first + played - 1, transactions };
-    if (first <= queueSeedsBase && played % 8 === 0)
-      yield { suite, id: queueSeedsBase + Math.floor((first + played) / 8), transactions };
+    if (first > queueSeedsBase) continue;
+    if (played % 8 === 0) yield { suite, id: queueSeedsBase + Math.floor((first + played) / 8), transactions };
+    if (played % 10 === 0) yield { suite, id: backupSeedsBase + Math.floor((first + played) / 10), transactions };
   }
 }
 

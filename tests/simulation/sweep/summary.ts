@@ -1,3 +1,5 @@
+import { backupCounts } from '../backup/backup.ts';
+import { backupSeedsBase } from '../backup/parameters.ts';
 import { shareCounts } from '../checkers/shares.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
 import type { RunsWithTransactions } from '../swarm/parameters.ts';
@@ -5,6 +7,7 @@ import type { RunReport } from '../swarm/run.ts';
 import {
   addedKinds,
   ambushKinds,
+  backupKinds,
   faultKinds,
   fileKinds,
   hostKinds,
@@ -39,6 +42,7 @@ const mustHappenToo = ['epochs', 'protocolChanges', 'denied', 'transactions'] as
 const allAmbushesMin = 300;
 
 export function isVacuous(report: RunReport): boolean {
+  if (report.backup !== undefined) return report.acked < least.acked / 2 || faultsOf(report) === 0;
   if (report.queue !== undefined) return report.queue.accepted < least.acked || faultsOf(report) < least.faults / 2;
   return report.acked < least.acked || report.elections < least.elections || faultsOf(report) < least.faults;
 }
@@ -52,6 +56,7 @@ export function activityOf(report: RunReport): string[] {
   return [
     ...[...mustHappen, ...mustHappenToo].filter((what) => report[what] > 0),
     ...shareCounts.filter((name) => (report.queue?.[name] ?? 0) > 0).map((name) => `jobs ${name}`),
+    ...backupCounts.filter((name) => (report.backup?.[name] ?? 0) > 0),
     ...Object.keys(report.faults),
     ...(report.violation === undefined && isVacuous(report) ? [`vacuous ${report.seed}`] : []),
   ];
@@ -67,12 +72,14 @@ export function vacuityOf(
   const tolerated = seeds.length < sweepMin ? Math.max(0, seeds.length - 1) : vacuousShareMax * seeds.length;
   if (vacuous.length > tolerated)
     return `${vacuous.length} of ${seeds.length} runs proved nothing: ${vacuous.join(' ')}`;
-  const queueRuns = seeds.filter((seed) => seed > queueSeedsBase).length;
-  const otherRuns = seeds.length - queueRuns;
+  const backupRuns = seeds.filter((seed) => seed > backupSeedsBase).length;
+  const queueRuns = seeds.filter((seed) => seed > queueSeedsBase).length - backupRuns;
+  const otherRuns = seeds.length - queueRuns - backupRuns;
   const outcomesOfJobs = shareCounts.filter((name) => name !== 'bystanders').map((name) => `jobs ${name}`);
   const allFaults = [...faultKinds, ...addedKinds, ...lateKinds, ...latestKinds, ...fileKinds, ...lastingKinds];
   const missing = [
     ...(queueRuns < sweepMin ? [] : [...outcomesOfJobs, ...queueKinds]),
+    ...(backupRuns < sweepMin ? [] : [...backupCounts, ...backupKinds]),
     ...(otherRuns < sweepMin ? [] : mustHappen),
     ...(otherRuns < allFaultsMin ? [] : [...mustHappenToo, ...allFaults]),
     ...(otherRuns < allFaultsMin || runs === 'some' ? [] : hostKinds),
@@ -112,6 +119,7 @@ export class Summary {
       `ISR changes     ${this.#sum((r) => r.isrChanges)}, truncations ${this.#sum((r) => r.truncations)}`,
       `groups          ${this.#sum((r) => r.generations)} generations, ${this.#sum((r) => r.epochs)} epochs of server-assigned groups, ${this.#sum((r) => r.protocolChanges)} protocol changes, ${this.#sum((r) => r.commits)} offsets committed; ${this.#sum((r) => r.cleaned)} records removed by compaction`,
       `share groups    ${this.#queueSeeds} seeds: ${shareCounts.map((name) => `${this.#sum((r) => r.queue?.[name] ?? 0)} ${name}`).join(', ')}`,
+      `backups         ${this.#sum((r) => (r.backup ? 1 : 0))} seeds: ${backupCounts.map((name) => `${this.#sum((r) => r.backup?.[name] ?? 0)} ${name}`).join(', ')}`,
       `full ISR after  median ${this.#median((r) => r.recoveredMs)} ms, at most ${Math.max(...this.#reports.map((r) => Math.round(r.recoveredMs)))} ms after the end of the faults`,
       `faults          median ${this.#median(faultsOf)} a seed: ${byCount.join(', ')}`,
     ];

@@ -1,0 +1,101 @@
+import { type BackupState, decodeBackupState, parsePointName } from '@naru/broker/backup';
+import { churnTopic } from '../swarm/churn.ts';
+import { require } from '../swarm/violation.ts';
+import { idOf, type World } from '../swarm/world.ts';
+import type { CommittedLogs } from './committed-logs.ts';
+import { type CheckedPoint, checkPoint } from './restore-points.ts';
+import type { Replica } from './truth.ts';
+
+/** Checks B1, B2 and B7 on the committed `/backup`, the objects in the store and the starts of the local logs. */
+export class BackupChecker {
+  /** The committed points, oldest first. */
+  readonly points: CheckedPoint[] = [];
+  state: BackupState | undefined;
+  /** Set while the cluster is a restored one that no operator has resumed. */
+  isSuspended = false;
+  /** How often a replica has removed records that are still retained. */
+  offloads = 0;
+  readonly #world: World;
+  readonly #logs: CommittedLogs;
+  readonly #objects: ReadonlyMap<string, Buffer>;
+  readonly #localStarts = new WeakMap<Replica, number>();
+  /** Checks run after the event, where the product cannot catch their errors. */
+  readonly #deferred: (() => void)[] = [];
+
+  constructor(world: World, logs: CommittedLogs, objects: ReadonlyMap<string, Buffer>) {
+    this.#world = world;
+    this.#logs = logs;
+    this.#objects = objects;
+    world.control.listenToTree(({ znodes }) => {
+      const znode = znodes.get('/backup');
+      if (znode !== undefined) this.#changed(decodeBackupState(znode.path, znode.data));
+    });
+  }
+
+  /** The points that must not have expired, oldest first. */
+  get retained(): CheckedPoint[] {
+    const scheduled = this.points.filter(({ kind }) => kind === 'scheduled');
+    const horizon = scheduled.at(-(this.state?.retainedPoints ?? 0))?.round ?? 0;
+    return this.points.filter(({ round }) => round >= horizon);
+  }
+
+  /** To be called when a broker sends a request that changes the store. */
+  requested(brokerId: number, method: 'put' | 'delete', key: string): void {
+    this.#deferred.push(() => {
+      require(!this.isSuspended, 'B7', () => `b${brokerId} is suspended, and requests to ${method} ${key}`);
+      const point = method === 'delete' ? this.retained.find(({ objects }) => objects.has(key)) : undefined;
+      require(point === undefined, 'B2', () => `b${brokerId} deletes ${key}, which ${point?.name} needs`);
+    });
+  }
+
+  afterEvent(host: string | undefined): void {
+    if (this.#deferred.length > 0) for (const check of this.#deferred.splice(0)) check();
+    if (!host?.startsWith('b')) return;
+    for (const { partition } of this.#world.brokers.get(idOf(host))?.replicas.hosted ?? []) {
+      if (partition !== undefined) this.#checkLocalStart(host, partition);
+    }
+  }
+
+  /** A restore may choose any point that is listed, even one whose runner failed before the commit. */
+  checkListedPoints(): CheckedPoint[] {
+    const horizon = this.retained[0]?.round ?? 0;
+    const keys = [...this.#objects.keys()].filter((key) => {
+      return (parsePointName(key.split('/')[2] ?? '')?.round ?? -1) >= horizon;
+    });
+    return keys.map((key) => checkPoint(key, this.#objects, this.#logs));
+  }
+
+  #changed(state: BackupState): void {
+    this.state = state;
+    if (state.point === undefined || state.point === this.points.at(-1)?.name) return;
+    const point = checkPoint(`${state.id}/points/${state.point}`, this.#objects, this.#logs);
+    for (const before of this.points.at(-1)?.partitions ?? []) {
+      const { topic, topicId, partition, endOffset } = before;
+      const now = point.partitions.find((saved) => saved.topicId === topicId && saved.partition === partition);
+      require(now === undefined ? topic === churnTopic : now.endOffset >= endOffset, 'B1', () =>
+        `${topic}-${partition} was saved up to ${endOffset}, and in round ${point.round} up to ${now?.endOffset}`);
+    }
+    this.points.push(point);
+    for (const { name, objects } of this.retained) {
+      const lost = objects.keys().find((key) => !this.#objects.has(key));
+      require(lost === undefined, 'B2', () => `the retained point ${name} has lost ${lost}`);
+    }
+  }
+
+  /** Row 106: the store must hold the retained records below the local log, and the ends of their transactions. */
+  #checkLocalStart(host: string, replica: Replica): void {
+    const start = replica.log.logStartOffset;
+    const before = this.#localStarts.get(replica);
+    if (start === before) return;
+    this.#localStarts.set(replica, start);
+    const log = this.#logs.of({ topic: replica.topic, topicId: replica.topicId, partition: replica.index });
+    // A log that opens with a later start has lost files, and is repaired.
+    if (before === undefined || start <= log.deletableBelow) return;
+    const saved = this.points.flatMap(({ partitions }) => partitions).findLast((each) => this.#logs.of(each) === log);
+    const savedEnd = saved?.endOffset ?? 0;
+    const stableEnd = log.scan.openAt(savedEnd)[0]?.firstOffset ?? savedEnd;
+    require(this.#world.parameters.backup?.topicSettings !== undefined && start <= stableEnd, 'B1', () =>
+      `${host} removes ${log.name} below ${start}; it is saved up to ${savedEnd}, and stable up to ${stableEnd}`);
+    this.offloads++;
+  }
+}

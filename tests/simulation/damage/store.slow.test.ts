@@ -1,0 +1,15 @@
+// The cases of `npm run sim:damage -- --role store` that find mutants: rows 101, 104, 105 and 109.
+import { expect, test } from 'vitest';
+import { DamageCases } from './play.ts';
+
+const cases = new DamageCases();
+
+test.each([
+  { order: 'last', damage: 'disaster', path: 'wrong-log' },
+  { order: 'last', damage: 'disaster', path: 'clone-starts-together' },
+  { order: 'last', damage: 'disaster', path: 'abandoned-cut' },
+  { order: 'last', damage: 'deleted', path: 'point' },
+  { order: 'first', damage: 'flipped-start', path: 'archive/first/data' },
+] as const)('the restore has every record after $damage $path', { timeout: 300_000 }, async (chosen) => {
+  expect((await cases.play({ role: 'store', outage: 'stopped', ...chosen })).failure).toBeUndefined();
+});
