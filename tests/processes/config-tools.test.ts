@@ -36,7 +36,7 @@ test("a topic's settings are changed, described with their synonyms, and removed
   expect(await configs('--describe', ...entity)).toEqual(
     printed(
       'Dynamic configs for topic t are:',
-      '  cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, DEFAULT_CONFIG:cleanup.policy=delete}',
+      '  cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, DEFAULT_CONFIG:log.cleanup.policy=delete}',
       retention,
     ),
   );
@@ -44,7 +44,7 @@ test("a topic's settings are changed, described with their synonyms, and removed
   const all = await configs('--topic', 't', '--describe', '--all');
   expect(all.stdout.split('\n').slice(0, 2)).toEqual([
     'All configs for topic t are:',
-    '  check.records=false sensitive=false synonyms={DEFAULT_CONFIG:check.records=false}',
+    '  check.records=false sensitive=false synonyms={DEFAULT_CONFIG:log.check.records=false}',
   ]);
   expect(all.stdout).toContain(`${retention}\n`);
   expect(await configs('--entity-type', 'topics', '--describe')).toEqual(

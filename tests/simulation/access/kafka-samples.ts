@@ -108,9 +108,11 @@ const groupSamples: Samples = {
 
 const topicSamples: Samples = {
   CreateTopics: [
-    { request: { topics: [{ name: 'new', numPartitions: 1, replicationFactor: 1 }], validateOnly: true } },
+    // Later versions also report whether the settings may be described.
+    { request: { topics: [{ name: 'new', numPartitions: 1, replicationFactor: 1 }], validateOnly: true }, version: 4 },
   ],
-  DeleteTopics: [{ request: { topics: [{ name: 'absent' }], timeoutMs: 100 } }],
+  // This topic exists, but no permission lets a client delete it.
+  DeleteTopics: [{ request: { topics: [{ name: '__consumer_offsets' }], timeoutMs: 100 } }],
   DeleteRecords: [
     {
       request: { topics: [{ name: topic, partitions: [{ partitionIndex: partition, offset: 0 }] }], timeoutMs: 100 },

@@ -57,7 +57,7 @@ test('the settings of a new topic are shown only to clients that may see setting
   const hidden = {
     errorCode: 0,
     topicConfigErrorCode: refused,
-    configs: null,
+    configs: [],
     numPartitions: -1,
     replicationFactor: -1,
   };

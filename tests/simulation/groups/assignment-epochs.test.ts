@@ -45,22 +45,22 @@ async function commit(memberId: string, generationId: number, partitions: number
   return answer?.topics[0]?.partitions[0]?.errorCode;
 }
 
-/** Member a received both partitions in epoch 1, and has revoked partition 1 for member b in epoch 2. */
+/** Member a received both partitions in epoch 2, and has revoked partition 1 for member b in epoch 3. */
 beforeEach(async () => {
   stage = await TransactionStage.start();
   await stage.cluster.createTopic(topic, 2, 1);
   await moveCoordinator(stage.one);
-  expect(await heartbeat('a', 0, [], 'first')).toEqual([1, [0, 1]]);
-  expect(await heartbeat('b', 0, [], 'second')).toEqual([2, []]);
-  expect(await heartbeat('a', 1, [0, 1])).toEqual([1, [0]]);
-  expect(await heartbeat('a', 1, [0])).toEqual([2, undefined]);
+  expect(await heartbeat('a', 0, [], 'first')).toEqual([2, [0, 1]]);
+  expect(await heartbeat('b', 0, [], 'second')).toEqual([3, []]);
+  expect(await heartbeat('a', 2, [0, 1])).toEqual([2, [0]]);
+  expect(await heartbeat('a', 2, [0])).toEqual([3, [0]]);
 });
 
 test('a rebalance does not abort a transaction on a partition that stays', async () => {
   const { cluster, producer } = stage;
   const commitIn = async (partitions: number[]) => {
     const answer = await call(apis.txnOffsetCommit, 5, {
-      ...{ groupId, memberId: 'a', generationId: 1, topics: topicsOf(partitions) },
+      ...{ groupId, memberId: 'a', generationId: 2, topics: topicsOf(partitions) },
       ...{ transactionalId, producerId: producer.id, producerEpoch: producer.epoch },
     });
     return answer?.topics[0]?.partitions[0]?.errorCode;
@@ -75,41 +75,41 @@ test('a rebalance does not abort a transaction on a partition that stays', async
 });
 
 test('only epochs from the assignment to the present count', async () => {
-  expect([await commit('a', -1, [0]), await commit('a', 0, [0]), await commit('a', 3, [0])]).toEqual([
+  expect([await commit('a', -1, [0]), await commit('a', 1, [0]), await commit('a', 4, [0])]).toEqual([
     stale,
     stale,
     stale,
   ]);
-  expect([await commit('a', 1, [0]), await commit('a', 2, [0])]).toEqual([errorCodes.NONE, errorCodes.NONE]);
+  expect([await commit('a', 2, [0]), await commit('a', 3, [0])]).toEqual([errorCodes.NONE, errorCodes.NONE]);
 });
 
 test('a regained partition rejects epochs from before its revocation, even at the next coordinator', async () => {
-  expect(await heartbeat('b', 2)).toEqual([2, [1]]);
+  expect(await heartbeat('b', 3)).toEqual([3, [1]]);
   await heartbeat('b', -1);
-  expect(await heartbeat('a', 2, [0])).toEqual([3, [0, 1]]);
+  expect(await heartbeat('a', 3, [0])).toEqual([4, [0, 1]]);
   for (const coordinator of [stage.one, stage.other]) {
     await moveCoordinator(coordinator);
-    expect([await commit('a', 1, [1]), await commit('a', 2, [1])]).toEqual([stale, stale]);
-    expect([await commit('a', 1, [0]), await commit('a', 3, [1])]).toEqual([errorCodes.NONE, errorCodes.NONE]);
+    expect([await commit('a', 2, [1]), await commit('a', 3, [1])]).toEqual([stale, stale]);
+    expect([await commit('a', 2, [0]), await commit('a', 4, [1])]).toEqual([errorCodes.NONE, errorCodes.NONE]);
   }
 });
 
 test('a partition that is being revoked is still held', async () => {
   await heartbeat('0', 0, [], 'earliest');
-  expect(await heartbeat('a', 2, [0])).toEqual([2, []]);
-  expect(await commit('a', 1, [0])).toBe(errorCodes.NONE);
+  expect(await heartbeat('a', 3, [0])).toEqual([3, []]);
+  expect(await commit('a', 2, [0])).toBe(errorCodes.NONE);
 });
 
 test('a member that joins again has restarted at the committed offsets, so its earlier epochs are rejected', async () => {
-  expect(await heartbeat('a', 0, [], 'first')).toEqual([2, [0]]);
+  expect(await heartbeat('a', 0, [], 'first')).toEqual([3, [0]]);
   await moveCoordinator(stage.other);
-  expect([await commit('a', 1, [0]), await commit('a', 2, [0])]).toEqual([stale, errorCodes.NONE]);
+  expect([await commit('a', 2, [0]), await commit('a', 3, [0])]).toEqual([stale, errorCodes.NONE]);
 });
 
 test('a static member that was away has no earlier epochs', async () => {
   await heartbeat('a', -2, [], 'first');
-  expect(await commit('a', 1, [0])).toBe(stale);
-  expect(await heartbeat('c', 0, [], 'first')).toEqual([2, [0]]);
-  for (const epoch of [-2, -1, 0, 1]) expect(await commit('c', epoch, [0])).toBe(stale);
-  expect(await commit('c', 2, [0])).toBe(errorCodes.NONE);
+  expect(await commit('a', 2, [0])).toBe(stale);
+  expect(await heartbeat('c', 0, [], 'first')).toEqual([3, [0]]);
+  for (const epoch of [-2, -1, 0, 1, 2]) expect(await commit('c', epoch, [0])).toBe(stale);
+  expect(await commit('c', 3, [0])).toBe(errorCodes.NONE);
 });

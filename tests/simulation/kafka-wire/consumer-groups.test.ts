@@ -41,18 +41,18 @@ describe('server-assigned groups (KIP-848)', () => {
 
   test('a partition is assigned to its new member only after the old one has confirmed its revocation', async () => {
     const first = await heartbeat({ memberId: 'a' });
-    expect(first).toMatchObject({ errorCode: 0, memberId: 'a', memberEpoch: 1, heartbeatIntervalMs: 5_000 });
+    expect(first).toMatchObject({ errorCode: 0, memberId: 'a', memberEpoch: 2, heartbeatIntervalMs: 5_000 });
     const all = given(first) as readonly number[];
     const second = await heartbeat({ memberId: 'b' });
-    expect(second).toMatchObject({ errorCode: 0, memberEpoch: 2, assignment: { topicPartitions: [] } });
+    expect(second).toMatchObject({ errorCode: 0, memberEpoch: 3, assignment: { topicPartitions: [] } });
     // The member receives its reduced assignment in the old epoch, because it has not revoked anything yet.
-    const reduced = await stay('a', 1);
+    const reduced = await stay('a', 2);
     const kept = given(reduced) as readonly number[];
-    expect(reduced.memberEpoch).toBe(1);
+    expect(reduced.memberEpoch).toBe(2);
     expect(kept.length).toBe(Math.ceil(all.length / 2));
-    expect((await stay('b', 2)).assignment).toBeNull();
-    expect(await stay('a', 1, kept)).toMatchObject({ errorCode: 0, memberEpoch: 2 });
-    const moved = given(await stay('b', 2));
+    expect((await stay('b', 3)).assignment).toBeNull();
+    expect(await stay('a', 2, kept)).toMatchObject({ errorCode: 0, memberEpoch: 3 });
+    const moved = given(await stay('b', 3));
     expect([...kept, ...(moved ?? [])].sort()).toEqual([...all].sort());
   });
 
@@ -64,7 +64,7 @@ describe('server-assigned groups (KIP-848)', () => {
       validateOnly: false,
     });
     expect(responses).toMatchObject([{ errorCode: 0 }]);
-    expect((await stay('a', 1)).heartbeatIntervalMs).toBe(7_000);
+    expect((await stay('a', 2)).heartbeatIntervalMs).toBe(7_000);
   });
 
   test('commits carry the member epoch; v9 identifies topics by name, v10 by id', async () => {
@@ -75,11 +75,11 @@ describe('server-assigned groups (KIP-848)', () => {
       const claim = { groupId: 'g', memberId, generationId: memberEpoch };
       return (await call(apis.offsetCommit, version, { ...claim, topics })).topics[0]?.partitions[0]?.errorCode;
     };
-    expect(await commit(9, 1)).toBe(0);
-    expect(await commit(10, 1)).toBe(0);
+    expect(await commit(9, 2)).toBe(0);
+    expect(await commit(10, 2)).toBe(0);
     expect(await commit(9, 0)).toBe(errorCodes.STALE_MEMBER_EPOCH);
-    expect(await commit(9, 1, 'b')).toBe(errorCodes.UNKNOWN_MEMBER_ID);
-    expect(await commit(10, 1, 'a', 'AAAAAAAAAAAAAAAAAAAAAQ')).toBe(errorCodes.UNKNOWN_TOPIC_ID);
+    expect(await commit(9, 2, 'b')).toBe(errorCodes.UNKNOWN_MEMBER_ID);
+    expect(await commit(10, 2, 'a', 'AAAAAAAAAAAAAAAAAAAAAQ')).toBe(errorCodes.UNKNOWN_TOPIC_ID);
     const fetch = async (version: number, memberEpoch: number) => {
       const topics = [{ name: topic, topicId: idOf(topic), partitionIndexes: [0] }];
       const { groups } = await call(apis.offsetFetch, version, {
@@ -87,17 +87,17 @@ describe('server-assigned groups (KIP-848)', () => {
       });
       return groups[0];
     };
-    expect((await fetch(9, 1))?.topics[0]).toMatchObject({ name: topic, partitions: [{ committedOffset: 42 }] });
-    const byId = (await fetch(10, 1))?.topics[0];
+    expect((await fetch(9, 2))?.topics[0]).toMatchObject({ name: topic, partitions: [{ committedOffset: 42 }] });
+    const byId = (await fetch(10, 2))?.topics[0];
     expect(byId).toMatchObject({ topicId: idOf(topic), partitions: [{ committedOffset: 42, metadata: 'kept' }] });
-    expect((await fetch(9, 2))?.errorCode).toBe(errorCodes.STALE_MEMBER_EPOCH);
+    expect((await fetch(9, 3))?.errorCode).toBe(errorCodes.STALE_MEMBER_EPOCH);
   });
 
   test('fenced and unknown members, unknown assignors and invalid requests get their own error codes', async () => {
     await heartbeat({ memberId: 'a', instanceId: 'i' });
     const codeOf = async (answer: ReturnType<typeof heartbeat>) => (await answer).errorCode;
     expect(await codeOf(stay('a', 7))).toBe(errorCodes.FENCED_MEMBER_EPOCH);
-    expect(await codeOf(stay('b', 1))).toBe(errorCodes.UNKNOWN_MEMBER_ID);
+    expect(await codeOf(stay('b', 2))).toBe(errorCodes.UNKNOWN_MEMBER_ID);
     expect(await codeOf(heartbeat({ memberId: 'b', instanceId: 'i' }))).toBe(errorCodes.UNRELEASED_INSTANCE_ID);
     expect(await codeOf(heartbeat({ memberId: 'b', serverAssignor: 'mine' }))).toBe(errorCodes.UNSUPPORTED_ASSIGNOR);
     const badPattern = { memberId: 'b', subscribedTopicNames: [], subscribedTopicRegex: '(' };
@@ -113,14 +113,14 @@ describe('server-assigned groups (KIP-848)', () => {
     const back = await heartbeat({ memberId: 'b', instanceId: 'i' });
     expect(back.errorCode).toBe(0);
     for (const partition of given(back) ?? []) expect(given(first)).toContain(partition);
-    expect(await heartbeat({ memberId: 'a', instanceId: 'i', memberEpoch: 1 })).toMatchObject({
+    expect(await heartbeat({ memberId: 'a', instanceId: 'i', memberEpoch: 2 })).toMatchObject({
       errorCode: errorCodes.FENCED_INSTANCE_ID,
     });
   });
 
   test('version 0: the coordinator generates the member id; a regex subscription matches topics, except internal ones', async () => {
     const nameless = await call(apis.consumerGroupHeartbeat, 0, { ...joining, memberId: '' });
-    expect(nameless).toMatchObject({ errorCode: 0, memberEpoch: 1 });
+    expect(nameless).toMatchObject({ errorCode: 0, memberEpoch: 2 });
     expect(nameless.memberId).toMatch(/^[\w-]{22}$/);
     await call(apis.consumerGroupHeartbeat, 0, { ...joining, memberId: nameless.memberId ?? '', memberEpoch: -1 });
     const pattern = { memberId: 'p', subscribedTopicNames: [], subscribedTopicRegex: '.*' };
@@ -137,10 +137,10 @@ describe('server-assigned groups (KIP-848)', () => {
     expect(groups[0]).toMatchObject({
       errorCode: 0,
       groupState: 'Stable',
-      groupEpoch: 1,
-      assignmentEpoch: 1,
+      groupEpoch: 2,
+      assignmentEpoch: 2,
       assignorName: 'uniform',
-      members: [{ memberId: 'a', memberEpoch: 1, subscribedTopicNames: [topic], memberType: 1 }],
+      members: [{ memberId: 'a', memberEpoch: 2, subscribedTopicNames: [topic], memberType: 1 }],
     });
     expect(groups[0]?.members[0]?.assignment).toEqual(groups[0]?.members[0]?.targetAssignment);
     expect(groups[1]).toMatchObject({ errorCode: errorCodes.GROUP_ID_NOT_FOUND });
@@ -167,7 +167,7 @@ describe('server-assigned groups (KIP-848)', () => {
     expect(joined.errorCode).toBe(0);
     expect((await heartbeat({ memberId: 'a' })).errorCode).toBe(errorCodes.COORDINATOR_LOAD_IN_PROGRESS);
     await call(apis.leaveGroup, 3, { groupId: 'g', members: [{ memberId: joined.memberId }] });
-    expect(await heartbeat({ memberId: 'a' })).toMatchObject({ errorCode: 0, memberEpoch: 1 });
+    expect(await heartbeat({ memberId: 'a' })).toMatchObject({ errorCode: 0, memberEpoch: 2 });
     expect((await call(apis.deleteGroups, 2, { groupsNames: ['g'] })).results[0]?.errorCode).toBe(
       errorCodes.NON_EMPTY_GROUP,
     );

@@ -53,7 +53,7 @@ test('quotas are set, described, changed and removed', async () => {
   expect(await describeAll([{ entityType: 'client-id', matchType: 1, match: null }])).toEqual(all);
   expect(await describeAll([{ entityType: 'ip', matchType: 2, match: null }])).toMatchObject({ entries: [] });
   expect(await describeAll([{ entityType: 'team', matchType: 2, match: null }])).toMatchObject({
-    errorCode: errorCodes.INVALID_REQUEST,
+    errorCode: errorCodes.UNSUPPORTED_VERSION,
     entries: null,
   });
   expect(await alter(user, { consumer_byte_rate: -1 })).toMatchObject({ errorCode: errorCodes.INVALID_REQUEST });

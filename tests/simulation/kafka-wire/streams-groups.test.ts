@@ -46,15 +46,15 @@ async function configure(name: string, value: string): Promise<number | undefine
   return (await call(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false })).responses[0]?.errorCode;
 }
 
-/** Leaves a with task 0 since epoch 1 and b with task 1, both in epoch 2. */
+/** Leaves a with task 0 since epoch 2 and b with task 1, both in epoch 3. */
 async function twoMembers(): Promise<void> {
   expect(given(await join('a'))).toEqual(['active:0/0', 'active:0/1']);
-  expect(await join('b')).toMatchObject({ memberEpoch: 2, activeTasks: [], heartbeatIntervalMs: 500 });
-  expect(await heartbeat('a', 1)).toMatchObject({ memberEpoch: 1, ...owning('active:0/0') });
-  expect(given(await heartbeat('b', 2))).toBeNull();
-  expect(await commit('a', 1, 1)).toBe(0);
-  expect(await heartbeat('a', 1, owning('active:0/0'))).toMatchObject({ memberEpoch: 2 });
-  expect(await heartbeat('b', 2)).toMatchObject({ ...owning('active:0/1'), heartbeatIntervalMs: 5_000 });
+  expect(await join('b')).toMatchObject({ memberEpoch: 3, activeTasks: [], heartbeatIntervalMs: 500 });
+  expect(await heartbeat('a', 2)).toMatchObject({ memberEpoch: 2, ...owning('active:0/0') });
+  expect(given(await heartbeat('b', 3))).toBeNull();
+  expect(await commit('a', 2, 1)).toBe(0);
+  expect(await heartbeat('a', 2, owning('active:0/0'))).toMatchObject({ memberEpoch: 3 });
+  expect(await heartbeat('b', 3)).toMatchObject({ ...owning('active:0/1'), heartbeatIntervalMs: 5_000 });
 }
 
 beforeEach(async () => {
@@ -77,7 +77,7 @@ test('the coordinator waits for sources, creates internal topics and then assign
   expect(await listed()).toEqual(['streams NotReady']);
   await cluster.createTopic('lines', 2, 1);
   await cluster.untilLed('lines', 0);
-  const waiting = await heartbeat('a', 1);
+  const waiting = await heartbeat('a', 2);
   expect(statusOf(waiting)).toEqual([streamsStatusCodes.MISSING_INTERNAL_TOPICS]);
   await cluster.sim.runFor(500);
   const ready = await heartbeat('a', waiting.memberEpoch);
@@ -97,7 +97,7 @@ test('the status explains why an internal topic cannot be created', async () => 
   const stateChangelogTopics = [internal('log', { replicationFactor: 3 })];
   await join('a', { topology: topologyOf({ sourceTopics: [topic], stateChangelogTopics }) });
   await cluster.sim.runFor(500);
-  expect((await heartbeat('a', 1)).status?.[0]?.statusDetail).toMatch(/log could not be created: .*eplication factor/);
+  expect((await heartbeat('a', 2)).status?.[0]?.statusDetail).toMatch(/log could not be created: .*eplication factor/);
 });
 
 test('a commit with an earlier epoch counts only for a task that the member has held since', async () => {
@@ -107,13 +107,13 @@ test('a commit with an earlier epoch counts only for a task that the member has 
   const producer = await call(apis.initProducerId, 4, { transactionalId: 'tx', transactionTimeoutMs: 10_000 });
   const { STALE_MEMBER_EPOCH: stale, ILLEGAL_GENERATION: illegal, UNKNOWN_MEMBER_ID: unknown } = errorCodes;
   for (const [memberId, generationId, partition, ...expected] of [
-    ['a', 1, 0, 0, 0],
-    ['b', 2, 1, 0, 0],
-    ['a', 1, 1, stale, illegal],
+    ['a', 2, 0, 0, 0],
+    ['b', 3, 1, 0, 0],
     ['a', 2, 1, stale, illegal],
-    ['b', 1, 1, stale, illegal],
-    ['a', 3, 0, stale, illegal],
-    ['c', 2, 0, unknown, unknown],
+    ['a', 3, 1, stale, illegal],
+    ['b', 2, 1, stale, illegal],
+    ['a', 4, 0, stale, illegal],
+    ['c', 3, 0, unknown, unknown],
   ] as const) {
     const request = {
       ...producer,
@@ -133,11 +133,11 @@ test('a member that does not revoke in time is removed, although it sends heartb
   await join('a');
   await join('b');
   for (let i = 0; i < 3; i++) {
-    expect((await heartbeat('a', 1, owning('active:0/0', 'active:0/1'))).errorCode).toBe(0);
+    expect((await heartbeat('a', 2, owning('active:0/0', 'active:0/1'))).errorCode).toBe(0);
     await cluster.sim.runFor(3_500);
   }
-  expect((await heartbeat('a', 1)).errorCode).toBe(errorCodes.UNKNOWN_MEMBER_ID);
-  expect(given(await heartbeat('b', 2))).toHaveLength(2);
+  expect((await heartbeat('a', 2)).errorCode).toBe(errorCodes.UNKNOWN_MEMBER_ID);
+  expect(given(await heartbeat('b', 3))).toHaveLength(2);
 });
 
 test("a group's own settings delay the first assignment and add standbys, which the endpoints show", async () => {
@@ -149,8 +149,8 @@ test("a group's own settings delay the first assignment and add standbys, which 
   expect([statusOf(first), given(first)]).toEqual([[streamsStatusCodes.ASSIGNMENT_DELAYED], []]);
   await join('b', { topology, taskOffsets: [{ subtopologyId: '0', partition: 0, offset: 9 }] });
   await cluster.sim.runFor(1_000);
-  expect(given(await heartbeat('a', 1))).toEqual(['active:0/1', 'standby:0/0']);
-  const { memberEpoch, endpointInformationEpoch, partitionsByUserEndpoint } = await heartbeat('b', 2);
+  expect(given(await heartbeat('a', 2))).toEqual(['active:0/1', 'standby:0/0']);
+  const { memberEpoch, endpointInformationEpoch, partitionsByUserEndpoint } = await heartbeat('b', 3);
   expect(partitionsByUserEndpoint).toEqual([
     {
       userEndpoint: { host: 'a', port: 40_000 },
@@ -167,7 +167,7 @@ test("a group's own settings delay the first assignment and add standbys, which 
 test('a request to stop reaches all members until the group is empty', async () => {
   await twoMembers();
   await heartbeat('a', -1, { shutdownApplication: true });
-  for (const response of [await heartbeat('b', 2), await join('c')]) {
+  for (const response of [await heartbeat('b', 3), await join('c')]) {
     expect(statusOf(response)).toEqual([streamsStatusCodes.SHUTDOWN_APPLICATION]);
   }
   for (const id of ['b', 'c']) await heartbeat(id, -1);
@@ -183,7 +183,7 @@ test('an empty group changes its type and keeps its offsets, until it is deleted
   const consumer = (memberEpoch: number) => call(apis.consumerGroupHeartbeat, 1, { ...subscription, memberEpoch });
   const remove = async () => (await call(apis.deleteGroups, 2, { groupsNames: [groupId] })).results[0]?.errorCode;
   await join('a');
-  await commit('a', 1, 0);
+  await commit('a', 2, 0);
   expect((await classic()).errorCode).toBe(errorCodes.INCONSISTENT_GROUP_PROTOCOL);
   expect((await consumer(0)).errorCode).toBe(errorCodes.GROUP_ID_NOT_FOUND);
   expect(await remove()).toBe(errorCodes.NON_EMPTY_GROUP);

@@ -160,15 +160,15 @@ test('a producer can abort after the offsets of an earlier member epoch (KIP-848
   await cluster.sim.runFor(2_000);
   const joining = { groupId: 'g', memberId: 'a', memberEpoch: 0, rebalanceTimeoutMs: 10_000, topicPartitions: [] };
   const member = await call(apis.consumerGroupHeartbeat, 1, { ...joining, subscribedTopicNames: [topic] });
-  expect(member).toMatchObject({ errorCode: 0, memberEpoch: 1 });
+  expect(member).toMatchObject({ errorCode: 0, memberEpoch: 2 });
   const producer = await init(5);
   const topics = [{ name: topic, partitions: [{ partitionIndex: 0, committedOffset: 7, committedMetadata: '' }] }];
   const commit = async (generationId: number): Promise<number | undefined> => {
     const request = { transactionalId, ...producer, groupId: 'g', memberId: 'a', generationId, topics };
     return (await call(apis.txnOffsetCommit, 5, request)).topics[0]?.partitions[0]?.errorCode;
   };
-  expect(await commit(0)).toBe(errorCodes.ILLEGAL_GENERATION);
-  expect(await commit(1)).toBe(0);
+  expect(await commit(1)).toBe(errorCodes.ILLEGAL_GENERATION);
+  expect(await commit(2)).toBe(0);
 });
 
 test('transactions are listed and described for tools', async () => {

@@ -55,7 +55,8 @@ describe('variables', () => {
       KAFKA_SASL_JAAS_CONFIG: `${plain} password="secret";`,
       KAFKA_NUM_PARTITION: '2',
     };
-    const { remarks, ...config } = read(environment, { file });
+    const { remarks, givenSettings, ...config } = read(environment, { file });
+    expect([...givenSettings.values()].join()).not.toContain('secret');
     expect(read({}, { file })).toMatchObject(config);
     for (const name of Object.keys(environment)) expect(remarks.join()).toContain(name);
     expect(remarks.join()).toContain("did you mean 'num.partitions'?");

@@ -2,6 +2,8 @@ import { errorCodes } from '@naru/kafka-protocol';
 import { silentLogger } from '@naru/observability';
 import { createSimulation } from '@naru/runtime/simulated';
 import { describe, expect, it } from 'vitest';
+import { brokerConfigDefinition, parseBrokerConfig } from '../config/broker-config.ts';
+import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
 import { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { ClusterModel, topicIdOf } from '../metadata/testing/cluster-model.ts';
@@ -108,17 +110,23 @@ describe('metadata', () => {
 describe('describe configs', () => {
   it("distinguishes overrides, the broker's defaults and the built-in ones", async () => {
     const { publisher } = await setUp();
+    const config = parseBrokerConfig({
+      'broker.id': 1,
+      'min.insync.replicas': 2,
+      'num.partitions': 1,
+      'log.retention.hours': 1,
+    });
     const deps = {
       publisher,
       brokerId: 1,
       topicSettings: logConfigDefinition.settings,
-      topicDefaults: () => logConfigDefinition.parse({ 'min.insync.replicas': 2 }),
-      dynamic: { overrides: { own: new Map([['retention.ms', '9']]), ofAll: new Map([['retention.bytes', '8']]) } },
-      dynamicSettings: { 'segment.ms': logConfigDefinition.settings['segment.ms'] },
-      brokerSettings: logConfigDefinition.settings,
+      topicDefaults: () => config.topicDefaults,
+      dynamic: { overrides: { own: new Map([['log.roll.ms', '9']]), ofAll: new Map([['log.retention.bytes', '8']]) } },
+      dynamicSettings: dynamicConfigDefinition.settings,
+      brokerSettings: brokerConfigDefinition.settings,
       listenerSettings: new Map(),
       listenerSettingOf: () => undefined,
-      brokerValues: logConfigDefinition.parse({ 'segment.bytes': 2_097_152 }),
+      brokerValues: config,
     };
     const resources = [
       { type: 'topic', name: 't' },
@@ -131,13 +139,18 @@ describe('describe configs', () => {
     const [topic, own, foreign, missing, unknown, shared] = describeConfigs(deps, { resources }).results;
     const value = (entries: typeof topic, name: string) => entries?.entries.find((entry) => entry.name === name);
     expect(value(topic, 'retention.ms')).toMatchObject({ value: '7', source: 1, readOnly: false });
+    // The console and the mirror read the second synonym as the inherited value, in the unit of the topic.
+    expect(value(topic, 'retention.ms')?.synonyms.slice(1, 3)).toEqual([
+      { name: 'retention.ms', value: '3600000', source: 4 },
+      { name: 'log.retention.hours', value: '1', source: 4 },
+    ]);
     expect(value(topic, 'min.insync.replicas')).toMatchObject({ value: '2', source: 4 });
     expect(value(topic, 'flush.before.ack')).toMatchObject({ value: 'true', source: 5 });
-    expect(value(own, 'segment.bytes')).toMatchObject({ value: '2097152', source: 4, readOnly: true });
-    expect(value(own, 'retention.ms')).toMatchObject({ value: '9', source: 2, readOnly: false });
-    expect(value(own, 'retention.bytes')).toMatchObject({ value: '8', source: 3, readOnly: false });
-    expect(value(own, 'segment.ms')).toMatchObject({ source: 5, readOnly: false });
-    expect(shared?.entries).toMatchObject([{ name: 'retention.bytes', value: '8', source: 3 }]);
+    expect(value(own, 'num.partitions')).toMatchObject({ value: '1', source: 4, readOnly: true });
+    expect(value(own, 'log.roll.ms')).toMatchObject({ value: '9', source: 2, readOnly: false });
+    expect(value(own, 'log.retention.bytes')).toMatchObject({ value: '8', source: 3, readOnly: false });
+    expect(value(own, 'log.segment.bytes')).toMatchObject({ source: 5, readOnly: false });
+    expect(shared?.entries).toMatchObject([{ name: 'log.retention.bytes', value: '8', source: 3 }]);
     expect(foreign?.errorCode).toBe(errorCodes.INVALID_REQUEST);
     expect(missing?.errorCode).toBe(errorCodes.UNKNOWN_TOPIC_OR_PARTITION);
     expect(unknown?.errorCode).toBe(errorCodes.INVALID_REQUEST);

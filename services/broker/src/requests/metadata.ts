@@ -165,7 +165,11 @@ async function translate(
     }),
   );
   const unknown = byId.filter(({ topicId }) => !publisher.image.topicNames.has(topicId));
-  const found = await metadataApi.call(deps, { topics: [...names, ...known.keys()], allTopics: isAll }, caller);
+  const found = await metadataApi.call(
+    deps,
+    { topics: [...new Set([...names, ...known.keys()])], allTopics: isAll },
+    caller,
+  );
   return {
     brokers: found.brokers.map(({ id, host, port, rack }) => ({ nodeId: id, host, port, rack: rack || null })),
     clusterId: found.clusterId,
@@ -181,7 +185,7 @@ async function translate(
         if (!request.includeTopicAuthorizedOperations) return result;
         return { ...result, topicAuthorizedOperations: topicOperations(access, name, errorCode) };
       }),
-      ...unknown.map(({ topicId }) => unknownTopicId(topicId, version)),
+      ...Array.from(new Set(unknown.map(({ topicId }) => topicId)), (topicId) => unknownTopicId(topicId, version)),
     ],
     ...(request.includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: clusterOperations(access) } : {}),
   };

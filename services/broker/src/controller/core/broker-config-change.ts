@@ -36,6 +36,11 @@ export function planAlterBrokerConfig(
       `${fixed.join(', ')} cannot be changed while brokers run. The dynamic settings are ${names}. All other settings are read from the properties file at startup.`,
     );
   }
+  // Brokers read the TLS settings of their listeners only from their own overrides.
+  const ofListener = [...change.set.keys()].find((key) => /^listener\.name\.[^.]+\.ssl\./.test(key));
+  if (name === defaultBrokerConfig && ofListener !== undefined) {
+    return refuse('INVALID_REQUEST', `${ofListener} cannot be a default for all brokers. Set it for each broker id.`);
+  }
   const problem = configProblem(dynamicConfig, change.set) ?? agreementProblem(image, name, change);
   if (problem !== undefined) return refuse('INVALID_CONFIG', problem);
   const data = encodeConfig(changedConfig(current ?? noConfig, change));

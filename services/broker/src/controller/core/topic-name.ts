@@ -41,7 +41,7 @@ export function caseCollision(name: string, { brokers, topics }: MetadataImage):
 /** Stores the committed offsets and the state of consumer groups. */
 export const groupsTopic = '__consumer_offsets';
 
-/** Internal topics. Clients can read them, but cannot create or delete them. */
+/** Internal topics. Clients can read them, but cannot change or delete them. */
 const internalTopics: ReadonlySet<string> = new Set([groupsTopic, '__transaction_state']);
 
 export function isInternalTopic(name: string): boolean {

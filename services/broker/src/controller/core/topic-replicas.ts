@@ -154,6 +154,12 @@ export function addedReplicas(
     };
     return assign(view, wanted, random);
   }
+  if (assignments.every((list) => list.length === 0)) {
+    return refuse(
+      'INVALID_REPLICA_ASSIGNMENT',
+      'The assignments name no broker. Omit them to let the controller choose.',
+    );
+  }
   if (assignments.length !== count - existing) {
     return refuse(
       'INVALID_REPLICA_ASSIGNMENT',

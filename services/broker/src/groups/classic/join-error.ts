@@ -21,7 +21,7 @@ export function joinError({ request, settings, members, pendingIds, protocolType
   const hasPlace = members.find(currentId) !== undefined || pendingIds.has(memberId);
   if (!hasPlace && members.size + pendingIds.size >= settings.membersMax) return 'GROUP_MAX_SIZE_REACHED';
   const others = [...members].filter(({ id }) => id !== currentId);
+  if (members.size > 0 && request.protocolType !== protocolType) return 'INCONSISTENT_GROUP_PROTOCOL';
   if (others.length === 0) return undefined;
-  if (request.protocolType !== protocolType) return 'INCONSISTENT_GROUP_PROTOCOL';
   return commonProtocols([...others, request]).size > 0 ? undefined : 'INCONSISTENT_GROUP_PROTOCOL';
 }

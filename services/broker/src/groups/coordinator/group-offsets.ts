@@ -216,12 +216,19 @@ export async function deleteOffsets(
   const subscribed = group === undefined ? new Set<string>() : group.subscribedTopics;
   // The metadata cannot be read, so any offset may be in use.
   if (subscribed === undefined) return { ok: false, error: 'NON_EMPTY_GROUP' };
-  const isInUse = ({ topic }: TopicPartition): boolean => subscribed.has(topic);
+  const { topics } = coordinator.publisher.image;
+  const isStored = (one: TopicPartition): boolean =>
+    shard.committed.offset(groupId, one.topic, one.partition) !== undefined;
+  const errors = partitions.map((one): KafkaErrorName | undefined => {
+    if (!isStored(one) && topics.get(one.topic)?.partitions[one.partition] === undefined)
+      return 'UNKNOWN_TOPIC_OR_PARTITION';
+    return subscribed.has(one.topic) ? 'GROUP_SUBSCRIBED_TO_TOPIC' : undefined;
+  });
   const records = partitions
-    .filter((one) => !isInUse(one) && shard.committed.offset(groupId, one.topic, one.partition) !== undefined)
+    .filter((one, i) => errors[i] === undefined && isStored(one))
     .map(({ topic, partition }): GroupRecord => ({ kind: 'offset', group: groupId, topic, partition, value: null }));
   const code = records.length === 0 ? 'NONE' : commitCodeOf[await writeTo(shard, records)];
-  return { ok: true, errors: partitions.map((one) => (isInUse(one) ? 'GROUP_SUBSCRIBED_TO_TOPIC' : code)) };
+  return { ok: true, errors: errors.map((error) => error ?? code) };
 }
 
 /** Writes tombstones for all records of an empty group, including those that are not replicated yet. */

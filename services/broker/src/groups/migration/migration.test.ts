@@ -306,19 +306,19 @@ describe('commits with an earlier member epoch (KIP-1251)', () => {
     const group = new ServerAssignedGroup('g', settings, catalog);
     beat(group, 'a', 0);
     beat(group, 'b', 0, { topics: [] });
-    expect(beat(group, 'a', 1).memberEpoch).toBe(2);
+    expect(beat(group, 'a', 2).memberEpoch).toBe(3);
     const assignedPartitions = [{ topicId: 'T', partitions: [0, 1, 2, 3], assignmentEpochs: null }];
     const value = {
-      memberEpoch: 2,
-      previousMemberEpoch: 1,
+      memberEpoch: 3,
+      previousMemberEpoch: 2,
       state: 0,
       assignedPartitions,
       partitionsPendingRevocation: [],
     };
     group.apply([{ kind: 'current-assignment', group: 'g', member: 'a', value }], nowMs);
     beat(group, 'c', 0, { topics: [] });
-    expect(beat(group, 'a', 2).memberEpoch).toBe(3);
+    expect(beat(group, 'a', 3).memberEpoch).toBe(4);
     const commit = (generation: number) => group.checkCommit({ memberId: 'a', instanceId: '', generation }, named([0]));
-    expect([commit(1), commit(2)]).toEqual(['STALE_MEMBER_EPOCH', undefined]);
+    expect([commit(2), commit(3)]).toEqual(['STALE_MEMBER_EPOCH', undefined]);
   });
 });

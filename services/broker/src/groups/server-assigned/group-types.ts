@@ -47,6 +47,11 @@ export function timesOf(settings: ServerAssignedGroupSettings, groupId: string):
   return settings.timesOf?.(groupId) ?? settings;
 }
 
+/** As in Kafka, epoch 1 stands for the empty assignment of a new group, so its first member starts epoch 2. */
+export function nextGroupEpoch(epoch: number): number {
+  return Math.max(epoch, 1) + 1;
+}
+
 /** A heartbeat of a member. Undefined fields are unchanged. */
 export interface MemberHeartbeat {
   readonly memberId: string;
@@ -63,6 +68,8 @@ export interface MemberHeartbeat {
   readonly assignor: string | undefined;
   /** The partitions that the member holds or was assigned. It has revoked all others. */
   readonly owned: PartitionSet | undefined;
+  /** Kafka's clients send all fields after an error, and expect their assignment even if it is unchanged. */
+  readonly repeatsAssignment?: boolean;
   /** Incremented with each heartbeat of a member; 0 when unknown. */
   readonly sequence: number;
   readonly clientId: string;

@@ -18,6 +18,7 @@ import {
   type Decision,
   type HeartbeatResponse,
   type MemberHeartbeat,
+  nextGroupEpoch,
   type ServerAssignedGroupError,
   type ServerAssignedGroupSettings,
   type ServerAssignedStateName,
@@ -157,6 +158,7 @@ export class ServerAssignedGroup {
     const { records, current } = this.step(caller, metadata, isOwnEpoch ? request.owned : undefined);
     const hasChanges =
       request.memberEpoch === 0 ||
+      request.repeatsAssignment ||
       !isSameSet(current.assigned, before.current.assigned) ||
       (request.owned !== undefined && !isSameSet(request.owned, current.assigned));
     const assignment = hasChanges ? current.assigned : undefined;
@@ -257,7 +259,7 @@ export class ServerAssignedGroup {
     if (!isChanged && members.some((member) => this.#targets.subscriptions.isUnknown(member))) return undefined;
     const hash = this.#targets.hash(members, isChanged ? undefined : this.#membersVersion);
     if (!isChanged && hash === this.state.metadataHash) return undefined;
-    return { epoch: this.state.epoch + 1, metadataHash: hash };
+    return { epoch: nextGroupEpoch(this.state.epoch), metadataHash: hash };
   }
 
   #targetRecords(

@@ -3,6 +3,7 @@ import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { Claim } from '../classic/group-types.ts';
 import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import { memberStates } from '../server-assigned/group-state.ts';
+import { nextGroupEpoch } from '../server-assigned/group-types.ts';
 import { MemberDeadlines } from '../server-assigned/member-deadlines.ts';
 import { isSameSet } from '../server-assigned/partition-set.ts';
 import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
@@ -183,7 +184,7 @@ export class StreamsGroup {
     const records: StreamsGroupRecord[] = [];
     const metadataHash = this.#delayEndMs === undefined ? plan.hash : delayedHash;
     const isChanged = !state.members.has(member.id) || metadataHash !== state.metadata.metadataHash;
-    const epoch = state.metadata.epoch + (isChanged ? 1 : 0);
+    const epoch = isChanged ? nextGroupEpoch(state.metadata.epoch) : state.metadata.epoch;
     const stoppedBy = this.#stoppedBy(request);
     if (isChanged || stoppedBy !== state.metadata.stoppedBy) {
       records.push({ kind: 'streams-group', group, value: { epoch, metadataHash, stoppedBy } });

@@ -148,6 +148,18 @@ export function duplicatesOf(names: readonly string[]): ReadonlySet<string> {
   return new Set(names.filter((name) => seen.size === seen.add(name).size));
 }
 
+/** Separates the topics that a request in Kafka's protocol repeats. Each of them gets a single error. */
+export function withoutRepeats<Topic extends { readonly name: string }>(
+  topics: readonly Topic[],
+): { readonly unique: Topic[]; readonly errors: broker.TopicResult[] } {
+  const repeated = duplicatesOf(topics.map(({ name }) => name));
+  return { unique: topics.filter(({ name }) => !repeated.has(name)), errors: Array.from(repeated, repeatedTopic) };
+}
+
+export function repeatedTopic(name: string): broker.TopicResult {
+  return topicError(name, 'INVALID_REQUEST', `Topic '${name}' occurs more than once in the request.`);
+}
+
 export interface AclDependencies {
   readonly publisher: MetadataPublisher;
   readonly writer: AclWriter;
@@ -171,7 +183,7 @@ export interface DescribeConfigsDependencies {
   readonly dynamic: { readonly overrides: { readonly own: ConfigOverrides; readonly ofAll: ConfigOverrides } };
   readonly dynamicSettings: Settings;
   readonly brokerSettings: Settings;
-  readonly brokerValues: Readonly<Record<string, unknown>>;
+  readonly brokerValues: Readonly<Record<string, unknown>> & { readonly givenSettings?: ConfigOverrides };
   /** The per-listener settings in the properties file, and the definition of any such setting. */
   readonly listenerSettings: ReadonlyMap<string, string>;
   readonly listenerSettingOf: (name: string) => Setting | undefined;

@@ -12,6 +12,7 @@ import type { Controller } from '../../controller/controller.ts';
 import type { ControllerTerm } from '../../controller/controller-term.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import type { ConfigChange } from '../../controller/core/topic-config-change.ts';
+import { topicNameProblem } from '../../controller/core/topic-name.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import { sameConfig } from '../../metadata/metadata-delta.ts';
 import {
@@ -33,6 +34,7 @@ import {
   asController,
   awaitVisibleBriefly,
   deadlineOf,
+  duplicatesOf,
   forwardingError,
 } from './admin-dependencies.ts';
 import { deadLetterRefusal, deadLetterWarnings, prefixKey, writeLetters } from './dead-letter-settings.ts';
@@ -44,6 +46,8 @@ import {
   settingsOf,
   unknownResourceType,
 } from './describe-configs.ts';
+import { unlessPolicyIsUnknown } from './empty-cleanup-policy.ts';
+import { editedList, valuesToSet } from './list-edits.ts';
 import { alterLoggers, type LogThreshold } from './logger-configs.ts';
 import { hasOwnConfig, resourceConfigError, resourceKey } from './resource-configs.ts';
 import { toleratedSettings } from './tolerated-settings.ts';
@@ -83,8 +87,8 @@ const onResource: Rule<broker.AlterConfigsRequest, broker.AlterConfigsResponse> 
 export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
   cost: largeCost,
   rule: { ...onResource, needs: [...onResource.needs, writeLetters] },
-  handle: ({ admin, describe, authorizer }, request, caller) =>
-    alterConfigs(admin, request, {
+  handle: ({ admin, describe, authorizer }, request, caller, isKafka?: boolean) =>
+    alterConfigs(admin, isKafka ? request : withoutListEdits(request), {
       ...describe,
       deadLetterPrefix: effective({ describe }, { type: 'broker', name: String(describe.brokerId) }, prefixKey),
       refusalOf: (change) =>
@@ -105,6 +109,11 @@ export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
   .withKafka(apis.alterConfigs, [0, 2], (request, { deps, caller }) =>
     alterPlanned(deps, request, caller, (resource) => replacement(deps, resource)),
   );
+
+/** The limits and permissions are checked on `set`, so a client must not supply edits that have another result. */
+function withoutListEdits(request: broker.AlterConfigsRequest): broker.AlterConfigsRequest {
+  return { ...request, resources: request.resources.map(({ resource, set, remove }) => ({ resource, set, remove })) };
+}
 
 /**
  * Sets and removes config overrides, key by key (Kafka's IncrementalAlterConfigs), of topics, brokers, groups and other
@@ -198,7 +207,7 @@ function hasChanged(image: MetadataImage, change: broker.ConfigAlteration): bool
   if (config === undefined) return true;
   const wanted = new Map(config);
   for (const key of change.remove) wanted.delete(key);
-  for (const [key, value] of Object.entries(change.set)) wanted.set(key, value);
+  for (const [key, value] of valuesToSet(change, config)) wanted.set(key, value);
   return sameConfig(config, wanted);
 }
 
@@ -212,20 +221,38 @@ function overridesOf(image: MetadataImage, resource: broker.ConfigResource | und
   return image.topics.get(name)?.config;
 }
 
+/** Alterations take turns, so that no other one comes between reading a list and writing its edited value. */
+const lastAlterations = new WeakMap<ControllerTerm, Promise<unknown>>();
+
 /** Runs on the controller. */
 export async function alterConfigsAtController(
   controller: Controller,
   request: broker.AlterConfigsRequest,
 ): Promise<broker.AlterConfigsResponse> {
   const results: broker.ConfigDescription[] = [];
-  for (const { resource, set, remove } of request.resources) {
-    const change = { set: new Map(Object.entries(set)), remove };
-    const result = await asController<{ readonly ok: true }>(controller, (term) =>
-      alterBy(term, resource ?? { type: '', name: '' }, change, request.validateOnly),
-    );
+  for (const alteration of request.resources) {
+    const { resource } = alteration;
+    const result = await asController<{ readonly ok: true }>(controller, (term) => {
+      const alter = () => alterCurrent(term, alteration, request.validateOnly);
+      const altered = lastAlterations.get(term)?.then(alter, alter) ?? alter();
+      lastAlterations.set(term, altered);
+      return altered;
+    });
     results.push(result.ok ? describe(resource, 'NONE', '') : describe(resource, result.error, result.message));
   }
   return { results };
+}
+
+async function alterCurrent(
+  term: ControllerTerm,
+  alteration: broker.ConfigAlteration,
+  validateOnly: boolean,
+): Promise<{ readonly ok: true } | Refusal> {
+  const { resource = { type: '', name: '' }, remove, listEdits } = alteration;
+  const read = listEdits && (await term.change(({ image }) => ({ ok: true, multis: [], image })));
+  if (read?.ok === false) return read;
+  const set = valuesToSet(alteration, read && overridesOf(read.image, resource));
+  return unlessPolicyIsUnknown(term, set, () => alterBy(term, resource, { set, remove }, validateOnly));
 }
 
 async function alterBy(
@@ -257,6 +284,7 @@ function describe(
 interface Change {
   readonly set: Record<string, string>;
   readonly remove: string[];
+  listEdits?: broker.ListEdits;
 }
 
 interface InvalidChange {
@@ -267,36 +295,33 @@ interface InvalidChange {
 /** A change, or the reason why it is invalid. */
 type Planned = Change | InvalidChange;
 
-const operations = { set: 0, delete: 1, append: 2, subtract: 3 } as const;
+/** In the order of Kafka's codes. */
+const operations = ['set', 'delete', 'append', 'subtract'] as const;
 
-/** Append and subtract work on lists, and start from the current value in this broker's metadata. */
+/** Append and subtract work on lists. Without an override, they start from the value that this broker describes. */
 function incremental(deps: KafkaDependencies, requested: Alterations[number]): Planned {
   const { configs } = requested;
   const resource = resourceOf(requested);
+  const [repeated] = duplicatesOf(configs.map(({ name }) => name));
+  if (repeated !== undefined) return invalid('INVALID_REQUEST', `'${repeated}' occurs more than once in the request.`);
+  const valueless = configs.find(
+    ({ value, configOperation }) => value === null && operations[configOperation] !== 'delete',
+  );
+  if (valueless !== undefined) return invalid('INVALID_REQUEST', `The value of '${valueless.name}' is null.`);
   const change: Change = { set: {}, remove: [] };
-  const names = new Set<string>();
   for (const { name, configOperation, value } of configs) {
-    if (names.has(name)) return invalid('INVALID_REQUEST', `'${name}' occurs more than once in the request.`);
-    names.add(name);
-    if (configOperation === operations.delete) {
-      change.remove.push(name);
-      continue;
-    }
-    if (value === null) return invalid('INVALID_REQUEST', `The value of '${name}' is null.`);
-    if (configOperation === operations.set) {
-      change.set[name] = value;
-      continue;
-    }
-    if (settingsOf(deps, resource.type)[name]?.type !== 'list') {
+    const operation = operations[configOperation];
+    if (operation === 'delete') change.remove.push(name);
+    else if (operation === 'set') change.set[name] = value ?? '';
+    else if (operation === undefined || resource.type === 'broker-logger') {
+      return invalid('INVALID_REQUEST', `Operation ${configOperation} cannot be applied to '${name}'.`);
+    } else if (settingsOf(deps, resource.type)[name]?.type !== 'list') {
       return invalid('INVALID_CONFIG', `'${name}' is not a list: it can only be set or deleted.`);
+    } else {
+      change.listEdits ??= { append: {}, subtract: {} };
+      change.listEdits[operation][name] = value ?? '';
+      change.set[name] = editedList(name, effective(deps, resource, name), change.listEdits);
     }
-    const now = listOf(effective(deps, resource, name));
-    const given = listOf(value);
-    const next =
-      configOperation === operations.append
-        ? [...now, ...given.filter((one) => !now.includes(one))]
-        : now.filter((one) => !given.includes(one));
-    change.set[name] = next.join(',');
   }
   return change;
 }
@@ -314,13 +339,6 @@ function effective(deps: Pick<KafkaDependencies, 'describe'>, resource: broker.C
   return described?.entries.find((entry) => entry.name === name)?.value ?? '';
 }
 
-function listOf(text: string): string[] {
-  return text
-    .split(',')
-    .map((one) => one.trim())
-    .filter((one) => one !== '');
-}
-
 async function alterPlanned<R extends KafkaResource>(
   deps: KafkaDependencies,
   { resources, validateOnly }: { readonly resources: readonly R[]; readonly validateOnly: boolean },
@@ -331,19 +349,44 @@ async function alterPlanned<R extends KafkaResource>(
   const changes = planned.flatMap(({ resource, change }) =>
     'error' in change ? [] : [{ resource: resourceOf(resource), ...change }],
   );
-  const { results } = await alterConfigsApi.call(deps, { resources: changes, validateOnly }, caller);
+  const { results } = await alterConfigsApi.call(deps, { resources: changes, validateOnly }, caller, true);
+  const access = new Access(deps.authorizer, caller);
   let next = 0;
   return {
     responses: planned.map(({ resource: { resourceType, resourceName }, change }) => {
+      const resource = resourceOf({ resourceType, resourceName });
       if ('error' in change) {
-        return { errorCode: errorCodes[change.error], errorMessage: change.message, resourceType, resourceName };
+        // Kafka checks the form of the request first, then the permission, and then the settings.
+        const denied =
+          change.error === 'INVALID_CONFIG' && access.refusal(onResource.needs, configuredResource(resource));
+        const { error, message } = denied || change;
+        return { errorCode: errorCodes[error], errorMessage: message, resourceType, resourceName };
       }
       const { errorCode, errorMessage } = results[next++] ?? { errorCode: -1, errorMessage: kafkaError(-1).message };
       // Kafka's protocol has no warnings, and a client may take any message for a failure.
       const message = errorCode === errorCodes.NONE ? null : orNull(errorMessage);
-      return { errorCode, errorMessage: message, resourceType, resourceName };
+      return { errorCode: kafkaCodeOf(errorCode, resource, change), errorMessage: message, resourceType, resourceName };
     }),
   };
+}
+
+/** Kafka reports most invalid settings of brokers and of client metrics as invalid requests. */
+function kafkaCodeOf(errorCode: number, { type, name }: broker.ConfigResource, { set }: Change): number {
+  if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION && topicNameProblem(name) !== undefined)
+    return errorCodes.INVALID_TOPIC_EXCEPTION;
+  const isOfBroker = type === 'broker' && (name === '' || !('min.insync.replicas' in set));
+  const isOfMetrics = type === 'client-metrics' && isInvalidSubscription(name, set);
+  return errorCode === errorCodes.INVALID_CONFIG && (isOfBroker || isOfMetrics)
+    ? errorCodes.INVALID_REQUEST
+    : errorCode;
+}
+
+/** Whether a subscription to client metrics has an unknown setting, or an interval that is out of range. */
+function isInvalidSubscription(name: string, set: Change['set']): boolean {
+  const checked = Object.entries(set).filter(
+    ([key, value]) => key !== 'match' && (key !== 'interval.ms' || Number.isInteger(Number(value))),
+  );
+  return resourceConfigError({ type: 'client-metrics', name }, new Map(checked), {}) !== undefined;
 }
 
 /** Kafka's AlterConfigs resets the settings that the request does not name to their defaults. */

@@ -34,7 +34,13 @@ export const describeClientQuotasApi = defineApi(brokerMethods.describeClientQuo
     return { type: entityType, match: matchType, name: match ?? '' };
   });
   const { errorCode, errorMessage, quotas } = await call({ filters, strict });
+  if (errorCode === errorCodes.INVALID_REQUEST && filters.some(({ type }) => type !== '' && !isEntityType(type))) {
+    return { errorCode: errorCodes.UNSUPPORTED_VERSION, errorMessage, entries: null };
+  }
   if (errorCode !== 0) return { errorCode, errorMessage, entries: null };
+  if (components.some(({ matchType, match }) => matchType === quotaMatches.exact && match === null)) {
+    return { ...errorFields(refuse('INVALID_REQUEST', 'A filter for an exact match needs a name.')), entries: null };
+  }
   return {
     errorCode,
     entries: quotas.map(({ entity, limits }) => ({
@@ -97,9 +103,13 @@ function describeClientQuotas(
   return { errorCode: errorCodes.NONE, errorMessage: '', quotas: found.map(toWire) };
 }
 
+function isEntityType(type: string): boolean {
+  return quotaEntityTypes.some((known) => known === type);
+}
+
 function problemIn(filters: readonly quotas.QuotaFilter[]): string | undefined {
   const types = filters.map(({ type }) => type);
-  const unknown = types.find((type) => !(quotaEntityTypes as readonly string[]).includes(type));
+  const unknown = types.find((type) => !isEntityType(type));
   if (unknown !== undefined) return `Quotas apply to ${quotaEntityTypes.join(', ')}, not to '${unknown}'.`;
   if (new Set(types).size < types.length) return 'Two filters have the same type.';
   if (types.length > 1 && types.includes('ip')) return 'A quota for an address cannot also name a user or client id.';

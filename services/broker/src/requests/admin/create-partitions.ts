@@ -16,8 +16,10 @@ import {
   duplicatesOf,
   forwardingError,
   isNotController,
+  repeatedTopic,
   topicError,
   topicResult,
+  withoutRepeats,
 } from './admin-dependencies.ts';
 import { attemptId } from './attempt-id.ts';
 import { creationRefusal } from './creation-limits.ts';
@@ -45,14 +47,18 @@ export const createPartitionsApi = defineApi(brokerMethods.createPartitions, {
   atController: createPartitionsCall,
   audit: (_, { topics }) => topics.map(({ name, errorCode }) => ({ topic: name, errorCode })),
 }).withKafka(apis.createPartitions, [0, 3], async ({ topics, timeoutMs, validateOnly }, { call, version }) => {
-  const requested = topics.map(({ name, count, assignments }) => ({
+  const { unique, errors } = withoutRepeats(topics);
+  const requested = unique.map(({ name, count, assignments }) => ({
     name,
     count,
-    assignments: (assignments ?? []).map(({ brokerIds }) => ({ brokerIds: [...brokerIds] })),
+    // The shared request cannot tell an empty list from none, so the controller gets an assignment that it rejects.
+    assignments: (assignments?.length === 0 ? [{ brokerIds: [] }] : (assignments ?? [])).map(({ brokerIds }) => ({
+      brokerIds: [...brokerIds],
+    })),
   }));
   const added = await call({ topics: requested, timeoutMs, validateOnly }, version >= 3);
   return {
-    results: added.topics.map(({ name, errorCode, errorMessage }) => ({
+    results: [...added.topics, ...errors].map(({ name, errorCode, errorMessage }) => ({
       name,
       errorCode,
       errorMessage: orNull(errorMessage),
@@ -117,9 +123,7 @@ export async function createPartitionsAtController(
 ): Promise<broker.CreatePartitionsResponse> {
   const duplicates = duplicatesOf(request.topics.map((topic) => topic.name));
   const add = async ({ name, count, assignments }: broker.NewPartitions): Promise<broker.TopicResult> => {
-    if (duplicates.has(name)) {
-      return topicError(name, 'INVALID_REQUEST', `Topic '${name}' occurs more than once in the request.`);
-    }
+    if (duplicates.has(name)) return repeatedTopic(name);
     const replicas = assignments.map((assignment) => assignment.brokerIds);
     const spec = { count, assignments: replicas, requestId: request.requestId, validateOnly: request.validateOnly };
     const change = asController(controller, (term) => term.addPartitions(name, spec, request.validateOnly));

@@ -1,14 +1,13 @@
 import { apis, errorCodes, type KafkaErrorName, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
+import { groupsTopic } from '../../controller/core/topic-name.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import { isAlive, type MetadataImage, topicById } from '../../metadata/metadata-image.ts';
-import { theCluster } from '../authorization/access.ts';
+import { Access, theCluster } from '../authorization/access.ts';
 import { eachItem, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
-import type { KafkaCaller } from '../kafka/kafka-api.ts';
-import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { orNull, wireTopicId } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import {
@@ -20,13 +19,17 @@ import {
   duplicatesOf,
   forwardingError,
   isNotController,
+  repeatedTopic,
   topicError,
   topicResult,
   topicsPerRequestMax,
+  withoutRepeats,
 } from './admin-dependencies.ts';
 import { attemptId } from './attempt-id.ts';
+import { ConfigEntries } from './config-entries.ts';
 import { creationRefusal } from './creation-limits.ts';
-import { describeConfigsApi } from './describe-configs.ts';
+import { describedEntry } from './describe-configs.ts';
+import { unlessPolicyIsUnknown } from './empty-cleanup-policy.ts';
 import { withMutationQuota } from './mutation-quota.ts';
 
 const creation: Rule<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = eachItem(
@@ -38,6 +41,7 @@ const creation: Rule<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = 
   },
 );
 
+type CreatedTopic = ResponseOf<typeof apis.createTopics>['topics'][number];
 type KafkaTopic = RequestOf<typeof apis.createTopics>['topics'][number];
 
 const createTopicsCall: ControllerCall<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = {
@@ -48,18 +52,11 @@ const createTopicsCall: ControllerCall<broker.CreateTopicsRequest, broker.Create
 
 export const createTopicsApi = defineApi(brokerMethods.createTopics, {
   cost: largeCost,
-  // A client that may create topics but may not describe this topic does not learn that the topic exists.
   rule: {
     needs: creation.needs,
     apply: (access, request, handle) =>
       mapAwaitable(creation.apply(access, request, handle), ({ topics }) => ({
-        topics: topics.map((result) => {
-          const refusal =
-            result.errorCode === errorCodes.TOPIC_ALREADY_EXISTS
-              ? access.refusal([need('describe', 'topic')], { topic: result.name })
-              : undefined;
-          return refusal === undefined ? result : topicResult(result.name, refusal);
-        }),
+        topics: topics.map((result) => withoutHiddenTopic(result, access)),
       })),
   },
   handle: withMutationQuota(createTopics, {
@@ -71,22 +68,48 @@ export const createTopicsApi = defineApi(brokerMethods.createTopics, {
   atController: createTopicsCall,
   audit: (_, { topics }) => topics.map(({ name, errorCode }) => ({ topic: name, errorCode })),
 }).withKafka(apis.createTopics, [0, 7], async (request, { call, deps, version, caller }) => {
-  const invalid = new Map(request.topics.map((topic, i) => [i, newTopicError(topic)] as const));
-  const accepted = request.topics.filter((_, i) => invalid.get(i) === undefined);
-  const created = await call(
-    {
-      topics: accepted.map(newTopic),
-      timeoutMs: request.timeoutMs,
-      validateOnly: request.validateOnly,
-    },
-    version >= 6,
-  );
+  const { unique, errors } = withoutRepeats(request.topics);
+  const accepted = unique.filter((topic) => newTopicError(topic) === undefined).map(newTopic);
+  const { timeoutMs, validateOnly } = request;
+  const created = await call({ topics: accepted, timeoutMs, validateOnly }, version >= 6);
   let next = 0;
-  const results = request.topics.map((_, i) => invalid.get(i) ?? (created.topics[next++] as broker.TopicResult));
-  return {
-    topics: await deps.scheduler.map(results, (result) => createdTopic(deps, result, request.validateOnly, caller)),
+  const access = new Access(deps.authorizer, caller);
+  const results = unique.map((topic) => {
+    const invalid = newTopicError(topic);
+    if (invalid === undefined) return created.topics[next++] as broker.TopicResult;
+    const refusal = access.refusal(creation.needs, { topic: topic.name, ...theCluster });
+    return refusal === undefined ? invalid : topicResult(topic.name, refusal);
+  });
+  const entries = new ConfigEntries(deps.describe, true);
+  const overrides = new Map(accepted.map(({ name, configs }) => [name, Object.entries(configs)]));
+  const translate = async (result: broker.TopicResult): Promise<CreatedTopic> => {
+    const topic = {
+      ...result,
+      topicId: wireTopicId(result.topicId),
+      errorMessage: orNull(result.errorMessage),
+      configs: [],
+    };
+    if (result.errorCode !== errorCodes.NONE) return topic;
+    if (!access.allows('describe-configs', 'topic', result.name)) return { ...topic, ...hiddenConfig };
+    const configs = entries
+      .ofTopic(new Map(overrides.get(result.name)))
+      .map((entry) => describedEntry(entry, deps.describe.topicSettings[entry.name]));
+    return { ...topic, configs };
   };
+  return { topics: await deps.scheduler.map([...results, ...errors], translate) };
 });
+
+/** An error must not reveal a topic that the client may not describe. The controller does not know the client. */
+function withoutHiddenTopic(result: broker.TopicResult, access: Access): broker.TopicResult {
+  if (result.errorCode === errorCodes.TOPIC_ALREADY_EXISTS) {
+    const refusal = access.refusal([need('describe', 'topic')], { topic: result.name });
+    return refusal === undefined ? result : topicResult(result.name, refusal);
+  }
+  const errorMessage = result.errorMessage.replace(/existing topic: (\S+)/, (text, other: string) =>
+    access.allows('describe', 'topic', other) ? text : 'an existing topic',
+  );
+  return { ...result, errorMessage };
+}
 
 /**
  * Creates topics. Forwards the request to the controller, and responds when this broker's metadata shows the topics and
@@ -107,7 +130,7 @@ export async function createTopics(
   return create(deps, { ...request, forBrokers: false });
 }
 
-/** Creates the brokers' internal topics, which clients can neither create nor delete. */
+/** Creates the brokers' internal topics. */
 export function createInternalTopics(
   deps: AdminDependencies,
   request: broker.CreateTopicsRequest,
@@ -167,8 +190,16 @@ export async function createTopicsAtController(
     if (index >= topicsPerRequestMax) {
       return topicError(topic.name, 'INVALID_REQUEST', `A request can create at most ${topicsPerRequestMax} topics.`);
     }
-    if (duplicates.has(topic.name)) {
-      return topicError(topic.name, 'INVALID_REQUEST', `Topic '${topic.name}' occurs more than once in the request.`);
+    if (duplicates.has(topic.name)) return repeatedTopic(topic.name);
+    // A client may create the topic of the groups before its first use. The controller adds any missing replicas.
+    const isOfGroups = topic.name === groupsTopic;
+    const configs = new Map(Object.entries({ ...(isOfGroups && { 'cleanup.policy': 'compact' }), ...topic.configs }));
+    if (isOfGroups && configs.get('cleanup.policy')?.trim() !== 'compact') {
+      return topicError(
+        topic.name,
+        'INVALID_CONFIG',
+        `'${groupsTopic}' needs cleanup.policy=compact to keep the offsets of groups.`,
+      );
     }
     const spec = {
       name: topic.name,
@@ -176,13 +207,15 @@ export async function createTopicsAtController(
       numPartitions: topic.numPartitions,
       replicationFactor: topic.replicationFactor,
       assignments: topic.assignments.map((assignment) => assignment.brokerIds),
-      configs: new Map(Object.entries(topic.configs)),
-      forBrokers: request.forBrokers ?? false,
+      configs,
+      forBrokers: request.forBrokers || isOfGroups,
       validateOnly: request.validateOnly,
     };
     return topicResult(
       topic.name,
-      await asController(controller, (term) => term.createTopic(spec, request.validateOnly)),
+      await asController(controller, (term) =>
+        unlessPolicyIsUnknown(term, configs, () => term.createTopic(spec, request.validateOnly)),
+      ),
     );
   };
   const topics: broker.TopicResult[] = [];
@@ -221,34 +254,5 @@ function newTopic({ name, numPartitions, replicationFactor, assignments, configs
     replicationFactor,
     assignments: sorted.map(({ brokerIds }) => ({ brokerIds: [...brokerIds] })),
     configs: Object.fromEntries(configs.map(({ name: key, value }) => [key, value ?? ''])),
-  };
-}
-
-async function createdTopic(
-  deps: KafkaDependencies,
-  result: broker.TopicResult,
-  validateOnly: boolean,
-  caller: KafkaCaller,
-): Promise<ResponseOf<typeof apis.createTopics>['topics'][number]> {
-  const { name, errorCode, errorMessage, numPartitions, replicationFactor, topicId } = result;
-  const isThere = errorCode === errorCodes.NONE && !validateOnly;
-  const resources = isThere ? [{ type: 'topic', name }] : [];
-  const [described] = (await describeConfigsApi.call(deps, { resources }, caller)).results;
-  const isHidden = described?.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED;
-  return {
-    name,
-    topicId: wireTopicId(isThere ? topicId : ''),
-    errorCode,
-    errorMessage: orNull(errorMessage),
-    ...(isHidden ? hiddenConfig : { numPartitions, replicationFactor }),
-    configs: isHidden
-      ? null
-      : (described?.entries ?? []).map((entry) => ({
-          name: entry.name,
-          value: orNull(entry.value),
-          readOnly: entry.readOnly,
-          configSource: entry.source,
-          isSensitive: entry.sensitive,
-        })),
   };
 }

@@ -22,7 +22,8 @@ export function deadLetterRefusal(
   if (resource?.type !== 'group') return undefined;
   const addsContents = (set[copyKey] ?? 'false').trim().toLowerCase() !== 'false' && !remove.includes(nameKey);
   const topic = (set[nameKey] ?? (addsContents ? current?.get(nameKey) : undefined))?.trim();
-  return topic ? access.refusal([writeLetters], { topic }) : undefined;
+  if (!topic) return undefined;
+  return nameKey in set ? access.refusal([writeLetters], { topic }) : access.namelessRefusal([writeLetters], { topic });
 }
 
 /** Kafka accepts a name without the prefix, and the operator can still change the prefix. */

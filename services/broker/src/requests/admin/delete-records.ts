@@ -87,7 +87,7 @@ async function deleteFrom(
   const check = partition.checkLeader(unknown);
   if (check !== 'leader') return refused(requested, codeOf[check]);
   const policy = partition.log.config['cleanup.policy'];
-  if (!policy.includes('delete')) {
+  if (policy.length > 0 && !policy.includes('delete')) {
     return refused(
       requested,
       errorCodes.POLICY_VIOLATION,

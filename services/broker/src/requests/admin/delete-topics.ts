@@ -4,7 +4,7 @@ import { groupBy } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { Access } from '../authorization/access.ts';
+import { Access, theCluster } from '../authorization/access.ts';
 import { eachItem } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
@@ -32,9 +32,9 @@ const deleteTopicsCall: ControllerCall<broker.DeleteTopicsRequest, broker.Delete
 
 export const deleteTopicsApi = defineApi(brokerMethods.deleteTopics, {
   cost: largeCost,
-  rule: eachItem([need('delete', 'topic')], {
+  rule: eachItem([need('delete', 'topic', 'cluster')], {
     of: ['names', 'topics'],
-    resources: (topic) => ({ topic }),
+    resources: (topic) => ({ topic, ...theCluster }),
     refused: topicResult,
   }),
   handle: withMutationQuota(deleteTopics, {
@@ -47,32 +47,34 @@ export const deleteTopicsApi = defineApi(brokerMethods.deleteTopics, {
   audit: (_, { topics }) => topics.map(({ name, errorCode }) => ({ topic: name, errorCode })),
 }).withKafka(apis.deleteTopics, [0, 6], async ({ topics, topicNames, timeoutMs }, { call, deps, version, caller }) => {
   const requested = version >= 6 ? topics : topicNames.map((name) => ({ name, topicId: zeroUuid }));
-  const targets = resolveTargets(requested, deps.admin.publisher.image);
+  const { image } = deps.admin.publisher;
+  const access = new Access(deps.authorizer, caller);
+  const targets = resolveTargets(requested, image);
   const valid = targets.flatMap(({ name, id, problem }) => (name === null || problem ? [] : { name, id }));
   const expected = { topics: valid.flatMap(({ name, id }) => (id === undefined ? [] : { name, id })) };
   const deleted = await call({ names: valid.map(({ name }) => name), expected, timeoutMs }, version >= 5);
   const results = new Map(deleted.topics.map((result) => [result.name, result]));
-  const access = new Access(deps.authorizer, caller);
   return {
     topics: targets.map(({ name, id, problem }) => {
       const topicId = id ?? zeroUuid;
-      // A client that knows only the id does not learn the name of a topic that it may not describe.
-      if (name !== null && id !== undefined && !access.allows('describe', 'topic', name)) {
-        const errorCode = (problem ? undefined : results.get(name)?.errorCode) ?? errorCodes.TOPIC_AUTHORIZATION_FAILED;
-        return { name: null, topicId, errorCode };
-      }
       if (problem) return { name, topicId, errorCode: errorCodes.INVALID_REQUEST, errorMessage: problem };
       const result = name === null ? undefined : results.get(name);
-      if (result === undefined || result.errorCode === errorCodes.UNKNOWN_TOPIC_ID)
+      if (name === null || result === undefined || result.errorCode === errorCodes.UNKNOWN_TOPIC_ID)
         return { name: null, topicId, errorCode: errorCodes.UNKNOWN_TOPIC_ID };
       const { errorCode, errorMessage } = result;
+      const isVisible = access.allows('describe', 'topic', name);
+      // A client that knows only the id does not learn the name of a topic that it may not describe.
+      if (id !== undefined && !isVisible) return { name: null, topicId, errorCode };
+      if (errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED && isVisible && !image.topics.has(name)) {
+        return { name, topicId, errorCode: errorCodes.UNKNOWN_TOPIC_OR_PARTITION };
+      }
       return { name, topicId: id ?? wireTopicId(result.topicId), errorCode, errorMessage: orNull(errorMessage) };
     }),
   };
 });
 
 interface Target {
-  /** Null for an unknown id. */
+  /** Null for an id that is unknown or repeated. */
   readonly name: string | null;
   /** The id in the request. */
   readonly id: string | undefined;
@@ -90,10 +92,17 @@ function resolveTargets(
     const known = topicNames.get(id) ?? null;
     return name === null || name === known ? { name: known, id } : { name, id, problem: 'The topic has another id.' };
   });
-  return [...groupBy(targets, ({ name, id }) => name ?? `/${id}`).values()].flatMap((same) => {
+  const wellFormed = targets.filter(({ problem }) => problem === undefined);
+  const resolved = [...groupBy(wellFormed, ({ name, id }) => name ?? `/${id}`).values()].flatMap((same) => {
+    if (same.length === 1) return same;
     const distinct = [...new Map(same.map((target) => [target.id, target])).values()];
-    return same.length === 1 ? same : distinct.map((target) => ({ ...target, problem: 'The topic is listed twice.' }));
+    return distinct.map(({ name, id }) => ({
+      name: id === undefined ? name : null,
+      id,
+      problem: 'The topic is listed twice.',
+    }));
   });
+  return [...resolved, ...targets.filter(({ problem }) => problem !== undefined)];
 }
 
 /**

@@ -1,8 +1,9 @@
-import { formatValue, type Setting, type Settings } from '@naru/config';
+import type { Setting, Settings } from '@naru/config';
 import { apis, errorCodes, type KafkaErrorName, type ResponseOf } from '@naru/kafka-protocol';
 import type { LogLevel } from '@naru/observability';
 import { type broker, brokerMethods } from '@naru/rpc';
-import type { ConfigOverrides } from '../../metadata/metadata-image.ts';
+import { kafkaSettings } from '../../config/generated/kafka-settings.ts';
+import { topicNameProblem } from '../../controller/core/topic-name.ts';
 import { type Resources, theCluster } from '../authorization/access.ts';
 import { eachItem } from '../authorization/acl-rule.ts';
 import { needOnNamed } from '../authorization/required-acls.ts';
@@ -11,11 +12,10 @@ import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import type { DescribeConfigsDependencies } from './admin-dependencies.ts';
+import { ConfigEntries } from './config-entries.ts';
+import { sources } from './config-sources.ts';
 import { describeLoggers } from './logger-configs.ts';
-import { describeResourceConfig, hasOwnConfig, missingNameMessage, resourceSettingsOf } from './resource-configs.ts';
-
-/** Kafka's ConfigSource. */
-const source = { dynamicTopic: 1, dynamicBroker: 2, dynamicDefaultBroker: 3, staticBroker: 4, default: 5 } as const;
+import { hasOwnConfig, missingNameMessage, resourceSettingsOf } from './resource-configs.ts';
 
 /** For authorization, the settings of brokers, broker loggers and client metrics belong to the cluster resource. */
 export function configuredResource(resource: broker.ConfigResource | undefined): Resources {
@@ -34,10 +34,10 @@ export const describeConfigsApi = defineApi(brokerMethods.describeConfigs, {
     resources: configuredResource,
     refused: (resource, { error, message }) => failure(resource, error, message),
   }),
-  handle: ({ describe }, request) => describeConfigs(describe, request),
+  handle: ({ describe }, request, _, isKafka?: boolean) => describeConfigs(describe, request, isKafka),
   audit: 'none',
 }).withKafka(apis.describeConfigs, [0, 4], async (request, { call, deps }) => {
-  const described = await call({ resources: request.resources.map(resourceOf) });
+  const described = await call({ resources: request.resources.map(resourceOf) }, true);
   // Topics share the entries of their defaults.
   const translated = new Map<broker.ConfigEntry, Description['configs'][number]>();
   return {
@@ -75,151 +75,41 @@ export const describeConfigsApi = defineApi(brokerMethods.describeConfigs, {
 export function describeConfigs(
   deps: DescribeConfigsDependencies,
   request: broker.DescribeConfigsRequest,
+  isKafka = false,
 ): broker.DescribeConfigsResponse {
-  return {
-    results: request.resources.map((resource) => {
-      if (resource.type === 'topic') return describeTopic(deps, resource);
-      if (resource.type === 'broker') return describeBroker(deps, resource);
-      if (resource.type === 'broker-logger') return describeBrokerLoggers(deps, resource);
-      if (hasOwnConfig(resource.type)) return describeResource(deps, resource);
-      return failure(resource, 'INVALID_REQUEST', unknownResourceType(resource.type));
-    }),
+  const entries = new ConfigEntries(deps, isKafka);
+  const describe = (resource: broker.ConfigResource): broker.ConfigDescription => {
+    const { type, name } = resource;
+    if (type === 'topic') {
+      const topic = deps.publisher.image.topics.get(name);
+      if (topic !== undefined) return success(resource, entries.ofTopic(topic.config));
+      const problem = isKafka ? topicNameProblem(name) : undefined;
+      if (problem !== undefined) return failure(resource, 'INVALID_TOPIC_EXCEPTION', problem);
+      return failure(resource, 'UNKNOWN_TOPIC_OR_PARTITION', `Topic '${name}' does not exist.`);
+    }
+    if (hasOwnConfig(type)) {
+      if (name === '') return failure(resource, 'INVALID_REQUEST', missingNameMessage(type));
+      return success(resource, entries.ofResource(resource));
+    }
+    if (type !== 'broker' && type !== 'broker-logger')
+      return failure(resource, 'INVALID_REQUEST', unknownResourceType(type));
+    if (type === 'broker' && name === '') return success(resource, entries.ofCluster());
+    if (name !== String(deps.brokerId)) {
+      const message = `This is broker ${deps.brokerId}; only broker ${name} itself knows its configuration.`;
+      return failure(resource, 'INVALID_REQUEST', message);
+    }
+    const threshold = deps.logThreshold ?? { level: deps.brokerValues['log.level'] as LogLevel };
+    return success(resource, type === 'broker' ? entries.ofBroker() : [...describeLoggers(threshold)]);
   };
+  return { results: request.resources.map(describe) };
 }
 
 export function unknownResourceType(type: string): string {
   return `Resource type '${type}' is unknown; it must be topic, broker, broker-logger, group or client-metrics.`;
 }
 
-function describeResource(
-  { publisher, brokerValues }: DescribeConfigsDependencies,
-  resource: broker.ConfigResource,
-): broker.ConfigDescription {
-  if (resource.name === '') return failure(resource, 'INVALID_REQUEST', missingNameMessage(resource.type));
-  const entries = describeResourceConfig(publisher.image, resource, brokerValues, documentationOf);
-  return { resource, errorCode: errorCodes.NONE, errorMessage: '', entries: [...entries] };
-}
-
-function describeBrokerLoggers(
-  { brokerId, brokerValues, logThreshold }: DescribeConfigsDependencies,
-  resource: broker.ConfigResource,
-): broker.ConfigDescription {
-  if (resource.name !== String(brokerId))
-    return failure(resource, 'INVALID_REQUEST', notThisBroker(brokerId, resource));
-  const entries = describeLoggers(logThreshold ?? { level: brokerValues['log.level'] as LogLevel });
-  return { resource, errorCode: errorCodes.NONE, errorMessage: '', entries: [...entries] };
-}
-
-function notThisBroker(brokerId: number, { name }: broker.ConfigResource): string {
-  return `This is broker ${brokerId}; only broker ${name} itself knows its configuration.`;
-}
-
-function describeTopic(deps: DescribeConfigsDependencies, resource: broker.ConfigResource): broker.ConfigDescription {
-  const topic = deps.publisher.image.topics.get(resource.name);
-  if (topic === undefined)
-    return failure(resource, 'UNKNOWN_TOPIC_OR_PARTITION', `Topic '${resource.name}' does not exist.`);
-  const shown = defaultEntriesOf(deps).filter(
-    ({ setting, underlying }) => !setting.isOutdated || topic.config.has(underlying.name),
-  );
-  const entries = shown.map(({ setting, underlying }) => {
-    const { name } = underlying;
-    const override = topic.config.get(name);
-    if (override === undefined) return underlying;
-    const own = entry(name, override, source.dynamicTopic, false, setting);
-    return { ...own, synonyms: [...own.synonyms, ...underlying.synonyms] };
-  });
-  entries.push(...unknownOverrides(topic.config, deps.topicSettings));
+function success(resource: broker.ConfigResource, entries: broker.ConfigEntry[]): broker.ConfigDescription {
   return { resource, errorCode: errorCodes.NONE, errorMessage: '', entries };
-}
-
-type DefaultEntries = readonly { readonly setting: Setting; readonly underlying: broker.ConfigEntry }[];
-
-/**
- * Cached by the defaults that the entries describe. All topics share the entries, so that a request for thousands of
- * topics is cheap.
- */
-const defaultEntries = new WeakMap<object, DefaultEntries>();
-
-function defaultEntriesOf(deps: DescribeConfigsDependencies): DefaultEntries {
-  const defaults = deps.topicDefaults();
-  let entries = defaultEntries.get(defaults);
-  if (entries === undefined) {
-    entries = Object.entries(deps.topicSettings).map(([name, setting]) => {
-      return { setting, underlying: staticEntry(name, defaults[name], setting, false) };
-    });
-    defaultEntries.set(defaults, entries);
-  }
-  return entries;
-}
-
-/** Overrides that another version of Naru wrote. They are shown so that they can be removed. */
-function unknownOverrides(config: ConfigOverrides, settings: Settings): readonly broker.ConfigEntry[] {
-  return [...config]
-    .filter(([name]) => !Object.hasOwn(settings, name))
-    .map(([name, value]) => entry(name, value, source.dynamicTopic, false, undefined));
-}
-
-function describeBroker(deps: DescribeConfigsDependencies, resource: broker.ConfigResource): broker.ConfigDescription {
-  if (resource.name !== '' && resource.name !== String(deps.brokerId)) {
-    return failure(resource, 'INVALID_REQUEST', notThisBroker(deps.brokerId, resource));
-  }
-  const { own, ofAll } = deps.dynamic.overrides;
-  if (resource.name === '') {
-    const shared = [...ofAll].map(([name, value]) => override(deps, name, value, source.dynamicDefaultBroker));
-    return { resource, errorCode: errorCodes.NONE, errorMessage: '', entries: shared };
-  }
-  const entries = Object.entries(deps.brokerSettings).map(([name, setting]) => {
-    const [mine, all] = [own.get(name), ofAll.get(name)];
-    if (mine !== undefined) return override(deps, name, mine, source.dynamicBroker);
-    if (all !== undefined) return override(deps, name, all, source.dynamicDefaultBroker);
-    const readOnly = deps.dynamicSettings[name]?.isStatic ?? !Object.hasOwn(deps.dynamicSettings, name);
-    return staticEntry(name, deps.brokerValues[name], setting, readOnly);
-  });
-  for (const [name, value] of deps.listenerSettings) {
-    if (own.has(name) || ofAll.has(name)) continue;
-    const setting = deps.listenerSettingOf(name);
-    entries.push(shownIfKnown(name, value, source.staticBroker, setting?.isStatic ?? setting === undefined, setting));
-  }
-  const others = new Map([...ofAll, ...own].filter(([name]) => !Object.hasOwn(deps.brokerSettings, name)));
-  for (const [name, value] of others) {
-    entries.push(override(deps, name, value, own.has(name) ? source.dynamicBroker : source.dynamicDefaultBroker));
-  }
-  return { resource, errorCode: errorCodes.NONE, errorMessage: '', entries };
-}
-
-function override(deps: DescribeConfigsDependencies, name: string, value: string, from: number): broker.ConfigEntry {
-  const setting = deps.brokerSettings[name] ?? deps.dynamicSettings[name] ?? deps.listenerSettingOf(name);
-  return shownIfKnown(name, value, from, false, setting);
-}
-
-/** An unknown setting may be a secret of a plug-in, so its value is not shown, as in Kafka. */
-function shownIfKnown(...[name, value, from, readOnly, setting]: Parameters<typeof entry>): broker.ConfigEntry {
-  if (setting !== undefined) return entry(name, value, from, readOnly, setting);
-  return { ...entry(name, '', from, readOnly, undefined), sensitive: true };
-}
-
-function staticEntry(name: string, value: unknown, setting: Setting, readOnly: boolean): broker.ConfigEntry {
-  const text = formatValue(setting, value);
-  const from = text === formatValue(setting, setting.default) ? source.default : source.staticBroker;
-  return entry(name, text, from, readOnly, setting);
-}
-
-function entry(
-  name: string,
-  value: string,
-  from: number,
-  readOnly: boolean,
-  setting: Setting | undefined,
-): broker.ConfigEntry {
-  const sensitive = setting?.isSecret === true;
-  const shown = sensitive ? '' : value;
-  const synonyms = [{ name, value: shown, source: from }];
-  return { name, value: shown, source: from, readOnly, sensitive, documentation: documentationOf(setting), synonyms };
-}
-
-function documentationOf(setting: Setting | undefined): string {
-  if (setting?.withoutEffect === undefined) return setting?.doc ?? '';
-  return `${setting.doc} Accepted and stored, but without effect here: ${setting.withoutEffect}.`;
 }
 
 function failure(resource: broker.ConfigResource, error: KafkaErrorName, message: string): broker.ConfigDescription {
@@ -246,36 +136,39 @@ export function settingsOf({ describe }: KafkaDependencies, type: string): Setti
 }
 
 /** Kafka's ConfigEntry.ConfigType. */
-const configTypes: { readonly [Type in Setting['type']]: number } = {
+const configTypes: Readonly<Record<string, number>> = {
   boolean: 1,
   string: 2,
   int: 3,
+  short: 4,
   long: 5,
   double: 6,
   list: 7,
+  class: 8,
+  password: 9,
 };
 
-function describedEntry(
+export function describedEntry(
   entry: broker.ConfigEntry,
   setting: Setting | undefined,
-  include: { readonly includeSynonyms: boolean; readonly includeDocumentation: boolean },
+  include: { readonly includeSynonyms?: boolean; readonly includeDocumentation?: boolean } = {},
 ): Description['configs'][number] {
+  const isPassword = setting?.isSecret || entry.name.endsWith('.sasl.jaas.config');
+  const type = isPassword ? 'password' : (kafkaSettings[entry.name] ?? setting)?.type;
+  // Kafka distinguishes an empty value from a missing one.
+  const hasValue =
+    !entry.sensitive && (entry.value !== '' || entry.synonyms.length > 0 || setting?.default !== undefined);
   return {
     name: entry.name,
-    value: entry.sensitive ? null : wireValueOf(entry.value, setting),
+    value: hasValue ? entry.value : null,
     readOnly: entry.readOnly,
-    isDefault: entry.source === source.default,
+    isDefault: entry.source === sources.default,
     configSource: entry.source,
     isSensitive: entry.sensitive,
     synonyms: include.includeSynonyms
-      ? entry.synonyms.map((one) => ({ ...one, value: entry.sensitive ? null : wireValueOf(one.value, setting) }))
+      ? entry.synonyms.map((one) => ({ ...one, value: entry.sensitive ? null : one.value }))
       : [],
-    configType: setting === undefined ? unknownType : configTypes[setting.type],
+    configType: configTypes[type ?? ''] ?? unknownType,
     documentation: include.includeDocumentation ? entry.documentation : null,
   };
-}
-
-/** Kafka distinguishes an empty list from a missing value. */
-function wireValueOf(value: string, setting: Setting | undefined): string | null {
-  return setting?.type === 'list' || setting?.default === '' ? value : orNull(value);
 }

@@ -1,5 +1,6 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
+import { topicNameProblem } from '../../controller/core/topic-name.ts';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { eachItem } from '../authorization/acl-rule.ts';
@@ -61,7 +62,7 @@ async function producersOf(
     name,
     partitions: partitions.map(({ partition, errorCode, producers }) => ({
       partitionIndex: partition,
-      errorCode,
+      errorCode: topicNameProblem(name) === undefined ? errorCode : errorCodes.INVALID_TOPIC_EXCEPTION,
       activeProducers: producers.map(({ coordinatorEpoch = -1, transactionStartOffset = -1, ...producer }) => ({
         ...producer,
         coordinatorEpoch,

@@ -42,7 +42,7 @@ export const electLeadersApi = defineApi(brokerMethods.electLeaders, {
       errorCode: each.errorCode,
     }));
   },
-}).withKafka(apis.electLeaders, [0, 2], async ({ electionType, topicPartitions, timeoutMs }, { call, version }) => {
+}).withKafka(apis.electLeaders, [0, 2], async ({ electionType, topicPartitions, timeoutMs }, { call }) => {
   if (electionType !== 0 && electionType !== 1) {
     return { errorCode: errorCodes.INVALID_REQUEST, replicaElectionResults: [] };
   }
@@ -56,11 +56,9 @@ export const electLeadersApi = defineApi(brokerMethods.electLeaders, {
     timeoutMs,
   });
   const { errorCode, errorMessage } = elected;
-  // Version 0 has no top-level error code, so the error is reported for each partition.
+  // Version 0 has no top-level error code, so the error is also reported for each partition.
   const results =
-    version === 0 && errorCode !== errorCodes.NONE
-      ? named.map((each) => ({ ...each, errorCode, errorMessage }))
-      : elected.partitions;
+    errorCode !== errorCodes.NONE ? named.map((each) => ({ ...each, errorCode, errorMessage })) : elected.partitions;
   return {
     errorCode,
     replicaElectionResults: byTopic(results).map(([topic, partitions]) => ({

@@ -45,8 +45,17 @@ export const alterPartitionReassignmentsApi = defineApi(brokerMethods.alterParti
     }),
 }).withKafka(apis.alterPartitionReassignments, [0, 1], async (request, { call, deps, caller, needs }) => {
   const refusal = clusterRefusal(deps, needs, caller);
-  if (refusal !== undefined) return { ...errorFields(refusal), responses: [] };
   const { topics, timeoutMs, allowReplicationFactorChange } = request;
+  if (refusal !== undefined) {
+    const error = errorFields(refusal);
+    return {
+      ...error,
+      responses: topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map((one) => ({ ...one, ...error })),
+      })),
+    };
+  }
   const altered = await call({
     partitions: topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex: partition, replicas }) => {

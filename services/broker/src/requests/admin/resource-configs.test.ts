@@ -1,6 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { LogLevel } from '@naru/observability';
 import { describe, expect, test } from 'vitest';
+import { brokerConfigDefinition } from '../../config/broker-config.ts';
 import { emptyImage } from '../../metadata/metadata-image.ts';
 import type { DescribeConfigsDependencies } from './admin-dependencies.ts';
 import { alterConfigs, type BrokerSettings } from './alter-configs.ts';
@@ -68,6 +69,9 @@ describe('DescribeConfigs', () => {
     publisher: { image: imageWith({ 'consumer.session.timeout.ms': '50000' }) },
     brokerId: 1,
     brokerValues: bounds,
+    brokerSettings: brokerConfigDefinition.settings,
+    dynamic: { overrides: { own: new Map(), ofAll: new Map() } },
+    listenerSettings: new Map(),
     logThreshold,
   } as unknown as DescribeConfigsDependencies & BrokerSettings;
   const ask = (type: string, name: string) => describeConfigs(deps, { resources: [{ type, name }] }).results[0];

@@ -1,8 +1,8 @@
-import { type ConfigDefinition, defineConfig, formatValue, type Setting, type Settings } from '@naru/config';
+import { type ConfigDefinition, defineConfig, type Settings } from '@naru/config';
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { configProblem } from '../../controller/core/topic-config-change.ts';
-import { type ConfigOverrides, type MetadataImage, noConfig } from '../../metadata/metadata-image.ts';
+import type { ConfigOverrides } from '../../metadata/metadata-image.ts';
 import { groupBoundsError, groupConfigDefinition } from './group-configs.ts';
 import { toleratedSettings } from './tolerated-settings.ts';
 
@@ -13,8 +13,6 @@ interface ResourceKind {
   readonly definition: ConfigDefinition<Settings>;
   /** Kafka's ConfigSource of an override. */
   readonly source: number;
-  /** The broker setting that contains the default. */
-  readonly brokerSetting: (name: string) => string;
   readonly errorIn: (set: ConfigOverrides, values: BrokerValues) => string | undefined;
 }
 
@@ -52,26 +50,26 @@ const clientMetricsDefinition = defineConfig({
   },
 });
 
-const defaultSource = 5;
-const staticSource = 4;
-
 const kinds: Readonly<Record<string, ResourceKind>> = {
   group: {
     definition: groupConfigDefinition,
     source: 8,
-    brokerSetting: (name) => `group.${name}`,
     errorIn: groupBoundsError,
   },
   'client-metrics': {
     definition: clientMetricsDefinition,
     source: 7,
-    brokerSetting: (name) => name,
     errorIn: () => undefined,
   },
 };
 
 export function hasOwnConfig(type: string): boolean {
   return Object.hasOwn(kinds, type);
+}
+
+/** The type of the resource must satisfy `hasOwnConfig`. */
+export function resourceKindOf({ type }: broker.ConfigResource): ResourceKind {
+  return kinds[type] as ResourceKind;
 }
 
 export function resourceSettingsOf(type: string): Settings | undefined {
@@ -104,32 +102,4 @@ export function resourceConfigError(
   const checked = new Map([...set].filter(([setting]) => !tolerated.has(setting)));
   const message = configProblem(definition, checked) ?? errorIn(checked, brokerValues);
   return message === undefined ? undefined : { error: 'INVALID_CONFIG', message };
-}
-
-/** All settings of a resource, whether it exists or not, with the source of each value. */
-export function describeResourceConfig(
-  image: MetadataImage,
-  resource: broker.ConfigResource,
-  brokerValues: BrokerValues,
-  documentationOf: (setting: Setting) => string,
-): readonly broker.ConfigEntry[] {
-  const { definition, source, brokerSetting } = kinds[resource.type] as ResourceKind;
-  const overrides = image.resourceConfigs.get(resourceKey(resource)) ?? noConfig;
-  const shown = Object.entries(definition.settings).filter(
-    ([name, { isOutdated }]) => !isOutdated || overrides.has(name),
-  );
-  return shown.map(([name, setting]) => {
-    const preset = formatValue(setting, setting.default);
-    const ofBroker = formatValue(setting, brokerValues[brokerSetting(name)] ?? setting.default);
-    const underlying = {
-      name: Object.hasOwn(brokerValues, brokerSetting(name)) ? brokerSetting(name) : name,
-      value: ofBroker,
-      source: ofBroker === preset ? defaultSource : staticSource,
-    };
-    const own = overrides.get(name);
-    const synonyms = own === undefined ? [underlying] : [{ name, value: own, source }, underlying];
-    const [{ value, source: from }] = synonyms as [broker.ConfigSynonym];
-    const documentation = documentationOf(setting);
-    return { name, value, source: from, readOnly: false, sensitive: false, documentation, synonyms };
-  });
 }

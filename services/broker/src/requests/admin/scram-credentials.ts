@@ -75,7 +75,8 @@ export const describeUserScramCredentialsApi = defineApi(brokerMethods.describeU
 }).withKafka(apis.describeUserScramCredentials, [0, 0], async ({ users }, { call }) => {
   const requested = { users: (users ?? []).map(({ name }) => name) };
   const described = await call(requested);
-  const results = described.users.map(({ errorMessage, credentials, ...result }) => ({
+  const distinct = new Map(described.users.map((result) => [result.user, result]));
+  const results = Array.from(distinct.values(), ({ errorMessage, credentials, ...result }) => ({
     ...result,
     errorMessage: orNull(errorMessage),
     credentialInfos: credentials,
@@ -150,6 +151,7 @@ function problemOf(image: MetadataImage, alterations: readonly broker.ScramAlter
     return refuse('DUPLICATE_RESOURCE', 'A user credential cannot be altered twice in the same request.');
   }
   for (const alteration of alterations) {
+    if (alteration.user === '') return refuse('UNACCEPTABLE_CREDENTIAL', 'Username must not be empty.');
     const found = alteration.remove ? problemOfRemoval(image, alteration) : problemOfCredential(alteration);
     if (found !== undefined) return found;
   }
@@ -169,7 +171,6 @@ function problemOfCredential(alteration: broker.ScramAlteration): Refusal | unde
   if (name === undefined) return refuse('UNSUPPORTED_SASL_MECHANISM', 'Unknown SCRAM mechanism.');
   const unacceptable = (message: string): Refusal => refuse('UNACCEPTABLE_CREDENTIAL', message);
   const { min, max } = scramIterations;
-  if (user === '') return unacceptable('Username must not be empty.');
   if (!user.isWellFormed() || user.includes('\0')) return unacceptable('Username must be text without NUL.');
   if (iterations < min) return unacceptable(`Too few iterations: ${iterations}; at least ${min} are needed.`);
   if (iterations > max) return unacceptable(`Too many iterations: ${iterations}; at most ${max} are allowed.`);

@@ -2,7 +2,7 @@ import type { KafkaErrorName } from '@naru/kafka-protocol';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import { type Authorizer, clusterName, type Operation, type ResourceType } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
-import { anyText, type Need, type Needs } from './required-acls.ts';
+import { anyText, type Need, type Needs, textOf } from './required-acls.ts';
 
 /** The resources that a request or one of its items names. */
 export type Resources = { readonly [Type in ResourceType]?: string };
@@ -40,6 +40,12 @@ export class Access {
     const permission = anyText(named, resources);
     this.#authorizer.onDenied?.(this.#caller, permission);
     return refuse(error, `${this.#caller.principal} needs ${permission}.`);
+  }
+
+  /** Like `refusal`, for resources whose names the client has not sent. Only the audit log names them. */
+  namelessRefusal(needs: Needs, resources: Resources): Refusal | undefined {
+    const refusal = this.refusal(needs, resources);
+    return refusal && refuse(refusal.error, `${this.#caller.principal} needs ${textOf(needs)}.`);
   }
 
   /** Filters lists down to the items that the client may see. No denial is reported. */

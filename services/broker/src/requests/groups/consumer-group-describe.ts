@@ -6,16 +6,18 @@ import { Access } from '../authorization/access.ts';
 import { eachItem, errorFields, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
 import { type Need, need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
-import { authorizedOperations } from '../kafka/authorized-operations.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { commonFields } from './described-group.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { memberPartitions } from './member-partitions.ts';
 
 const ofTopics: Need = { ...need('describe', 'topic'), when: 'of its members' };
 
 /** A group whose members use topics that the client may not describe is denied as a whole, as in Kafka. */
-export function describeRule<Group extends { readonly groupId: string }>(
+export function describeRule<
+  Group extends { readonly groupId: string; readonly members: { readonly subscribedTopics: string[] }[] },
+>(
   refused: (groupId: string, refusal: Refusal) => Group,
   assignedIn: (group: Group) => readonly groups.MemberPartitions[],
 ): Rule<{ groupIds: string[] }, { groups: Group[] }> {
@@ -30,9 +32,15 @@ export function describeRule<Group extends { readonly groupId: string }>(
       mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
         groups: described.groups.map((group) => {
           const names = new Set(assignedIn(group).flatMap(({ topic }) => topic || []));
-          const refusals = [...names].map((topic) => access.refusal([ofTopics], { topic }));
+          const refusals = [...names].map((topic) => access.namelessRefusal([ofTopics], { topic }));
           const refusal = refusals.find((one) => one !== undefined);
-          return refusal === undefined ? group : refused(group.groupId, refusal);
+          if (refusal !== undefined) return refused(group.groupId, refusal);
+          // A subscribed topic may not be assigned yet.
+          const members = group.members.map((member) => ({
+            ...member,
+            subscribedTopics: member.subscribedTopics.filter((topic) => access.meets([ofTopics], { topic })),
+          }));
+          return { ...group, members };
         }),
       })),
   };
@@ -58,22 +66,17 @@ export const consumerGroupDescribeApi = defineApi(groupMethods.consumerGroupDesc
     return {
       groups: described.groups.map((group) => ({
         ...group,
-        errorMessage: orNull(group.errorMessage),
-        groupState: group.state,
+        ...commonFields(group, access, includeAuthorizedOperations),
         assignorName: group.assignor,
         members: group.members.map((member) => ({
           ...member,
           instanceId: orNull(member.instanceId),
           rackId: orNull(member.rackId),
           subscribedTopicNames: member.subscribedTopics,
-          subscribedTopicRegex: orNull(member.subscribedTopicRegex),
-          assignment: { topicPartitions: member.assignment.map(named) },
-          targetAssignment: { topicPartitions: member.targetAssignment.map(named) },
+          assignment: { topicPartitions: member.assignment.filter(exists).map(named) },
+          targetAssignment: { topicPartitions: member.targetAssignment.filter(exists).map(named) },
           memberType: member.isClassic ? memberTypes.classic : memberTypes.consumer,
         })),
-        ...(includeAuthorizedOperations
-          ? { authorizedOperations: authorizedOperations(access, 'group', group.groupId) }
-          : {}),
       })),
     };
   },
@@ -100,7 +103,7 @@ function describe({ coordinator, brokerId }: GroupDependencies, groupId: string)
     groupId,
     state: group.name,
     groupEpoch: group.state.epoch,
-    assignmentEpoch: group.state.targetEpoch,
+    assignmentEpoch: group.membersCount === 0 ? group.state.epoch : group.state.targetEpoch,
     assignor: group.assignor,
     coordinatorId: brokerId,
     members: [...group.state.members.values()].map(({ id, metadata, target, current }) => ({
@@ -112,7 +115,8 @@ function describe({ coordinator, brokerId }: GroupDependencies, groupId: string)
       clientHost: metadata.clientHost,
       subscribedTopics: [...metadata.subscribedTopicNames],
       subscribedTopicRegex: metadata.subscribedTopicRegex ?? '',
-      assignment: memberPartitions(current.assigned, image),
+      // A member owns a partition until it has confirmed the revocation.
+      assignment: memberPartitions(new Set([...current.assigned, ...current.pendingRevocation]), image),
       targetAssignment: memberPartitions(target, image),
       isClassic: metadata.classic !== null,
     })),
@@ -122,6 +126,10 @@ function describe({ coordinator, brokerId }: GroupDependencies, groupId: string)
 function nothingOf(groupId: string) {
   const epochs = { groupEpoch: -1, assignmentEpoch: -1 };
   return { groupId, state: '', ...epochs, assignor: '', members: [], coordinatorId: -1 };
+}
+
+function exists({ topic }: groups.MemberPartitions): boolean {
+  return topic !== '';
 }
 
 export function named({ topicId, topic, partitions }: { topicId: string; topic: string; partitions: number[] }) {

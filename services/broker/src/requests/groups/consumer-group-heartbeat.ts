@@ -15,7 +15,7 @@ import { defineApi } from '../define-api.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { heartbeatWaitMsMax } from './heartbeat.ts';
-import { memberPartitions } from './member-partitions.ts';
+import { memberPartitions, withoutHiddenNames } from './member-partitions.ts';
 import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
 
 const joinEpoch = 0;
@@ -68,6 +68,13 @@ export const consumerGroupHeartbeatApi = defineApi(groupMethods.consumerGroupHea
   const refusal = heartbeatRefusal(access, request.groupId, request.subscribedTopicNames ?? undefined);
   if (refusal !== undefined) return { ...errorFields(refusal), memberEpoch: 0, heartbeatIntervalMs: 0 };
   const { memberEpoch, rebalanceTimeoutMs, topicPartitions: owned } = request;
+  if (request.groupId === '')
+    return {
+      ...wireError('INVALID_REQUEST', 'The group id must not be empty.'),
+      memberEpoch: 0,
+      heartbeatIntervalMs: 0,
+    };
+  const hasSubscription = request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null;
   const isNameless = request.memberId === '' && memberEpoch === joinEpoch && version < ownMemberIdVersion;
   const heartbeat = {
     memberId: isNameless ? randomUuid(deps.admin.random) : request.memberId,
@@ -82,6 +89,7 @@ export const consumerGroupHeartbeatApi = defineApi(groupMethods.consumerGroupHea
     clientId: caller.clientId,
     ...memberOf(caller, deps.authorizer),
     sequence: 0,
+    repeatsAssignment: rebalanceTimeoutMs !== -1 && hasSubscription && owned !== null,
   };
   const { heartbeatIntervalMs } = timesOf(deps.groups.coordinator.settings.serverAssigned, request.groupId);
   const result = await heartbeatOrLeave(deps.groups, request.groupId, heartbeat, 0);
@@ -91,7 +99,7 @@ export const consumerGroupHeartbeatApi = defineApi(groupMethods.consumerGroupHea
     errorCode: 0,
     memberId,
     memberEpoch: result.memberEpoch,
-    heartbeatIntervalMs,
+    heartbeatIntervalMs: memberEpoch < 0 ? 0 : heartbeatIntervalMs,
     assignment: assignment === undefined ? null : { topicPartitions: topicPartitions(assignment) },
   };
 });
@@ -141,7 +149,10 @@ async function consumerGroupHeartbeat(
     memberEpoch: result.memberEpoch,
     ...intervals,
     hasAssignment: assignment !== undefined,
-    assignment: assignment === undefined ? [] : memberPartitions(assignment, deps.coordinator.publisher.image),
+    assignment:
+      assignment === undefined
+        ? []
+        : withoutHiddenNames(memberPartitions(assignment, deps.coordinator.publisher.image), member.view.shows),
   };
 }
 

@@ -18,7 +18,7 @@ export const deleteGroupsApi = defineApi(groupMethods.deleteGroups, {
   handle: ({ groups }, request) => deleteGroups(groups, request),
   audit: (_, { groups }) => groups.map(({ groupId: group, errorCode }) => ({ group, errorCode })),
 }).withKafka(apis.deleteGroups, [0, 3], async ({ groupsNames }, { call }) => {
-  const deleted = await call({ groupIds: [...groupsNames] });
+  const deleted = await call({ groupIds: [...new Set(groupsNames)] });
   return {
     results: deleted.groups.map(({ groupId, errorCode, errorMessage }) => {
       return { groupId, errorCode, errorMessage: orNull(errorMessage) };

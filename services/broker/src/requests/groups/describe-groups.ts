@@ -42,7 +42,7 @@ export const describeGroupsApi = defineApi(groupMethods.describeGroups, {
         memberMetadata: member.metadata,
         memberAssignment: member.assignment,
       })),
-      ...(request.includeAuthorizedOperations
+      ...(request.includeAuthorizedOperations && codeFor(group.errorCode, version) === errorCodes.NONE
         ? { authorizedOperations: authorizedOperations(access, 'group', group.groupId) }
         : {}),
     })),

@@ -21,7 +21,7 @@ export const joinGroupApi = defineApi(groupMethods.joinGroup, {
   rule: wholeRequest(
     [need('read', 'group')],
     ({ groupId }) => ({ group: groupId }),
-    ({ error, message }, request) => ({ ...failed(request, error), errorMessage: message }),
+    ({ error, message }, request) => ({ ...failed(request, error, ''), errorMessage: message }),
   ),
   handle: ({ groups }, request, { host }) => joinGroup(groups, request, `/${host}`),
   audit: 'none',

@@ -8,3 +8,11 @@ export function memberPartitions(partitions: PartitionSet, image: MetadataImage)
     return { topicId, topic: image.topicNames.get(topicId) ?? '', partitions: [...numbers] };
   });
 }
+
+/** An assignment may stem from a subscription that another user sent with the same member id. */
+export function withoutHiddenNames(
+  assignment: readonly groups.MemberPartitions[],
+  isVisible: (topic: string) => boolean,
+): groups.MemberPartitions[] {
+  return assignment.map((one) => (isVisible(one.topic) ? one : { ...one, topic: '' }));
+}

@@ -1,4 +1,4 @@
-import { apis, errorCodes } from '@naru/kafka-protocol';
+import { apis, errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
 import { groupMethods, type groups } from '@naru/rpc';
 import { commitOffsets, type OwnRetentionMs } from '../../groups/coordinator/group-offsets.ts';
 import { eachItem, errorFields, inGroup } from '../authorization/acl-rule.ts';
@@ -7,6 +7,11 @@ import { defineApi } from '../define-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
+
+interface KafkaCommit {
+  readonly version: number;
+  readonly retentionMs: OwnRetentionMs;
+}
 
 export const offsetCommitApi = defineApi(groupMethods.offsetCommit, {
   cost: largeCost,
@@ -23,7 +28,7 @@ export const offsetCommitApi = defineApi(groupMethods.offsetCommit, {
       rest: noError,
     }),
   ),
-  handle: ({ groups }, request, _, retentionMs?: OwnRetentionMs) => offsetCommit(groups, request, retentionMs),
+  handle: ({ groups }, request, _, ofKafka?: KafkaCommit) => offsetCommit(groups, request, ofKafka),
   audit: 'none',
 }).withKafka(apis.offsetCommit, [2, 10], async ({ topics, ...request }, { call, deps, version }) => {
   const { groupId, generationId, memberId } = request;
@@ -36,10 +41,12 @@ export const offsetCommitApi = defineApi(groupMethods.offsetCommit, {
   );
   const commit = { groupId, generationId, memberId, groupInstanceId: request.groupInstanceId ?? '', offsets };
   const retentionMs = request.retentionTimeMs < 0 ? undefined : request.retentionTimeMs;
-  const committed = await call(commit, retentionMs);
+  const committed = await call(commit, { retentionMs, version });
+  const isDenied = committed.errorCode === errorCodes.GROUP_AUTHORIZATION_FAILED;
+  const ofUnknownId = isDenied ? committed.errorCode : errorCodes.UNKNOWN_TOPIC_ID;
   let next = 0;
   const codeOf = (name: string | undefined): number =>
-    name === undefined ? errorCodes.UNKNOWN_TOPIC_ID : (committed.offsets[next++]?.errorCode ?? committed.errorCode);
+    name === undefined ? ofUnknownId : (committed.offsets[next++]?.errorCode ?? committed.errorCode);
   return {
     topics: known.map(({ topicId, name, partitions }) => ({
       topicId,
@@ -53,11 +60,19 @@ export const offsetCommitApi = defineApi(groupMethods.offsetCommit, {
 async function offsetCommit(
   { coordinator }: GroupDependencies,
   request: groups.OffsetCommitRequest,
-  retentionMs?: OwnRetentionMs,
+  ofKafka?: KafkaCommit,
 ): Promise<groups.OffsetCommitResponse> {
   const { memberId, groupInstanceId: instanceId, generationId: generation, offsets } = request;
   const claim = { memberId, instanceId, generation };
-  const errors = await commitOffsets(coordinator, request.groupId, claim, offsets, retentionMs);
+  const { topics } = coordinator.publisher.image;
+  const refusal = ofKafka && errorInVersion(coordinator, request, ofKafka.version);
+  const results = refusal
+    ? offsets.map(() => refusal)
+    : await commitOffsets(coordinator, request.groupId, claim, offsets, ofKafka?.retentionMs);
+  // Kafka checks the partitions before the member. The SDK relies on one error for the whole request.
+  const errors = offsets.map(({ topic, partition }, i) =>
+    ofKafka && topics.get(topic)?.partitions[partition] === undefined ? 'UNKNOWN_TOPIC_OR_PARTITION' : results[i],
+  );
   const [first] = errors;
   const isAlike = first !== undefined && first !== 'NONE' && errors.every((error) => error === first);
   return {
@@ -66,6 +81,25 @@ async function offsetCommit(
       return { topic, partition, errorCode: wireError(errors[i]).errorCode };
     }),
   };
+}
+
+/** Since this version, clients know the errors of member epochs and of unknown groups (KIP-848). */
+const memberEpochVersion = 9;
+
+function errorInVersion(
+  coordinator: GroupDependencies['coordinator'],
+  { groupId, memberId, generationId }: groups.OffsetCommitRequest,
+  version: number,
+): KafkaErrorName | undefined {
+  const found = coordinator.shardFor(groupId);
+  if (!found.ok) return undefined;
+  const { shard } = found;
+  if (generationId >= 0 && shard.find(groupId) === undefined && !shard.isShareGroup(groupId)) {
+    if (shard.committed.has(groupId)) return 'UNKNOWN_MEMBER_ID';
+    return version >= memberEpochVersion ? 'GROUP_ID_NOT_FOUND' : 'ILLEGAL_GENERATION';
+  }
+  const member = shard.serverAssignedGroups.get(groupId)?.state.members.get(memberId);
+  return version < memberEpochVersion && member?.metadata.classic === null ? 'UNSUPPORTED_VERSION' : undefined;
 }
 
 /** Errors that concern a single partition, never the whole request. */

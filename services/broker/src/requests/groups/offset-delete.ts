@@ -16,7 +16,7 @@ export const offsetDeleteApi = defineApi(groupMethods.offsetDelete, {
       of: ['partitions', 'partitions'],
       resources: ({ topic }) => ({ topic }),
       refused: ({ topic, partition }, { error }) => ({ topic, partition, errorCode: errorCodes[error] }),
-      rest: noError,
+      handlesEmptyList: true,
     }),
   ),
   handle: ({ groups }, request) => offsetDelete(groups, request),
@@ -29,6 +29,8 @@ export const offsetDeleteApi = defineApi(groupMethods.offsetDelete, {
     requested.map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex })),
   );
   const deleted = await call({ groupId, partitions });
+  if (groupId === '' && deleted.errorCode === errorCodes.GROUP_ID_NOT_FOUND)
+    return { errorCode: errorCodes.INVALID_GROUP_ID, topics: [] };
   if (deleted.errorCode !== 0) return { errorCode: deleted.errorCode, topics: [] };
   let next = 0;
   return {

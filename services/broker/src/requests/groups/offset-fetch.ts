@@ -18,7 +18,7 @@ const ofPartitions: Rule<groups.OffsetFetchRequest, groups.OffsetFetchResponse> 
     refused: ({ topic, partition }, { error }) => {
       return { topic, partition, errorCode: errorCodes[error], offset: -1, leaderEpoch: -1, metadata: '' };
     },
-    rest: noError,
+    handlesEmptyList: true,
   },
 );
 
@@ -42,14 +42,13 @@ export const offsetFetchApi = defineApi(groupMethods.offsetFetch, {
       });
     },
   }),
-  handle: ({ groups }, request) => offsetFetch(groups, request),
+  handle: ({ groups }, request, _, isKafka?: boolean) => offsetFetch(groups, request, isKafka),
   audit: 'none',
 }).withKafka(apis.offsetFetch, [1, 10], async (request, { deps, version, caller }) => {
   const { requireStable } = request;
   if (version >= fetchesManyVersion) {
     const found = request.groups.map(async ({ groupId, memberId, memberEpoch, topics }) => {
-      // Only members of server-assigned groups have a member epoch; classic members are not identified here.
-      const claim = { memberId: memberEpoch >= 0 ? (memberId ?? '') : '', generationId: memberEpoch };
+      const claim = { memberId: memberId ?? '', generationId: memberEpoch };
       const requested = topics?.map((topic) => ({ ...topic, name: topicNameOf(deps, topic, version) })) ?? null;
       const known =
         requested?.flatMap(({ name, ...topic }) => (name === undefined ? [] : [{ ...topic, name }])) ?? null;
@@ -59,7 +58,7 @@ export const offsetFetchApi = defineApi(groupMethods.offsetFetch, {
         { groupId, ...claim, topics: known, requireStable },
         caller,
       );
-      return { groupId, topics: [...fetched, ...unknown.map(unknownTopic)], errorCode };
+      return { groupId, topics: errorCode === 0 ? [...fetched, ...unknown.map(unknownTopic)] : [], errorCode };
     });
     return { groups: await Promise.all(found) };
   }
@@ -77,13 +76,18 @@ export const offsetFetchApi = defineApi(groupMethods.offsetFetch, {
 async function offsetFetch(
   { coordinator, leaders }: GroupDependencies,
   request: groups.OffsetFetchRequest,
+  isKafka = false,
 ): Promise<groups.OffsetFetchResponse> {
   const { groupId, memberId, generationId: generation, allPartitions, partitions } = request;
   const found = coordinator.shardFor(groupId);
   if (found.ok && !(await leaders.confirm(found.shard.partition))) {
     return { ...wireError('NOT_COORDINATOR'), offsets: [] };
   }
-  const claim = memberId === '' ? undefined : { memberId, instanceId: '', generation };
+  // Kafka's protocol identifies only the members that have a member epoch.
+  const hasEpochs =
+    found.ok && (found.shard.serverAssignedGroups.has(groupId) || found.shard.streamsGroups.has(groupId));
+  const isMember = isKafka ? hasEpochs && generation >= 0 : memberId !== '';
+  const claim = isMember ? { memberId, instanceId: '', generation } : undefined;
   const fetched = fetchOffsets(coordinator, groupId, claim, allPartitions ? undefined : partitions);
   if (!fetched.ok) return { ...wireError(fetched.error), offsets: [] };
   return {
@@ -122,6 +126,7 @@ async function fetchOf(
     deps,
     { ...requested, partitions, allPartitions: topics === null },
     caller,
+    true,
   );
   const byTopic = new Map<string, FetchedTopic>();
   for (const { topic, partition, offset, leaderEpoch, metadata, errorCode: code } of offsets) {

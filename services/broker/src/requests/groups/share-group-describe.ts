@@ -3,10 +3,10 @@ import { shareMethods, type shares } from '@naru/rpc';
 import type { ShareRefusal } from '../../groups/share/share-group.ts';
 import { Access } from '../authorization/access.ts';
 import { defineApi } from '../define-api.ts';
-import { authorizedOperations } from '../kafka/authorized-operations.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { describeRule, named } from './consumer-group-describe.ts';
+import { commonFields } from './described-group.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 export const shareGroupDescribeApi = defineApi(shareMethods.shareGroupDescribe, {
@@ -21,9 +21,7 @@ export const shareGroupDescribeApi = defineApi(shareMethods.shareGroupDescribe, 
   return {
     groups: described.groups.map((group) => ({
       ...group,
-      errorMessage: orNull(group.errorMessage),
-      groupState: group.state,
-      assignmentEpoch: group.groupEpoch,
+      ...commonFields(group, access, request.includeAuthorizedOperations),
       assignorName: group.errorCode === 0 ? 'simple' : '',
       members: group.members.map((member) => ({
         ...member,
@@ -31,9 +29,6 @@ export const shareGroupDescribeApi = defineApi(shareMethods.shareGroupDescribe, 
         subscribedTopicNames: member.subscribedTopics,
         assignment: { topicPartitions: member.assignment.map(named) },
       })),
-      ...(request.includeAuthorizedOperations && group.errorCode === 0
-        ? { authorizedOperations: authorizedOperations(access, 'group', group.groupId) }
-        : {}),
     })),
   };
 });

@@ -3,11 +3,13 @@ import { shareMethods, type shares } from '@naru/rpc';
 import { isTooLong, nameBytesMax } from '../../groups/coordinator/coordinator-settings.ts';
 import type { ShareRefusal } from '../../groups/share/share-group.ts';
 import type { Caller } from '../../security/caller.ts';
+import { mapAwaitable } from '../authorization/acl-rule.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import { heartbeatNeeds, heartbeatRefusal, topicsMax } from './consumer-group-heartbeat.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
+import { withoutHiddenNames } from './member-partitions.ts';
 import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
 
 /** Kafka's protocol distinguishes an empty subscription from an unchanged one. */
@@ -21,7 +23,11 @@ export const shareGroupHeartbeatApi = defineApi(shareMethods.shareGroupHeartbeat
     needs: heartbeatNeeds,
     apply: (access, request, handle) => {
       const refusal = heartbeatRefusal(access, request.groupId, request.subscribedTopics);
-      return refusal === undefined ? handle(request) : refused(refusal);
+      if (refusal !== undefined) return refused(refusal);
+      return mapAwaitable(handle(request), (response) => ({
+        ...response,
+        assignment: withoutHiddenNames(response.assignment, (topic) => access.allows('describe', 'topic', topic)),
+      }));
     },
   },
   handle: ({ groups }, request, caller, ofKafka?: OfKafka) => shareGroupHeartbeat(groups, request, caller, ofKafka),

@@ -6,9 +6,9 @@ import { Access } from '../authorization/access.ts';
 import { eachItem, errorFields, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
-import { authorizedOperations } from '../kafka/authorized-operations.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { commonFields } from './described-group.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { topologyNeed, topologyRefusal } from './streams-group-heartbeat.ts';
 
@@ -47,8 +47,7 @@ export const streamsGroupDescribeApi = defineApi(groupMethods.streamsGroupDescri
   return {
     groups: described.groups.map((group) => ({
       ...group,
-      errorMessage: orNull(group.errorMessage),
-      groupState: group.state,
+      ...commonFields(group, access, request.includeAuthorizedOperations),
       topologyDescriptionStatus: request.includeTopologyDescription ? descriptionNotStored : 0,
       assignorName: group.errorCode === 0 ? 'sticky' : null,
       members: group.members.map((member) => ({
@@ -59,9 +58,6 @@ export const streamsGroupDescribeApi = defineApi(groupMethods.streamsGroupDescri
         targetAssignment: member.targetAssignment ?? taskLists(noTasks),
         isClassic: false,
       })),
-      ...(request.includeAuthorizedOperations
-        ? { authorizedOperations: authorizedOperations(access, 'group', group.groupId) }
-        : {}),
     })),
   };
 });

@@ -15,7 +15,7 @@ import { defineApi } from '../define-api.ts';
 import type { KafkaCaller } from '../kafka/kafka-api.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import type { RequestDependencies } from '../request-dependencies.ts';
-import { type GroupDependencies, noError, type WireError, wireError } from './group-dependencies.ts';
+import { noError, type WireError, wireError } from './group-dependencies.ts';
 import { heartbeatWaitMsMax, reportIn } from './heartbeat.ts';
 import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
 import { invalidHeartbeat } from './streams-heartbeat-checks.ts';
@@ -70,8 +70,7 @@ export const streamsGroupHeartbeatApi = defineApi(groupMethods.streamsGroupHeart
   if (refusal !== undefined) return failedInKafka(errorFields(refusal));
   const problem = requestProblem(request);
   if (problem !== undefined) return failedInKafka(wireError('INVALID_REQUEST', problem));
-  const createTopics = creatingAs(deps, caller);
-  const result = await serveStreamsHeartbeat(deps.groups, groupId, heartbeatOf(request, caller), 0, createTopics);
+  const result = await serveStreamsHeartbeat(deps, groupId, heartbeatOf(request, caller), 0, caller);
   if (!result.ok) return failedInKafka(wireError(result.error, result.message));
   const { heartbeatIntervalMs } = deps.groups.coordinator.settings.streams(groupId);
   return {
@@ -99,7 +98,7 @@ async function streamsGroupHeartbeat(deps: RequestDependencies, request: Request
     clientHost: `/${caller.host}`,
   };
   const maxWaitMs = Math.min(request.maxWaitMs, heartbeatWaitMsMax);
-  const result = await serveStreamsHeartbeat(deps.groups, groupId, heartbeat, maxWaitMs, creatingAs(deps, caller));
+  const result = await serveStreamsHeartbeat(deps, groupId, heartbeat, maxWaitMs, caller);
   const { heartbeatIntervalMs, sessionTimeoutMs } = deps.groups.coordinator.settings.streams(groupId);
   const intervals = { heartbeatIntervalMs, sessionTimeoutMs };
   if (!result.ok) return { ...failed(request, wireError(result.error, result.message)), ...intervals };
@@ -118,16 +117,26 @@ async function streamsGroupHeartbeat(deps: RequestDependencies, request: Request
 
 /** Shared by both protocols. */
 async function serveStreamsHeartbeat(
-  deps: GroupDependencies,
+  deps: RequestDependencies,
   groupId: string,
   heartbeat: StreamsHeartbeat,
   maxWaitMs: number,
-  createTopics: CreateTopics,
+  caller: Caller,
 ): Promise<StreamsResult> {
+  const { coordinator } = deps.groups;
   const result =
     invalidHeartbeat(heartbeat) ??
-    (await deps.coordinator.streamsGroups.heartbeat(groupId, heartbeat, maxWaitMs, createTopics));
-  return result.ok && (await mayBeReplaced(deps, groupId)) ? notCoordinator : result;
+    (await coordinator.streamsGroups.heartbeat(groupId, heartbeat, maxWaitMs, creatingAs(deps, caller)));
+  if (!result.ok) return result;
+  if (await mayBeReplaced(deps.groups, groupId)) return notCoordinator;
+  if (result.status.length === 0 && !result.endpoints?.length) return result;
+  // The status and the endpoints name topics of the group's topology, which only a first heartbeat contains.
+  const found = coordinator.shardFor(groupId);
+  if (!found.ok) return found;
+  const topology = found.shard.streamsGroups.get(groupId)?.state.topology;
+  if (topologyRefusal(new Access(deps.authorizer, caller), topology) === undefined) return result;
+  const detail = 'The details need Describe on all topics of the topology.';
+  return { ...result, status: result.status.map(({ name }) => ({ name, detail })), endpoints: result.endpoints && [] };
 }
 
 /** Creates topics on behalf of a client, so that its ACLs and quotas apply and the audit log names it. */

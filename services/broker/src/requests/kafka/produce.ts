@@ -20,6 +20,8 @@ const oldestVersion = 3;
 const abortableVersion = 11;
 /** Since this version, the leader registers the partitions of a transaction (KIP-890). */
 const registeringVersion = 12;
+/** Since this version, topics are identified by id. */
+const topicIdVersion = 13;
 /** Since this version, batches can be compressed with zstd (KIP-110). */
 const zstdVersion = 7;
 const zstd = compressions.indexOf('zstd');
@@ -84,7 +86,7 @@ class KafkaProduce {
   }
 
   #nameOf(name: string, topicId: string): string | undefined {
-    return this.#call.version >= 13 ? this.#deps.admin.publisher.image.topicNames.get(topicId) : name;
+    return this.#call.version >= topicIdVersion ? this.#deps.admin.publisher.image.topicNames.get(topicId) : name;
   }
 
   /** An error here rejects all partitions. */
@@ -105,7 +107,7 @@ class KafkaProduce {
     let next = 0;
     const { version } = this.#call;
     const results = this.#slots.map((slot) => {
-      return resultOf(slot, slot.earlyError === 0 ? appended[next++] : undefined, version >= abortableVersion);
+      return resultOf(slot, slot.earlyError === 0 ? appended[next++] : undefined, version);
     });
     if (request.acks !== 0) {
       respond({ kind: 'response', response: this.#response(results), work });
@@ -150,7 +152,7 @@ function errorOfRecords(records: Uint8Array, version: number, hasTransactionalId
 function resultOf(
   { index, earlyError }: Slot,
   appended: broker.PartitionAppended | undefined,
-  knowsAbortable: boolean,
+  version: number,
 ): PartitionResult {
   if (appended === undefined) {
     const errorCode = earlyError === errorCodes.NONE ? errorCodes.UNKNOWN_SERVER_ERROR : earlyError;
@@ -158,7 +160,9 @@ function resultOf(
   }
   const { baseOffset, logAppendTimeMs, logStartOffset, errorMessage, leaderId, leaderEpoch } = appended;
   const isAbortable = appended.errorCode === errorCodes.TRANSACTION_ABORTABLE;
-  const errorCode = isAbortable && !knowsAbortable ? errorCodes.INVALID_TXN_STATE : appended.errorCode;
+  const errorCode = isAbortable && version < abortableVersion ? errorCodes.INVALID_TXN_STATE : appended.errorCode;
+  // The refusal names the topic, which a client that sent only its id must not learn.
+  const isNameless = errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED && version >= topicIdVersion;
   const badRecords = appended.badRecords?.records ?? [];
   const currentLeader =
     errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER && leaderId >= 0 ? { leaderId, leaderEpoch } : null;
@@ -169,7 +173,7 @@ function resultOf(
     logAppendTimeMs,
     logStartOffset,
     recordErrors: badRecords.map(({ index: batchIndex, message }) => ({ batchIndex, message })),
-    errorMessage: orNull(errorMessage),
+    errorMessage: isNameless ? 'The client needs Write on Topic.' : orNull(errorMessage),
     currentLeader,
   };
 }

@@ -1,6 +1,7 @@
-import { apis } from '@naru/kafka-protocol';
+import { apis, errorCodes } from '@naru/kafka-protocol';
 import { transactionMethods, type transactions } from '@naru/rpc';
 import { withTopics } from '../../transactions/core/transaction.ts';
+import { Access } from '../authorization/access.ts';
 import { eachItem, errorFields } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
@@ -17,19 +18,23 @@ export const describeTransactionsApi = defineApi(transactionMethods.describeTran
     resources: (transactionalId) => ({ 'transactional-id': transactionalId }),
     refused: (transactionalId, refusal) => ({ ...errorFields(refusal), ...nothingOf(transactionalId) }),
   }),
-  handle: ({ transactions }, request) => describeTransactions(transactions, request),
+  handle: ({ transactions, authorizer }, request, caller) =>
+    describeTransactions(transactions, request, new Access(authorizer, caller)),
   audit: 'none',
 }).withKafka(apis.describeTransactions, [0, 0], async ({ transactionalIds }, { call }) => {
   const { transactions } = await call({ transactionalIds: [...transactionalIds] });
   return {
     transactionStates: transactions.map((described) => ({
-      errorCode: described.errorCode,
+      errorCode:
+        described.transactionalId === '' && described.errorCode === errorCodes.TRANSACTIONAL_ID_NOT_FOUND
+          ? errorCodes.INVALID_REQUEST
+          : described.errorCode,
       transactionalId: described.transactionalId,
       transactionState: described.state,
       transactionTimeoutMs: described.timeoutMs,
-      transactionStartTimeMs: described.lastStartedMs,
-      producerId: described.producer?.id ?? -1,
-      producerEpoch: described.producer?.epoch ?? -1,
+      transactionStartTimeMs: described.producer ? described.lastStartedMs : 0,
+      producerId: described.producer?.id ?? 0,
+      producerEpoch: described.producer?.epoch ?? 0,
       topics: described.topics,
     })),
   };
@@ -37,18 +42,21 @@ export const describeTransactionsApi = defineApi(transactionMethods.describeTran
 
 /**
  * DescribeTransactions: `topics` lists all partitions that wait for a marker, including a marker of the previous
- * transaction. Tools consider any other open transaction to be hanging, and operators abort it.
+ * transaction. Tools consider any other open transaction to be hanging, and operators abort it. Topics that the client
+ * may not describe are omitted.
  */
 function describeTransactions(
   deps: TransactionDependencies,
   { transactionalIds }: transactions.DescribeTransactionsRequest,
+  access: Access,
 ): transactions.DescribeTransactionsResponse {
-  return { transactions: transactionalIds.map((id) => describe(deps, id)) };
+  return { transactions: transactionalIds.map((id) => describe(deps, id, access)) };
 }
 
 function describe(
   { coordinator }: TransactionDependencies,
   transactionalId: string,
+  access: Access,
 ): transactions.DescribedTransaction {
   const found = coordinator.describe(transactionalId);
   if ('error' in found) return { ...wireError(found.error), ...nothingOf(transactionalId) };
@@ -62,7 +70,9 @@ function describe(
     startedMs: isOpen(status) ? startedMs : -1,
     lastStartedMs: startedMs,
     producer,
-    topics: topics.map(({ name, partitions }) => ({ topic: name, partitions: [...partitions] })),
+    topics: topics
+      .filter(({ name }) => access.allows('describe', 'topic', name))
+      .map(({ name, partitions }) => ({ topic: name, partitions: [...partitions] })),
   };
 }
 

@@ -36,7 +36,8 @@ export const listTransactionsApi = defineApi(transactionMethods.listTransactions
         ),
       })),
   },
-  handle: ({ admin, transactions }, request) => listTransactions(transactions, request, admin.clock.wallMs()),
+  handle: ({ admin, transactions }, request, _, isKafka?: boolean) =>
+    listTransactions(transactions, request, admin.clock.wallMs(), isKafka),
   audit: 'none',
 }).withKafka(apis.listTransactions, [0, 2], async (request, { call }) => {
   const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = request;
@@ -46,10 +47,10 @@ export const listTransactionsApi = defineApi(transactionMethods.listTransactions
     durationMs: durationFilter,
     pattern: transactionalIdPattern ?? '',
   };
-  const { errorCode, unknownStates, transactions } = await call(wanted);
+  const { errorCode, unknownStates, transactions } = await call(wanted, true);
   return {
     errorCode,
-    unknownStateFilters: unknownStates,
+    unknownStateFilters: errorCode === 0 ? unknownStates : [],
     transactionStates: transactions.map(({ state, ...listed }) => ({ ...listed, transactionState: state })),
   };
 });
@@ -59,6 +60,7 @@ function listTransactions(
   { coordinator }: TransactionDependencies,
   { states, producerIds, durationMs, pattern }: transactions.ListTransactionsRequest,
   nowMs: number,
+  isKafka = false,
 ): transactions.ListTransactionsResponse {
   const unknownStates = states.filter((state) => !knownStates.has(state));
   if (coordinator.isLoading) return { ...wireError('COORDINATOR_LOAD_IN_PROGRESS'), unknownStates, transactions: [] };
@@ -68,7 +70,8 @@ function listTransactions(
   const isWanted = ({ status, producer, startedMs }: Transaction): boolean => {
     if (states.length > 0 && !wantedStates.has(stateNames[status])) return false;
     if (producerIds.length > 0 && !wantedIds.has(producer.id)) return false;
-    return durationMs <= 0 || (isOpen(status) && nowMs - startedMs >= durationMs);
+    // The SDK promises only open transactions for a duration, whereas Kafka compares the last start of all.
+    return durationMs <= 0 || ((isKafka || isOpen(status)) && nowMs - startedMs >= durationMs);
   };
   const all = coordinator.list();
   return {

@@ -13,13 +13,12 @@ const clientMetrics = 16;
 const describeConfigs = [need('describe-configs', 'cluster')];
 
 /**
- * Names by Kafka's ConfigResource.Type. Groups and client metrics are listed only when they have settings. Loggers are
- * never listed.
+ * Names by Kafka's ConfigResource.Type. Groups and client metrics are listed only when they have settings.
  */
 const namesOf: { readonly [type: number]: (image: MetadataImage) => Iterable<string> } = {
   2: ({ topics }) => topics.keys(),
   4: ({ brokers }) => [...brokers.keys()].map(String),
-  8: () => [],
+  8: ({ brokers }) => [...brokers.keys()].map(String),
   [clientMetrics]: (image) => configured(image, 'client-metrics'),
   32: (image) => configured(image, 'group'),
 };

@@ -8,10 +8,7 @@ import type { KafkaDependencies } from '../kafka-dependencies.ts';
 import { unexpected } from '../unexpected-error.ts';
 
 const brokersEndpoint = 1;
-/**
- * UNSUPPORTED_ENDPOINT_TYPE. The code is not in the table of error codes, because only Kafka clients can receive it.
- */
-const unsupportedEndpointType = 115;
+const controllersEndpoint = 2;
 
 /** DescribeCluster 0–2. Describes only brokers: the controller is one of them. */
 export function describeClusterApi(deps: KafkaDependencies): KafkaApi {
@@ -19,7 +16,9 @@ export function describeClusterApi(deps: KafkaDependencies): KafkaApi {
   return simpleApi(apis.describeCluster, options, async (request, _, caller) => {
     if (request.endpointType !== brokersEndpoint) {
       const message = 'This cluster has only broker endpoints, no controller endpoints.';
-      return { errorCode: unsupportedEndpointType, errorMessage: message, clusterId: '', brokers: [] };
+      const error =
+        request.endpointType === controllersEndpoint ? 'MISMATCHED_ENDPOINT_TYPE' : 'UNSUPPORTED_ENDPOINT_TYPE';
+      return { errorCode: errorCodes[error], errorMessage: message, clusterId: '', brokers: [] };
     }
     const found = await metadataApi.call(deps, { topics: [], allTopics: false }, caller);
     return {

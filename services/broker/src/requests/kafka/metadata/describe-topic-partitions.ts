@@ -35,6 +35,11 @@ async function page(
   { topics, responsePartitionLimit, cursor }: Request,
   caller: KafkaCaller,
 ): Promise<Response> {
+  const isListed = topics.length === 0 || topics.some(({ name }) => name === cursor?.topicName);
+  if (cursor !== null && (!isListed || cursor.partitionIndex < 0)) {
+    const invalid = { errorCode: errorCodes.INVALID_REQUEST, topicId: wireTopicId(''), partitions: [] };
+    return { topics: topics.map(({ name }) => ({ name, ...invalid })), nextCursor: null };
+  }
   const { publisher } = deps.admin;
   const access = new Access(deps.authorizer, caller);
   const requested =
@@ -42,14 +47,15 @@ async function page(
       ? [...publisher.image.topics.keys()].filter((name) => access.allows('describe', 'topic', name))
       : topics.map(({ name }) => name);
   const names = [...new Set(requested)].filter((name) => cursor === null || name >= cursor.topicName).sort();
+  // Refusals take no room in a page.
+  const hidden = new Set(names.filter((name) => !access.allows('describe', 'topic', name)));
   const found: Topic[] = [];
   let left = Math.max(1, Math.min(responsePartitionLimit, partitionsMax));
-  for (const name of names) {
-    const first = cursor?.topicName === name ? Math.max(0, cursor.partitionIndex) : 0;
+  for (const name of new Set([...hidden, ...names])) {
+    const first = cursor?.topicName === name ? cursor.partitionIndex : 0;
     if (left === 0) return { topics: found, nextCursor: { topicName: name, partitionIndex: first } };
     const [topic] = (await metadataApi.call(deps, { topics: [name], allTopics: false }, caller)).topics;
-    // The previous page ended within this topic, and the topic has since been deleted.
-    if (topic === undefined || (topic.errorCode !== errorCodes.NONE && cursor?.topicName === name)) continue;
+    if (topic === undefined) continue;
     const partitions = topic.partitions.slice(first, first + left);
     found.push({
       ...wireTopic(topic, partitions),
