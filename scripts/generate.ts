@@ -10,6 +10,7 @@ import { conditionsPage } from './generate/conditions-page.ts';
 import { connectPages } from './generate/connect-pages.ts';
 import { dashboardFiles } from './generate/dashboards/index.ts';
 import { kafkaApisPage } from './generate/kafka-apis-page.ts';
+import { kafkaDifferencePages } from './generate/kafka-differences.ts';
 import { kafkaSettingsModule } from './generate/kafka-settings.ts';
 import { metricsPage } from './generate/metrics-page.ts';
 import { existingRpcTypes, rpcTypes } from './generate/rpc-types.ts';
@@ -47,6 +48,7 @@ const { values } = parseArgs({ options: { check: { type: 'boolean', default: fal
 const files = new Map([
   ...rpcTypes(root),
   ['services/broker/src/config/generated/kafka-settings.ts', kafkaSettingsModule()],
+  ...kafkaDifferencePages(root),
   ...settingsPages(),
   ...(await connectPages()),
   ['docs/reference/conditions.md', conditionsPage()],

@@ -6,6 +6,7 @@ import { parseOptions, positiveNumber, runCommand, UsageError } from '../harness
 import { Unavailable } from '../harness/installed.ts';
 import { KafkaRelease } from '../harness/kafka-release.ts';
 import { type TestResult, writeReport } from '../harness/report.ts';
+import { administration } from './administration/suite.ts';
 import { type Check, CheckList } from './check-list.ts';
 import { runChecks } from './checks.ts';
 import { connectSuites } from './connect-suites.ts';
@@ -52,6 +53,7 @@ const all: readonly (Suite | OwnSuite)[] = [
   ...[kcat, ...scriptClients, javaClient(newest)].map(asSuite),
   sdkOnKafka('4.4.0'),
   shareGroups(new KafkaRelease('4.4.0')),
+  administration,
   ...suitesOf(newest),
   ...connectSuites(newest.version, '3.7.1.Final'),
   nearestReplica(newest),
