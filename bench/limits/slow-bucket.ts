@@ -13,7 +13,7 @@ export interface SlowBucket extends Disposable {
   readonly url: string;
 }
 
-/** Serves listings and whole objects of a directory store with S3's protocol, each after `latencyMs`. */
+/** Serves listings and objects of a directory store with S3's protocol, each after `latencyMs`. */
 export async function serveSlowly(directory: string, latencyMs: number): Promise<SlowBucket> {
   const store = objectStoreOf(createNodeRuntime(), pathToFileURL(directory).href);
   const server = createServer(async (request, response) => {
@@ -28,8 +28,9 @@ export async function serveSlowly(directory: string, latencyMs: number): Promise
       return;
     }
     const path = join(directory, pathname.slice('/bucket/'.length));
-    response.writeHead(200, { 'content-length': statSync(path).size });
-    pipeline(createReadStream(path, { highWaterMark: 2 ** 20 }), response, () => {});
+    const [start = 0, end = statSync(path).size - 1] = request.headers.range?.match(/\d+/g)?.map(Number) ?? [];
+    response.writeHead(request.headers.range === undefined ? 200 : 206, { 'content-length': end + 1 - start });
+    pipeline(createReadStream(path, { start, end, highWaterMark: 2 ** 20 }), response, () => {});
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
