@@ -2,7 +2,7 @@ import { existsSync, globSync, mkdtempDisposableSync, readFileSync, renameSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePortOffset } from '../harness/ports.ts';
+import { freePort, freePortOffset } from '../harness/ports.ts';
 import { launcher, Program, runTool } from '../harness/processes.ts';
 
 /** The commands of docs/operations/backup.md, in the working directory `cwd`. */
@@ -17,7 +17,7 @@ function terminal(cwd: string) {
     refused: (line: string) => run(1, line),
     async start(line: string): Promise<AsyncDisposable> {
       const program = new Program(launcher('naru'), line.split(' '), { cwd });
-      await program.waitUntilReady('the cluster', () => program.stdout.includes('is ready'), 120_000);
+      await program.waitUntilReady('the cluster', () => /is ready|Server started/.test(program.output), 120_000);
       return { [Symbol.asyncDispose]: async () => void (await program.stop()) };
     },
   };
@@ -72,3 +72,21 @@ test('a secured local cluster is backed up, loses a topic and then its disks, an
   }
   expect(await refused('backup verify')).toMatch(/copy-0, offsets 0 to \d: .* is damaged/);
 }, 280_000);
+
+test('a single server is restored with its own settings', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'naru-backup-'));
+  const { naru, refused, start } = terminal(directory.path);
+  const address = `127.0.0.1:${await freePort()}`;
+  const [settings, cluster] = [`--override listeners=PLAINTEXT://${address}`, `--bootstrap-server ${address}`];
+  {
+    await using _ = await start(`server ${settings}`);
+    await naru(`console-producer ${cluster} --topic orders`, 'a\n');
+    await naru(`backup enable store ${cluster}`);
+    await naru(`backup now ${cluster}`);
+  }
+  expect(await refused(`backup restore store --server ${settings}`)).toContain('is not empty');
+  renameSync(join(directory.path, 'data'), join(directory.path, 'old'));
+  await naru(`backup restore store --server ${settings}`);
+  await using _ = await start(`server ${settings}`);
+  expect(await naru(`console-consumer ${cluster} --topic orders --from-beginning --max-messages 1`)).toBe('a\n');
+}, 120_000);

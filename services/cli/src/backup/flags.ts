@@ -14,6 +14,7 @@ export const flags = {
   point: { kind: 'value', value: 'number', doc: 'Use this point (default: the last complete one)' },
   partial: { kind: 'switch', doc: 'Also accept a partial point, whose partitions may disagree' },
   config: { kind: 'value', value: 'file', doc: 'Properties file of a coordinator of the new cluster' },
+  server: { kind: 'switch', doc: "Read the settings as 'naru server' does, with KAFKA_* and an optional --config" },
   override: { kind: 'words', value: 'key=value', doc: 'Settings that override the file' },
   brokers: { kind: 'value', value: 'id,…', doc: 'Ids of the new brokers (default: those of the point)' },
   'data-dir': { kind: 'value', value: 'directory', doc: 'Without --config: that of a local cluster (default: .naru)' },

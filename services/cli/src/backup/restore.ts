@@ -1,12 +1,14 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { planRestore, type RestorePlan, selectPoint } from '@naru/broker';
+import { parseServerConfig, planRestore, type RestorePlan, readBrokerConfig, selectPoint } from '@naru/broker';
 import { installBackup, parseCoordinatorConfig, QuorumClient, restoreProgress } from '@naru/coordinator';
 import { createNodeRuntime, ignoreInGit } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
 import { quorumClientOf, withCopies } from '../commands/coordinator-actions.ts';
-import { remark, UsageError, wholeNumber } from '../flags.ts';
+import { hostSources } from '../config-providers.ts';
+import { readPropertiesFile } from '../connection.ts';
+import { keyValues, remark, UsageError, wholeNumber } from '../flags.ts';
 import { dataDirFlag } from '../local-cluster/control.ts';
 import {
   brokersMax,
@@ -22,6 +24,7 @@ import {
   writeLayout,
 } from '../local-cluster/layout.ts';
 import { isSecured, securityDirectory } from '../local-cluster/security-files.ts';
+import { serverHost } from '../server-host.ts';
 import { excludedTopics, rejectFlags, type Values } from './flags.ts';
 import { print } from './reporting.ts';
 import { criteriaOf, storeUrlOf, withStore } from './store.ts';
@@ -31,11 +34,23 @@ const pollMs = 2_000;
 const restartMs = 20_000;
 
 export async function restore(values: Values, url: string | undefined): Promise<void> {
-  if (values.config === undefined) return restoreLocally(values, url);
-  rejectFlags(values, ['data-dir', 'coordinators', 'port-offset', 'secure'], 'with --config');
-  if (!(await install(await quorumClientOf(values.config, values.override), values, url))) return;
-  print('Start this coordinator, then the other coordinators, and then all brokers with empty data directories.');
-  print(`Follow their downloads with: naru backup progress --wait --config ${values.config}`);
+  const client = await coordinatorOf(values);
+  if (client === undefined) return restoreLocally(values, url);
+  rejectFlags(values, ['data-dir', 'coordinators', 'port-offset', 'secure'], 'with --config or --server');
+  if (!(await install(client, values, url))) return;
+  print('Start this node first, then any other coordinators, and then all brokers with empty data directories.');
+  if (!values.server) print(`Follow their downloads with: naru backup progress --wait --config ${values.config}`);
+}
+
+/** Returns undefined if the flags name no node. */
+async function coordinatorOf({ server, config, override }: Values): Promise<QuorumClient | undefined> {
+  if (!server) return config === undefined ? undefined : quorumClientOf(config, override);
+  const given = { file: readPropertiesFile(config), overrides: keyValues('override', override) };
+  const { ownCoordinator } = readBrokerConfig(given, hostSources, (input, jaas) =>
+    parseServerConfig(input, jaas, serverHost()),
+  );
+  if (ownCoordinator === undefined) throw new CommandError('this server has no coordinator; use a node that has one');
+  return new QuorumClient(createNodeRuntime(), parseCoordinatorConfig(ownCoordinator.settings), print);
 }
 
 /** `prepare` is called after all checks, just before the first change. Returns false if the command was repeated. */
@@ -105,7 +120,10 @@ function prepareDirectory(directory: string, layout: ClusterLayout, isSecure: bo
   if (plan.brokers.some((id) => id < 1 || id > brokersMax)) {
     throw new CommandError(`the brokers of a local cluster have ids from 1 to ${brokersMax}; add --brokers 1,2,3`);
   }
-  const hasMetadata = readdirSync(directory).some((name) => existsSync(join(directory, name, 'raft')));
+  // An interrupted attempt may have left an empty folder for snapshots in the first coordinator.
+  const hasMetadata = readdirSync(directory).some((name) =>
+    existsSync(join(directory, name, name === 'coordinator-1' ? 'raft' : 'snapshots')),
+  );
   if (hasMetadata || clusterIdIn(directory, layout) !== undefined) {
     throw new CommandError(`${directory} is not empty; move it aside, or give another --data-dir; nothing was changed`);
   }
@@ -118,8 +136,8 @@ function prepareDirectory(directory: string, layout: ClusterLayout, isSecure: bo
 }
 
 export async function progress(values: Values): Promise<void> {
-  if (values.config === undefined) throw new UsageError('missing required flag --config');
-  const client = await quorumClientOf(values.config, values.override);
+  const client = await coordinatorOf(values);
+  if (client === undefined) throw new UsageError('missing required flag --config');
   const patientUntilMs = performance.now() + (values.wait ? restartMs : 0);
   const printed = new Map<number, string>();
   for (; ; await delay(pollMs)) {

@@ -14,7 +14,7 @@ interface Action {
 
 const connection = ['bootstrap-server', 'command-config'] as const;
 const selection = ['backup', 'at', 'point', 'partial'] as const;
-const target = ['config', 'override', 'data-dir', 'coordinators', 'port-offset', 'secure'] as const;
+const target = ['config', 'server', 'override', 'data-dir', 'coordinators', 'port-offset', 'secure'] as const;
 
 const actions = new Map<string, Action>([
   ['enable', { run: enable, takesUrl: true, flags: [...connection, 'interval', 'keep', 'exclude'] }],
@@ -25,7 +25,7 @@ const actions = new Map<string, Action>([
   ['list', { run: list, takesUrl: true, flags: [...selection, 'json'] }],
   ['verify', { run: verify, takesUrl: true, flags: selection }],
   ['restore', { run: restore, takesUrl: true, flags: [...selection, ...target, 'brokers', 'exclude'] }],
-  ['progress', { run: progress, flags: ['config', 'override', 'wait'] }],
+  ['progress', { run: progress, flags: ['config', 'server', 'override', 'wait'] }],
   [
     'extract',
     { run: extract, takesUrl: true, flags: [...connection, ...selection, 'topic', 'to', 'resume', 'skip-damaged'] },
@@ -40,7 +40,7 @@ export const command: Command<typeof flags> = {
        naru backup status [--json] | now | disable | resume [--force] --bootstrap-server <host:port>
        naru backup list [URL] [POINT] [--json]            the points, or the topics of one
        naru backup verify [URL] [POINT]
-       naru backup restore [URL] [POINT] --config <file> [--brokers <ids>] [--exclude <topics>]
+       naru backup restore [URL] [POINT] --config <file> | --server [--brokers <ids>] [--exclude <topics>]
        naru backup restore [URL] [POINT] [--data-dir .naru] [--port-offset 0] [--secure]
        naru backup progress --config <file> [--wait]
        naru backup extract [URL] [POINT] --topic <name> [--to <name>] [--resume] --bootstrap-server <host:port>`,
