@@ -188,15 +188,18 @@ export class Participant {
     });
   }
 
-  #jobOf(round: JoinedRound, { cut, parent, timeMs }: backupRound.SavePartitionRequest): PartitionJob {
+  #jobOf(round: JoinedRound, { cut, parent, timeMs, upload }: backupRound.SavePartitionRequest): PartitionJob {
     const { replicas, storeOf, logger, rates, signal } = this.#options;
     const { state } = this.#joined(round.state.round);
     const log = cut && replicas.partitionById(cut.topicId, cut.partition)?.log;
     if (cut === undefined || log === undefined) throw new Error('the broker has no replica of the partition');
+    // See `Transfers.#laggingPairs`.
+    const mayLag = upload === undefined && log.config['remote.storage.enable'];
+    const isLagging = mayLag && cut.startOffset < log.logEndOffset && log.logEndOffset < cut.endOffset;
     return {
       log,
       store: storeOf(state),
-      cut,
+      cut: isLagging ? { ...cut, endOffset: log.logEndOffset, lastEpoch: -1 } : cut,
       parent,
       terms: { round: state.round, timeMs, objectBytes: state.objectBytes },
       isTiered: this.#stateOf(cut)?.retainedFrom !== undefined,

@@ -2,10 +2,11 @@ import { type backupRound, peerMethods, RpcError } from '@naru/rpc';
 import { forEachConcurrently } from '../log/concurrently.ts';
 import { type BackupState, checkOf, isRoundRunning } from '../metadata/backup-state.ts';
 import { isAlive } from '../metadata/metadata-image.ts';
+import { isTiered } from '../metadata/tiered-topics.ts';
 import { type BackupContext, partitionProblem, problemOf } from './backup-context.ts';
 import { objectKey } from './core/keys.ts';
 import { partitionKey } from './core/manifest.ts';
-import { pairsOf } from './core/pairs.ts';
+import { type Pair, pairsOf } from './core/pairs.ts';
 import type { Point, SavedPartition } from './core/point.ts';
 import { askEach, type Cut, type CutPartition } from './cut.ts';
 import { within } from './limits.ts';
@@ -79,10 +80,15 @@ export class Transfers {
       .map(({ brokerId }) => brokerId)
       .filter((id) => (this.#outages.get(id) ?? 0) < outagesMax);
     let cause = 'too few of its replicas are in sync and available for an upload and its witness';
-    for (const [uploader, witness] of pairsOf(partition.placement, members, publisher.lastHosts)) {
+    const mayLag = isTiered(image.topics.get(partition.topic)?.config ?? new Map());
+    const pairs = pairsOf(partition.placement, members, publisher.lastHosts);
+    if (pairs.length === 0 && mayLag) pairs.push(...this.#laggingPairs(partition, members));
+    for (const [uploader, witness] of pairs) {
       this.#checkRunning();
       try {
         const upload = await this.#runJob(uploader, { cut, parent: before.manifest, upload: undefined });
+        if (mayLag && upload.endOffset <= Math.min(before.endOffset, cut.endOffset - 1))
+          throw new Error('too few of its replicas have the unsaved records');
         const witnessed = await this.#runJob(witness, { cut, parent: before.manifest, upload });
         const { manifest, endOffset, lastEpoch, sizeBytes } = witnessed;
         if (manifest !== undefined && publisher.lastHosts.get(uploader) === publisher.lastHosts.get(witness)) {
@@ -144,6 +150,19 @@ export class Transfers {
       renew();
     }
     renew();
+  }
+
+  /**
+   * Full followers of a tiered partition can rejoin the ISR only after their records are saved. One of them therefore
+   * uploads what it has, and a member of the ISR confirms that these records are committed.
+   */
+  #laggingPairs({ placement }: CutPartition, members: readonly number[]): Pair[] {
+    const { lastHosts } = this.#context.publisher;
+    return placement.replicas
+      .filter((id) => !members.includes(id) && this.#cut.brokerIds.includes(id))
+      .filter((id) => (this.#outages.get(id) ?? 0) < outagesMax)
+      .flatMap((id) => pairsOf(placement, [id, ...members], lastHosts))
+      .filter(([, witness]) => members.includes(witness));
   }
 
   #checkRunning(): void {
