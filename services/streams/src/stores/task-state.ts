@@ -117,9 +117,9 @@ export class TaskState {
   }
 
   /** The next offset of the changelog, as committed. */
-  position(store: string, partition = 0): { readonly offset: number; readonly topicId: string } | undefined {
+  position(store: string, partition = 0): Omit<ChangelogPosition, 'store' | 'partition'> | undefined {
     const found = this.#options.storage.positions.find((one) => one.store === store && one.partition === partition);
-    return found && { offset: found.offset, topicId: found.topicId };
+    return found && { offset: found.offset, topicId: found.topicId, clusterId: found.clusterId };
   }
 
   /**

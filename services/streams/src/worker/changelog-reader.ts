@@ -100,12 +100,15 @@ export class ChangelogReader {
     if (partitions.length === 0) return [];
     const places = partitions.map(({ topic, partition }) => ({ topic, partition }));
     const [beginnings, ends] = await Promise.all([this.#ends.beginningOffsets(places), this.#ends.endOffsets(places)]);
-    const topics = await this.#admin.describeTopics([...new Set(places.map(({ topic }) => topic))]).orThrow();
+    const [topics, { clusterId }] = await Promise.all([
+      this.#admin.describeTopics([...new Set(places.map(({ topic }) => topic))]).orThrow(),
+      this.#admin.describeCluster(),
+    ]);
     return partitions.map((one, index) => {
       const [beginning, end] = [Number(beginnings[index]?.offset), Number(ends[index]?.offset)];
       const limit = one.isInput ? Number(committed.find(({ topic }) => topic === one.topic)?.offset ?? 0) : end;
       const { topicId } = topics.find(({ name }) => name === one.topic) as TopicDescription;
-      return { ...one, topicId, beginning, end: Math.max(beginning, Math.min(end, limit)) };
+      return { ...one, clusterId, topicId, beginning, end: Math.max(beginning, Math.min(end, limit)) };
     });
   }
 

@@ -14,6 +14,7 @@ export interface ChangelogPartition extends TopicPartition {
 
 /** A changelog partition with its current bounds in the cluster. */
 export interface ChangelogBounds extends ChangelogPartition {
+  readonly clusterId: string;
   readonly topicId: string;
   readonly beginning: number;
   readonly end: number;
@@ -56,13 +57,15 @@ export class Restoration {
 
   /**
    * Resumes from the positions of the stores. If the stores do not match a changelog, for example because the topic was
-   * recreated, wipes them and returns that changelog.
+   * recreated or the cluster was restored, wipes them and returns that changelog.
    */
   begin(bounds: readonly ChangelogBounds[]): ChangelogBounds | undefined {
     const { state } = this.parts;
-    const misfit = bounds.find(({ store, partition, topicId, beginning, end }) => {
+    const misfit = bounds.find(({ store, partition, clusterId, topicId, beginning, end }) => {
       const kept = state.position(store, partition);
-      return kept !== undefined && (kept.topicId !== topicId || kept.offset < beginning || kept.offset > end);
+      if (kept === undefined) return false;
+      const isSameLog = kept.topicId === topicId && (kept.clusterId ?? clusterId) === clusterId;
+      return !isSameLog || kept.offset < beginning || kept.offset > end;
     });
     if (misfit !== undefined || this.#isReset()) state.wipe();
     this.changelogs = bounds.map((changelog) => {
@@ -106,6 +109,6 @@ export class Restoration {
   }
 }
 
-export function positionOf({ store, partition, topicId, position }: ReadChangelog): ChangelogPosition {
-  return { store, partition, topicId, offset: position };
+export function positionOf({ store, partition, clusterId, topicId, position }: ReadChangelog): ChangelogPosition {
+  return { store, partition, clusterId, topicId, offset: position };
 }

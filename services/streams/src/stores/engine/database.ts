@@ -19,6 +19,8 @@ export interface ChangelogPosition {
   readonly offset: number;
   /** Distinguishes the topic from an earlier topic with the same name. */
   readonly topicId: string;
+  /** A restored cluster has the same topic ids, but other records after its point. Earlier releases omit this id. */
+  readonly clusterId?: string | undefined;
 }
 
 /** Identifies the store that a table belongs to. Ids are never reused. */
