@@ -1,6 +1,7 @@
 // The measurements that are the same for every client and every system.
 import { tmpdir } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { Client, type PartitionDescription } from '@naru/client';
 import { run } from '../../tests/harness/processes.ts';
 import { createTopic, partitionsOf } from '../../tests/harness/topics.ts';
@@ -154,6 +155,12 @@ export class Driver implements AsyncDisposable {
       if (hasSettled(costs, compilers)) return true;
     }
     return false;
+  }
+
+  /** The default interval is scaled like the runs. */
+  async enableBackup(directory: string): Promise<void> {
+    const intervalMs = Math.ceil(300_000 * this.#scale);
+    await this.#client.admin().enableBackup({ url: pathToFileURL(directory).href, intervalMs });
   }
 
   async measure(workload: Workload): Promise<Result> {

@@ -25,16 +25,18 @@ export interface Variant extends Base {
   readonly name: string;
   readonly isSecure: boolean;
   readonly isOnGp3: boolean;
+  readonly hasBackup: boolean;
 }
 
 /** Parses a name such as `naru` or `kafka-synced+tls+gp3`. */
 export function variantOf(name: string): Variant {
-  const [, word = '', tls, gp3] = /^([a-z-]+)(\+tls)?(\+gp3)?$/.exec(name) ?? [];
+  const [, word = '', tls, gp3, backup] = /^([a-z-]+)(\+tls)?(\+gp3)?(\+backup)?$/.exec(name) ?? [];
   const base = Object.hasOwn(bases, word) ? bases[word] : undefined;
   if (base === undefined || (tls && base.product === 'floor'))
-    throw new Error(`unknown system '${name}'; use NAME[+tls][+gp3] with ${Object.keys(bases).join(', ')}`);
-  const title = `${base.title}${tls ? ', secured' : ''}${gp3 ? ', gp3' : ''}`;
-  return { ...base, name, title, isSecure: Boolean(tls), isOnGp3: Boolean(gp3) };
+    throw new Error(`unknown system '${name}'; use NAME[+tls][+gp3][+backup] with ${Object.keys(bases).join(', ')}`);
+  if (backup && base.product !== 'naru') throw new Error(`only Naru has a backup; remove '+backup' from '${name}'`);
+  const title = `${base.title}${tls ? ', secured' : ''}${gp3 ? ', gp3' : ''}${backup ? ', with backup' : ''}`;
+  return { ...base, name, title, isSecure: Boolean(tls), isOnGp3: Boolean(gp3), hasBackup: Boolean(backup) };
 }
 
 /** Until it is disposed of, every new child process has the limits of a gp3 volume. */

@@ -1,5 +1,7 @@
 // Every comparison under load is a table of systems and workloads.
 import { execFileSync } from 'node:child_process';
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Floor } from '../limits/floor.ts';
 import { JavaLoad } from '../load/java-load.ts';
@@ -22,7 +24,7 @@ const short = 'full-24,paced-100,full-100';
 export const comparisons = {
   load: on('naru,kafka', 'json-24,zstd-24,fan-out-24,transactions-24,replay-24,paced-100,write-100,many-full-100'),
   secured: on('naru+tls,kafka+tls', short),
-  sustained: on('naru+tls,kafka+tls', 'sustained-24'),
+  sustained: on('naru+tls,kafka+tls,naru+tls+backup', 'sustained-24'),
   gp3: on('naru+gp3,kafka+gp3,kafka-synced+gp3', short),
   floor: on('naru,floor', 'sdk-single-3,sdk-batched-3'),
   checkpoint: on('naru', 'checkpoint-100'),
@@ -149,12 +151,14 @@ async function start(
     ...variant.settings,
   };
   const checkout = product === 'baseline' ? options.baseline : undefined;
+  const store = variant.hasBackup && running.use(mkdtempDisposableSync(join(tmpdir(), 'naru-store-')));
   const system = running.use(await (product === 'kafka' ? startKafka : startNaru)({ settings, isSecure, checkout }));
   const driver = running.use(new Driver(system, loads, options.scale));
   const startMs = performance.now();
   const secondsMax = options.warmUpSeconds ?? (product === 'kafka' ? 900 : 120) * options.scale;
   column.isWarm = await driver.warmUp(workloads, secondsMax);
   column.warmUpSeconds = Math.round((performance.now() - startMs) / 1_000);
+  if (store) await driver.enableBackup(store.path);
   return (workload) => driver.measure(workload);
 }
 
