@@ -107,3 +107,16 @@ test('B1: a replica removes nothing that it has not itself found in the store', 
   await sim.runFor(2_000);
   expect(localStarts()).toEqual([10, 10, 10]);
 });
+
+test('the SDK lists the offsets of both tiers over both protocols', async () => {
+  const { run, send, offload, stage } = await tieredWorld({}, { brokers: 1 });
+  await send(3);
+  await offload();
+  await send(1);
+  for (const protocol of ['naru', 'kafka'] as const) {
+    const admin = stage(protocol).client.admin();
+    const specs = ['earliest', 'earliest-local', 'latest-tiered', 'earliest-pending-upload', 'latest'] as const;
+    const listed = await run(Promise.all(specs.map((spec) => admin.listOffsets([{ ...place, spec }]))));
+    expect(listed.flat().map(({ offset }) => offset)).toEqual([0n, 3n, 2n, 3n, 4n]);
+  }
+});

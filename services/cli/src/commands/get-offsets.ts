@@ -27,7 +27,7 @@ const flags = {
     kind: 'value',
     value: 'time',
     default: '-1',
-    doc: 'Which offset: -1 or latest, -2 or earliest, -3 or max-timestamp, or the first one since a timestamp in milliseconds',
+    doc: 'Which offset: -1 or latest, -2 or earliest, -3 or max-timestamp, -4 or earliest-local, -5 or latest-tiered, -6 or earliest-pending-upload, or the first one since a timestamp in milliseconds',
   },
   'exclude-internal-topics': { kind: 'switch', doc: 'Leave out internal topics' },
   offsets: { kind: 'value', value: 'count', doc: 'One offset is printed for each partition', compatibility: 'ignored' },
@@ -83,16 +83,19 @@ export const command: Command<typeof flags> = {
   },
 };
 
+/** The names of the times -1, -2 and so on. */
+const namedTimes = [
+  'latest',
+  'earliest',
+  'max-timestamp',
+  'earliest-local',
+  'latest-tiered',
+  'earliest-pending-upload',
+] as const;
+
 function parseTime(text: string): OffsetSpec {
-  const named: Record<string, OffsetSpec> = {
-    latest: 'latest',
-    '-1': 'latest',
-    earliest: 'earliest',
-    '-2': 'earliest',
-    'max-timestamp': 'max-timestamp',
-    '-3': 'max-timestamp',
-  };
-  return named[text] ?? { timestamp: wholeNumber('time', text, 0) };
+  const named = namedTimes.find((name, index) => text === name || text === `-${index + 1}`);
+  return named ?? { timestamp: wholeNumber('time', text, 0) };
 }
 
 type Filter = (topic: string, partition: number) => boolean;

@@ -83,8 +83,18 @@ export interface ClusterDescription {
  * The offset to look up. `latest` is the end offset, and `earliest` is the offset of the first record. `max-timestamp`
  * selects the record with the largest timestamp. `timestamp` selects the first record at or after the given time, in
  * milliseconds since the epoch.
+ *
+ * In a tiered topic, `earliest-local` is the first record on the leader's disk, `latest-tiered` is the last record in
+ * the object store, and `earliest-pending-upload` is the first record that is not there yet.
  */
-export type OffsetSpec = 'latest' | 'earliest' | 'max-timestamp' | { readonly timestamp: number };
+export type OffsetSpec =
+  | 'latest'
+  | 'earliest'
+  | 'max-timestamp'
+  | 'earliest-local'
+  | 'latest-tiered'
+  | 'earliest-pending-upload'
+  | { readonly timestamp: number };
 
 /** The offset that was found for a partition and an `OffsetSpec`. */
 export interface ListedOffset extends TopicPartition {

@@ -87,9 +87,16 @@ export function describeTopic(topic: broker.TopicMetadata): TopicDescription {
   return { name: topic.name, topicId: topic.topicId, internal: topic.internal, partitions };
 }
 
+const tieredTimestamps = { 'earliest-local': -4, 'latest-tiered': -5, 'earliest-pending-upload': -6 };
+
 export function toTimestamp(spec: OffsetSpec): number {
   if (typeof spec === 'object' && Number.isSafeInteger(spec?.timestamp)) return spec.timestamp;
-  const known = { latest: latestTimestamp, earliest: earliestTimestamp, 'max-timestamp': maxTimestamp };
+  const known = {
+    latest: latestTimestamp,
+    earliest: earliestTimestamp,
+    'max-timestamp': maxTimestamp,
+    ...tieredTimestamps,
+  };
   if (typeof spec === 'string' && Object.hasOwn(known, spec)) return known[spec];
   const given = typeof spec === 'object' ? JSON.stringify(spec) : spec;
   const usage = "use 'latest', 'earliest', 'max-timestamp' or { timestamp }, in milliseconds since the epoch";

@@ -7,7 +7,13 @@ import { type CallContext, type Translation, translate } from './translation.ts'
 
 type Metadata = Decoded<typeof apis.metadata.response.fields>;
 
-const largestTimestamp = -3;
+/** The versions of ListOffsets that introduced these timestamps. */
+const specialTimestamps = new Map([
+  [-3, { min: 7, feature: "the offset 'max-timestamp'" }],
+  [-4, { min: 8, feature: "the offset 'earliest-local'" }],
+  [-5, { min: 9, feature: "the offset 'latest-tiered'" }],
+  [-6, { min: 11, feature: "the offset 'earliest-pending-upload'" }],
+]);
 
 /** Requests all topics if `names` is undefined. As with Naru's protocol, no topic is created automatically. */
 export function metadataOf(connection: KafkaConnection, names: readonly string[] | undefined): Promise<Metadata> {
@@ -74,8 +80,10 @@ function topicOf(
 }
 
 const listOffsets = translate(brokerMethods.listOffsets, async (request, { connection, pool }) => {
-  const isLargest = request.partitions.some(({ timestamp }) => timestamp === largestTimestamp);
-  if (isLargest) connection.requiredVersion(apis.listOffsets, { min: 7, feature: "the offset 'max-timestamp'" });
+  for (const { timestamp } of request.partitions) {
+    const required = specialTimestamps.get(timestamp);
+    if (required !== undefined) connection.requiredVersion(apis.listOffsets, required);
+  }
   const versions = request.isolationLevel === 0 ? {} : { min: 2, feature: "the isolation level 'read_committed'" };
   const topics = nested(request.partitions, (one) => ({ ...one, partitionIndex: one.partition }));
   const body = { ...request, topics, timeoutMs: pool.settings.requestTimeoutMs };
