@@ -1,0 +1,144 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempDisposableSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { Client } from '@naru/client';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { probeHost } from '../chaos/run/host.ts';
+import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
+import { releases } from '../compatibility/releases.ts';
+import { ifAvailable, Unavailable } from '../harness/installed.ts';
+import { KafkaRelease } from '../harness/kafka-release.ts';
+import { freePortOffset } from '../harness/ports.ts';
+import { isInstalled, run } from '../harness/processes.ts';
+import { createTopic, partitionsOf } from '../harness/topics.ts';
+import { RollingNodes } from './rolling-nodes.ts';
+
+const topic = 'history';
+const tiered = { 'remote.storage.enable': 'true' };
+const diskBytes = 48 * 1_048_576;
+const recordBytes = 16_384;
+const patience = { timeout: 120_000, interval: 250 };
+const host = probeHost('proxies');
+afterAll(() => host.close());
+
+async function startCluster(directoryOf: (id: number) => string, ids: readonly number[]) {
+  const nodes = new RollingNodes();
+  onTestFinished(() => nodes.close());
+  const offset = await freePortOffset(3, 1);
+  const port = (base: number, id = 1): number => base + 10 * (id - 1) + offset;
+  await nodes.restart('coordinator', 1, {
+    'node.id': 1,
+    'data.dir': join(nodes.folder, 'coordinator'),
+    'client.port': port(2181),
+    'peer.port': port(2888),
+    'metrics.port': port(9434),
+    members: `1@localhost:${port(2888)}:${port(2181)}`,
+  });
+  const start = async (id: number, command?: string): Promise<void> => {
+    const settings = {
+      'broker.id': id,
+      'log.dirs': directoryOf(id),
+      listeners: `PLAINTEXT://localhost:${port(9092, id)}`,
+      'coordinator.connect': `localhost:${port(2181)}`,
+      'metrics.port': port(9404, id),
+    };
+    await nodes.stop('broker', id);
+    await nodes.restart('broker', id, settings, 'SIGTERM', command);
+  };
+  for (const id of ids) await start(id);
+  const servers = ids.map((id) => `localhost:${port(9092, id)}`).join();
+  const client = new Client({ bootstrapServers: servers, logger: false });
+  onTestFinished(() => client.close());
+  await client.admin().enableBackup({ url: pathToFileURL(join(nodes.folder, 'store')).href });
+  return { nodes, start, servers, client };
+}
+
+function scratch(): string {
+  const { path, remove } = mkdtempDisposableSync(join(tmpdir(), 'naru-tiered-'));
+  onTestFinished(() => remove());
+  return path;
+}
+
+test('a topic holds ten times its disks, and kcat and Java read it while a broker is replaced', {
+  timeout: 600_000,
+}, async ({ skip }) => {
+  const kafka = new KafkaRelease('4.4.0');
+  skip(!host.canMount || !(await isInstalled('kcat')), 'needs kcat and the permission to mount');
+  skip((await ifAvailable(() => kafka.classPath())) instanceof Unavailable, 'needs Java');
+  const disks = scratch();
+  const diskOf = (id: number): string => join(disks, String(id));
+  for (const disk of [1, 2, 3].map(diskOf)) {
+    mkdirSync(disk);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes}`, 'naru-tiered', disk]);
+    onTestFinished(() => void execFileSync('umount', [disk]));
+  }
+  const { nodes, start, servers, client } = await startCluster(diskOf, [1, 2, 3]);
+  await createTopic(client, {
+    name: topic,
+    partitions: 3,
+    replicationFactor: 3,
+    configs: { ...tiered, 'min.insync.replicas': '2' },
+  });
+  const keys = Array.from({ length: (10 * diskBytes) / recordBytes }, (_, key) => key);
+  const producer = client.producer();
+  const value = Buffer.alloc(recordBytes, 'x');
+  for (let first = 0; first < keys.length; first += 60)
+    await producer.sendMany(
+      keys.slice(first, first + 60).map((key) => ({ topic, partition: key % 3, key: String(key), value })),
+    );
+
+  // The limit keeps the readers busy until the broker is gone.
+  const rate = { 'remote.log.manager.fetch.max.bytes.per.second': diskBytes / 4 };
+  await client
+    .admin()
+    .incrementalAlterConfigs([{ resource: { type: 'broker', name: '' }, set: rate }])
+    .orThrow();
+  const limit = { timeoutMs: 300_000 };
+  const kcat = `-C -b ${servers} -t ${topic} -o beginning -e -q -X check.crcs=true -X auto.offset.reset=error -f %k\\n`;
+  const java = `--bootstrap-server ${servers} --topic ${topic} --group java --from-beginning --max-messages ${keys.length}`;
+  const format = ['print.key=true', 'print.value=false'].flatMap((property) => ['--formatter-property', property]);
+  const readers = [
+    kafka.java('org.apache.kafka.tools.consumer.ConsoleConsumer', [...java.split(' '), ...format], limit),
+  ];
+  const admin = client.admin();
+  await expect.poll(async () => (await admin.listConsumerGroupOffsets('java')).length, patience).toBeGreaterThan(0);
+  readers.push(run('kcat', kcat.split(' '), limit));
+  await nodes.kill('broker', 2);
+  for (const name of readdirSync(diskOf(2))) rmSync(join(diskOf(2), name), { recursive: true });
+  await expect.poll(async () => (await admin.describeCluster()).brokers.length, patience).toBe(2);
+  await start(2);
+  await expect
+    .poll(async () => (await partitionsOf(client, topic)).map(({ isr }) => isr.length), patience)
+    .toEqual([3, 3, 3]);
+
+  const byPartition = (a: number, b: number): number => (a % 3) - (b % 3);
+  for (const { status, stdout, stderr } of await Promise.all(readers)) {
+    expect(status, stderr).toBe(0);
+    expect(stdout.match(/^\d+$/gm)?.map(Number).sort(byPartition)).toEqual(keys.toSorted(byPartition));
+  }
+});
+
+test.skipIf(!isInHistory(releases['0.4.0']))(
+  'release 0.4.0 and tiered topics exclude each other',
+  { timeout: 300_000 },
+  async () => {
+    const disks = scratch();
+    const earlier = join(checkOutRelease(releases['0.4.0']), 'bin/naru');
+    const { nodes, start, client } = await startCluster((id) => join(disks, String(id)), [1]);
+    const alter = (set: Record<string, string>): Promise<unknown> =>
+      client
+        .admin()
+        .incrementalAlterConfigs([{ resource: { type: 'topic', name: topic }, set }])
+        .orThrow();
+    await createTopic(client, { name: topic, partitions: 1 });
+    await start(2, earlier);
+    await expect(alter(tiered)).rejects.toThrow('an upgrade of broker 2');
+    await nodes.stop('broker', 2);
+    await alter(tiered);
+    await expect(start(2, earlier)).rejects.toThrow('version 2 is not supported');
+    await alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' });
+    await start(2, earlier);
+  },
+);
