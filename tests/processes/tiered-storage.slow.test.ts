@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempDisposableSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -17,6 +17,7 @@ import { RollingNodes } from './rolling-nodes.ts';
 
 const topic = 'history';
 const tiered = { 'remote.storage.enable': 'true' };
+const consoleConsumer = 'org.apache.kafka.tools.consumer.ConsoleConsumer';
 const diskBytes = 48 * 1_048_576;
 const recordBytes = 16_384;
 const patience = { timeout: 120_000, interval: 250 };
@@ -52,7 +53,7 @@ async function startCluster(directoryOf: (id: number) => string, ids: readonly n
   const client = new Client({ bootstrapServers: servers, logger: false });
   onTestFinished(() => client.close());
   await client.admin().enableBackup({ url: pathToFileURL(join(nodes.folder, 'store')).href });
-  return { nodes, start, servers, client };
+  return { nodes, start, servers, client, metrics: `http://127.0.0.1:${port(9404)}/metrics` };
 }
 
 function scratch(): string {
@@ -99,9 +100,7 @@ test('a topic holds ten times its disks, and kcat and Java read it while a broke
   const kcat = `-C -b ${servers} -t ${topic} -o beginning -e -q -X check.crcs=true -X auto.offset.reset=error -f %k\\n`;
   const java = `--bootstrap-server ${servers} --topic ${topic} --group java --from-beginning --max-messages ${keys.length}`;
   const format = ['print.key=true', 'print.value=false'].flatMap((property) => ['--formatter-property', property]);
-  const readers = [
-    kafka.java('org.apache.kafka.tools.consumer.ConsoleConsumer', [...java.split(' '), ...format], limit),
-  ];
+  const readers = [kafka.java(consoleConsumer, [...java.split(' '), ...format], limit)];
   const admin = client.admin();
   await expect.poll(async () => (await admin.listConsumerGroupOffsets('java')).length, patience).toBeGreaterThan(0);
   readers.push(run('kcat', kcat.split(' '), limit));
@@ -117,6 +116,38 @@ test('a topic holds ten times its disks, and kcat and Java read it while a broke
   for (const { status, stdout, stderr } of await Promise.all(readers)) {
     expect(status, stderr).toBe(0);
     expect(stdout.match(/^\d+$/gm)?.map(Number).sort(byPartition)).toEqual(keys.toSorted(byPartition));
+  }
+});
+
+test('kcat and Java wait for a store that is unreachable', { timeout: 300_000 }, async ({ skip }) => {
+  const kafka = new KafkaRelease('4.4.0');
+  skip(!(await isInstalled('kcat')), 'needs kcat');
+  skip((await ifAvailable(() => kafka.classPath())) instanceof Unavailable, 'needs Java');
+  const { nodes, servers, client, metrics } = await startCluster(scratch, [1]);
+  const admin = client.admin();
+  const store = join(nodes.folder, 'store');
+  const failures = async (): Promise<number> =>
+    Number(/^naru_remote_fetch_errors_total (\d+)/m.exec(await (await fetch(metrics)).text())?.[1]);
+  const readers = {
+    kcat: () => run('kcat', `-C -b ${servers} -t kcat -o 0 -e -q`.split(' ')),
+    java: () =>
+      kafka.java(
+        consoleConsumer,
+        `--bootstrap-server ${servers} --topic java --partition 0 --offset 0 --max-messages 1`.split(' '),
+      ),
+  };
+  for (const [name, read] of Object.entries(readers)) {
+    await createTopic(client, { name, partitions: 1, configs: { ...tiered, 'local.retention.ms': '0' } });
+    await client.producer().send({ topic: name, value: 'remote' });
+    await admin.requestBackupPoint();
+    const localStart = { topic: name, partition: 0, spec: 'earliest-local' } as const;
+    await expect.poll(() => admin.listOffsets([localStart]), patience).toMatchObject([{ offset: 1n }]);
+    const before = await failures();
+    renameSync(store, `${store}-away`);
+    const output = read();
+    await expect.poll(failures, patience).toBeGreaterThan(before + 2);
+    renameSync(`${store}-away`, store);
+    expect(await output).toMatchObject({ status: 0, stdout: expect.stringMatching(/^remote$/m) });
   }
 });
 

@@ -70,12 +70,12 @@ export class WireTopic {
   }
 
   /** Fetches one batch. */
-  async fetch(fetchOffset: number, lastFetchedEpoch = -1): Promise<string> {
+  async fetch(fetchOffset: number, lastFetchedEpoch = -1, version = 12): Promise<string> {
     const topics = [
       { topic: this.#name, partitions: [{ partition: 0, fetchOffset, lastFetchedEpoch, partitionMaxBytes: 1 }] },
     ];
     const request = { maxWaitMs: 0, minBytes: 1, topics };
-    const result = (await this.#connections.call(this.brokerId, apis.fetch, 12, request)).topics[0]?.partitions[0];
+    const result = (await this.#connections.call(this.brokerId, apis.fetch, version, request)).topics[0]?.partitions[0];
     if (result?.errorCode !== 0) return nameOf(result);
     if ((result.divergingEpoch?.endOffset ?? -1) >= 0) return `diverges at ${result.divergingEpoch?.endOffset}`;
     const batches = [...batchesOf(result.records ?? new Uint8Array())].map(

@@ -83,6 +83,7 @@ test('a damaged object is neither served nor skipped', async () => {
   const intact = Buffer.from(bytes);
   bucket.damage(key, 7);
   expect(await run(wire().fetch(0))).toBe('KAFKA_STORAGE_ERROR');
+  expect(await run(wire().fetch(0, -1, 5))).toBe('NOT_LEADER_OR_FOLLOWER');
   bucket.objects.delete(key);
   await sim.runFor(1_000);
   expect(await run(wire().fetch(0))).toBe('KAFKA_STORAGE_ERROR');

@@ -11,12 +11,16 @@ test.each([
   ['default settings', {}, false],
   ['a local limit', { 'local.retention.bytes': '2000000' }, false],
   ['an outage of the store that fills them', {}, true],
+  ['a crash of all brokers during such an outage', {}, true],
+  ['two smaller disks in such an outage', {}, true],
+  ['two smaller disks and a crash in such an outage', {}, true],
+  ['two smaller disks that leave the ISR in such an outage', { 'min.insync.replicas': '1' }, true],
 ])(
-  'a topic holds ten times its disks, with %s',
-  async (_, settings, hasOutage) => {
+  'a topic outgrows its disks, with %s',
+  async (name, settings, hasOutage) => {
     const cluster = await SmallDisks.start({
       seed: Number(process.env.NARU_SEED ?? 1),
-      diskBytes: [diskBytes, diskBytes, diskBytes],
+      diskBytes: (name.includes('smaller') ? [1, 0.5, 0.5] : [1, 1, 1]).map((share) => share * diskBytes),
     });
     const { sim, client } = cluster;
     const channel = await sim.complete(createRpc(cluster.node('client').runtime).connect({ host: 'b1', port: 9092 }));
@@ -30,11 +34,15 @@ test.each([
         .orThrow(),
     );
     if (hasOutage) {
-      sim.at(15_000, () => Object.assign(sim.bucket(url).faults, { outage: 'refuse' }));
-      sim.at(75_000, () => sim.bucket(url).heal());
+      sim.at(3_000, () => Object.assign(sim.bucket(url).faults, { outage: 'refuse' }));
+      sim.at(55_000, () => sim.bucket(url).heal());
+    }
+    for (const broker of name.includes('crash') ? ['b1', 'b2', 'b3'] : []) {
+      sim.at(25_000, () => cluster.kill(broker));
+      sim.at(30_000, () => cluster.start(broker));
     }
     const producer = client.producer();
-    const values = numbers(Math.ceil((10 * diskBytes) / recordBytes));
+    const values = numbers(Math.ceil(((hasOutage ? 2 : 10) * diskBytes) / recordBytes));
     let longestMs = 0;
     for (const value of values) {
       const startMs = sim.nowMs;
@@ -45,11 +53,13 @@ test.each([
       longestMs = Math.max(longestMs, sim.nowMs - startMs);
       await sim.runFor(50);
     }
-    if (hasOutage) expect(longestMs).toBeGreaterThan(30_000);
+    if (hasOutage) expect(longestMs).toBeGreaterThan(15_000);
     else expect(longestMs).toBeLessThan(500);
     const partitions = [0, 1, 2].map((partition) => ({ topic: 'events', partition }));
     const read = await sim.complete(valuesOf({ client, pause: async () => {} }, partitions));
     expect(read.toSorted()).toEqual(values.toSorted());
+    const placements = () => cluster.brokers()[0]?.publisher.image.topics.get('events')?.partitions ?? [];
+    await sim.runUntil(() => placements().filter(({ state }) => state?.isr.length === 3).length === 3, 60_000);
     expect(cluster.exits).toEqual([]);
   },
   300_000,

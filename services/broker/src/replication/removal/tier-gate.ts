@@ -32,9 +32,8 @@ export class TierGate {
     if (log.recoveryPoint === undefined || !continues(log, end)) return;
     // After an unclean election, the running round may be about to replace the end of this manifest.
     if (end.epoch < lossyEpochOf(state) && backup?.round !== backup?.endedRound) return;
-    const limit = Math.min(wanted, replaceableEnd(manifest, state, log));
-    const offset = wholeSegmentsEnd(log, limit);
-    if (offset <= limit && offset > (state.deletedBelow ?? 0))
+    const offset = Math.min(wanted, replaceableEnd(manifest, state, log));
+    if (offset >= log.logStartOffset && offset > (state.deletedBelow ?? 0))
       await this.#context.changeState(log, (before) => recordOffload(before, offset, end));
   }
 

@@ -4,7 +4,9 @@ import { forEachConcurrently } from '../../log/concurrently.ts';
 import { budgetOf, type SpaceBudget } from '../../log/directories/space-budget.ts';
 import { isCompacted, localRetentionOf, unlimited } from '../../log/log-config.ts';
 import { StorageError } from '../../log/log-errors.ts';
+import { impairmentsOfReplica, isFailed } from '../../metadata/impairments.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { replicaKey } from '../../metadata/znode-codecs.ts';
 import type { Partition } from '../partition.ts';
 import type { RemovalGate } from '../removal/removal-gate.ts';
 import { wholeSegmentsEnd } from '../removal/tier-gate.ts';
@@ -113,7 +115,7 @@ export class LocalRetention {
       await gate.start.deleteBefore(log, startOffset, 'retention');
     if (!areOlderBrokersBarred() || isCompacted(log.config)) return;
     const budget = budgetOf(log.disk, log.directory);
-    const isShort = budget?.isShort ?? false;
+    const isShort = budget?.isShort || this.#hasImpairedReplica(partition);
     // After a restore or an unclean election, the local start itself is not recorded yet.
     let wanted = saved.stateOf(log)?.retainedFrom === undefined ? 0 : log.logStartOffset;
     if (!log.config['remote.log.copy.disable'] && !isSuspended()) {
@@ -128,6 +130,14 @@ export class LocalRetention {
     await gate.tier.remove(log, isShort);
   }
 
+  /** A full follower that has left the ISR cannot record a removal, so the other replicas do that for it. */
+  #hasImpairedReplica({ topic, topicId, index }: Partition): boolean {
+    const { topics, brokers } = this.#options.image();
+    const { replicas = [] } = topics.get(topic)?.partitions[index] ?? {};
+    const key = replicaKey(topicId, index);
+    return replicas.some((id) => isFailed(impairmentsOfReplica(brokers.get(id)?.impairments, key)?.disk));
+  }
+
   /** A segment that keeps growing is never saved as a whole. While older ones wait, a roll would gain nothing. */
   #rollIfDue({ log }: Partition, isShort: boolean): void {
     const ageMs = isShort ? 0 : localRetentionOf(log.config)['retention.ms'];
@@ -135,10 +145,11 @@ export class LocalRetention {
     log.lifecycle.rollWhenOld(this.#options.runtime.clock.wallMs(), Math.max(ageMs, segmentAgeMsMin));
   }
 
-  /** The end of the committed segments below `limit` that should leave the disk, or 0. */
+  /** The end of the committed records below `limit` that should leave the disk, or 0. */
   async #dueEnd({ log, highWatermark }: Partition, limit: number, isShort: boolean): Promise<number> {
     const committed = Math.min(limit, highWatermark);
-    let end = wholeSegmentsEnd(log, committed);
+    // The segments of the replica that needs the space may end anywhere.
+    let end = isShort ? committed : wholeSegmentsEnd(log, committed);
     if (end > log.logStartOffset && !isShort)
       end = await log.lifecycle.expiredEnd(this.#options.runtime.clock.wallMs(), end, localRetentionOf(log.config));
     return end > log.logStartOffset ? end : 0;
