@@ -124,3 +124,15 @@ test('a topic cannot be tiered without a backup of it', async () => {
   await enable({ excludedTopics: ['scr*'] });
   await expect(create()).rejects.toThrow('excludes');
 });
+
+test('a sequential reader does not wait for each request to the store', async () => {
+  const { client, sim, run, bucket, enable, offload, read } = await tieredWorld({}, { brokers: 1 });
+  await enable({ objectBytes: 8 * 1_048_576 });
+  const producer = client.producer();
+  for (const value of numbers(40)) await run(producer.send({ topic, key: Buffer.alloc(600_000), value }));
+  await offload();
+  bucket.faults = { latencyMs: 200 };
+  const startMs = sim.nowMs;
+  expect(await read()).toEqual(numbers(40));
+  expect(sim.nowMs - startMs).toBeLessThan(12 * 200);
+});

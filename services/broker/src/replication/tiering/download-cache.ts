@@ -39,6 +39,10 @@ export class DownloadCache {
     return this.#downloadsCount >= downloadsMax || this.#admitsAtMs > this.#runtime.clock.monotonicMs() + 100;
   }
 
+  has(key: string): boolean {
+    return this.#entries.has(key);
+  }
+
   /** All calls with one key must have the same type of content. */
   get<Content>(key: string, sizeBytes: number, download: () => Promise<Content>): Promise<Content> {
     const retryAtMs = this.#entries.get(key)?.retryAtMs;

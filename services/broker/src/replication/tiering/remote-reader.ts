@@ -10,10 +10,10 @@ import { type SavedLogs, unlessUnreachable } from './saved-logs.ts';
 /** The default of `max.partition.fetch.bytes`, so that a fetch usually takes a whole chunk. */
 const chunkBytesMax = 1_048_576;
 /** All sequential readers share this read-ahead, which leaves the cache room for what they are reading now. */
-const chunksAheadMax = cachedBytesMax / 2 / chunkBytesMax;
+const chunksAheadMax = (0.625 * cachedBytesMax) / chunkBytesMax;
 const readerIdleMs = 2_000;
 
-/** Adjacent blocks of an object that are downloaded with one request. */
+/** Adjacent blocks of an object that are cached together. */
 interface Chunk {
   readonly object: DataObject;
   readonly blocks: Block[];
@@ -107,15 +107,18 @@ export class RemoteReader {
   /** The footers are read further ahead than the chunks, so that the end of an object causes no pause. */
   async #readAhead(manifest: Manifest, from: number, upTo: number): Promise<void> {
     let chunksLeft = Math.floor(chunksAheadMax / this.#positions.size);
+    // A request costs about as much CPU time as a chunk, so a long read-ahead takes several chunks with each.
+    const runLength = Math.ceil(chunksLeft / 4);
     if (from >= upTo || this.#cache.isBusy) return;
     const first = objectAt(manifest, from);
     const objects = manifest.objects.slice(first, first + chunksLeft + 1).filter(({ baseOffset }) => baseOffset < upTo);
     for (const index of objects.map((object) => this.#indexOf(manifest, object))) {
-      for (const chunk of (await index).chunks) {
-        if (chunk.endOffset <= from) continue;
-        chunksLeft -= Math.ceil(chunk.sizeBytes / chunkBytesMax);
+      const chunks = (await index).chunks.filter(({ endOffset }) => endOffset > from);
+      for (let chunk = chunks[0]; chunk !== undefined; chunk = chunks[0]) {
+        const run = chunks.splice(0, this.#cache.has(chunkKeyOf(manifest, chunk)) ? 1 : runLength);
+        for (const { sizeBytes } of run) chunksLeft -= Math.ceil(sizeBytes / chunkBytesMax);
         if (chunksLeft < 0 || this.#cache.isBusy) return;
-        void this.#bytesOf(manifest, chunk);
+        this.#download(manifest, run);
       }
     }
   }
@@ -127,11 +130,28 @@ export class RemoteReader {
     });
   }
 
-  #bytesOf(manifest: Manifest, { object, blocks, sizeBytes, endOffset }: Chunk): Promise<Uint8Array> {
-    return this.#cache.get(`${keyOf(manifest, object)}/${endOffset}`, sizeBytes, () =>
-      this.saved.request((store) => store.loadBlocks(manifest, object, blocks)),
-    );
+  #bytesOf(manifest: Manifest, chunk: Chunk): Promise<Uint8Array> {
+    return this.#download(manifest, [chunk])[0] as Promise<Uint8Array>;
   }
+
+  /** Gets adjacent chunks of an object from the cache, or with one request. */
+  #download(manifest: Manifest, run: readonly Chunk[]): Promise<Uint8Array>[] {
+    let request: Promise<Uint8Array> | undefined;
+    let end = 0;
+    return run.map((chunk) => {
+      const start = end;
+      end += chunk.sizeBytes;
+      return this.#cache.get(chunkKeyOf(manifest, chunk), chunk.sizeBytes, async () => {
+        const blocks = run.flatMap((each) => each.blocks);
+        request ??= this.saved.request((store) => store.loadBlocks(manifest, chunk.object, blocks));
+        return (await request).subarray(start, start + chunk.sizeBytes);
+      });
+    });
+  }
+}
+
+function chunkKeyOf(manifest: Manifest, { object, endOffset }: Chunk): string {
+  return `${keyOf(manifest, object)}/${endOffset}`;
 }
 
 function keyOf(manifest: Manifest, { round, hash }: DataObject): string {
