@@ -474,4 +474,9 @@ export const differences: readonly Difference[] = [
       '`naru certificates` has `--dry-run`, and `aws-up.yml` checks the archive and the free plan before it creates hosts.',
   },
   { since: '0.5.0', kind: 'addition', summary: 'The archives and the image contain `@aws-sdk/client-s3`.' },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'Streams rebuilds a store from its changelog if its checkpoint is from another cluster.',
+  },
 ];

@@ -1,4 +1,4 @@
-import { type Difference, differences } from './differences.ts';
+import { differences } from './differences.ts';
 import type { Transcripts } from './sequences.ts';
 import type { Exchange } from './session.ts';
 
@@ -7,7 +7,6 @@ export interface Comparison {
   readonly requests: number;
   /** Each text names a mismatch, and in its second line the request. */
   readonly unlisted: readonly string[];
-  readonly explained: ReadonlySet<Difference>;
 }
 
 /** The fields that identify an item of a list. Clients look results up by them, so the order is not compared. */
@@ -44,7 +43,7 @@ function byIdentity(items: readonly Struct[]): Struct {
 }
 
 /** Returns lines of the form `PATH: NARU instead of KAFKA`. Below different error codes, nothing else is compared. */
-export function mismatches(path: string, naru: unknown, kafka: unknown): string[] {
+function mismatches(path: string, naru: unknown, kafka: unknown): string[] {
   if (Array.isArray(naru) && Array.isArray(kafka) && [...naru, ...kafka].every(isStruct)) {
     if (path.endsWith('.synonyms')) return mismatches(path, naru.map(textOf).join(), kafka.map(textOf).join());
     return mismatches(path, byIdentity(naru), byIdentity(kafka));
@@ -64,11 +63,11 @@ function diverges({ api, request }: Exchange, mismatch: string): boolean {
 }
 
 export function compare(ofNaru: Transcripts, ofKafka: Transcripts): Comparison {
-  const result = { requests: 0, unlisted: [] as string[], explained: new Set<Difference>() };
+  const result = { requests: 0, unlisted: [] as string[] };
   for (const [id, exchanges] of Object.entries(ofKafka)) {
     for (const [step, expected] of exchanges.entries()) {
       const { api, version, user, request, response } = expected;
-      const sent = `${user} v${version} ${JSON.stringify(request)}`;
+      const sent = `${user} v${version} ${expected.isConcurrent ? 'concurrently ' : ''}${JSON.stringify(request)}`;
       let isDiverged = false;
       for (const mismatch of mismatches(api, ofNaru[id]?.[step]?.response, response)) {
         if (ofLayout.test(mismatch)) continue;
@@ -80,7 +79,6 @@ export function compare(ofNaru: Transcripts, ofKafka: Transcripts): Comparison {
             one.after?.test(JSON.stringify(exchanges.slice(0, step))) !== false,
         );
         if (listed === undefined) result.unlisted.push(`${mismatch}\n  sequence ${id}, step ${step}: ${sent}`);
-        else result.explained.add(listed);
         isDiverged ||= listed?.diverges ?? diverges(expected, mismatch);
       }
       result.requests++;

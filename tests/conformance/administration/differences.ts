@@ -5,7 +5,7 @@ export interface Difference {
   readonly kafka: string;
   /** The lines of `mismatches` that this difference explains. */
   readonly mismatches?: readonly RegExp[];
-  /** Restricts the difference to the requests that match, in the form `USER vVERSION JSON`. */
+  /** Restricts the difference to the requests that match, in the form `USER vVERSION [concurrently] JSON`. */
   readonly sent?: RegExp;
   /** Restricts it to sequences in which the JSON of an earlier exchange matches. */
   readonly after?: RegExp;
@@ -89,6 +89,20 @@ const behaviour: readonly Difference[] = [
 ];
 
 const accepted: readonly Difference[] = [
+  {
+    subject: 'An unknown codec as the `compression.type` of a broker, which has no effect',
+    naru: 'Stores it',
+    kafka: 'INVALID_REQUEST',
+    mismatches: [code(`${alterations}.4`, 'NONE', 'INVALID_REQUEST')],
+    sent: /"compression.type","value":"text"/,
+  },
+  {
+    subject: 'LeaveGroup has a valid member id, and an instance id that no member has',
+    naru: 'Ignores the instance id',
+    kafka: 'UNKNOWN_MEMBER_ID',
+    mismatches: [code('LeaveGroup', 'NONE', 'UNKNOWN_MEMBER_ID')],
+    sent: /"instance9"/,
+  },
   {
     subject: 'CreateTopics with assignments, and with 0 or less than -1 as the partition count or replication factor',
     naru: 'Uses the assignments',
@@ -216,7 +230,10 @@ const settings: readonly Difference[] = [
     subject: 'The value of an override',
     naru: 'As it was written',
     kafka: 'In a canonical form, such as `false` for `FALSE`',
-    mismatches: [/\.value: ( (\d+) {2}instead of \2|FALSE instead of false|1 instead of 1\.0)$/],
+    mismatches: [
+      /\.value: ( (\d+) {2}instead of \2|FALSE instead of false|1 instead of 1\.0)$/,
+      /\.synonyms: (\{[\w.]+),(?: \d+ |FALSE|1),(1\}.*) instead of \1,(?:\d+|false|1\.0),\2$/,
+    ],
   },
   {
     subject: 'The defaults of some limits, of security settings and of `transaction.state.log.num.partitions`',
@@ -251,6 +268,22 @@ const settings: readonly Difference[] = [
 ];
 
 const groups: readonly Difference[] = [
+  {
+    subject: 'Concurrent deletions of a group',
+    naru: 'Can all succeed',
+    kafka: 'One succeeds',
+    mismatches: [code('DeleteGroups', 'NONE', 'GROUP_ID_NOT_FOUND')],
+    sent: /^\w+ v\d+ concurrently/,
+    diverges: false,
+  },
+  {
+    subject: 'A member joins with an empty subscription',
+    naru: 'Starts a new group epoch',
+    kafka: 'Keeps the epoch',
+    mismatches: [/^ConsumerGroupHeartbeat.memberEpoch:/],
+    sent: /"memberEpoch":0,.*"subscribedTopicNames":\[\]/,
+    diverges: true,
+  },
   {
     subject: 'A group that has never had a member and has no offsets, for example after a rejected join',
     naru: 'Does not exist',
@@ -311,7 +344,7 @@ const others: readonly Difference[] = [
     sent: /"(speed|connection_creation_rate)","value":[^,]*,"remove":true/,
   },
   {
-    subject: 'A new topic, a change of settings or a join has several mistakes',
+    subject: 'A new topic, a change of settings, a join or a heartbeat has several mistakes',
     naru: 'Reports one of them',
     kafka: 'May report another',
     mismatches: [
@@ -320,6 +353,7 @@ const others: readonly Difference[] = [
       code('CreateTopics', 'INVALID_PARTITIONS', 'INVALID_REPLICATION_FACTOR'),
       code(alterations, 'UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_CONFIG'),
       code(`${alterations}.4,(9|one)`, 'INVALID_CONFIG', 'INVALID_REQUEST'),
+      code('ConsumerGroupHeartbeat', 'INVALID_REGULAR_EXPRESSION', 'FENCED_MEMBER_EPOCH|UNKNOWN_MEMBER_ID'),
       code('JoinGroup', 'INCONSISTENT_GROUP_PROTOCOL', 'UNKNOWN_MEMBER_ID'),
     ],
   },

@@ -120,6 +120,8 @@ export const examples: Readonly<Record<string, Action>> = {
       topics: [{ name: session.name('new'), numPartitions: 1, replicationFactor: 1, configs }],
     });
     await alter(session, [topic, name], 'cleanup.policy=delete', operations.subtract);
+    await alter(session, [broker, ''], 'log.cleanup.policy=compact', operations.subtract);
+    await describe(session, [broker, ''], 'log.cleanup.policy');
     await alter(session, [broker, ''], 'log.cleanup.policy=');
     await describe(session, [topic, name], 'cleanup.policy');
     await session.send(apis.deleteRecords, {
@@ -150,6 +152,20 @@ export const examples: Readonly<Record<string, Action>> = {
     }));
     for (const id of [groupId, '']) await session.send(apis.offsetDelete, { groupId: id, topics: absent });
     for (const version of [9, 8]) await session.send(apis.offsetCommit, commit, { version });
+  },
+
+  async unfinishedJoin({ session }) {
+    const groupId = session.name('classic');
+    const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }];
+    await session.send(apis.joinGroup, {
+      groupId,
+      memberId: '',
+      sessionTimeoutMs: timeoutMs,
+      protocolType: 'connect',
+      protocols,
+    });
+    await session.send(apis.deleteGroups, { groupsNames: [groupId] });
+    await session.send(apis.describeGroups, { groups: [groupId] });
   },
 
   async streamsGroup({ session }) {

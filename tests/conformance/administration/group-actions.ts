@@ -48,7 +48,8 @@ const joinGroup: Action = async (choose) => {
     if (joined?.errorCode === errorCodes.NONE) member.epoch = joined.generationId;
     if (joined?.errorCode === errorCodes.NONE || joined?.errorCode === errorCodes.MEMBER_ID_REQUIRED)
       member.id = joined.memberId;
-    if (joined?.errorCode === errorCodes.UNKNOWN_MEMBER_ID && memberId === member.id) member.id = '';
+    const isValid = memberId === member.id && request.protocolType !== '' && request.protocols.length > 0;
+    if (joined?.errorCode === errorCodes.UNKNOWN_MEMBER_ID && isValid) member.id = '';
   }
   if (choose.chance(0.7)) await syncGroup(choose);
 };

@@ -17,6 +17,7 @@ export interface Exchange {
   readonly api: string;
   readonly version: number;
   readonly user: User;
+  readonly isConcurrent: boolean;
   readonly request: unknown;
   readonly response: unknown;
 }
@@ -93,11 +94,18 @@ export class Session {
       requests.map((request, i) => this.#connection(user, i).call(api, request, version)),
     );
     if (changesMetadata.test(api.name)) await this.#settle();
-    if (api.key === apis.createTopics.key) await this.#learnTopics();
+    if (/^Create(Topics|Partitions)/.test(api.name)) await this.#learnTopics();
     const texts = responses.map((response) => this.#stableText(response ?? { errorCode: 'closed' })).sort();
     for (const [i, text] of texts.entries()) {
       const request = JSON.parse(this.#stableText(requests[i]));
-      this.exchanges.push({ api: api.name, version, user, request, response: JSON.parse(text) });
+      this.exchanges.push({
+        api: api.name,
+        version,
+        user,
+        isConcurrent: requests.length > 1,
+        request,
+        response: JSON.parse(text),
+      });
     }
     return responses;
   }
@@ -177,10 +185,16 @@ export class Session {
     }
   }
 
+  /** Also waits until the new partitions have logs. */
   async #learnTopics(): Promise<void> {
     const found = await this.#connection('root').call(apis.metadata, { topics: null });
-    for (const { name, topicId } of found?.topics ?? []) {
-      if (name === null || this.#aliases.has(topicId)) continue;
+    for (const { name, topicId, partitions } of found?.topics ?? []) {
+      if (name === null) continue;
+      const topics = [
+        { name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, timestamp: -1 })) },
+      ];
+      await this.until(apis.listOffsets, { topics }, (listed) => !/"errorCode":[^0]/.test(JSON.stringify(listed)));
+      if (this.#aliases.has(topicId)) continue;
       this.#aliases.set(topicId, `id ${this.idsOf(name).length + 1} of ${name}`);
       if (name.endsWith(this.#suffix)) this.#topicIds.set(name, [...this.idsOf(name), topicId]);
     }

@@ -3,7 +3,7 @@ import { release, runOnKafka, runOnNaru } from './clusters.ts';
 import { compare } from './compare.ts';
 import { sequenceIds } from './sequences.ts';
 
-const sequences = 200;
+const sequences = 210;
 const requestsMin = 10_000;
 
 /** Sends the same generated requests to Apache Kafka and to Naru. `NARU_ORACLE_SEED` selects other requests. */
@@ -11,10 +11,10 @@ export const administration: OwnSuite = {
   name: `administration-${release.version}`,
   runAlone: async (list) => {
     const ids = sequenceIds(Number(process.env.NARU_ORACLE_SEED ?? 1), sequences);
-    const ofKafka = await runOnKafka(ids);
-    const { requests, unlisted } = compare(await runOnNaru(ids), ofKafka);
+    await release.classPath();
+    const { requests, unlisted } = compare(...(await Promise.all([runOnNaru(ids), runOnKafka(ids)])));
     list.verdict(`compares at least ${requestsMin} requests`, requests >= requestsMin, `compared ${requests}`);
-    list.verdict('finds only the listed differences', unlisted.length === 0, unlisted.slice(0, 20).join('\n'));
+    list.verdict('finds only the listed differences', unlisted.length === 0, unlisted.slice(0, 50).join('\n'));
     return `(${requests} requests)`;
   },
 };

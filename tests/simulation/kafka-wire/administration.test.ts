@@ -317,6 +317,6 @@ describe('dynamic broker settings (KIP-226)', () => {
     expect(await alter('1', 'no.such.key', set, '3')).toMatchObject({ errorCode: 0 });
     expect(await alter('77', 'log.retention.ms', set, '5')).toMatchObject({ errorCode: errorCodes.INVALID_REQUEST });
     expect(await alter('', 'log.cleanup.policy', append, 'compact')).toMatchObject({ errorCode: 0 });
-    expect(await describeConfig('1', 'log.cleanup.policy')).toMatchObject({ value: 'compact', configSource: 3 });
+    expect(await describeConfig('1', 'log.cleanup.policy')).toMatchObject({ value: 'delete,compact', configSource: 3 });
   });
 });

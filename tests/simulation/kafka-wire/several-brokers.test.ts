@@ -1,4 +1,5 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
+import { brokerMethods } from '@naru/rpc';
 import { beforeAll, expect, test } from 'vitest';
 import { batch, call, cluster, connect, fetch, produce, start, topic } from './wire-world.ts';
 
@@ -21,6 +22,16 @@ test('items that are appended through different brokers at the same time are all
     '1:9',
     '2:9',
   ]);
+});
+
+test('a gRPC client cannot use the list edits of brokers to store another value than it sets', async () => {
+  const channel = await cluster.sim.complete(cluster.rpc.connect(cluster.addressOf(1)));
+  const change = { resource: { type: 'topic', name: topic }, set: { 'max.message.bytes': '9000' }, remove: [] };
+  const resources = [
+    { ...change, listEdits: { append: { 'max.message.bytes': '7000' }, subtract: { 'max.message.bytes': '8000' } } },
+  ];
+  await cluster.sim.complete(channel.call(brokerMethods.alterConfigs, { resources, validateOnly: false }));
+  expect(cluster.broker(1).publisher.image.topics.get(topic)?.config.get('max.message.bytes')).toBe('9000');
 });
 
 test('an offsets topic that a client creates is compacted, and receives its missing replicas', async () => {

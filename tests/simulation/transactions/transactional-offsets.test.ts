@@ -36,7 +36,7 @@ test('a member that is removed while its offsets wait for the transaction cannot
   await sim.runFor(100);
   const commit = writer.send(apis.txnOffsetCommit, 5, {
     ...member,
-    generationId: 1,
+    generationId: 2,
     transactionalId,
     producerId: producer.id,
     producerEpoch: producer.epoch,

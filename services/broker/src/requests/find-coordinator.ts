@@ -28,8 +28,8 @@ export const findCoordinatorApi = defineApi(groupMethods.findCoordinator, {
     resources: (key, { keyType }) => (keyType === transactionKeyType ? { 'transactional-id': key } : { group: key }),
     refused: (key, { error, message }) => refused(key, error, message),
   }),
-  handle: ({ groups, transactions }, request, { listener }, hasNamelessGroup?: boolean) =>
-    findCoordinator({ groups: groups.lookup, transactions: transactions.lookup }, request, listener, hasNamelessGroup),
+  handle: ({ groups, transactions }, request, { listener }, allowsEmptyKey?: boolean) =>
+    findCoordinator({ groups: groups.lookup, transactions: transactions.lookup }, request, listener, allowsEmptyKey),
   audit: 'none',
 }).withKafka(apis.findCoordinator, [0, 6], async (request, { call, version }) => {
   const { keyType } = request;
@@ -45,13 +45,13 @@ export const findCoordinatorApi = defineApi(groupMethods.findCoordinator, {
 
 /**
  * FindCoordinator: any broker can respond. The first call in a cluster waits until the internal topic exists.
- * `hasNamelessGroup` allows the group '', which old Kafka clients use. Over gRPC, an empty group id is an error.
+ * `allowsEmptyKey` is set for Kafka's protocol, whose old clients use the group ''. Over gRPC, that key is an error.
  */
 async function findCoordinator(
   lookups: CoordinatorLookups,
   { keyType, keys }: groups.FindCoordinatorRequest,
   listener: string,
-  hasNamelessGroup = false,
+  allowsEmptyKey = false,
 ): Promise<groups.FindCoordinatorResponse> {
   const find = async (key: string): Promise<groups.Coordinator> => {
     const isOfTransaction = keyType === transactionKeyType;
@@ -59,7 +59,7 @@ async function findCoordinator(
     if (keyType !== groupKeyType && !isOfTransaction) {
       return refused(key, 'INVALID_REQUEST', `${keyType} is not a coordinator type.`);
     }
-    const isNameless = key === '' && (isOfTransaction || !hasNamelessGroup);
+    const isNameless = key === '' && !allowsEmptyKey;
     if (isNameless || isTooLong(key)) return refused(key, isOfTransaction ? 'INVALID_REQUEST' : 'INVALID_GROUP_ID');
     const found = await lookups[isOfTransaction ? 'transactions' : 'groups'].find(key, listener);
     if (!found.ok) return refused(key, found.error, found.message);

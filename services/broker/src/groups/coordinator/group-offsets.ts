@@ -241,9 +241,10 @@ export async function deleteGroup(coordinator: GroupCoordinator, groupId: string
   const isBusy = group instanceof ClassicGroup && group.state !== 'Empty';
   if (isBusy || (group?.membersCount ?? 0) > 0) return 'NON_EMPTY_GROUP';
   const records = tombstonesOf(shard, groupId);
-  if (records.length === 0) return 'GROUP_ID_NOT_FOUND';
+  if (records.length === 0 && group === undefined) return 'GROUP_ID_NOT_FOUND';
   shard.endGroup(groupId);
-  return commitCodeOf[await writeTo(shard, records)];
+  // A group that has only issued member ids has no records.
+  return records.length === 0 ? 'NONE' : commitCodeOf[await writeTo(shard, records)];
 }
 
 function tombstonesOf(shard: GroupShard, groupId: string): readonly GroupRecord[] {

@@ -1,3 +1,4 @@
+import { formatValue } from '@naru/config';
 import {
   apis,
   errorCodes,
@@ -336,7 +337,9 @@ function invalid(error: InvalidChange['error'], message: string): InvalidChange 
  */
 function effective(deps: Pick<KafkaDependencies, 'describe'>, resource: broker.ConfigResource, name: string): string {
   const [described] = describeConfigs(deps.describe, { resources: [resource] }).results;
-  return described?.entries.find((entry) => entry.name === name)?.value ?? '';
+  const value = described?.entries.find((entry) => entry.name === name)?.value;
+  // The description of all brokers has only their overrides, so this broker's file stands for all.
+  return value ?? formatValue(undefined, deps.describe.brokerValues[name]);
 }
 
 async function alterPlanned<R extends KafkaResource>(

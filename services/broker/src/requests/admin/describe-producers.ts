@@ -27,10 +27,12 @@ export const describeProducersApi = defineApi(brokerMethods.describeProducers, {
 }));
 
 /** DescribeProducers (KIP-664): the active idempotent producers in a partition's log on this broker. */
-function describeProducers(
+async function describeProducers(
   replicas: ReplicaManager,
   request: broker.DescribeProducersRequest,
-): broker.DescribeProducersResponse {
+): Promise<broker.DescribeProducersResponse> {
+  // The log of a new partition is opened shortly after its creation.
+  await Promise.all(request.partitions.map(({ topic, partition }) => replicas.leadership.settled(topic, partition)));
   return {
     partitions: request.partitions.map(({ topic, partition }) => {
       const found = replicas.find(topic, '', partition);
