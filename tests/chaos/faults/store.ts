@@ -1,4 +1,4 @@
-import { renameSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import { storeOf } from '../workload/backup.ts';
 import type { Fault } from './fault.ts';
 
@@ -18,6 +18,8 @@ export const storeFaults: readonly Fault[] = [
         await sleep(faultMs);
         await awaitProgress();
       } finally {
+        // A mount hides what the requests in progress have written to its mount point.
+        rmSync(store, { recursive: true, force: true });
         renameSync(`${store}-unmounted`, store);
       }
     },

@@ -12,7 +12,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'return decidedEnd(manifest, state, log);',
     wrong: 'return manifest.endOffset;',
     guard: 'row 106: B1',
-    known: { seed: backupSeedsBase + 13 },
+    test: 'tests/simulation/tiering/reads.test.ts',
   },
   {
     name: 'save-only-local-records',
@@ -45,7 +45,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'if (!current.isNamed(key)) yield key;',
     wrong: 'yield key;',
     guard: 'row 103: B2',
-    known: { seed: backupSeedsBase + 13 },
+    known: { seed: backupSeedsBase + 1 },
   },
   {
     name: 'show-the-local-start',
@@ -85,7 +85,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'const isHeld = (): boolean => options.hold?.defers(this) ?? false;',
     wrong: 'const isHeld = (): boolean => false;',
     guard: 'row 102: B6',
-    known: { seed: backupSeedsBase + 13 },
+    known: { seed: backupSeedsBase + 2 },
   },
   {
     name: 'abort-decided-transactions',
@@ -101,7 +101,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'const id = topic === transactionsTopic || isExcluded(source, topic) ? undefined : saved.manifest;',
     wrong: 'const id = isExcluded(source, topic) ? undefined : saved.manifest;',
     guard: 'row 102: B6',
-    known: { seed: backupSeedsBase + 13 },
+    known: { seed: backupSeedsBase + 1 },
   },
   {
     name: 'restored-cluster-owns-the-backup',
@@ -109,7 +109,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'if (!(await this.#isOwner(seen)))',
     wrong: 'if (false)',
     guard: 'row 104: B7',
-    known: { seed: backupSeedsBase + 13 },
+    test: 'tests/simulation/restore/restore.test.ts',
   },
   {
     name: 'ignore-foreign-points',
