@@ -54,6 +54,8 @@ export class DirectoryBackend implements StoreBackend {
         throw error;
       }
       await syncParents(path, join(this.#root, '.'));
+      // If the file system was unmounted meanwhile, the object is on this host's own disk.
+      await this.#requireMarker();
     });
   }
 
