@@ -77,6 +77,11 @@ export const codeAreas: readonly Area[] = [
     stages: ['queue-seeds'],
   },
   {
+    paths: [`${broker}/{backup,restore/points,replication/tiering}/**`, 'services/cli/src/backup/**'],
+    tests: ['simulation/{backup-rounds,restore,tiering}/*', 'compatibility/backups/*'],
+    stages: ['backup-seeds'],
+  },
+  {
     paths: [`${broker}/{requests,listeners}/**`, 'packages/kafka-protocol/src/**'],
     tests: ['simulation/{requests,kafka-wire,access}/*', 'processes/request-limits'],
     stages: ['seeds', 'conformance'],

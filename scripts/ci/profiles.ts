@@ -93,6 +93,7 @@ export const staticStage: Stage = { name: 'static', command: 'npm run check', mi
 export const strongerStages: readonly Stage[] = [
   inBackground(exhaustive),
   keptSeeds,
+  sweep('backup-seeds', 'npm run sim -- --from 3000000001 --seeds 16 --resume', 10),
   sweep('queue-seeds', 'npm run sim -- --from 2000000001 --seeds 16 --resume', 10),
 ];
 
