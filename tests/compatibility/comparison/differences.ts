@@ -479,4 +479,15 @@ export const differences: readonly Difference[] = [
     kind: 'corrected result',
     summary: 'Streams rebuilds a store from its changelog if its checkpoint is from another cluster.',
   },
+  {
+    since: '0.5.0',
+    kind: 'corrected result',
+    summary: 'Fetch 4 and 5 receive `NOT_LEADER_OR_FOLLOWER` instead of `KAFKA_STORAGE_ERROR`.',
+  },
+  {
+    since: '0.5.0',
+    kind: 'addition',
+    summary:
+      '`kafka-get-offsets.sh` and `listOffsets` accept `earliest-local`, `latest-tiered` and `earliest-pending-upload`.',
+  },
 ];

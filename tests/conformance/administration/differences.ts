@@ -90,6 +90,13 @@ const behaviour: readonly Difference[] = [
 
 const accepted: readonly Difference[] = [
   {
+    subject: 'A member that leaves names an unknown assignor',
+    naru: 'Removes the member',
+    kafka: 'UNSUPPORTED_ASSIGNOR',
+    mismatches: [code('ConsumerGroupHeartbeat', 'NONE', 'UNSUPPORTED_ASSIGNOR')],
+    sent: /"memberEpoch":-[12],/,
+  },
+  {
     subject: 'An unknown codec as the `compression.type` of a broker, which has no effect',
     naru: 'Stores it',
     kafka: 'INVALID_REQUEST',
@@ -329,6 +336,13 @@ const groups: readonly Difference[] = [
 ];
 
 const others: readonly Difference[] = [
+  {
+    subject: 'The size of a partition whose records were all deleted',
+    naru: 'Falls to 0 without waiting for the retention check',
+    kafka: 'Falls at the next retention check',
+    mismatches: [/^DescribeLogDirs.*partitionSize: 0 instead/],
+    after: /"lowWatermark":3/,
+  },
   {
     subject: 'The first leader epoch of a topic that was deleted and created again',
     naru: 'Is above those of the deleted topic',

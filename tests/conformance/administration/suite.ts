@@ -10,7 +10,7 @@ const requestsMin = 10_000;
 export const administration: OwnSuite = {
   name: `administration-${release.version}`,
   runAlone: async (list) => {
-    const ids = sequenceIds(Number(process.env.NARU_ORACLE_SEED ?? 1), sequences);
+    const ids = sequenceIds(Number(process.env.NARU_ORACLE_SEED ?? 9_000), sequences);
     await release.classPath();
     const { requests, unlisted } = compare(...(await Promise.all([runOnNaru(ids), runOnKafka(ids)])));
     list.verdict(`compares at least ${requestsMin} requests`, requests >= requestsMin, `compared ${requests}`);
