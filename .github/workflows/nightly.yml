@@ -43,13 +43,5 @@ jobs:
       profile: nightly
       stage: ${{ matrix.stage }}
 
-  # `npm test` must need nothing but Node.
   macos:
-    runs-on: macos-latest
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
-      - run: npm install --no-save --no-audit --no-fund
-      - run: npm test
+    uses: ./.github/workflows/macos.yml

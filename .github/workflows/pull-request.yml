@@ -44,3 +44,6 @@ jobs:
     uses: ./.github/workflows/stage.yml
     with:
       profile: --since=${{ github.event.pull_request.base.sha }}
+
+  macos:
+    uses: ./.github/workflows/macos.yml
