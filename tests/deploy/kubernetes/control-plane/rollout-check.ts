@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { waitUntil } from '../../../harness/wait.ts';
 import type { Results } from '../../part.ts';
 import { everyComponent, renderText, replacingCommand } from '../manifests.ts';
 import type { ApiClient, ApiObject } from './api-client.ts';
@@ -134,11 +134,6 @@ async function readyPods(api: ApiClient, component: string): Promise<readonly Ap
   return all.filter((pod) => isReady(pod) && pod.metadata.deletionTimestamp === undefined);
 }
 
-async function waitFor(condition: () => Promise<boolean>): Promise<boolean> {
-  const end = Date.now() + waitLimitMs;
-  while (Date.now() < end) {
-    if (await condition()) return true;
-    await sleep(300);
-  }
-  return false;
+function waitFor(condition: () => Promise<boolean>): Promise<boolean> {
+  return waitUntil(condition, waitLimitMs, 300);
 }
