@@ -60,13 +60,19 @@
           {{ ansible_play_hosts | map('extract', hostvars, 'broker_states') | flatten | selectattr('serves') | list
              | length > 0 }}
 
+    - name: Report the plan
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: report-plan
+
 - name: Start brokers
   hosts: "brokers_to_start{{ round | default('') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
   roles:
-    - broker
+    - role: broker
+      when: not ansible_check_mode
 
 - name: Restart brokers
   hosts: "brokers_to_restart{{ round | default('') }}"
@@ -75,4 +81,5 @@
   any_errors_fatal: true
   serial: 1
   roles:
-    - broker
+    - role: broker
+      when: not ansible_check_mode

@@ -63,6 +63,7 @@
         cmd: sed -n '/^console[.].*[.]url=/p' /etc/naru/broker-*.properties
       register: console_urls
       changed_when: false
+      check_mode: false
 
     - name: Report the remaining step
       ansible.builtin.debug:

@@ -50,13 +50,19 @@
       vars:
         coordinator_ranks: "{{ ansible_play_hosts | map('extract', hostvars, 'coordinator_rank') }}"
 
+    - name: Report the plan
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: report-plan
+
 - name: Start coordinators
   hosts: "coordinators_to_start{{ round | default('') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
   roles:
-    - coordinator
+    - role: coordinator
+      when: not ansible_check_mode
 
 - name: Restart coordinators
   hosts: "coordinators_to_restart{{ round | default('') }}"
@@ -65,4 +71,5 @@
   any_errors_fatal: true
   serial: 1
   roles:
-    - coordinator
+    - role: coordinator
+      when: not ansible_check_mode

@@ -16,4 +16,4 @@
         tasks_from: "{{ 'rebalance' if naru_version is version('0.3.0', '>=') else 'spread' }}"
       vars:
         broker_number: 1
-      when: move_partitions | default(false) | bool
+      when: move_partitions | default(false) | bool and not ansible_check_mode

@@ -17,3 +17,6 @@
       ansible.builtin.ping:
       delegate_to: localhost
       become: false
+    - name: No output with --check
+      ansible.builtin.command: df
+      changed_when: false

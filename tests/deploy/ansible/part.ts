@@ -72,7 +72,7 @@ async function checkRules({ python, version }: Ansible, results: Results): Promi
   const problems = await problemsOf(...globSync(`${playbookFolder}/{*,roles/*/!(meta)/*}.{yml,j2}`));
   results.check(`${version}: conditions, facts and privileges follow the rules`, problems === '', problems);
   const broken = await problemsOf(join(import.meta.dirname, 'broken.yml'));
-  results.check(`${version}: each rule detects its violation`, broken.match(/ must /g)?.length === 5, broken);
+  results.check(`${version}: each rule detects its violation`, broken.match(/ must /g)?.length === 6, broken);
 }
 
 /** Most conditions of checks.yml are evaluated only when the hosts have data. */
@@ -90,13 +90,14 @@ async function checkHostsWithData(ansible: Ansible, folder: string, results: Res
     // This machine need not run systemd.
     ansible_facts: { service_mgr: 'systemd', architecture: 'x86_64', processor_vcpus: 1, memtotal_mb: 2000 },
     data_dirs: [`${folder}/{{ node_id }}`],
-    disk_free_min_mb: 0,
+    disk_free_min_mb: 1,
     naru_release: join(folder, 'release.tar.gz'),
     naru_release_sha256: createHash('sha256').digest('hex'),
     security: 'plaintext',
   };
-  const played = await play(ansible, folder, inventoryOfManual, ['checks.yml', '-e', JSON.stringify(variables)]);
-  const what = `${ansible.version}: checks.yml`;
+  const argv = ['checks.yml', '--check', '-e', JSON.stringify(variables)];
+  const played = await play(ansible, folder, inventoryOfManual, argv);
+  const what = `${ansible.version}: checks.yml --check`;
   const hasRun = played.output.includes('Clients connect without TLS');
   results.check(`${what} accepts hosts that have data`, played.isGood && hasRun, played.reason);
   results.check(`${what} causes no warning`, played.warnings.length === 0, played.warnings.join(' '));

@@ -51,6 +51,10 @@ def problems_in(value):
         # An inventory's ansible_become=true takes precedence over the keyword, and also applies to localhost.
         if value.get("delegate_to") == "localhost" and value.get("vars", {}).get("ansible_become") is not False:
             yield f"a task on the control machine must set ansible_become to false: {value['name']}"
+        # A run with --check would skip the command, and later tasks would take its empty output for a result.
+        is_command = "ansible.builtin.command" in value or "ansible.builtin.shell" in value
+        if is_command and value.get("changed_when") is False and value.get("check_mode") is not False:
+            yield f"a command that only reads must set check_mode to false: {value['name']}"
         if "hosts" in value and "become" not in value:
             yield f"a play must state whether it needs root privileges: {value['name']}"
 

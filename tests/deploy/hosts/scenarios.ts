@@ -1,6 +1,7 @@
 import type { Form, Results } from '../part.ts';
 import { refuseBadInput } from './bad-input.ts';
 import type { Access, Cluster } from './cluster.ts';
+import { checkDryRuns } from './dry-run.ts';
 import type { Host } from './host.ts';
 import { Load } from './load.ts';
 import { deployServices } from './services.ts';
@@ -15,6 +16,7 @@ export async function deploy(cluster: Cluster, form: Form, results: Results): Pr
   await setUp(cluster, form === 'whole' ? ['zookeeper', 'kafka'] : ['site'], results);
   await checkSecurityFolder(cluster, results);
   if (form === 'whole') await cluster.expectNoChange();
+  if (form === 'whole') await checkDryRuns(cluster, results);
   const [first, second, third] = cluster.hosts as [Host, Host, Host];
   await underLoad(cluster, results, async () => {
     await killBroker(cluster, second, results);

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { Results } from '../part.ts';
 import { checkRestApis } from '../rest-apis.ts';
 import type { Cluster } from './cluster.ts';
+import { dryRun } from './dry-run.ts';
 import type { Host } from './host.ts';
 
 const secret = 'back\\slash "ä"';
@@ -33,6 +34,8 @@ export async function deployServices(cluster: Cluster, results: Results): Promis
     connect_secrets: { own: secret },
     connect_settings: { 'exactly.once.source.support': 'enabled' },
   });
+  const { plan } = await dryRun(cluster, results, 'connect', JSON.parse(variables));
+  results.check('--check names the three services that would start', plan.length === 3, plan.join('; '));
   await cluster.play('connect', '-e', variables);
   const secretIn = (name: string): string => readFileSync(join(cluster.securityFolder, name), 'utf8').trim();
   await checkRestApis(results, {

@@ -32,12 +32,18 @@ export class CertificateDirectory {
   }
 
   /** Checks every file before it writes any. Prints a line only for a written file, which the playbooks rely on. */
-  async update(requests: readonly CertificateRequest[]): Promise<void> {
+  async update(requests: readonly CertificateRequest[], isDryRun = false): Promise<void> {
     const existing = this.#checkAuthority();
     const pending: CertificateRequest[] = [];
     for (const request of requests) pending.push(...(await this.#plan(request)));
     const expiresFirst = existing !== undefined && expiresBefore(existing, this.#nowMs + this.#validityMs);
-    if (existing === undefined || (expiresFirst && this.#isOwn(existing))) this.#writeAuthority();
+    const needsAuthority = existing === undefined || (expiresFirst && this.#isOwn(existing));
+    if (isDryRun) {
+      const names = [...(needsAuthority ? ['ca'] : []), ...pending.map(({ name }) => name)];
+      for (const name of names) process.stdout.write(`would make ${this.#path}/${name}.pem\n`);
+      return;
+    }
+    if (needsAuthority) this.#writeAuthority();
     else if (expiresBefore(existing, this.#nowMs + this.#validityMs / 3))
       process.stderr.write(`the CA in ${this.#caFile} expires ${existing.validTo}. Replace it in time\n`);
     ignoreInGit(this.#path, generatedFiles);

@@ -10,13 +10,14 @@ const flags = {
     default: '730',
     doc: 'Validity period of new certificates. A certificate is renewed in the last third of this period',
   },
+  'dry-run': { kind: 'switch', doc: 'Check the files and list those that would be made, but write nothing' },
 } as const;
 
 export const command: Command<typeof flags> = {
   name: 'certificates',
   summary: `Creates a CA and issues a certificate for each NAME. When it runs again, the command creates missing files,
 renews certificates that expire soon or lack a HOST, and changes nothing else.`,
-  usage: `naru certificates [--days DAYS] DIR NAME[=HOST[,HOST...]] ...
+  usage: `naru certificates [--days DAYS] [--dry-run] DIR NAME[=HOST[,HOST...]] ...
 
   DIR/ca.pem     The certificate of the CA, which all nodes and clients must trust
   DIR/ca.key     The private key of the CA. Keep it on this machine
@@ -34,7 +35,10 @@ Example: naru certificates certificates broker-1=logs-1.example.com,10.0.0.1 bro
     if (!path || names.length === 0)
       throw new UsageError('specify a directory and at least one certificate as NAME=HOST');
     const days = wholeNumber('days', values.days, 1, 9999);
-    await new CertificateDirectory(path.replace(/(?<=.)\/$/, ''), days).update(names.map(parseRequest));
+    await new CertificateDirectory(path.replace(/(?<=.)\/$/, ''), days).update(
+      names.map(parseRequest),
+      values['dry-run'],
+    );
     return 0;
   },
 };

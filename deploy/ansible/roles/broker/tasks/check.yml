@@ -14,6 +14,7 @@
       done
   register: broker_found
   changed_when: false
+  check_mode: false
 
 - name: Record the ids
   ansible.builtin.set_fact:

@@ -1,13 +1,11 @@
 ---
 - name: Write the settings of the broker
-  ansible.builtin.template:
+  settings_file:
     src: broker.properties.j2
     dest: /etc/naru/broker-{{ broker_id }}.properties
     owner: root
     group: naru
     mode: "0640"
-  # The settings include the passwords of the services.
-  diff: "{{ false if naru_services.values() | selectattr('members') | list else ansible_diff_mode }}"
   register: broker_properties
 
 - name: Copy the broker unit

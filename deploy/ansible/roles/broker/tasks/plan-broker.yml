@@ -10,8 +10,8 @@
     name: common
     tasks_from: service-state
 
-- name: Compare the files of a running broker
-  when: service_runs | bool
+- name: Compare the files of the broker
+  when: service_runs | bool or ansible_check_mode | bool
   check_mode: true
   block:
     - name: Compare the release
@@ -28,6 +28,7 @@
     return_content: true
     status_code: [200, 503, 404, -1]
   register: broker_responses
+  check_mode: false
   loop: [startupz, readyz, metrics]
   when: service_runs | bool
 
@@ -47,6 +48,7 @@
          | list | length > 0 }}
     broker_state:
       number: "{{ broker_number }}"
+      id: "{{ broker_id }}"
       runs: "{{ service_runs | bool }}"
       serves: "{{ broker_serves | bool }}"
       is_pending: >-

@@ -39,4 +39,4 @@
   until: broker_moves.rc == 0 and broker_moves.stdout is not search('in progress')
   retries: 8640
   delay: 10
-  changed_when: false
+  changed_when: true

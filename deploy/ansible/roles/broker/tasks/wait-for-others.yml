@@ -29,4 +29,5 @@
   retries: "{{ wait_seconds | int // 5 }}"
   delay: 5
   changed_when: false
+  check_mode: false
   when: broker_can_restart.status == 404

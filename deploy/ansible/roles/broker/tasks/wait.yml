@@ -11,6 +11,7 @@
   ansible.builtin.command: journalctl --unit {{ service_name }} --lines 5 --output cat --no-pager
   register: broker_journal
   changed_when: false
+  check_mode: false
   when: broker_port.state | default('') != 'started'
 
 - name: Check the start of broker {{ broker_id }}
@@ -52,3 +53,4 @@
   retries: "{{ wait_seconds | int // 2 }}"
   delay: 2
   changed_when: false
+  check_mode: false

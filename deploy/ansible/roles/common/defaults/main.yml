@@ -31,9 +31,7 @@ certificate_names: []
 # Password of the user admin. Default: a random password.
 admin_password: ""
 # The token with which Prometheus reads the metrics that name topics. The lookup creates its file.
-metrics_token: >-
-  {{ lookup('ansible.builtin.password', security_dir ~ '/metrics-token', length=32,
-            chars=['ascii_letters', 'digits']) }}
+metrics_token: "{{ lookup('stored_password', security_dir ~ '/metrics-token') }}"
 uses_metrics_token: "{{ security_stage | int >= 3 and naru_version is version('0.4.0', '>=') }}"
 
 # Time allowed for a node to open its ports, and time allowed for it to become ready or safe to stop.

@@ -18,6 +18,7 @@
     mount: "{{ disk.mount }}"
   register: common_device
   changed_when: false
+  check_mode: false
   failed_when: false
 
 - name: Check that the device exists
@@ -32,17 +33,20 @@
   ansible.builtin.command: wipefs --noheadings --output TYPE {{ common_device.stdout | quote }}
   register: common_content
   changed_when: false
+  check_mode: false
 
 # The models of a partition's parent devices are included.
 - name: Read the model of the device
   ansible.builtin.command: lsblk --inverse --noheadings --output MODEL {{ common_device.stdout | quote }}
   register: common_model
   changed_when: false
+  check_mode: false
 
 - name: Read where the device is mounted
   ansible.builtin.command: findmnt --noheadings --output TARGET --source {{ common_device.stdout | quote }}
   register: common_mounted
   changed_when: false
+  check_mode: false
   failed_when: common_mounted.rc > 1
 
 - name: Check that the device is empty or has one filesystem
@@ -74,6 +78,7 @@
   ansible.builtin.command: ls -A {{ disk.mount | quote }}
   register: common_hidden
   changed_when: false
+  check_mode: false
   failed_when: false
   when: common_mounted.stdout == ''
 

@@ -31,6 +31,7 @@
   loop: "{{ (data_dirs | difference(format_disks | map(attribute='mount'))) + ['/usr/local'] }}"
   register: common_free
   changed_when: false
+  check_mode: false
 
 # A broker would take a writable mount point for a new disk, and copy its replicas to the root filesystem.
 - name: Check that the disks in fstab are mounted

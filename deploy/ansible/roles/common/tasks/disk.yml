@@ -14,10 +14,18 @@
   when: common_content.stdout == ''
   changed_when: true
 
+- name: Report the device that would be formatted
+  ansible.builtin.debug:
+    msg: "{{ disk.device }} would be formatted, and mounted at {{ disk.mount }}."
+  changed_when: true
+  when: common_content.stdout == '' and ansible_check_mode | bool
+
 - name: Read the id of the filesystem
   ansible.builtin.command: blkid --probe --match-tag UUID --output value {{ common_device.stdout }}
   register: common_uuid
   changed_when: false
+  check_mode: false
+  when: common_content.stdout != '' or not ansible_check_mode
 
 - name: Create the mount point
   ansible.builtin.file:
@@ -32,6 +40,9 @@
     path: /etc/fstab
     regexp: "^\\S+\\s+{{ disk.mount | regex_escape }}\\s"
     line: "UUID={{ common_uuid.stdout }} {{ disk.mount }} auto noatime,nofail 0 2"
+  # The options of other mounts can contain passwords.
+  diff: false
+  when: common_uuid is not skipped
 
 # ansible-core has no mount module.
 - name: Mount the filesystem now # noqa: command-instead-of-module

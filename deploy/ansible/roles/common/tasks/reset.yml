@@ -26,3 +26,4 @@
   ansible.builtin.debug:
     msg: The nodes are stopped and their data is deleted. Run site.yml to start an empty cluster.
   run_once: true
+  when: not ansible_check_mode

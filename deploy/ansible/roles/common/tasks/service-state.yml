@@ -10,6 +10,7 @@
       find {{ service_files | join(' ') }} -maxdepth 0 -newer . 2>&1
   register: common_service
   changed_when: false
+  check_mode: false
   failed_when: false
 
 - name: Record the state of {{ service_name }}

@@ -5,6 +5,7 @@
   ansible.builtin.command: cat {{ coordinator_dir }}/meta.json
   register: coordinator_meta
   changed_when: false
+  check_mode: false
   failed_when: false
 
 - name: Check that the data belongs to this coordinator

@@ -1,6 +1,6 @@
 ---
 - name: Write the settings of the coordinator
-  ansible.builtin.template:
+  settings_file:
     src: coordinator.properties.j2
     dest: /etc/naru/coordinator.properties
     owner: root

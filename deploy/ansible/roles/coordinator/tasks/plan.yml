@@ -1,5 +1,5 @@
 ---
-# Determines the required action without performing it. Sets coordinator_plan and coordinator_rank.
+# Determines the required action without performing it. Sets coordinator_state, coordinator_plan and coordinator_rank.
 
 - name: Create the directory for the systemd drop-in
   ansible.builtin.file:
@@ -12,8 +12,8 @@
     name: common
     tasks_from: service-state
 
-- name: Compare the files of a running coordinator
-  when: service_runs | bool
+- name: Compare the files of the coordinator
+  when: service_runs | bool or ansible_check_mode | bool
   check_mode: true
   block:
     - name: Compare the release
@@ -30,6 +30,7 @@
     return_content: true
     status_code: [200, 503, 404, -1]
   register: coordinator_responses
+  check_mode: false
   loop: [readyz, metrics]
   when: service_runs | bool and coordinator_http_port | int > 0
 
@@ -41,6 +42,7 @@
       {{ 'start' if not service_runs | bool
          else 'none' if not (coordinator_is_outdated | bool or restart_all | bool and coordinator_serves | bool)
          else 'restart' if coordinator_serves | bool else 'start' }}
+    coordinator_state: {id: "{{ node_id }}", runs: "{{ service_runs | bool }}"}
     coordinator_rank: >-
       {{ 2 if coordinator_responses.results | map(attribute='content', default='') | select('search',
          '(?m)^naru_coordinator_leads(\{.*\})? 1') | list

@@ -11,6 +11,7 @@
   ansible.builtin.command: journalctl --unit {{ service_name }} --lines 5 --output cat --no-pager
   register: coordinator_journal
   changed_when: false
+  check_mode: false
   when: coordinator_port.state | default('') != 'started'
 
 - name: Check that the coordinator has started

@@ -10,6 +10,7 @@
       find /etc/grafana -type f ! -name naru.yml 2> /dev/null; ss --no-header --listening --tcp --numeric sport = :3000
   register: monitoring_grafana
   changed_when: false
+  check_mode: false
 
 - name: Decide whether to install Grafana
   ansible.builtin.set_fact:

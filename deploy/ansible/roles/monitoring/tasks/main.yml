@@ -12,6 +12,7 @@
   ansible.builtin.command: cat {{ monitoring_dir }}/prometheus.yml
   register: monitoring_config
   changed_when: false
+  check_mode: false
   failed_when: false
   # The configuration can contain passwords.
   no_log: true
@@ -20,6 +21,7 @@
   ansible.builtin.command: ss --no-header --listening --tcp --numeric sport = :9090
   register: monitoring_listener
   changed_when: false
+  check_mode: false
 
 - name: Create the directories for rules, targets and dashboards
   ansible.builtin.file:

@@ -11,6 +11,7 @@
   ansible.builtin.command: ss --no-header --listening --tcp --numeric sport = :9100
   register: monitoring_exporter
   changed_when: false
+  check_mode: false
 
 - name: List the programs that earlier runs have installed
   ansible.builtin.import_tasks: installed.yml
@@ -33,6 +34,7 @@
       done
   register: monitoring_ports
   changed_when: false
+  check_mode: false
 
 - name: Check that Prometheus can reach the nodes
   ansible.builtin.assert:
@@ -47,4 +49,5 @@
   ansible.builtin.command: grep -rqs --include=broker-*.properties ^metrics.token.file= /etc/naru
   register: monitoring_token
   changed_when: false
+  check_mode: false
   failed_when: false

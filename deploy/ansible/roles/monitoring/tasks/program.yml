@@ -74,3 +74,4 @@
   until: monitoring_response.status == 200
   retries: "{{ start_seconds | int // 2 }}"
   delay: 2
+  when: not ansible_check_mode

@@ -36,5 +36,6 @@
     {{ '' if monitoring_uses_packages | bool else monitoring_release ~ '/' }}promtool check config
     {{ monitoring_dir }}/prometheus.yml
   changed_when: false
+  check_mode: false
   vars:
     monitoring_name: prometheus

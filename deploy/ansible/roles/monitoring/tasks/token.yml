@@ -8,6 +8,7 @@
     chdir: "{{ monitoring_home }}"
   register: monitoring_other_token
   changed_when: false
+  check_mode: false
   failed_when: false
 
 - name: Check that all clusters have the same token

@@ -4,4 +4,6 @@
     src: "{{ release_directory }}"
     dest: /usr/local/naru
     state: link
+    # A run with --check has not installed the release.
+    force: "{{ ansible_check_mode }}"
   register: release_link

@@ -13,6 +13,7 @@
   ansible.builtin.command: cat {{ release_directory }}/.sha256
   register: release_installed_sha256
   changed_when: false
+  check_mode: false
   failed_when: false
 
 - name: Check that the checksums match

@@ -5,6 +5,7 @@
     PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin
   register: release_node
   changed_when: false
+  check_mode: false
   failed_when: false
 
 - name: Check the version of Node

@@ -6,8 +6,14 @@
     path: "{{ release_directory }}"
   register: release_installed
 
+- name: Report the release that would be installed
+  ansible.builtin.debug:
+    msg: "{{ naru_release | basename }} would be unpacked into {{ release_directory }}."
+  changed_when: true
+  when: not release_installed.stat.exists and ansible_check_mode | bool
+
 - name: Install the release
-  when: not release_installed.stat.exists
+  when: not release_installed.stat.exists and not ansible_check_mode
   block:
     - name: Create a directory for unpacking
       ansible.builtin.file:

@@ -11,7 +11,8 @@
 
 - name: Create or check the certificates
   ansible.builtin.command:
-    argv: "{{ [playbook_dir ~ '/../certificates.sh', security_dir] + nodes + others }}"
+    argv: "{{ [playbook_dir ~ '/../certificates.sh', security_dir] + nodes + others + options }}"
+  check_mode: false
   register: security_certificates
   changed_when: security_certificates.stdout | default('') != ''
   failed_when: false
@@ -20,6 +21,7 @@
   become: false
   vars:
     ansible_become: false
+    options: "{{ ['--dry-run'] if ansible_check_mode else [] }}"
     others: "{{ security_other_certificates | default([]) }}"
     nodes: >-
       {%- set nodes = ['operator'] if security_makes_certificates | bool else [] -%}
@@ -42,6 +44,12 @@
     fail_msg: "{{ security_certificates.stderr | default(security_certificates.msg, true) }}"
     quiet: true
   run_once: true
+
+- name: Report the certificates that would be issued
+  ansible.builtin.debug:
+    msg: "{{ security_certificates.stdout_lines }}"
+  run_once: true
+  when: ansible_check_mode | bool and security_certificates is changed
 
 # The password and the client settings are added to the directory later.
 - name: Keep the keys and the password out of git

@@ -13,6 +13,7 @@
       done
   register: security_stages
   changed_when: false
+  check_mode: false
 
 # With --limit, a new host must use the same stage as the existing hosts.
 - name: Read the stage of the nodes on hosts outside of this play
@@ -24,6 +25,7 @@
   run_once: true
   ignore_unreachable: true
   changed_when: false
+  check_mode: false
 
 # After an interrupted run, some brokers are already in the next stage, which is then the target. Coordinators have the
 # same settings in stages 3 and 4.

@@ -14,7 +14,7 @@
     existing: "{{ lookup('ansible.builtin.file', security_password_file) if security_password_file is exists else '' }}"
 
 - name: Store the password in the coordinators
-  when: security_password_is_new | bool or not cluster_serves | bool
+  when: (security_password_is_new | bool or not cluster_serves | bool) and not ansible_check_mode
   block:
     # naru add-user reads the coordinators' addresses from this file. The file of a running broker is not changed.
     - name: Write the settings of the first broker
@@ -60,6 +60,7 @@
   delegate_to: localhost
   become: false
   no_log: true
+  diff: false
   vars:
     ansible_become: false
 
@@ -69,8 +70,10 @@
     dest: "{{ security_dir }}/{{ item }}.properties"
     mode: "0600"
   loop: [client, librdkafka]
+  when: not ansible_check_mode or security_certificates is not changed
   delegate_to: localhost
   become: false
   no_log: true
+  diff: false
   vars:
     ansible_become: false

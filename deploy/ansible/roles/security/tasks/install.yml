@@ -1,5 +1,6 @@
 ---
 # Copies the certificates of this host's nodes. Running nodes reload them without a restart.
+# A run with --check has not issued the missing ones.
 
 - name: Copy the CA certificate
   ansible.builtin.copy:
@@ -8,6 +9,7 @@
     owner: root
     group: naru
     mode: "0644"
+  when: not ansible_check_mode or (security_dir ~ '/ca.pem') is exists
 
 - name: Copy the certificates and keys of the nodes
   ansible.builtin.copy:
@@ -17,6 +19,7 @@
     group: naru
     mode: "0640"
   diff: false
+  when: not ansible_check_mode or (security_dir ~ '/' ~ item ~ '.pem') is exists
   loop: >-
     {{ (['coordinator-' ~ node_id] if inventory_hostname in groups.coordinators else [])
        + (broker_ids | default([]) | map('regex_replace', '^', 'broker-') | list) }}

@@ -26,7 +26,7 @@
     owner: root
     group: root
     mode: u=rwX,go=rX
-  when: service_has_plugins | bool
+  when: service_has_plugins | bool and not ansible_check_mode
 
 - name: Copy the certificates, the user of the REST API and the token for the metrics
   ansible.builtin.copy:
@@ -35,7 +35,7 @@
     group: "{{ service_user }}"
     mode: "0640"
   loop: [ca.pem, service.pem, users.properties, metrics.token]
-  when: service_is_secured | bool
+  when: service_is_secured | bool and (not ansible_check_mode or security_certificates is not changed)
   diff: false
   vars:
     contents:
@@ -52,23 +52,35 @@
     mode: "0640"
   loop: [service, secrets]
   diff: false
+  register: service_properties
 
 - name: Copy the unit
   ansible.builtin.copy:
     src: "{{ playbook_dir }}/../systemd/naru-service@.service"
     dest: /etc/systemd/system/naru-service@.service
     mode: "0644"
+  register: service_unit
 
 - name: Write the systemd drop-in
   ansible.builtin.template:
     src: service.conf.j2
     dest: /etc/systemd/system/{{ service_name }}.d/ansible.conf
     mode: "0644"
+  register: service_unit_part
 
 - name: Check whether the running process is up to date
   ansible.builtin.import_role:
     name: common
     tasks_from: service-state
+
+- name: Report that the service would start or restart
+  ansible.builtin.debug:
+    msg: "{{ service_name }} on {{ inventory_hostname }} would {{ 'restart' if service_runs | bool else 'start' }}."
+  when:
+    - ansible_check_mode | bool
+    - >-
+      not service_runs | bool or service_is_stale | bool or restart_all | bool
+      or service_properties is changed or service_unit is changed or service_unit_part is changed
 
 - name: Start {{ service_name }}
   ansible.builtin.systemd:
@@ -76,8 +88,10 @@
     state: "{{ 'restarted' if service_is_stale | bool or restart_all | bool else 'started' }}"
     enabled: true
     daemon_reload: true
+  when: not ansible_check_mode
 
 - name: Wait for the service
+  when: not ansible_check_mode
   block:
     - name: Wait until the service is ready
       ansible.builtin.uri:
@@ -92,6 +106,7 @@
       ansible.builtin.command: journalctl --unit {{ service_name }} --lines 10 --output cat
       register: service_log
       changed_when: false
+      check_mode: false
 
     - name: Stop before the next host is changed
       ansible.builtin.fail:

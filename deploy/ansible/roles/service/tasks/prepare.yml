@@ -1,6 +1,9 @@
 ---
 # Runs the checks, and then provides the release, the certificates and the users in the cluster.
 
+- name: Check the instance profile
+  ansible.builtin.import_tasks: check-profile.yml
+
 - name: Check the host
   ansible.builtin.import_role:
     name: common
@@ -77,6 +80,7 @@
       changed_when: "'Adding ACLs' in service_users.stdout | default('')"
       failed_when: false
       no_log: true
+      when: not ansible_check_mode
 
     - name: Check that the users were created
       ansible.builtin.assert:
@@ -86,6 +90,7 @@
           {{ naru_version }}. {{ service_users.results | map(attribute='stderr', default='') | join(' ') }}
         quiet: true
       run_once: true
+      when: not ansible_check_mode
 
 - name: Install the release
   ansible.builtin.import_role:

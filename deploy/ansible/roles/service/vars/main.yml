@@ -10,12 +10,8 @@ service_user: naru-{{ service_kind }}
 service_dir: /etc/naru-{{ service_kind }}
 service_has_plugins: "{{ service_kind == 'connect' and connect_plugins != '' }}"
 # A lookup creates its file if that does not exist.
-service_password: >-
-  {{ lookup('ansible.builtin.password', security_dir ~ '/' ~ service_kind ~ '-password', length=32,
-            chars=['ascii_letters', 'digits']) }}
-service_rest_password: >-
-  {{ lookup('ansible.builtin.password', security_dir ~ '/' ~ service_kind ~ '-rest-password', length=32,
-            chars=['ascii_letters', 'digits']) }}
+service_password: "{{ lookup('stored_password', security_dir ~ '/' ~ service_kind ~ '-password') }}"
+service_rest_password: "{{ lookup('stored_password', security_dir ~ '/' ~ service_kind ~ '-rest-password') }}"
 
 service_name: naru-service@{{ service_kind }}.service
 service_runtime_directory: "{{ service_kind }}"
