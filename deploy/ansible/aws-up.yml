@@ -4,6 +4,8 @@
 
 - name: Create the resources on AWS
   ansible.builtin.import_playbook: aws-resources.yml
+  vars:
+    aws_checks_release: true
 
 - name: Wait for the instances
   hosts: naru_aws

@@ -18,6 +18,7 @@ compose:
   cluster_name: (ec2_tags | default(ec2_ec2_tags))['naru:cluster']
   node_id: (ec2_tags | default(ec2_ec2_tags))['naru:node-id'] | int
   coordinators_expected: (ec2_tags | default(ec2_ec2_tags))['naru:coordinators'] | int
+  is_for_services: (ec2_tags | default(ec2_ec2_tags))['naru:services'] is defined
   zone: ec2_placement.availability_zone
   ansible_user: (ec2_tags | default(ec2_ec2_tags))['naru:user']
   ansible_host: ec2_public_ip_address | default(ec2_private_ip_address)
@@ -27,6 +28,6 @@ groups:
   bastion: node_id | int == 0
   monitoring: node_id | int == 0
   coordinators: 0 < node_id | int <= coordinators_expected | int
-  brokers: node_id | int > 0
+  brokers: node_id | int > 0 and not is_for_services
   # connect: node_id | int in [2, 3]
   # schema_registry: node_id | int in [1, 2]

@@ -25,3 +25,4 @@
 # aws_instance_profile: naru-connect     # an instance profile for the nodes, for the S3 sink
 # aws_volumes: 2                         # data volumes of each host
 # aws_volume_gb: 100
+# aws_backup_bucket: my-naru-backup      # creates this bucket, and enables the backup

@@ -26,6 +26,12 @@ export interface Instance extends Tagged {
   readonly State: { Name: string };
 }
 
+interface Bucket {
+  readonly versioning: string | null;
+  readonly blocks: Readonly<Record<string, boolean>> | null;
+  readonly rules: readonly { Expiration?: object; NoncurrentVersionExpiration?: object }[] | null;
+}
+
 /** The resources of the account, as far as the tests read their fields. */
 export interface Resources {
   readonly image: string;
@@ -40,6 +46,10 @@ export interface Resources {
   readonly nats: readonly Tagged[];
   readonly tables: readonly { RouteTableId: string; Routes: { NatGatewayId?: string }[] }[];
   readonly endpoints: readonly (Tagged & { ServiceName: string; RouteTableIds: string[] })[];
+  /** The roles of each instance profile, and the statements of each role. */
+  readonly profiles: Readonly<Record<string, readonly string[]>>;
+  readonly roles: Readonly<Record<string, readonly string[]>>;
+  readonly buckets: Readonly<Record<string, Bucket>>;
   /** The ids of what the action `obstruct` has created. */
   readonly obstacles: readonly string[];
 }
@@ -56,7 +66,7 @@ export function own<T extends Tagged>(resources: readonly T[], nodeId?: number):
 
 /** Returns the Python that has moto. */
 export function installMoto(): Promise<string> {
-  return installPackages('moto', ['moto[ec2,route53]==5.*', 'flask', 'flask-cors']);
+  return installPackages('moto', ['moto[ec2,route53,s3]==5.*', 'flask', 'flask-cors']);
 }
 
 const actionPort = '5001';
@@ -91,7 +101,10 @@ export class Account {
   }
 
   /** Performs an action of moto-account.py, and returns the resources after it. */
-  async act(action: 'list' | 'lookalikes' | 'obstruct' | 'clear' | 'stop' | 'terminate', id = ''): Promise<Resources> {
+  async act(
+    action: 'list' | 'lookalikes' | 'obstruct' | 'clear' | 'stop' | 'terminate' | 'plan',
+    id = '',
+  ): Promise<Resources> {
     const url = `http://127.0.0.1:${actionPort}/${action}/${id}`;
     return JSON.parse(await this.#world.must(...this.#isolated(['curl', '-sSf', '-X', 'POST', url]))) as Resources;
   }
@@ -123,6 +136,7 @@ export class Account {
       HOME: this.#world.folder,
       LC_ALL: 'C.UTF-8',
       AWS_ENDPOINT_URL: 'http://127.0.0.1:5000',
+      AWS_ENDPOINT_URL_FREETIER: `http://127.0.0.1:${actionPort}`,
       AWS_ACCESS_KEY_ID: 'testing',
       AWS_SECRET_ACCESS_KEY: 'testing',
       AWS_EC2_METADATA_DISABLED: 'true',

@@ -22,11 +22,13 @@ REGION = "ap-northeast-2"
 endpoint = os.environ["AWS_ENDPOINT_URL"]
 logging.getLogger("werkzeug").setLevel(logging.ERROR)
 ThreadedMotoServer("127.0.0.1", int(endpoint.rsplit(":")[-1]), verbose=False).start()
-ec2, dns, iam = (boto3.client(name, REGION, endpoint_url=endpoint) for name in ("ec2", "route53", "iam"))
+ec2, dns, iam, s3 = (boto3.client(name, REGION, endpoint_url=endpoint) for name in ("ec2", "route53", "iam", "s3"))
 iam.create_instance_profile(InstanceProfileName="connect")
 image = ec2.register_image(Name="host", RootDeviceName="/dev/xvda")["ImageId"]
 # The function that removes each obstacle, by the id that aws-down.yml must report.
 obstacles = {}
+# moto lacks the Free Tier API, so the server of the actions answers its one call.
+plan_state = {"accountPlanType": "PAID"}
 
 
 def resources():
@@ -48,7 +50,37 @@ def resources():
         "endpoints": [one for one in ec2.describe_vpc_endpoints()["VpcEndpoints"] if one["State"] != "deleted"],
         "obstacles": list(obstacles),
         "addresses": ec2.describe_addresses()["Addresses"],
+        "profiles": {
+            one["InstanceProfileName"]: [role["RoleName"] for role in one["Roles"]]
+            for one in iam.list_instance_profiles()["InstanceProfiles"]
+        },
+        "roles": {one["RoleName"]: statements_of(one["RoleName"]) for one in iam.list_roles()["Roles"]},
+        "buckets": {one["Name"]: settings_of(one["Name"]) for one in s3.list_buckets()["Buckets"]},
     }
+
+
+def statements_of(role):
+    names = iam.list_role_policies(RoleName=role)["PolicyNames"]
+    policies = [iam.get_role_policy(RoleName=role, PolicyName=name)["PolicyDocument"] for name in names]
+    return [f"{' '.join(one['Action'])} on {one['Resource']}" for policy in policies for one in policy["Statement"]]
+
+
+def settings_of(bucket):
+    def read(call, field):
+        try:
+            return call(Bucket=bucket).get(field)
+        except s3.exceptions.ClientError:
+            return None
+
+    return {
+        "versioning": read(s3.get_bucket_versioning, "Status"),
+        "blocks": read(s3.get_public_access_block, "PublicAccessBlockConfiguration"),
+        "rules": read(s3.get_bucket_lifecycle_configuration, "Rules"),
+    }
+
+
+def plan(kind):
+    plan_state["accountPlanType"] = kind
 
 
 def launch(subnet):
@@ -66,6 +98,7 @@ def terminate(instance):
 def lookalikes():
     """Creates resources with the names and addresses of the cluster's, without tags and as part of another cluster."""
     other = {"naru:cluster": "naru-2", "naru:node-id": "1", "naru:volume": "1", "naru:host": "node-1.naru.internal"}
+    s3.create_bucket(Bucket="foreign", CreateBucketConfiguration={"LocationConstraint": REGION})
     for tags in ({}, other):
         vpc = ec2.create_vpc(CidrBlock="10.42.0.0/16")["Vpc"]["VpcId"]
         subnet = ec2.create_subnet(VpcId=vpc, CidrBlock="10.42.0.0/20")["Subnet"]["SubnetId"]
@@ -134,16 +167,18 @@ def clear(obstacle):
     obstacles.pop(obstacle)()
 
 
-ACTIONS = {"list": lambda: None, **{one.__name__: one for one in (stop, terminate, lookalikes, obstruct, clear)}}
+ACTIONS = {"list": lambda: None, **{one.__name__: one for one in (stop, terminate, lookalikes, obstruct, clear, plan)}}
 
 
 class Actions(BaseHTTPRequestHandler):
     def do_POST(self):
         action, *arguments = self.path.strip("/").split("/")
-        ACTIONS[action](*arguments)
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if action:
+            ACTIONS[action](*arguments)
         self.send_response_only(200)
         self.end_headers()
-        self.wfile.write(json.dumps(resources(), default=str).encode())
+        self.wfile.write(json.dumps(resources() if action else plan_state, default=str).encode())
 
 
 HTTPServer(("127.0.0.1", int(sys.argv[1])), Actions).serve_forever()

@@ -3,6 +3,7 @@ import { type Age, type Ansible, installAnsible } from '../ansible/versions.ts';
 import { checkMachine, World } from '../hosts/world.ts';
 import type { Part, Results } from '../part.ts';
 import { Account, installMoto } from './account.ts';
+import { checkBackupResources } from './backup.ts';
 import { checkDeployment } from './deployment.ts';
 import { checkResources } from './resources.ts';
 
@@ -16,6 +17,7 @@ export const parts: readonly Part[] = [
           await world.must('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key);
           account.variables.aws_ssh_key = key;
           await checkResources(account, form, results);
+          if (form === 'whole') await checkBackupResources(account, results);
         }),
     }),
   ),

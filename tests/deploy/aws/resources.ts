@@ -42,7 +42,7 @@ export async function checkResources(account: Account, form: Form, results: Resu
   if (form === 'whole') results.check('aws-down.yml can be repeated', (await account.play(down)).changed === 0);
 }
 
-function checkEqual(what: string, actual: Resources, expected: Resources, results: Results): void {
+export function checkEqual(what: string, actual: Resources, expected: Resources, results: Results): void {
   const kinds = Object.keys(expected) as (keyof Resources)[];
   const different = kinds.filter((kind) => !isDeepStrictEqual(actual[kind], expected[kind]));
   results.check(what, different.length === 0, different.map((kind) => JSON.stringify(actual[kind])).join('\n'));
@@ -85,7 +85,18 @@ async function refuseBeforeCreating(account: Account, before: Resources, results
     const { isGood, reason } = await account.attempt(up, variables);
     results.check(`${what} is refused`, !isGood && message.test(reason), reason);
   }
+  await refuseWhatCannotBeInstalled(account, results);
   checkEqual('the refused runs created nothing', await account.act('list'), before, results);
+}
+
+export async function refuseWhatCannotBeInstalled(account: Account, results: Results): Promise<void> {
+  const archive = await account.attempt('aws-up.yml', { naru_releases: '/absent' });
+  const isNamed = /\/absent\/naru-[\d.]+-linux-x64.tar.gz does not exist/.test(archive.reason);
+  results.check('a missing archive is refused', !archive.isGood && isNamed, archive.reason);
+  await account.act('plan', 'FREE');
+  const { reason } = await account.attempt(up);
+  results.check('a type outside the free plan is refused', /not allow m7i.large.* from .*micro/.test(reason), reason);
+  await account.act('plan', 'PAID');
 }
 
 async function refuseBadInput(account: Account, results: Results): Promise<void> {

@@ -11,6 +11,7 @@ aws_s3_endpoint: true
 aws_domain: "{{ aws_cluster }}.internal"
 
 aws_node_ids: [1, 2, 3]
+aws_service_ids: []
 aws_coordinators: 3
 aws_instance_type: m7i.large
 aws_architecture: x86_64
@@ -24,4 +25,10 @@ aws_volume_gb: 100
 aws_volume_iops: 3000
 aws_volume_throughput: 125
 
+aws_backup_bucket: ""
+aws_backup_region: "{{ aws_cluster_region }}"
+aws_backup_undo_days: 14
+aws_backup_read_only: false
+
+aws_checks_release: false
 aws_keep_network: false

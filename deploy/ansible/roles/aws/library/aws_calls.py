@@ -7,7 +7,9 @@ short_description: Call operations of the AWS API
 description: Returns the selected part of each response in C(found).
 options:
   calls:
-    description: Each call has a C(name) in boto3, and optionally a C(service), C(with) and a JMESPath C(select).
+    description:
+      - Each call has a C(name) in boto3, and optionally a C(service), C(with) and a JMESPath C(select).
+      - The error code in C(absent) means that the resource does not exist, and gives an empty response.
     type: list
     elements: dict
     required: true
@@ -33,7 +35,7 @@ def main():
         argument_spec={"calls": {"type": "list", "elements": "dict", "required": True}}, supports_check_mode=True
     )
     calls = module.params["calls"]
-    changed = any(not call["name"].startswith(("describe_", "get_")) for call in calls)
+    changed = any(not call["name"].startswith(("describe_", "get_", "list_")) for call in calls)
     if changed and module.check_mode:
         module.exit_json(changed=True)
     clients = {service: module.client(service) for service in {call.get("service", "ec2") for call in calls}}
@@ -42,7 +44,9 @@ def main():
         try:
             response = respond(clients[call.get("service", "ec2")], call["name"], call.get("with", {}))
         except (botocore.exceptions.BotoCoreError, botocore.exceptions.ClientError) as error:
-            module.fail_json_aws(error, msg=call["name"])
+            if "absent" not in call or getattr(error, "response", {}).get("Error", {}).get("Code") != call["absent"]:
+                module.fail_json_aws(error, msg=call["name"])
+            response = {}
         if response.get("Unsuccessful"):
             module.fail_json(msg="%s: %s" % (call["name"], response["Unsuccessful"]))
         found.append(jmespath.search(call.get("select", "`[]`"), response) or [])

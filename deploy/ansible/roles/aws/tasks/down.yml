@@ -14,6 +14,7 @@
       {{ (aws_found_vpcs.vpcs + aws_dns_zones) | map(attribute='id') | list
          + aws_found_addresses.addresses | map(attribute='public_ip') | list
          if aws_only_node is undefined and not aws_keep_network | bool else [] }}
+    aws_old_roles: "{{ [aws_backup_role] if aws_only_node is undefined and aws_cluster_tag in aws_role.tags else [] }}"
   vars:
     id: "{{ '[0-9]+' if aws_only_node is undefined else aws_only_node | int }}"
     own: >-
@@ -39,13 +40,21 @@
       data volumes: "{{ aws_old_volumes | map(attribute='id') | list }}"
       DNS names: "{{ aws_old_records | map(attribute='name') | list }}"
       network: "{{ aws_old_network }}"
+      roles: "{{ aws_old_roles }}"
+
+- name: Report that the backup is kept
+  ansible.builtin.debug:
+    msg: The bucket {{ aws_backup_bucket }} is kept, and AWS bills it until you delete it.
+  when: aws_backup_bucket != '' and aws_only_node is undefined
 
 - name: Check that everything can be deleted
   ansible.builtin.import_tasks: down-check.yml
 
 - name: Stop if there is nothing to delete
   ansible.builtin.meta: end_play
-  when: ansible_check_mode | bool or aws_old_instances + aws_old_volumes + aws_old_records + aws_old_network == []
+  when: >-
+    ansible_check_mode | bool
+    or aws_old_instances + aws_old_volumes + aws_old_records + aws_old_network + aws_old_roles == []
 
 - name: Ask for confirmation
   ansible.builtin.pause:
@@ -92,3 +101,19 @@
 - name: Delete the network
   ansible.builtin.include_tasks: down-network.yml
   when: aws_old_network | length > 0
+
+# This is last, because IAM refuses to delete a role to which the operator has added policies.
+- name: Delete the instance profile and the role of the brokers
+  aws_calls:
+    calls:
+      - service: iam
+        name: remove_role_from_instance_profile
+        with: {InstanceProfileName: "{{ item }}", RoleName: "{{ item }}"}
+        absent: NoSuchEntity
+      - {service: iam, name: delete_instance_profile, with: {InstanceProfileName: "{{ item }}"}, absent: NoSuchEntity}
+      - service: iam
+        name: delete_role_policy
+        with: {RoleName: "{{ item }}", PolicyName: backup}
+        absent: NoSuchEntity
+      - {service: iam, name: delete_role, with: {RoleName: "{{ item }}"}}
+  loop: "{{ aws_old_roles }}"

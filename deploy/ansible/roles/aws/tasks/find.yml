@@ -41,3 +41,25 @@
     hosted_zone_id: "{{ aws_dns_zones[0].id | basename }}"
   register: aws_found_records
   when: aws_dns_zones | length > 0
+
+# A cluster without a backup needs no permission for IAM.
+- name: Find the role of the brokers
+  aws_calls:
+    calls:
+      - service: iam
+        name: get_role
+        with: {RoleName: "{{ aws_backup_role }}"}
+        select: Role && (Role.Tags || ['none'])
+        absent: NoSuchEntity
+      - service: iam
+        name: get_role_policy
+        with: {RoleName: "{{ aws_backup_role }}", PolicyName: backup}
+        select: PolicyDocument
+        absent: NoSuchEntity
+      - service: iam
+        name: get_instance_profile
+        with: {InstanceProfileName: "{{ aws_backup_role }}"}
+        select: "InstanceProfile.{roles: Roles[].RoleName}"
+        absent: NoSuchEntity
+  register: aws_found_role
+  when: aws_backup_bucket != ''

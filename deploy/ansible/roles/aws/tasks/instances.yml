@@ -23,6 +23,7 @@
       naru:node-id: "{{ item.id | string }}"
       naru:coordinators: "{{ aws_coordinators | string }}"
       naru:user: "{{ aws_systems[aws_system].user }}"
+      naru:services: "{{ 'only' if item.id in aws_service_ids else omit }}"
   loop: "{{ aws_hosts | rejectattr('found_type') | list }}"
   loop_control:
     label: "{{ item.name }}"
@@ -44,18 +45,24 @@
   retries: 60
   delay: 5
 
-# This needs no restart, so it also applies to existing nodes.
-- name: Attach the instance profile to the nodes that have none
+# This needs no restart, so it also applies to existing nodes. EC2 learns of a new profile only after some seconds.
+- name: Attach the instance profiles to the nodes that have none
   aws_calls:
     calls:
       - name: associate_iam_instance_profile
         with:
           InstanceId: "{{ item.instance_id }}"
-          IamInstanceProfile: {Name: "{{ aws_instance_profile | basename }}"}
-  loop: "{{ aws_running.instances if aws_instance_profile else [] }}"
+          IamInstanceProfile: {Name: "{{ profile | basename }}"}
+  loop: "{{ aws_running.instances }}"
   loop_control:
     label: "{{ item.tags['naru:host'] }}"
-  when: item.tags['naru:node-id'] != '0' and 'iam_instance_profile' not in item
+  when: profile != '' and item.tags['naru:node-id'] != '0' and 'iam_instance_profile' not in item
+  register: aws_attached
+  until: aws_attached is succeeded
+  retries: 6
+  delay: 5
+  vars:
+    profile: "{{ aws_backup_role if aws_backup_bucket and 'naru:services' not in item.tags else aws_instance_profile }}"
 
 # A data volume outlives its instance, and is attached to the next instance with the same node id.
 - name: Create and attach the data volumes
@@ -82,7 +89,8 @@
     found | length == 0 and item.1 <= aws_volumes | int
     or found | length > 0 and found[0].id not in item.0.block_device_mappings | map(attribute='ebs.volume_id')
   vars:
-    nodes: "{{ aws_running.instances | rejectattr('tags.naru:node-id', 'equalto', '0') | list }}"
+    nodes: >-
+      {{ aws_running.instances | selectattr('tags.naru:node-id', 'in', aws_node_ids | map('string') | list) | list }}
     numbers: "{{ aws_found_volumes.volumes | map(attribute='tags.naru:volume') | list + [aws_volumes] }}"
     found: >-
       {{ aws_found_volumes.volumes | selectattr('tags.naru:node-id', 'equalto', item.0.tags['naru:node-id'])

@@ -11,6 +11,8 @@
   ansible.builtin.set_fact:
     aws_cluster: "{{ inventory.filters['tag:naru:cluster'] | default('') }}"
     aws_cluster_region: "{{ [inventory.regions | default([])] | flatten | join(',') }}"
+    aws_version_expression: "{{ inventory.compose.naru_version | default('') }}"
+    aws_inventory_groups: "{{ inventory.groups | default({}) }}"
   vars:
     inventory: "{{ lookup('ansible.builtin.file', aws_inventory_files[0]) | from_yaml }}"
 

@@ -49,7 +49,16 @@
       a host" in docs/operations/aws.md.
     quiet: true
   vars:
-    unlisted: "{{ aws_instances | map(attribute='tags.naru:node-id') | map('int') | difference([0] + aws_node_ids) }}"
+    unlisted: "{{ aws_instances | map(attribute='tags.naru:node-id') | map('int') | difference(aws_host_ids) }}"
+
+- name: Check that no host has changed its kind
+  ansible.builtin.assert:
+    that: ('naru:services' in item) == (item['naru:node-id'] | int in aws_service_ids)
+    fail_msg: "{{ item['naru:host'] }} cannot move between aws_node_ids and aws_service_ids. Use a new id."
+    quiet: true
+  loop: "{{ aws_instances | map(attribute='tags') | list }}"
+  loop_control:
+    label: "{{ item['naru:host'] }}"
 
 - name: Check that no instance is shutting down
   ansible.builtin.assert:
@@ -62,7 +71,7 @@
   ansible.builtin.set_fact:
     aws_hosts: >-
       {%- set hosts = [] -%}
-      {%- for id in [0] + aws_node_ids -%}
+      {%- for id in aws_host_ids -%}
       {%- set found = aws_instances | selectattr('tags.naru:node-id', 'equalto', id | string) | list -%}
       {%- set _ = hosts.append({
         'id': id,
@@ -109,7 +118,7 @@
       {%- set _ = names.append(host.name) -%}
       {%- endfor -%}
       {%- for instance in aws_instances if aws_instance_profile and 'iam_instance_profile' in instance
-        and instance.iam_instance_profile.arn | basename != aws_instance_profile | basename -%}
+        and instance.iam_instance_profile.arn | basename not in [aws_instance_profile | basename, aws_backup_role] -%}
       {%- set _ = names.append('the instance profile of ' ~ instance.tags['naru:host']) -%}
       {%- endfor -%}
       {%- for volume in aws_found_volumes.volumes
@@ -141,11 +150,11 @@
       aws_calls:
         calls:
           - name: describe_instance_types
-            with: {InstanceTypes: "{{ aws_hosts | rejectattr('found_type') | map(attribute='type') | unique | list }}"}
-            select: InstanceTypes[?!contains(ProcessorInfo.SupportedArchitectures, '{{ architecture }}')].InstanceType
+            with: {InstanceTypes: "{{ aws_new_types }}"}
+            select: >-
+              InstanceTypes[?!contains(ProcessorInfo.SupportedArchitectures,
+              '{{ aws_image_architecture }}')].InstanceType
       register: aws_other_types
-      vars:
-        architecture: "{{ aws_images.images[0].architecture | default(aws_architecture, true) }}"
 
     - name: Check that the instance types can run the image
       ansible.builtin.assert:
@@ -154,3 +163,10 @@
           Nothing was created. The image is for another processor than {{ aws_other_types.found[0] | join(' and ') }}.
           Change aws_architecture or the instance type.
         quiet: true
+
+    - name: Check that the account may launch the instance types
+      ansible.builtin.import_tasks: check-free-plan.yml
+
+    - name: Check the release
+      ansible.builtin.import_tasks: check-release.yml
+      when: aws_checks_release | bool and aws_hosts | rejectattr('found_type') | selectattr('id') | list != []

@@ -24,6 +24,18 @@
         {{ aws_node_ids is iterable and aws_node_ids is subset(range(1, 100))
            and aws_node_ids is superset(range(1, aws_coordinators | int + 1))
            and aws_node_ids | unique | length == aws_node_ids | length }}
+    - rule: aws_service_ids must list different numbers from 1 to 99 that are not in aws_node_ids.
+      is_valid: >-
+        {{ aws_service_ids == [] or aws_service_ids is iterable and aws_service_ids is subset(range(1, 100))
+           and aws_host_ids | unique | length == aws_host_ids | length }}
+    - rule: aws_service_ids needs the variable is_for_services and the groups of this release's aws_ec2.yml.
+      is_valid: "{{ aws_service_ids == [] or 'is_for_services' in aws_inventory_groups.brokers | default('') }}"
+    - rule: aws_backup_bucket must be a name of 3 to 63 lowercase letters, digits and hyphens.
+      is_valid: "{{ aws_backup_bucket is string and aws_backup_bucket is match('([a-z0-9][a-z0-9-]{2,62})?$') }}"
+    - rule: aws_backup_undo_days must be at least 1.
+      is_valid: "{{ aws_backup_undo_days | int >= 1 }}"
+    - rule: aws_instance_profile needs aws_service_ids, because the brokers have the profile for aws_backup_bucket.
+      is_valid: "{{ aws_instance_profile == '' or aws_backup_bucket == '' or aws_service_ids != [] }}"
     - rule: aws_volumes must be from 1 to 16, and aws_volume_gb at least 4.
       is_valid: "{{ 1 <= aws_volumes | int <= 16 and aws_volume_gb | int >= 4 }}"
     - rule: aws_system must be amazon-linux, debian or ubuntu, and aws_architecture x86_64 or arm64.
@@ -42,6 +54,20 @@
 
 - name: Plan the changes
   ansible.builtin.import_tasks: plan.yml
+
+# The bucket comes first, because only its creation shows whether its name is available.
+- name: Prepare the backup
+  when: aws_backup_bucket != ''
+  block:
+    - name: Check the bucket and the instance profiles
+      ansible.builtin.include_tasks: backup-check.yml
+
+    - name: Create the bucket
+      ansible.builtin.include_tasks: backup-bucket.yml
+      when: not aws_backup_read_only | bool
+
+    - name: Create the instance profile
+      ansible.builtin.include_tasks: backup-role.yml
 
 - name: Create the network
   ansible.builtin.import_tasks: network.yml

@@ -5,6 +5,7 @@ aws_tagged: {"tag:naru:cluster": "{{ aws_cluster }}"}
 aws_existing_states: [pending, running, shutting-down, stopping, stopped]
 # Route 53 sets tags in a second request, but the comment at creation. The comment therefore identifies the hosted zone.
 aws_dns_comment: naru:cluster={{ aws_cluster }} in {{ aws_cluster_region }}
+aws_host_ids: "{{ [0] + aws_node_ids + aws_service_ids }}"
 aws_public_key_file: "{{ aws_ssh_key | expanduser }}.pub"
 
 aws_debian_architecture: "{{ 'arm64' if aws_architecture == 'arm64' else 'amd64' }}"
@@ -32,6 +33,9 @@ aws_dns_zones: >-
   {{ aws_found_dns.hosted_zones | selectattr('config.comment', 'defined')
      | selectattr('config.comment', 'equalto', aws_dns_comment) | list }}
 aws_records: "{{ aws_found_records.resource_record_sets | default([]) | rejectattr('type', 'in', ['NS', 'SOA']) }}"
+# What plan.yml has found.
+aws_new_types: "{{ aws_hosts | rejectattr('found_type') | map(attribute='type') | unique | list }}"
+aws_image_architecture: "{{ aws_images.images[0].architecture | default(aws_architecture, true) }}"
 # What down-check.yml has found.
 aws_parts: "{{ dict(['endpoints', 'tables', 'nats', 'groups', 'subnets'] | zip(aws_found_parts.found)) }}"
 
@@ -45,3 +49,19 @@ aws_fixed_tags:
 # A JMESPath condition for the resources that have the tag of the cluster.
 aws_is_own: (Tags[?Key=='naru:cluster' && Value=='{{ aws_cluster }}'])
 aws_s3_service: com.amazonaws.{{ aws_cluster_region }}.s3
+
+# The name of the brokers' role and of their instance profile. IAM has one namespace for all regions.
+aws_backup_role: "{{ aws_cluster }}-{{ aws_cluster_region }}-naru-backup"
+aws_partition: "{{ {'cn-nor': 'aws-cn', 'us-gov': 'aws-us-gov'}.get(aws_cluster_region[:6], 'aws') }}"
+# Brokers can neither delete the earlier versions of an object nor change the bucket.
+aws_backup_policy:
+  Version: "2012-10-17"
+  Statement:
+    - Effect: Allow
+      Action: ["s3:ListBucket"]
+      Resource: arn:{{ aws_partition }}:s3:::{{ aws_backup_bucket }}
+    - Effect: Allow
+      Action: "{{ ['s3:GetObject'] + ([] if aws_backup_read_only | bool else ['s3:PutObject', 's3:DeleteObject']) }}"
+      Resource: arn:{{ aws_partition }}:s3:::{{ aws_backup_bucket }}/*
+aws_role: "{{ dict(['tags', 'policy', 'profile'] | zip(aws_found_role.found | default([[], [], []]))) }}"
+aws_cluster_tag: {Key: "naru:cluster", Value: "{{ aws_cluster }}"}
