@@ -14,7 +14,11 @@ export async function settingsOf(
     value: value ?? null,
     isDefault,
     source,
-    inherited: synonyms[1]?.value ?? view.defaultOf(name) ?? null,
+    // A synonym in hours or minutes cannot stand for a value in milliseconds.
+    inherited:
+      synonyms.slice(1).find((one) => one.name === name || !/(hours|minutes)$/.test(one.name))?.value ??
+      view.defaultOf(name) ??
+      null,
     documentation,
   }));
 }
