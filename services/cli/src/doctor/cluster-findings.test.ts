@@ -43,6 +43,11 @@ test.each<[string, Partial<ClusterView>]>([
     'error: 1 partition has replicas that are not in sync; 1 of them reject',
     { topics: [topic('t', [1, 2, 3], { isr: [1] })] },
   ],
+  ['error: broker 1 answers at b2:9092', three((id) => (id === 2 ? { answeredBy: 'broker 1' } : {}))],
+  [
+    'error: 1 partition has a leader that lacks the listener',
+    { topics: [topic('t', [4, 1, 2], { leader: undefined })] },
+  ],
   ['warning: 1 topic has a single replica: t', { topics: [topic('t', [1])] }],
   ['warning: min.insync.replicas needs every replica of a topic: t', { topics: [topic('t', [1, 2])] }],
   ['warning: broker 3 has no rack', three((id) => ({ rack: id === 3 ? undefined : 'a' }))],

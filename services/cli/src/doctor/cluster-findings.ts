@@ -7,12 +7,19 @@ import { brokerHosts } from './shared-hosts.ts';
 export function findingsOf({ cluster, brokers, topics }: ClusterView): readonly Finding[] {
   return [
     ...brokers.flatMap(advertisedAddress),
-    ...(cluster.controller === undefined ? [missingController] : []),
-    ...replicasInSync(topics),
+    ...brokers.flatMap(answeringBroker),
+    ...(cluster.controller === undefined && !brokers.some(reportsMissingListener) ? [missingController] : []),
+    ...hiddenLeaders(topics, brokers),
+    ...replicasInSync(topics, brokers),
     ...replication(topics, brokers.length),
     ...racks(brokers),
     ...brokerHosts(brokers, topics),
   ];
+}
+
+/** The metadata omits a controller that lacks the client's listener. Only the brokers then know if there is one. */
+function reportsMissingListener({ reports }: BrokerView): boolean {
+  return reports.some(({ conditions }) => conditions.some(({ name }) => name === 'listener-missing'));
 }
 
 const missingController: Finding = {
@@ -36,7 +43,43 @@ function advertisedAddress({ id, host, port, unreachable }: BrokerView): readonl
   ];
 }
 
-function replicasInSync(topics: readonly TopicView[]): readonly Finding[] {
+function answeringBroker({ id, host, port, answeredBy }: BrokerView): readonly Finding[] {
+  if (answeredBy === undefined) return [];
+  return [
+    {
+      severity: 'error',
+      what: `${answeredBy} answers at ${host}:${port}, which broker ${id} advertises`,
+      why: `the requests for the partitions and groups of broker ${id} reach the wrong broker, and time out.`,
+      remedy: `correct advertised.listeners of broker ${id}, or the DNS name, forwarded port or load balancer at this address.`,
+    },
+  ];
+}
+
+/** The metadata omits a running broker that lacks the client's listener, and names no leader for its partitions. */
+function hasHiddenLeader(
+  { leader, isr, offlineReplicas }: TopicView['partitions'][number],
+  brokers: readonly BrokerView[],
+): boolean {
+  const isHidden = (id: number): boolean => !offlineReplicas.includes(id) && !brokers.some((one) => one.id === id);
+  return leader === undefined && isr.some(isHidden);
+}
+
+function hiddenLeaders(topics: readonly TopicView[], brokers: readonly BrokerView[]): readonly Finding[] {
+  const names = topics.flatMap(({ name, partitions }) =>
+    partitions.filter((each) => hasHiddenLeader(each, brokers)).map(({ partition }) => `${name}-${partition}`),
+  );
+  if (names.length === 0) return [];
+  return [
+    {
+      severity: 'error',
+      what: `${countText(names.length, 'partition')} a leader that lacks the listener of the bootstrap servers: ${listed(names)}`,
+      why: 'clients of this listener cannot write to them or read from them.',
+      remedy: 'use the same listener names on all brokers; see docs/operations/listeners.md.',
+    },
+  ];
+}
+
+function replicasInSync(topics: readonly TopicView[], brokers: readonly BrokerView[]): readonly Finding[] {
   const partitions = topics.flatMap((topic) =>
     topic.partitions.map((partition) => {
       // A replica that a reassignment is still adding is not missing.
@@ -44,7 +87,7 @@ function replicasInSync(topics: readonly TopicView[]): readonly Finding[] {
       return { ...partition, replicas, name: `${topic.name}-${partition.partition}`, topic };
     }),
   );
-  const offline = partitions.filter(({ leader }) => leader === undefined);
+  const offline = partitions.filter((each) => each.leader === undefined && !hasHiddenLeader(each, brokers));
   const behind = partitions.filter(({ leader, isr, replicas }) => leader !== undefined && isr.length < replicas.length);
   const refusing = behind.filter(({ isr, replicas, topic }) => isr.length < needed(topic, replicas.length));
   const missing = [

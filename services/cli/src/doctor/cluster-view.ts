@@ -14,6 +14,8 @@ export interface BrokerView {
   readonly rack: string | undefined;
   /** The reason why this machine cannot connect to the advertised address. */
   readonly unreachable: string | undefined;
+  /** The other broker that answers at the advertised address, such as `broker 1`. */
+  readonly answeredBy?: string;
   /** The report of the broker comes first. Empty if it gives none to this machine. */
   readonly reports: readonly NodeReport[];
   /** The reason why the reports are incomplete or missing. */
@@ -92,6 +94,9 @@ export async function viewBroker(
 ): Promise<BrokerView> {
   const response = await ask(broker);
   if (typeof response === 'string') return { ...broker, unreachable: response, reports: [] };
+  const answeredBy = response instanceof Error ? undefined : response[0]?.node;
+  if (answeredBy !== undefined && answeredBy !== `broker ${broker.id}`)
+    return { ...broker, unreachable: undefined, answeredBy, reports: [] };
   const described = await admin.describeConfigs([{ type: 'broker', name: String(broker.id) }]).catch(kafkaError);
   const entries = described instanceof Error ? [] : described[0]?.entries;
   const setting = (name: string): string => entries?.find((entry) => entry.name === name)?.value ?? '';
