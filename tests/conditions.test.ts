@@ -48,6 +48,7 @@ async function firstPage(reporter: string, condition: object): Promise<string[]>
   const view = {
     cluster: { controllerId: 1, brokers: new Map([[1, { endpoints: [] }]]), absences: new Map(), topics: new Map() },
     conditions: of('broker'),
+    backup: () => undefined,
     coordinators: async () => [{ address: 'c:2181', role: 'leader', conditions: of('coordinator') }],
     settings: { [`console.${reporter.replace('-', '.')}.url`]: [url] },
   } as unknown as BrokerView;

@@ -1,5 +1,5 @@
 import type { Runtime } from '@naru/runtime';
-import type { Timeline, TrafficName } from './api-types.ts';
+import type { BackupSummary, Timeline, TrafficName } from './api-types.ts';
 
 /** The information that the broker serving the console has locally. */
 export interface BrokerView {
@@ -33,6 +33,8 @@ export interface BrokerView {
     key: Uint8Array,
     value: Uint8Array | null,
   ): { readonly value: unknown } | undefined;
+  /** Returns undefined if the cluster has never had a backup. */
+  backup(): BackupSummary | undefined;
   /** The coordinators, with the roles of those that respond. */
   coordinators(): Promise<readonly CoordinatorState[]>;
 }

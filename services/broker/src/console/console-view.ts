@@ -1,11 +1,12 @@
 import type { BrokerCondition, BrokerView } from '@naru/console';
 import { isScramMechanism } from '@naru/kafka-protocol';
 import { formatAddress } from '@naru/runtime';
+import { activityOf, ageOf, overdueText } from '../backup/status.ts';
 import type { Broker } from '../broker.ts';
 import { type BrokerConfig, brokerConfigDefinition } from '../config/broker-config.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
 import { addressOf, type Endpoint } from '../metadata/endpoint.ts';
-import { defaultBrokerConfig } from '../metadata/metadata-image.ts';
+import { defaultBrokerConfig, type MetadataImage } from '../metadata/metadata-image.ts';
 import { decodeInternalRecord } from '../observability/internal-records.ts';
 import type { Timeline } from '../observability/timeline/timeline.ts';
 import { consoleModeOf } from './console-mode.ts';
@@ -55,11 +56,23 @@ export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline,
       const dynamic = brokerConfigs.get(id)?.get(name) ?? brokerConfigs.get(defaultBrokerConfig)?.get(name);
       return Number(topic.config.get(name) ?? dynamic ?? config[name]);
     },
+    backup: () => backupOf(broker.publisher.image, broker.internalRuntime.clock.wallMs()),
     decodeInternalRecord,
     defaultOf: (name) => defaults.get(name),
     coordinators: async () =>
       (await broker.consoleParts.coordinators.ask()).map(({ address, status }) => {
         return { address, role: status?.role, conditions: status?.health?.conditions ?? [] };
       }),
+  };
+}
+
+function backupOf(image: MetadataImage, nowMs: number): ReturnType<BrokerView['backup']> {
+  const { backup } = image;
+  if (backup === undefined) return undefined;
+  const { state } = activityOf(image, backup);
+  return {
+    state: state === 'active' && overdueText(image, () => nowMs) ? 'overdue' : state,
+    intervalMs: backup.intervalMs,
+    ageMs: backup.complete ? ageOf(backup, nowMs) : null,
   };
 }

@@ -2,6 +2,7 @@ import type { Address } from '@naru/runtime';
 import { RenewableTls } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { withClient } from '../connection.ts';
+import { examineBackup } from './backup.ts';
 import { expiryFinding, presentedExpiry, storeFindings } from './certificates.ts';
 import { findingsOf } from './cluster-findings.ts';
 import { brokerAsker, type ClusterView, type CoordinatorAddress, viewCluster } from './cluster-view.ts';
@@ -37,7 +38,7 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
   );
   const reports: NodeReport[] = [];
   try {
-    const view = await withClient(connection, { 'default.api.timeout.ms': timeoutMs }, async (client) => {
+    const [view, backup] = await withClient(connection, { 'default.api.timeout.ms': timeoutMs }, async (client) => {
       const admin = client.admin();
       const ask = brokerAsker(createNodeRuntime(), admin);
       // A broker that has lost its session is missing from the metadata, and only that broker knows the cause.
@@ -46,7 +47,7 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
         if (typeof response === 'string') findings.push(unreachableServer(server, response));
         else if (!(response instanceof Error)) reports.push(...response);
       });
-      const viewed = viewCluster(admin, ask);
+      const viewed = Promise.all([viewCluster(admin, ask), examineBackup(admin)]);
       await Promise.allSettled([viewed, ...asked]);
       await Promise.all(asked);
       return viewed;
@@ -58,9 +59,9 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
       unreported.map((broker) => [`broker ${broker.id}`, broker]),
     );
     return {
-      seen: [summaryOf(view)],
+      seen: [summaryOf(view), ...backup.seen],
       findings: [...findings, ...presented, ...findingsOf(view)],
-      notChecked: missingIn(view),
+      notChecked: [...missingIn(view), ...backup.notChecked],
       reports: [...reports, ...brokers.flatMap((broker) => broker.reports)],
       hostIds: brokers.flatMap(({ hostId }) => hostId ?? []),
       coordinators: brokers.find(({ coordinators }) => coordinators?.length)?.coordinators ?? [],

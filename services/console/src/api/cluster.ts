@@ -22,6 +22,15 @@ export interface Overview {
   readonly topics: number;
   readonly internalTopics: number;
   readonly partitions: PartitionCounts;
+  /** Absent if the cluster has never had a backup. */
+  readonly backup?: BackupSummary;
+}
+
+export interface BackupSummary {
+  readonly state: 'active' | 'overdue' | 'paused' | 'suspended' | 'disabled';
+  readonly intervalMs: number;
+  /** The age of the last complete restore point, if there is one. */
+  readonly ageMs: number | null;
 }
 
 /** The number of partitions in each health state. */

@@ -14,6 +14,7 @@ export function overviewOf(view: BrokerView, isInternal: (topic: string) => bool
     for (const health of Object.keys(counts) as Health[]) if (affected[health] > 0) troubled[health].push(topic.name);
   }
   const derived = [...clusterProblems(cluster), ...partitionProblems(affectedBy(counts), troubled)];
+  const backup = view.backup();
   return {
     clusterId: cluster.clusterId ?? '',
     servedBy: view.brokerId,
@@ -26,6 +27,7 @@ export function overviewOf(view: BrokerView, isInternal: (topic: string) => bool
     topics: cluster.topics.size,
     internalTopics: [...cluster.topics.keys()].filter(isInternal).length,
     partitions: counts,
+    ...(backup && { backup }),
   };
 }
 
@@ -52,12 +54,17 @@ const pages: Readonly<Record<string, string>> = {
   'move-behind': 'rebalance',
 };
 
+/** Every broker reports these, and the page shows them once. */
+const ofWholeCluster = ['backup-overdue', 'backup-suspended'];
+
 const namedGroupsMax = 5;
 
 function conditionsOf({ conditions }: BrokerView, derived: readonly Derived[]): Problem[] {
   return conditions
     .filter(({ name }) => !derived.some(({ condition }) => condition === name))
-    .flatMap(({ name, severity, text, groups = [], brokerId: id }) => {
+    .flatMap(({ name, severity, text, groups = [], brokerId: id }, index, all): Problem | Problem[] => {
+      if (ofWholeCluster.includes(name))
+        return all.findIndex((each) => each.name === name) === index ? { severity, text: `cluster: ${text}` } : [];
       const link = `/console/${pages[name] ?? `brokers/${id}`}`;
       if (groups.length === 0) return { severity, text: `broker ${id}: ${text}`, link };
       const named = groups.slice(0, namedGroupsMax).map(({ group, text: own }) => ({

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
-import type { Nodes, Overview, Problem } from '../../api-types.ts';
-import { bytesText, numberText, sum } from '../format.ts';
+import type { BackupSummary, Nodes, Overview, Problem } from '../../api-types.ts';
+import { bytesText, durationText, numberText, sum } from '../format.ts';
 import { Badge, Card, Loaded, Notice, Page, Stat, Stats, Table } from '../ui/index.ts';
 import { useApi } from '../use-api.ts';
 import { BrokerTable } from './brokers.tsx';
@@ -88,7 +88,20 @@ function Summary({ overview, nodes }: { readonly overview: Overview; readonly no
       >
         {bytesText(measured && sum(measured.map(({ usedBytes }) => usedBytes)))}
       </Stat>
+      {overview.backup && <Backup {...overview.backup} />}
     </Stats>
+  );
+}
+
+function Backup({ state, intervalMs, ageMs }: BackupSummary): VNode {
+  const tone = state === 'disabled' ? 'neutral' : 'warning';
+  return (
+    <Stat
+      label="Last complete backup"
+      note={state === 'active' ? `every ${durationText(intervalMs)}` : <Badge tone={tone}>{state}</Badge>}
+    >
+      {ageMs === null ? 'none' : durationText(ageMs)} {ageMs !== null && <small>ago</small>}
+    </Stat>
   );
 }
 
