@@ -83,3 +83,16 @@
   roles:
     - role: broker
       when: not ansible_check_mode
+
+- name: Enable the backup
+  hosts: brokers[0]
+  gather_facts: false
+  become: true
+  tasks:
+    - name: Enable the backup
+      ansible.builtin.import_role:
+        name: broker
+        tasks_from: enable-backup
+      vars:
+        broker_number: 1
+      when: backup_url != '' and naru_version is version('0.5.0', '>=') and not is_restoring | bool

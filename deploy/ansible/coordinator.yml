@@ -39,6 +39,12 @@
         name: coordinator
         tasks_from: plan
 
+    - name: Restore the metadata from the backup
+      ansible.builtin.include_role:
+        name: coordinator
+        tasks_from: restore
+      when: is_restoring | bool and inventory_hostname == coordinator_hosts[0] and not ansible_check_mode
+
     - name: Group the hosts by planned action, in restart order
       ansible.builtin.add_host:
         name: "{{ item.key }}"

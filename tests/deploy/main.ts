@@ -10,12 +10,26 @@ import { parts as aws } from './aws/part.ts';
 import { part as checks } from './checks/part.ts';
 import { part as container } from './container/part.ts';
 import { parts as hosts } from './hosts/part.ts';
-import { part as kubernetes, changePart as kubernetesToTls } from './kubernetes/part.ts';
+import {
+  part as kubernetes,
+  restorePart as kubernetesRestore,
+  changePart as kubernetesToTls,
+} from './kubernetes/part.ts';
 import { part as monitoring } from './monitoring/part.ts';
 import { type Form, type Part, Results } from './part.ts';
 
 /** All parts, in order of execution. */
-const parts: readonly Part[] = [checks, ansible, container, kubernetes, kubernetesToTls, monitoring, ...aws, ...hosts];
+const parts: readonly Part[] = [
+  checks,
+  ansible,
+  container,
+  kubernetes,
+  kubernetesToTls,
+  kubernetesRestore,
+  monitoring,
+  ...aws,
+  ...hosts,
+];
 /** The default parts of `--short`. They need no host image, no release archive and no Kubernetes build. */
 const shortParts: readonly Part[] = [checks, ansible, container, kubernetes, monitoring];
 

@@ -15,6 +15,7 @@
 #   log.retention.hours: 72
 # coordinator_settings: {}               # docs/reference/coordinator-settings.md
 
+# backup_url: s3://my-bucket/naru?region=ap-northeast-2
 # alert_webhook_url: https://alerts.example.com/naru
 
 # For aws-up.yml; see docs/operations/aws.md.

@@ -3,10 +3,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sha256 } from '../../../scripts/release/archive.ts';
 import type { Results } from '../part.ts';
+import { accessKey } from '../s3-server.ts';
 import type { Cluster } from './cluster.ts';
 import type { Host } from './host.ts';
 
-const secret = 'not-for-the-terminal';
+const { secret } = accessKey;
 
 export async function checkDryRuns(cluster: Cluster, results: Results): Promise<void> {
   const idle = await dryRun(cluster, results, 'site');

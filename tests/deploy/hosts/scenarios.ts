@@ -4,6 +4,7 @@ import type { Access, Cluster } from './cluster.ts';
 import { checkDryRuns } from './dry-run.ts';
 import type { Host } from './host.ts';
 import { Load } from './load.ts';
+import { checkBackupAndRestore } from './restore.ts';
 import { deployServices } from './services.ts';
 import { checkSecurityFolder, monitorWithExistingTools } from './surroundings.ts';
 
@@ -28,7 +29,9 @@ export async function deploy(cluster: Cluster, form: Form, results: Results): Pr
   if (form === 'whole') await cluster.expectNoChange();
   if (form === 'whole') await monitorWithExistingTools(cluster, results);
   await refuseBadInput(cluster, form, results);
-  if (form === 'whole') await deployServices(cluster, results);
+  if (form === 'short') return;
+  await deployServices(cluster, results);
+  await checkBackupAndRestore(cluster, results);
 }
 
 /** Sets up a cluster of an earlier release and upgrades it to the current release. */

@@ -114,14 +114,21 @@ export async function renderText(kustomization: string): Promise<string> {
 }
 
 /** Renders a user's kustomization of the namespace `naru`: an overlay, with these components. */
-export async function renderOwn(overlay: string, components: readonly string[]): Promise<readonly Manifest[]> {
+export async function renderOwn(
+  overlay: string,
+  components: readonly string[],
+  restoreArguments = 's3://bucket',
+): Promise<readonly Manifest[]> {
   const folder = mkdtempSync(join(tmpdir(), 'naru-kustomization-'));
   const pathOf = (path: string): string => relative(folder, join(repository, 'deploy/k8s', path));
   const kustomization = {
     namespace: 'naru',
     resources: [pathOf(`overlays/${overlay}`)],
     components: components.map((name) => pathOf(`components/${name}`)),
-    configMapGenerator: [{ name: 'naru-outside', literals: ['domain=logs.example.com'] }],
+    configMapGenerator: [
+      { name: 'naru-outside', literals: ['domain=logs.example.com'] },
+      { name: 'naru-restore', literals: [`arguments=${restoreArguments}`] },
+    ],
   };
   try {
     writeFileSync(join(folder, 'kustomization.yaml'), JSON.stringify(kustomization));

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import type { Form, Part, Results } from '../part.ts';
 import { checkChangeToTls } from './containers/change-to-tls.ts';
 import { checkPods, namespacesUnavailable } from './containers/checks.ts';
+import { checkRestore } from './containers/restore.ts';
 import { buildControlPlane, builtControlPlane } from './control-plane/build.ts';
 import { ControlPlane } from './control-plane/control-plane.ts';
 import { checkAccepted, checkCertManager, checkGuard } from './control-plane/manifests-check.ts';
@@ -11,14 +12,20 @@ import { kustomizations, type Manifest, render, renderOwn, stepsToTls } from './
 import { rules } from './rules.ts';
 import { schemaProblems } from './schemas.ts';
 
-/** Enables TLS on a running cluster. This takes minutes, so it is a separate part. */
-export const changePart: Part = { name: 'kubernetes-to-tls', run: changeToTls };
+/** These procedures take minutes, so they are separate parts. */
+export const changePart = procedure('kubernetes-to-tls', checkChangeToTls);
+export const restorePart = procedure('kubernetes-restore', checkRestore);
 
-async function changeToTls(results: Results, form: Form): Promise<void> {
-  if (form === 'short') return;
-  const reason = podsUnavailable();
-  if (reason === undefined) await checkChangeToTls(results);
-  else results.skip('everything', reason);
+function procedure(name: string, check: (results: Results) => Promise<void>): Part {
+  return {
+    name,
+    async run(results, form) {
+      if (form === 'short') return;
+      const reason = podsUnavailable();
+      if (reason === undefined) await check(results);
+      else results.skip('everything', reason);
+    },
+  };
 }
 
 /** Checks `deploy/k8s` against schemas and rules, with a real API server, and by running the processes of its pods. */
@@ -32,6 +39,7 @@ async function run(results: Results, form: Form): Promise<void> {
   for (const kustomization of kustomizations) await judge(results, kustomization, await render(kustomization));
   for (const step of stepsToTls)
     await judge(results, step, await renderOwn('three-zones-plaintext', [step, 'outside']));
+  await judge(results, 'backup and restore', await renderOwn('three-zones', ['backup', 'restore', 'backup-keys']));
   const complete = await renderOwn('three-zones', [
     'pod-monitor',
     'outside',

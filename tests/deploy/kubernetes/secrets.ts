@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { accessKey } from '../s3-server.ts';
 import { repository, type Secret } from './manifests.ts';
 
 const nodes = [1, 2, 3] as const;
@@ -41,6 +42,9 @@ export class ClusterSecrets {
       this.#certificatesOf('broker'),
       secretOf('naru-admin', { password: this.password }),
       secretOf('naru-metrics', { token: this.metricsToken }),
+      secretOf('naru-backup', {
+        credentials: `[default]\naws_access_key_id=${accessKey.id}\naws_secret_access_key=${accessKey.secret}\n`,
+      }),
       ...services.map((service) =>
         secretOf(`naru-${service}`, {
           'ca.pem': readFileSync(join(this.#folder, 'ca.pem'), 'utf8'),

@@ -3,6 +3,9 @@ import { execFileSync } from 'node:child_process';
 /** The only address family of a network. */
 export type Family = 'IPv4' | 'IPv6';
 
+/** The address of the namespace `host` in an IPv4 network. */
+export const hostAddress = '10.0.0.1';
+
 /** Network namespaces that can reach only each other. */
 export class PodNetwork {
   readonly #name = `naru-pods-${process.pid}`;

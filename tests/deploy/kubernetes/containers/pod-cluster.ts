@@ -41,6 +41,11 @@ export class PodCluster {
     return [...this.coordinators, ...this.brokers];
   }
 
+  /** The option of `nsenter` for a server beside the pods. */
+  get hostNetwork(): string {
+    return `--net=/run/netns/${this.#network.host}`;
+  }
+
   /** Starts the pods concurrently. `command` overrides their command. */
   start(pods: readonly RunningPod[], command?: readonly string[]): void {
     for (const pod of pods) pod.renewAddress();
@@ -73,6 +78,11 @@ export class PodCluster {
     this.#serving.delete(pod);
     this.#publishNames();
     return pod.stop();
+  }
+
+  kill(pod: RunningPod): Promise<void> {
+    this.#serving.delete(pod);
+    return pod.kill();
   }
 
   async remove(): Promise<void> {

@@ -21,3 +21,8 @@
     dest: /etc/systemd/system/naru-broker@{{ broker_id }}.service.d/ansible.conf
     mode: "0644"
   register: broker_unit_part
+
+- name: Write the credentials for the backup
+  ansible.builtin.include_role:
+    name: common
+    tasks_from: backup-environment

@@ -53,6 +53,6 @@
       serves: "{{ broker_serves | bool }}"
       is_pending: >-
         {{ not service_runs | bool or restart_all | bool and broker_serves | bool
-           or service_is_stale | bool or release_link is changed
+           or service_is_stale | bool or release_link is changed or common_backup_environment is changed
            or broker_properties is changed or broker_unit is changed or broker_unit_part is changed }}
       rank: "{{ 2 if broker_is_controller | bool else 1 if broker_statuses[1] == 200 else 0 }}"

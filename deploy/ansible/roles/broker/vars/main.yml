@@ -40,6 +40,7 @@ service_files:
   - /etc/naru/broker-{{ broker_id }}.properties
   - /etc/systemd/system/naru-broker@.service
   - /etc/systemd/system/naru-broker@{{ broker_id }}.service.d/ansible.conf
+  - "{{ '/etc/naru/backup.env' if backup_environment else '' }}"
 
 spread_dir: /var/cache/naru/moves
 spread_brokers: "{{ groups.brokers | map('extract', hostvars, 'broker_ids') | flatten | sort }}"

@@ -34,6 +34,19 @@ admin_password: ""
 metrics_token: "{{ lookup('stored_password', security_dir ~ '/metrics-token') }}"
 uses_metrics_token: "{{ security_stage | int >= 3 and naru_version is version('0.4.0', '>=') }}"
 
+# Where the cluster is backed up: s3://BUCKET/PREFIX, or the path of a mount that all brokers share.
+backup_url: >-
+  {{ 's3://' ~ aws_backup_bucket ~ '?region=' ~ aws_backup_region | default(ec2_placement.availability_zone[:-1])
+     if aws_backup_bucket | default('') else '' }}
+# Variables for AWS's library, such as AWS_ACCESS_KEY_ID. A host with an instance profile needs none.
+backup_environment: {}
+# The directory or the bucket with its prefix, in the form in which two URLs are compared.
+backup_location: "{{ backup_url | regex_replace(backup_url_decoration, '') }}"
+backup_url_decoration: ^file://|/*([?].*)?$
+# Options of `naru backup restore`, such as --at=TIME. Only restore.yml sets is_restoring.
+restore_options: ""
+is_restoring: false
+
 # Time allowed for a node to open its ports, and time allowed for it to become ready or safe to stop.
 start_seconds: 90
 wait_seconds: 600

@@ -81,3 +81,11 @@
     that: (coordinator_ids + first_broker_ids) | min >= 1 and (coordinator_ids + first_broker_ids) | max <= 99
     fail_msg: node_id must be from 1 to 99, because additional brokers on host 7 have the ids 107, 207 and so on.
     quiet: true
+
+- name: Check the location of the backup
+  ansible.builtin.assert:
+    that: backup_url is match('((s3://|file:///|/)[^ @]+)?$')
+    fail_msg: >-
+      backup_url must be s3://BUCKET/PREFIX or an absolute path, without spaces. Credentials belong in
+      backup_environment.
+    quiet: true
