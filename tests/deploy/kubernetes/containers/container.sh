@@ -45,6 +45,8 @@ chgrp "$user" "$folder/data"
 chmod 2775 "$folder/data"
 chown "$user" /proc/self/fd/1 /proc/self/fd/2
 export PATH=/opt/naru/bin:/opt/naru/node_modules/.bin:/usr/sbin:/usr/bin:/bin
+# Container runtimes take this from the image's user.
+export HOME=/data
 # A change of the user clears the signal that kills this process when its parent exits.
 exec chroot "$root" setpriv --reuid="$user" --regid="$user" --groups="$user" \
   --no-new-privs --bounding-set=-all --inh-caps=-all --pdeathsig=KILL "$@"
