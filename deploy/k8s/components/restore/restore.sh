@@ -6,9 +6,9 @@ trap 'exit 143' TERM
 first=naru-coordinator-1.naru-coordinators
 
 if [ "$POD_NUMBER" = 1 ]; then
-  # The command refuses a cluster that has data, unless the same command has restored it.
+  # The command refuses a cluster that has data, unless the same command has restored it. /tmp is read-only.
   # shellcheck disable=SC2086
-  naru backup restore $RESTORE_ARGUMENTS "$@"
+  TMPDIR=/data naru backup restore $RESTORE_ARGUMENTS "$@"
 elif [ ! -e /data/joined-restore ]; then
   if [ -e /data/coordinator ]; then
     echo "This volume has the metadata of a cluster. Remove the component restore, or use a new namespace." >&2
