@@ -93,6 +93,26 @@ groups:
           description: naru rebalance --status names the move and the cause.
           runbook: docs/operations/alerts.md#narumovesstuck
 
+      - alert: NaruBackupOverdue
+        expr: >-
+          min by (cluster, namespace) (naru_backup_age_seconds)
+          and max by (cluster, namespace) (naru_condition{condition=~"backup-overdue|backup-suspended"}) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup has had no complete restore point for {{ $value | humanizeDuration }}"
+          description: A restore would lose everything since then. naru backup status gives the cause.
+          runbook: docs/operations/alerts.md#narubackupoverdue
+
+      - alert: NaruAddressShared
+        expr: count by (cluster, namespace) (naru_condition{condition="address-shared"} == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} brokers advertise an address of another broker"
+          description: Requests at that address reach the wrong broker. naru doctor names the brokers and the address.
+          runbook: docs/operations/alerts.md#naruaddressshared
+
   - name: naru-nodes
     rules:
       - alert: NaruNodeDown
@@ -126,6 +146,7 @@ groups:
             condition!~"controller-missing|partitions-without-leader|under-min-isr|under-replicated|unclean-election",
             condition!~"racks-not-spread|reassignment-blocked|throttle-too-low|move-behind|consumers-lagging",
             condition!~"disk-filling|broker-busy|requests-waiting|compaction-failed|transactions-hanging",
+            condition!~"backup-overdue|backup-suspended|address-shared",
             condition!~"certificate-expiring|certificate-expired|records-lost|jobs-discarded"
           } == 1
         for: 2m

@@ -198,6 +198,7 @@ const catalog = {
     over: 'the backup is no longer overdue',
     why: 'The last complete restore point is older than two intervals, so a restore would lose more than planned.',
     remedy: 'Correct the cause that `naru backup status` shows, such as an unreachable store or an offline partition.',
+    alerts: ['NaruBackupOverdue'],
   },
   'backup-suspended': {
     of: ['broker'],
@@ -206,6 +207,7 @@ const catalog = {
     why: 'The cluster saves no restore points, because it was restored or another cluster writes to its backup.',
     remedy:
       'Make sure that no other cluster uses the backup, and run `naru backup resume`. Leave a rehearsal suspended.',
+    alerts: ['NaruBackupOverdue'],
   },
   'backup-impaired': {
     of: ['broker'],
@@ -244,6 +246,22 @@ const catalog = {
     remedy:
       'Start the broker, or repair the network between it and the coordinators. If it will not return, drain and unregister it.',
     alerts: ['NaruNodeDown', 'NaruNodeCondition'],
+  },
+  'address-shared': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'no other broker advertises an address of this broker',
+    why: 'Clients at this address reach the wrong broker, so their requests time out.',
+    remedy:
+      'Give each broker its own host or port in `advertised.listeners`. A shared load balancer can serve only as a bootstrap server.',
+    alerts: ['NaruAddressShared'],
+    failsClients: true,
+  },
+  'listener-missing': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'Clients of a listener cannot use the partitions and groups of a broker that lacks it.',
+    remedy: 'Use the same listener names on all brokers, or finish the rolling restart that changes them.',
   },
   'partitions-without-leader': {
     of: ['broker'],

@@ -210,3 +210,39 @@ tests:
       - expr: ALERTS
         eval_time: 8m
         exp_samples: []
+
+  - name: An overdue backup raises one alert with its age, which ends with the next point
+    interval: 15s
+    input_series:
+      - { series: 'naru_backup_age_seconds{cluster="a",instance="broker-1"}', values: "0+15x60 0+15x20" }
+      - { series: 'naru_backup_age_seconds{cluster="a",instance="broker-2"}', values: "1+15x60 1+15x20" }
+      - { series: 'naru_condition{cluster="a",instance="broker-1",condition="backup-overdue"}', values: "0x40 1x19 0x20" }
+      - { series: 'naru_condition{cluster="a",instance="broker-2",condition="backup-overdue"}', values: "0x40 1x19 0x20" }
+      # A cluster with a daily backup.
+      - { series: 'naru_backup_age_seconds{cluster="b",instance="broker-1"}', values: "50000+15x80" }
+      - { series: 'naru_condition{cluster="b",instance="broker-1",condition="backup-overdue"}', values: "0x80" }
+    alert_rule_test:
+      - alertname: NaruBackupOverdue
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: { cluster: a, severity: warning }
+            exp_annotations:
+              summary: The backup has had no complete restore point for 14m 0s
+              description: A restore would lose everything since then. naru backup status gives the cause.
+              runbook: docs/operations/alerts.md#narubackupoverdue
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 17m, exp_samples: [] }
+
+  - name: A restored cluster whose backup was not resumed, and whose brokers share an address
+    interval: 15s
+    input_series:
+      - { series: 'naru_backup_age_seconds{cluster="a",instance="broker-1"}', values: "3600+15x20" }
+      - { series: 'naru_condition{cluster="a",instance="broker-1",condition="backup-suspended"}', values: "1x20" }
+      - { series: 'naru_condition{cluster="a",instance="broker-1",condition="address-shared"}', values: "1x20" }
+      - { series: 'naru_condition{cluster="a",instance="broker-2",condition="address-shared"}', values: "1x20" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="NaruBackupOverdue"}', value: 1 }
+          - { labels: '{alertname="NaruAddressShared"}', value: 1 }

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type LocalCluster, startLocalCluster } from '../../harness/local-cluster.ts';
 import { freePort } from '../../harness/ports.ts';
-import { isInstalled, Program, run } from '../../harness/processes.ts';
+import { isInstalled, Program, run, runTool } from '../../harness/processes.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import type { Part, Results } from '../part.ts';
 import { dashboardExpressions, dashboardFiles, type Expression, withBoolComparisons } from './expressions.ts';
@@ -36,6 +36,7 @@ export const part: Part = {
       await using cluster = await startLocalCluster();
       const { portOffset } = cluster.layout;
       copyConfiguration(folder, { portOffset, hostPort });
+      await enableBackup(cluster, join(folder, 'backup'));
       await using _services = await startServices(cluster.bootstrapServers, folder);
       await using prometheus = await Prometheus.start(folder);
       await checkHealthyCluster(results, cluster, prometheus);
@@ -46,6 +47,12 @@ export const part: Part = {
     }
   },
 };
+
+/** Only a cluster with a backup has the metrics of one. */
+async function enableBackup({ bootstrapServers }: LocalCluster, store: string): Promise<void> {
+  const { status, stderr } = await runTool('naru', ['backup', 'enable', store, '--bootstrap-server', bootstrapServers]);
+  if (status !== 0) throw new Error(stderr);
+}
 
 async function checkFiles(results: Results): Promise<void> {
   await judge(results, ['check', 'config', join(shippedFolder, 'prometheus.yml')]);

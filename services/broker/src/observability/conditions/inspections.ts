@@ -8,6 +8,7 @@ import { lastOf } from './condition-text.ts';
 import { type Copy, CopyTrends } from './copy-trends.ts';
 import { DiskGrowth, type DiskUse } from './disk-growth.ts';
 import { inspectLag } from './group-lag.ts';
+import { missingListeners, sharedAddresses } from './listeners.ts';
 import { blockedMoves, crowdedRacks, offlineBrokers, underReplicated } from './placement.ts';
 import { inspectShares } from './share-conditions.ts';
 
@@ -33,10 +34,20 @@ export function inspectBroker(context: BrokerContext, parts: MeasuredParts & { r
   conditions.inspect('consumers-lagging', inspectLag(groups.coordinator, activity.history, cluster.publisher));
   reportLosses(context, groups.coordinator);
   conditions.inspect('disk-slow', slowSyncs(disk.syncMs, context.runtime.clock));
+  inspectListeners(context, parts);
   inspectSpace(context, parts);
   inspectMetrics(context, parts);
   inspectCopies(context, parts);
   inspectShares(context, parts.shares);
+}
+
+function inspectListeners({ health: { conditions }, config }: BrokerContext, { cluster }: MeasuredParts): void {
+  const shared = lastOf((image: MetadataImage) => sharedAddresses(image, config['broker.id']));
+  conditions.watch('address-shared', { trouble: () => shared(cluster.publisher.image) });
+  // This one is not logged, because it is normal during a rolling restart that adds or removes a listener.
+  conditions.inspect('listener-missing', {
+    trouble: () => missingListeners(cluster.publisher.image, config['broker.id']),
+  });
 }
 
 function inspectSpace(
