@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect } from 'vitest';
-import { type ObjectStore, objectStoreOf } from '../object-store/object-store.ts';
+import { type ListedObject, type ObjectStore, objectStoreOf } from '../object-store/object-store.ts';
 import { inWorld } from './in-world.ts';
 import type { MakeWorld, World } from './world.ts';
 
@@ -27,7 +27,7 @@ const cases: Record<string, (store: ObjectStore) => Promise<void>> = {
     await store.delete('a/b/c');
     await expect(store.get('a/b/c')).rejects.toMatchObject({ code: 'not-found' });
     await expect(store.get('a/b/c', { start: 0, length: 1 })).rejects.toThrow(`cannot read a/b/c in ${store.url}`);
-    expect(await Array.fromAsync(store.list(''))).toEqual([]);
+    expect(await listAll(store, '')).toEqual([]);
   },
 
   async 'list yields the keys with a prefix in order'(store) {
@@ -35,14 +35,14 @@ const cases: Record<string, (store: ObjectStore) => Promise<void>> = {
     for (const key of keys.toReversed()) await store.put(key, Buffer.from(key));
     for (const prefix of ['', 'a', 'a/', 'a/1', 'a/1/', 'a/2', 'c/']) {
       const expected = keys.filter((key) => key.startsWith(prefix)).map((key) => ({ key, size: key.length }));
-      expect(await Array.fromAsync(store.list(prefix))).toEqual(expected);
+      expect(await listAll(store, prefix)).toEqual(expected);
     }
   },
 
   async 'a key cannot lead out of the store'(store) {
     for (const key of ['../a', 'a/../../b', '/a', 'a//b', '.uploads/a']) {
       await expect(store.get(key)).rejects.toMatchObject({ code: 'misconfigured' });
-      await expect(Array.fromAsync(store.list(key))).rejects.toMatchObject({ code: 'misconfigured' });
+      await expect(listAll(store, key)).rejects.toMatchObject({ code: 'misconfigured' });
     }
   },
 
@@ -68,4 +68,10 @@ export function objectStoreContract(
       });
     }
   });
+}
+
+async function listAll(store: ObjectStore, prefix: string): Promise<ListedObject[]> {
+  const objects: ListedObject[] = [];
+  for await (const object of store.list(prefix)) objects.push(object);
+  return objects;
 }
