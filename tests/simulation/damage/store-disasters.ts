@@ -1,7 +1,7 @@
 import type { Broker } from '@naru/broker';
 import { QuorumClient, restoreCoordinator } from '@naru/coordinator';
 import { batchLayout, crc32c } from '@naru/record';
-import type { DiskImage } from '@naru/runtime/simulated';
+import type { DiskImage, SimulatedDisk } from '@naru/runtime/simulated';
 import { storeUrl } from '../backup/parameters.ts';
 import { replaceObjects, wrongStoreUrl } from '../backup/watched-store.ts';
 import { batchesIn } from '../checkers/truth.ts';
@@ -20,12 +20,10 @@ type Disaster = (machines: Machines, ledger: Ledger, past: StorePast) => Promise
 export const storeDisasters: Readonly<Record<string, Disaster>> = {
   // Row 101: records that are not saved yet differ, although their checksums are valid.
   'wrong-log': async (machines, ledger) => {
+    machines.settings = { 'log.memory.bytes': 0 };
     await startAndWrite(machines, ledger, 'genuine');
-    await machines.stopAll();
-    const { disk } = machines.node('b1');
-    disk.restore(withReplacedValue(disk.image(), 'genuine', 'changed'));
-    machines.start(hosts);
-    await electPreferred(machines);
+    // The broker keeps running, because a restarted replica is compared with the others and repaired.
+    replaceValue(machines.node('b1').disk, 'genuine', 'changed');
   },
   'older-host': (machines, ledger, { older }) => {
     for (const host of machines.nodesOn(1)) machines.node(host).disk.restore(older.disks.get(host) as DiskImage);
@@ -146,16 +144,14 @@ function isSuspended({ metadata }: Machines): boolean {
   return metadata?.backup?.suspension !== undefined;
 }
 
-function withReplacedValue(image: DiskImage, value: string, replacement: string): DiskImage {
-  const result = new Map(image);
-  for (const [path, entry] of image) {
-    if (entry.kind !== 'file' || !path.endsWith('.log')) continue;
-    const bytes = Buffer.from(Buffer.from(entry.bytes).toString('latin1').replaceAll(value, replacement), 'latin1');
-    for (const batch of batchesIn(bytes)) {
-      const crc = crc32c(batch.bytes.subarray(batchLayout.attributes));
-      (batch.bytes as Buffer).writeUInt32BE(crc >>> 0, batchLayout.crc);
+function replaceValue(disk: SimulatedDisk, value: string, replacement: string): void {
+  for (const path of [...disk.files().keys()].filter((each) => each.endsWith('.log'))) {
+    const { cached } = disk.tree.fileAt(path);
+    for (const { bytes } of batchesIn(cached.view(0, cached.length))) {
+      const batch = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+      if (!batch.includes(value)) continue;
+      batch.write(replacement, batch.indexOf(value));
+      batch.writeUInt32BE(crc32c(batch.subarray(batchLayout.attributes)) >>> 0, batchLayout.crc);
     }
-    result.set(path, { ...entry, bytes });
   }
-  return result;
 }
