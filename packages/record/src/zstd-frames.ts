@@ -25,7 +25,8 @@ export function* zstdFramesOf(all: Uint8Array): Iterable<ZstdFrame> {
     } else if (magic === frameMagic) {
       const header = readHeader(bytes, start + 4);
       end = endOfBlocks(bytes, header.end) + (header.hasChecksum ? 4 : 0);
-      yield { ...header, bytes: bytes.subarray(start, end) };
+      // The decoder of some versions of Node returns the start of an incomplete frame without an error.
+      if (end <= bytes.length) yield { ...header, bytes: bytes.subarray(start, end) };
     } else {
       throw new RecordError('corrupt', 'expected a zstd frame');
     }
