@@ -5,7 +5,7 @@ import type { TlsSettings } from '../tls.ts';
 import { inWorld } from './in-world.ts';
 import type { MakeWorld, World } from './world.ts';
 
-/** A listener that responds to every message with the subject and the names in the client's certificate. */
+/** A listener that responds to every question with the subject and the names in the client's certificate. */
 class Endpoint {
   readonly listener: Listener;
   readonly handshakes: string[];
@@ -22,7 +22,9 @@ class Endpoint {
   ): Promise<Endpoint> {
     const handshakes: string[] = [];
     const accept = (connection: Connection): void => {
-      const onData = (): void => {
+      const onData = (bytes: Uint8Array): void => {
+        // A question can arrive in several parts.
+        if (!Buffer.from(bytes).includes('?')) return;
         connection.write([Buffer.from(connection.peer === undefined ? 'unknown' : JSON.stringify(connection.peer))]);
       };
       connection.handle({ onData, onClose: () => {} });
