@@ -36,8 +36,8 @@ export class S3Backend implements StoreBackend {
     const request = { ...this.#object(key), Range: range && `bytes=${range.start}-${range.start + range.length - 1}` };
     return this.#call('s3:GetObject and s3:ListBucket', async (client) => {
       try {
-        const { Body } = await client.getObject(request, { abortSignal });
-        return Buffer.concat(await addAbortSignal(abortSignal, Body as Readable).toArray());
+        const { Body, ContentLength } = await client.getObject(request, { abortSignal });
+        return await bytesOf(addAbortSignal(abortSignal, Body as Readable), ContentLength);
       } catch (error) {
         // The range starts beyond the end of the object.
         if (statusOf(error) === 416) return Buffer.alloc(0);
@@ -106,6 +106,19 @@ function createClient({ S3 }: typeof Aws, location: StoreLocation): Aws.S3 {
     { step: 'build' },
   );
   return client;
+}
+
+/** Chunks that were kept until the end would survive the young generation, and stay until a full collection. */
+async function bytesOf(body: Readable, length: number | undefined): Promise<Buffer> {
+  if (length === undefined) return Buffer.concat(await body.toArray());
+  const bytes = Buffer.allocUnsafe(length);
+  let filled = 0;
+  for await (const chunk of body as AsyncIterable<Buffer>) {
+    bytes.set(chunk, filled);
+    filled += chunk.length;
+  }
+  if (filled < length) throw new Error(`the response has ended after ${filled} of ${length} bytes`);
+  return bytes;
 }
 
 async function md5Of(bytes: Uint8Array): Promise<string> {
