@@ -108,6 +108,7 @@ export const seedsThatFailed: readonly { readonly seed: number; readonly showed:
   { seed: 1051, showed: 'code of a process that was killed during a write failed the run' },
   { seed: 2_000_000_037, showed: 'a share partition woke itself endlessly while it deferred a write (crash)' },
   { seed: 2_000_000_098, showed: 'a corrupt epoch in the last batch of a segment won the comparison of logs' },
+  { seed: 3_000_000_024, showed: 'not repaired: a postponed job has used an attempt, for an unknown reason (Q4)' },
 ];
 
 /** The same, of sweeps with transactions in all runs. */
@@ -132,4 +133,5 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 223, showed: 'a leader committed and began its next epoch in one event (the check of R4 was too strict)' },
   { seed: 500_078, showed: 'a log that opened on a full disk was synced, but did not say so (R2 now reads the disk)' },
   { seed: 18_675_533, showed: 'the run read a segment after a power loss, before the journal was replayed (R4)' },
+  { seed: 774_437_717, showed: 'not repaired: a foreign segment replaced an empty one, and was committed (row 98)' },
 ];
