@@ -133,5 +133,5 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 223, showed: 'a leader committed and began its next epoch in one event (the check of R4 was too strict)' },
   { seed: 500_078, showed: 'a log that opened on a full disk was synced, but did not say so (R2 now reads the disk)' },
   { seed: 18_675_533, showed: 'the run read a segment after a power loss, before the journal was replayed (R4)' },
-  { seed: 774_437_717, showed: 'not repaired: a foreign segment replaced an empty one, and was committed (row 98)' },
+  { seed: 774_437_717, showed: 'a foreign segment replaced that of an unused log, and was committed (row 98)' },
 ];

@@ -166,6 +166,7 @@ async function recoverSegments(
     damageMark: isSwapDamaged || lostStart !== undefined ? 'synced-part' : damageMark,
     markedDamage: lostStart ?? (damageMark === 'none' ? undefined : await readMarkedDamage(disk, directory)),
     isLogStartMarked: marked !== undefined,
+    wasNeverSynced: epochs.entries.length === 0 && lacksTraceOfSync(options, names, damageMark),
     startsAt: lostStart?.offset ?? logStartOf({ ...startSources, marked }),
   };
   const segments = await findSegments(
@@ -187,6 +188,17 @@ async function recoverSegments(
   const rebuilt = await new Recovery(input, remaining, epochs, true).run();
   assert(rebuilt !== 'epochs-disagree', 'rebuilt epochs match the batches');
   return { ...rebuilt, ...marks };
+}
+
+/** Whether the last process knew the log and kept proofs, but left no file or checkpoint that follows a sync. */
+function lacksTraceOfSync(options: RecoveryOptions, names: readonly string[], damageMark: DamageMark): boolean {
+  const { adoptsFiles, listed, wasCleanShutdown, isRecoveryPointLost, recoveryPoint, committedOffset = 0 } = options;
+  if (adoptsFiles !== false || listed === undefined || isRecoveryPointLost) return false;
+  if (recoveryPoint > 0 || committedOffset > 0 || baseOffsetsIn(names).some((offset) => offset > 0)) return false;
+  if (names.some((name) => name.endsWith('.proof') || isLeaseMark(name))) return false;
+  // The process that marked the damage has written an empty epoch checkpoint, and may have shut down cleanly.
+  if (damageMark !== 'none') return damageMark === 'beyond-recovery-point';
+  return !wasCleanShutdown && !names.some((name) => name.endsWith('.epochcrc'));
 }
 
 async function markedStartOf(
@@ -225,6 +237,8 @@ interface RecoveryInput extends RecoveryOptions {
    * a deletion.
    */
   readonly isLogStartMarked: boolean;
+  /** No batch has ever counted as durable, because that requires the epoch checkpoint. */
+  readonly wasNeverSynced: boolean;
 }
 
 type RecoveredSegments = Omit<
@@ -271,8 +285,7 @@ class Recovery {
       else this.#setSyncedDamage(segment, await findWrongEnd(segment));
       if (this.#damage === undefined) this.#setSyncedDamage(segment, await findOlderVersion(segment));
       // This outweighs any other flaw of the segment, because none of its batches may count as intact.
-      const foreign = await findForeignStart(segment, this.#options.proofs).catch(falseIfUnreadable);
-      if (foreign) this.#setSyncedDamage(segment, foreign);
+      await this.#checkOrigin(segment);
       logEndOffset = segment.nextOffset;
     }
     const { isLogStartMarked } = this.#options;
@@ -302,6 +315,19 @@ class Recovery {
       logEndOffset,
       damage: this.#damage,
     };
+  }
+
+  /** Row 98. Before the first sync, nothing distinguishes the log's own batches from those of a foreign file. */
+  async #checkOrigin(segment: Segment): Promise<void> {
+    const { wasNeverSynced, proofs } = this.#options;
+    if (wasNeverSynced && !segment.isEmpty) {
+      const reason = 'the first write of the log was never synced, or the segment belongs to another log';
+      this.#damage = { offset: 0, file: segment.path(logSuffix), position: 0, reason, beyondRecoveryPoint: true };
+      this.#epochRecovery.forgetFrom(0);
+      return;
+    }
+    const foreign = await findForeignStart(segment, proofs).catch(falseIfUnreadable);
+    if (foreign) this.#setSyncedDamage(segment, foreign);
   }
 
   /**
