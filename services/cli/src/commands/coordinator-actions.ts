@@ -175,9 +175,18 @@ async function restore(client: QuorumClient, values: Values, snapshot?: SavedSta
   await withCopies((copyOf) => restoreCoordinator(client, { snapshot, clusterId, brokers, lostBrokers, copyOf }));
 }
 
+function createScratchDirectory(): string {
+  try {
+    return mkdtempSync(join(tmpdir(), 'naru-restore-'));
+  } catch (cause) {
+    const problem = `cannot write to the temporary directory ${tmpdir()} (${(cause as Error).message})`;
+    throw new CommandError(`${problem}; set TMPDIR to a writable directory; nothing was changed`, { cause });
+  }
+}
+
 /** Lets `work` read a temporary copy of a coordinator's data directory. */
 export async function withCopies<T>(work: (copyOf: (directory: string) => string) => Promise<T>): Promise<T> {
-  const scratch = mkdtempSync(join(tmpdir(), 'naru-restore-'));
+  const scratch = createScratchDirectory();
   const copyOf = (directory: string): string => {
     for (const name of ['meta.json', 'raft', 'raft.before', 'snapshots']) {
       const path = join(directory, name);
