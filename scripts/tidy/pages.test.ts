@@ -94,6 +94,7 @@ test('every label in a page or a comment is an invariant', () => {
   expect(problems('a.ts', '\n/** (C1, X3) */')).toEqual([expect.stringMatching(/^a\.ts:2: there is no invariant X3:/)]);
   expect(problems('a.test.ts', "test('C1, X4: a', () => {\n});")).toEqual([expect.stringContaining('no invariant X4')]);
   expect(problems('a.md', 'C1 and `C12`')).toEqual([expect.stringContaining('no invariant C12')]);
+  expect(problems('a.md', 'C1 and B9')).toEqual([expect.stringContaining('no invariant B9')]);
 });
 
 test('all packages have the version of the repository', () => {
