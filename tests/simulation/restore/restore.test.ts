@@ -177,3 +177,29 @@ test('a restore can complete without a broker that cannot reach the store, which
   await sim.runUntil(() => cluster.isrOf('orders', 0).length === 3);
   expect(await disaster.read('orders')).toHaveLength(10);
 });
+
+test.each([
+  { outcome: 'removes the throttles of a reassignment', replicas: '0:2', remains: false },
+  { outcome: 'keeps a throttle of all replicas', replicas: '*', remains: true },
+])('a restore $outcome', async ({ replicas, remains }) => {
+  const disaster = await Disaster.start(1);
+  const { operator, cluster } = disaster;
+  const list = { 'follower.replication.throttled.replicas': replicas };
+  const rate = { 'follower.replication.throttled.rate': '1000' };
+  const retention = { 'retention.ms': '3600000' };
+  await operator.create('orders', everywhere, {
+    ...list,
+    ...retention,
+    'leader.replication.throttled.replicas': '0:1',
+  });
+  const set = { ...rate, 'replica.alter.log.dirs.io.max.bytes.per.second': '1000' };
+  const alterations = ['2', ''].map((name) => ({ resource: { type: 'broker' as const, name }, set }));
+  await operator.admin((admin) => admin.incrementalAlterConfigs(alterations).orThrow());
+  await disaster.savePoint();
+  await disaster.restore();
+  await disaster.untilServing();
+  const { topics, brokerConfigs } = cluster.broker(2).publisher.image;
+  expect(Object.fromEntries(topics.get('orders')?.config ?? [])).toEqual({ ...retention, ...(remains && list) });
+  expect(Object.fromEntries(brokerConfigs.get('2') ?? [])).toEqual(remains ? rate : {});
+  expect(Object.fromEntries(brokerConfigs.get('<default>') ?? [])).toEqual(set);
+});

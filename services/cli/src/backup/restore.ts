@@ -76,6 +76,7 @@ function install(
         remark(`the point has records of '${topic}', but not its metadata; 'naru backup extract' can read them`);
       }
       prepare?.(planned);
+      if (planned.removesThrottles) remark('reassignment throttles are removed, because a restore completes all moves');
       return planned;
     });
   return withCopies((copyOf) => installBackup(client, { request, plan, copyOf }));

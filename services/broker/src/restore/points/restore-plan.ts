@@ -11,6 +11,7 @@ import { paths, subjectOf } from '../../metadata/znode-paths.ts';
 import { catalogOf } from '../catalog.ts';
 import { replicaTranslator } from './placement.ts';
 import { describePoint, RestoreError, type SelectedPoint } from './selection.ts';
+import { unthrottledConfigs } from './throttles.ts';
 import { damageRemedy, verifyPoint } from './verification.ts';
 
 export interface PlanOptions {
@@ -26,6 +27,7 @@ export interface RestorePlan {
   readonly znodes: readonly SavedZnode[];
   readonly brokers: readonly number[];
   readonly source: RestoreSource;
+  readonly removesThrottles: boolean;
 }
 
 /** Tells the brokers what to download. The coordinator stores it in `/recovery`. */
@@ -67,17 +69,19 @@ export async function planRestore(selected: SelectedPoint, options: PlanOptions)
 
   const complete = point.kind === 'partial' ? image.backup.complete : { name, timeMs: point.timeMs };
   const backupState = { ...image.backup, url, point: name, complete, endedRound: image.backup.round };
+  const unthrottled = unthrottledConfigs(image);
   const replaced = new Map([
     // Another id suspends the backup (B7), and the nodes of the original cluster reject those of this one.
     [paths.clusterId, encodeClusterId(randomUuid(options.random))],
     [paths.backup, encodeBackupState(backupState)],
     ...topicContents(selected, replicaTranslator(formerBrokers, brokers), excluded),
+    ...unthrottled.map(({ path, data }) => [path, data] as const),
   ]);
   const znodes = point.tree
     .filter(({ path }) => !describesFormerBrokers(path))
     .map(({ path, data }) => ({ path, data: replaced.get(path) ?? data }));
   const source = { url, backup: backup.id, point: name, excluded, description: describePoint(point) };
-  return { znodes, brokers, source };
+  return { znodes, brokers, source, removesThrottles: unthrottled.length > 0 };
 }
 
 function describesFormerBrokers(path: string): boolean {
