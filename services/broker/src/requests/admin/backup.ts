@@ -13,7 +13,7 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi, type Handler } from '../define-api.ts';
 import { largeCost } from '../limits/request-costs.ts';
 
-/** Whoever chooses the store can read all records. A user with this permission can already grant any other. */
+/** Choosing the store gives access to all records. A user with this permission can already grant any other. */
 const alterCluster = [need('alter', 'cluster')];
 
 export const enableBackupApi = defineApi(backupMethods.enableBackup, {
