@@ -38,6 +38,21 @@ export const identityMutants: readonly Mutant[] = [
       '',
     ],
   ]),
+  ...mutantsOf('row 98', `${broker}log/empty-segments.test.ts`, [
+    [
+      'believe-batches-in-an-empty-segment',
+      'log/recovery.ts',
+      'if (!segment.isEmpty && proofs.isProvenEmpty(segment)) return this.#rejectBatchesOf(segment);',
+      '',
+    ],
+    [
+      'journal-the-first-batch',
+      'log/log-durability.ts',
+      'const namedSegment = active.isEmpty ? undefined : active;',
+      'const namedSegment = active;',
+    ],
+    ['keep-the-empty-proof', 'log/log-durability.ts', 'await proofs.settle();', ''],
+  ]),
   ...mutantsOf('row 99', 'tests/simulation/storage/differing-replicas.test.ts', [
     [
       'rejoin-without-a-comparison',

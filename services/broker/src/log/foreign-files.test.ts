@@ -74,25 +74,6 @@ test('the segment of a deleted topic is damage until it is removed', async () =>
   expect((await restarted(world, again)).damage).toBeUndefined();
 });
 
-test('a foreign segment in a log that was never synced is uncertain until it is removed', async () => {
-  const world = new JournalWorld();
-  await world.start();
-  const other = await world.leasedLog();
-  const empty = await restarted(world, await world.log('empty', 'B'.repeat(22)));
-  const name = '00000000000000000000.log';
-  const { disk } = world.node;
-  const copy = () => disk.writeAtRest(`${empty.directory}/${name}`, disk.contentOf(`${other.directory}/${name}`));
-  const uncertain = { offset: 0, beyondRecoveryPoint: true };
-  expect((await world.afterPowerLoss(empty, copy)).damage).toMatchObject(uncertain);
-  expect((await world.afterPowerLoss(empty)).damage).toMatchObject(uncertain);
-  const log = await restarted(world, empty);
-  expect(log.damage).toMatchObject(uncertain);
-  await world.complete(log.lifecycle.truncateTo(permit, 0));
-  await world.complete(log.assignEpoch(2, 0));
-  await world.write(log);
-  expect(await world.afterPowerLoss(log)).toMatchObject({ damage: undefined, logEndOffset: 1 });
-});
-
 test('a snapshot from before a truncation is ignored, even with its proof', async () => {
   const world = new JournalWorld();
   await world.start();

@@ -45,7 +45,8 @@ test('the segment file is open only while the log has traffic', async () => {
     log.appendAsLeader(batch(1), 0, 0);
     return calls.length;
   };
-  expect([opensForAppend(), opensForAppend()]).toEqual([1, 0]);
+  // The first append also creates the proof of the segment.
+  expect([opensForAppend(), opensForAppend()]).toEqual([2, 0]);
   await world.complete(manager.checkpoint());
   expect(opensForAppend()).toBe(0);
   for (let i = 0; i < 2; i++) await world.complete(manager.checkpoint());

@@ -24,12 +24,19 @@ export class LogDurability {
     health.assertReadable();
     const target = bounds.logEndOffset;
     const { active } = segments;
+    // The first batch of a segment changes its proof, which the journal cannot make durable.
+    const namedSegment = active.isEmpty ? undefined : active;
     let lease: JournalLease | undefined;
     try {
       lease = this.#journal.beforeSync();
+      if (health.state.kind === 'open') proofs.noteIfEmpty(active);
+      if (proofs.needsSettling) {
+        await proofs.settle();
+        segments.namesChanged();
+      }
       if (compactionMark.isDirty) await compactionMark.persist();
       await segments.sync();
-      // Records do not depend on the proof of their segment, which the next sync of the directory makes durable.
+      // A segment without any proof is accepted, so these proofs can wait for the next sync of the directory.
       if (proofs.isDirty) await ignoreShortage(proofs.persist());
     } catch (error) {
       throw this.#parts.fail(error);
@@ -47,7 +54,7 @@ export class LogDurability {
     assert(target <= bounds.logEndOffset && target >= bounds.syncedOffset, 'flushed ≤ log end (L3)');
     bounds.syncedOffset = target;
     bounds.flushedOffset = Math.max(bounds.flushedOffset, target);
-    if (lease !== undefined) lease.namedSegment = active;
+    if (lease !== undefined) lease.namedSegment = namedSegment;
   }
 
   /**

@@ -138,6 +138,9 @@ describe('flush', () => {
     const world = new LogWorld('late');
     const log = await world.open();
     await world.complete(log.leaderEpochs.assign(0, 0));
+    // The first sync of a segment starts later, because it replaces the proof.
+    log.appendAsLeader(batch(1), 0, 0);
+    await world.complete(log.flush());
     log.appendAsLeader(batch(1), 0, 0);
     const first = log.flush();
     await Promise.resolve();
@@ -146,9 +149,9 @@ describe('flush', () => {
     const second = log.flush();
     expect(second).not.toBe(first);
     await world.complete(first);
-    expect(log.flushedOffset).toBe(1);
-    await world.complete(second);
     expect(log.flushedOffset).toBe(2);
+    await world.complete(second);
+    expect(log.flushedOffset).toBe(3);
   });
 
   test('row 56: a failed sync is final for waiting and for later calls', async () => {

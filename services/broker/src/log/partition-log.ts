@@ -444,16 +444,23 @@ export class PartitionLog {
       const nowMs = (): number => this.#options.clock.wallMs();
       if (mustRoll(this.#segments.active, records, nextOffset, this.#config, nowMs)) this.lifecycle.roll(baseOffset);
       this.#segments.active.write(records);
+      if (this.#segments.active.isEmpty) this.#proveStart(records);
     } catch (error) {
       throw this.#health.appendFailed(error);
     }
     const { active } = this.#segments;
-    if (active.isEmpty) this.#proofs.noteStart(active, readInt32(records, batchLayout.crc));
     active.addBatches(records);
     assert(active.nextOffset === nextOffset, `the segment ends at ${active.nextOffset}, not ${nextOffset} (L1)`);
     this.#bounds.logEndOffset = nextOffset;
     this.#aborted.add(this.producers.appended(records, this.#options.clock.wallMs()));
     this.#journal.appended(records, this.#config['flush.before.ack']);
+  }
+
+  #proveStart(records: Uint8Array): void {
+    const proofs = this.#proofs;
+    proofs.noteStart(this.#segments.active, readInt32(records, batchLayout.crc));
+    // After a shortage, the disk says that the segment is empty until the next sync. `onFailure` reports a failure.
+    if (proofs.needsSettling && proofs.isDirty) this.flush().catch(() => {});
   }
 
   #fail(cause: unknown): Error {

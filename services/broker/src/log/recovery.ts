@@ -166,7 +166,6 @@ async function recoverSegments(
     damageMark: isSwapDamaged || lostStart !== undefined ? 'synced-part' : damageMark,
     markedDamage: lostStart ?? (damageMark === 'none' ? undefined : await readMarkedDamage(disk, directory)),
     isLogStartMarked: marked !== undefined,
-    wasNeverSynced: epochs.entries.length === 0 && lacksTraceOfSync(options, names, damageMark),
     startsAt: lostStart?.offset ?? logStartOf({ ...startSources, marked }),
   };
   const segments = await findSegments(
@@ -188,17 +187,6 @@ async function recoverSegments(
   const rebuilt = await new Recovery(input, remaining, epochs, true).run();
   assert(rebuilt !== 'epochs-disagree', 'rebuilt epochs match the batches');
   return { ...rebuilt, ...marks };
-}
-
-/** Whether the last process knew the log and kept proofs, but left no file or checkpoint that follows a sync. */
-function lacksTraceOfSync(options: RecoveryOptions, names: readonly string[], damageMark: DamageMark): boolean {
-  const { adoptsFiles, listed, wasCleanShutdown, isRecoveryPointLost, recoveryPoint, committedOffset = 0 } = options;
-  if (adoptsFiles !== false || listed === undefined || isRecoveryPointLost) return false;
-  if (recoveryPoint > 0 || committedOffset > 0 || baseOffsetsIn(names).some((offset) => offset > 0)) return false;
-  if (names.some((name) => name.endsWith('.proof') || isLeaseMark(name))) return false;
-  // The process that marked the damage has written an empty epoch checkpoint, and may have shut down cleanly.
-  if (damageMark !== 'none') return damageMark === 'beyond-recovery-point';
-  return !wasCleanShutdown && !names.some((name) => name.endsWith('.epochcrc'));
 }
 
 async function markedStartOf(
@@ -237,8 +225,6 @@ interface RecoveryInput extends RecoveryOptions {
    * a deletion.
    */
   readonly isLogStartMarked: boolean;
-  /** No batch has ever counted as durable, because that requires the epoch checkpoint. */
-  readonly wasNeverSynced: boolean;
 }
 
 type RecoveredSegments = Omit<
@@ -317,17 +303,23 @@ class Recovery {
     };
   }
 
-  /** Row 98. Before the first sync, nothing distinguishes the log's own batches from those of a foreign file. */
+  /** Row 98. */
   async #checkOrigin(segment: Segment): Promise<void> {
-    const { wasNeverSynced, proofs } = this.#options;
-    if (wasNeverSynced && !segment.isEmpty) {
-      const reason = 'the first write of the log was never synced, or the segment belongs to another log';
-      this.#damage = { offset: 0, file: segment.path(logSuffix), position: 0, reason, beyondRecoveryPoint: true };
-      this.#epochRecovery.forgetFrom(0);
-      return;
-    }
+    const { proofs } = this.#options;
+    if (!segment.isEmpty && proofs.isProvenEmpty(segment)) return this.#rejectBatchesOf(segment);
     const foreign = await findForeignStart(segment, proofs).catch(falseIfUnreadable);
     if (foreign) this.#setSyncedDamage(segment, foreign);
+  }
+
+  /** The batches of a segment that should be empty are foreign, unless a power failure has interrupted their sync. */
+  #rejectBatchesOf(segment: Segment): void {
+    const { damageMark, wasCleanShutdown, recoveryPoint } = this.#options;
+    const followsCrash = this.#wasDamaged ? damageMark === 'beyond-recovery-point' : !wasCleanShutdown;
+    const mayBeUnsynced = followsCrash && recoveryPoint <= segment.baseOffset;
+    const reason = 'this log never synced a batch in the segment; if it is the right file, delete its .proof.tmp file';
+    const damage = { offset: segment.baseOffset, file: segment.path(logSuffix), position: 0, reason };
+    this.#damage = mayBeUnsynced ? { ...damage, beyondRecoveryPoint: true } : damage;
+    this.#epochRecovery.forgetFrom(segment.baseOffset);
   }
 
   /**

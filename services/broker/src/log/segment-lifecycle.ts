@@ -94,6 +94,7 @@ export class SegmentLifecycle {
     if (nowMs - active.createdMs <= ageMsMax) return false;
     try {
       this.roll(this.#bounds.logEndOffset);
+      this.#parts.proofs.noteIfEmpty(this.#segments.active);
     } catch (error) {
       throw this.#health.appendFailed(error);
     }
@@ -203,10 +204,11 @@ export class SegmentLifecycle {
     }
   }
 
-  /** Runs a change that removes or empties segments, and then withdraws their proofs. */
+  /** Runs a change that removes or empties segments, and then updates their proofs. */
   #remove<T>(work: () => Promise<T>): Promise<T> {
     return this.#exclusive(async () => {
       const result = await work();
+      if (this.#health.state.kind === 'open') this.#parts.proofs.noteIfEmpty(this.#segments.active);
       await this.#parts.proofs.fitTo(this.#segments.snapshot());
       return result;
     });

@@ -1,11 +1,11 @@
 import { crc32c } from '@naru/record';
-import { type Disk, LazyMap } from '@naru/runtime';
+import { type Disk, isDiskError, isDiskShortage, LazyMap } from '@naru/runtime';
 import type { LeaderEpochs } from '../leader-epochs.ts';
 import type { EndOffset } from '../log-types.ts';
-import { baseOffsetOf, logSuffix, type Segment, segmentName } from '../segment/segment.ts';
+import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
 import { readIfExists } from './checkpoint-file.ts';
 
-const markPattern = /^(\d{20}\.[a-z]+)\.(\d+)_(-?\d+)_(\d+)\.proof$/;
+const markPattern = /^(\d{20}\.[a-z]+)\.(\d+)_(-?\d+)_(-1|\d+)\.proof(?:\.tmp)?$/;
 /** The files that are derived from batches, and that only a scan of the log could verify. */
 const derivedPattern = /^\d{20}\.(snapshot|txnindex)$/;
 
@@ -14,6 +14,28 @@ interface Proof {
   readonly checksum: number;
   /** The leader epoch of the last batch that a derived file reflects, or -1. */
   readonly epoch: number;
+}
+
+/** The proof of a segment that has no durable batch. No batch has this checksum. */
+const emptyProof: Proof = { epoch: -1, checksum: -1 };
+/** Earlier releases remove `.tmp` files when they open a log, so their appends cannot contradict this proof. */
+export const emptyProofSuffix = '.proof.tmp';
+
+function isEmptyProof({ checksum }: Proof): boolean {
+  return checksum === emptyProof.checksum;
+}
+
+function fileOf({ baseOffset }: Segment): string {
+  return segmentName(baseOffset) + logSuffix;
+}
+
+/** Durably removes the proof that a segment is empty, after a repair has replaced the segment of a closed log. */
+export async function removeEmptyProof(disk: Disk, directory: string, file: string): Promise<void> {
+  for (const name of await disk.list(directory)) {
+    if (!name.startsWith(file) || !name.endsWith(emptyProofSuffix)) continue;
+    await disk.remove(`${directory}/${name}`);
+    await disk.syncDirectory(directory);
+  }
 }
 
 export interface FileProofsOptions {
@@ -30,18 +52,22 @@ export interface FileProofsOptions {
  * well-formed, and Kafka's formats have no field that would expose it. Each segment, producer snapshot and transaction
  * index therefore has an empty marker file, `<file>.<log>_<epoch>_<checksum>.proof`.
  *
- * A derived file without its proof is rebuilt. A segment that contradicts its proof is damage. The methods that use the
- * disk throw `DiskError`.
+ * A derived file without its proof is rebuilt. A segment that contradicts its proof is damage, but one without a proof
+ * is accepted, so that the loss of a marker file costs no record. An empty segment therefore has a proof too. Its first
+ * append adds the proof of the batch, and the sync that makes the batch durable leaves only that proof.
+ *
+ * The methods that use the disk throw `DiskError`.
  */
 export class FileProofs {
   /** Set when recovery has verified the epochs. */
   epochs: LeaderEpochs | undefined;
   readonly #options: FileProofsOptions;
   readonly #logId: number;
-  /** Keyed by file name. A file has several proofs only if an outdated marker file was restored. */
+  /** Keyed by file name. A file has several proofs while one replaces another, or if an outdated one was restored. */
   readonly #proofs = new LazyMap<string, readonly Proof[]>();
   /** The names of the marker files that do not exist yet. */
   #unwritten: string[] = [];
+  #needsSettling = false;
 
   private constructor(options: FileProofsOptions) {
     this.#options = options;
@@ -59,6 +85,7 @@ export class FileProofs {
       if (options.adoptsFiles || Number(logId) !== proofs.#logId || !present.has(file)) obsolete.push(name);
       else proofs.#proofs.set(file, [...proofs.#of(file), { epoch: Number(epoch), checksum: Number(checksum) }]);
     }
+    proofs.#needsSettling = [...proofs.#proofs].some(([, ofFile]) => ofFile.length > 1);
     await proofs.#removeDurably(obsolete);
     for (const file of options.adoptsFiles ? names.filter((name) => derivedPattern.test(name)) : []) {
       proofs.#add(file, { epoch: -1, checksum: crc32c(await options.disk.readFile(proofs.#pathOf(file))) });
@@ -93,20 +120,62 @@ export class FileProofs {
   }
 
   /** Records the first batch of a segment, unless it is already known. */
-  noteStart({ baseOffset }: Segment, batchCrc: number): void {
-    const file = segmentName(baseOffset) + logSuffix;
-    if (this.#of(file).length === 0) this.#add(file, { epoch: -1, checksum: batchCrc >>> 0 });
+  noteStart(segment: Segment, batchCrc: number): void {
+    const file = fileOf(segment);
+    const proof = { epoch: -1, checksum: batchCrc >>> 0 };
+    if (this.#of(file).length === 0) this.#add(file, proof);
+    // The batch may be acknowledged before any sync, and must then survive a crash of the process.
+    else if (this.isProvenEmpty(segment) && !this.#addNow(file, proof)) this.#unwritten.push(this.#markOf(file, proof));
   }
 
-  isStartOf({ baseOffset }: Segment, batchCrc: number): boolean {
-    return this.#of(segmentName(baseOffset) + logSuffix).some(({ checksum }) => checksum === batchCrc >>> 0);
+  /** Records that a segment is empty, if it is. In a damaged log, a segment may only appear to be empty. */
+  noteIfEmpty(segment: Segment): void {
+    if (segment.isEmpty && !this.#of(fileOf(segment)).some(isEmptyProof)) this.#addNow(fileOf(segment), emptyProof);
+  }
+
+  isStartOf(segment: Segment, batchCrc: number): boolean {
+    return this.#of(fileOf(segment)).some(({ checksum }) => checksum === batchCrc >>> 0);
+  }
+
+  isProvenEmpty(segment: Segment): boolean {
+    const proofs = this.#of(fileOf(segment));
+    return proofs.length > 0 && proofs.every(isEmptyProof);
   }
 
   /** Called after segments were removed or emptied, and before other batches take their place. */
   fitTo(segments: readonly Segment[]): Promise<void> {
-    const used = new Set(segments.flatMap(({ isEmpty, baseOffset }) => (isEmpty ? [] : baseOffset)));
-    const gone = [...this.#proofs].filter(([file]) => file.endsWith(logSuffix) && !used.has(baseOffsetOf(file) ?? -1));
-    return this.#removeDurably(gone.flatMap(([file]) => this.#withdraw(file)));
+    const byFile = new Map(segments.map((segment) => [fileOf(segment), segment]));
+    const outdated = [...this.#proofs].flatMap(([file]) => {
+      if (!file.endsWith(logSuffix)) return [];
+      const segment = byFile.get(file);
+      if (segment === undefined) return this.#withdraw(file);
+      return segment.isEmpty ? this.#withdraw(file, (proof) => !isEmptyProof(proof)) : [];
+    });
+    return this.#removeDurably(outdated);
+  }
+
+  /** Whether `settle` and a sync of the directory are due before the latest batches count as durable. */
+  get needsSettling(): boolean {
+    return this.#needsSettling;
+  }
+
+  /** Withdraws the proof that a segment is empty from each segment that has received a batch. */
+  async settle(): Promise<void> {
+    const { disk } = this.#options;
+    this.#needsSettling = false;
+    for (const [file, proofs] of [...this.#proofs]) {
+      const start = proofs.find((proof) => !isEmptyProof(proof));
+      if (start === undefined) continue;
+      for (const name of this.#withdraw(file, isEmptyProof)) {
+        try {
+          // A rename is atomic, so a power failure leaves at least one of the two proofs.
+          await disk.rename(this.#pathOf(name), this.#pathOf(this.#markOf(file, start)));
+        } catch (error) {
+          if (!isDiskShortage(error) && !isDiskError(error, 'not-found')) throw error;
+          await disk.remove(this.#pathOf(name));
+        }
+      }
+    }
   }
 
   get isDirty(): boolean {
@@ -134,10 +203,26 @@ export class FileProofs {
     this.#unwritten.push(this.#markOf(file, proof));
   }
 
+  /** Adds a proof to those of the file. Returns false if a shortage has prevented the creation of its marker file. */
+  #addNow(file: string, proof: Proof): boolean {
+    this.#proofs.set(file, [...this.#of(file), proof]);
+    this.#needsSettling = true;
+    try {
+      const mark = this.#options.disk.openNow(this.#pathOf(this.#markOf(file, proof)), { create: true });
+      mark.close().catch(() => {});
+      return true;
+    } catch (error) {
+      if (isDiskShortage(error)) return false;
+      throw error;
+    }
+  }
+
   /** Returns the names of the marker files to remove. */
-  #withdraw(file: string): readonly string[] {
-    const names = this.#of(file).map((proof) => this.#markOf(file, proof));
-    this.#proofs.delete(file);
+  #withdraw(file: string, isOutdated: (proof: Proof) => boolean = () => true): readonly string[] {
+    const names = this.#of(file).flatMap((proof) => (isOutdated(proof) ? this.#markOf(file, proof) : []));
+    const kept = this.#of(file).filter((proof) => !isOutdated(proof));
+    if (kept.length > 0) this.#proofs.set(file, kept);
+    else this.#proofs.delete(file);
     this.#unwritten = this.#unwritten.filter((name) => !names.includes(name));
     return names;
   }
@@ -151,8 +236,8 @@ export class FileProofs {
     if (names.length > 0) await this.#options.disk.syncDirectory(this.#options.directory);
   }
 
-  #markOf(file: string, { epoch, checksum }: Proof): string {
-    return `${file}.${this.#logId}_${epoch}_${checksum}.proof`;
+  #markOf(file: string, proof: Proof): string {
+    return `${file}.${this.#logId}_${proof.epoch}_${proof.checksum}${isEmptyProof(proof) ? emptyProofSuffix : '.proof'}`;
   }
 
   #pathOf(name: string): string {

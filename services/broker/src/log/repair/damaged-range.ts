@@ -1,4 +1,5 @@
 import type { Disk, Random } from '@naru/runtime';
+import { removeEmptyProof } from '../files/file-proofs.ts';
 import { writeTopicId } from '../files/partition-directory.ts';
 import { strayPathOf } from '../files/quarantined-segments.ts';
 import type { PartitionLog } from '../partition-log.ts';
@@ -100,5 +101,6 @@ export async function installReplacement(
   // The log may now start with its next segment.
   if ((await disk.stat(target)) === undefined) await disk.rename(replacement, target);
   await disk.syncDirectory(directory);
+  await removeEmptyProof(disk, directory, segmentName(baseOffset) + logSuffix);
   return path;
 }
