@@ -108,7 +108,7 @@ export const seedsThatFailed: readonly { readonly seed: number; readonly showed:
   { seed: 1051, showed: 'code of a process that was killed during a write failed the run' },
   { seed: 2_000_000_037, showed: 'a share partition woke itself endlessly while it deferred a write (crash)' },
   { seed: 2_000_000_098, showed: 'a corrupt epoch in the last batch of a segment won the comparison of logs' },
-  { seed: 3_000_000_024, showed: 'not repaired: a postponed job has used an attempt, for an unknown reason (Q4)' },
+  { seed: 3_000_000_024, showed: 'the run did not see a delivery whose connection was lost in the same turn (Q4)' },
 ];
 
 /** The same, of sweeps with transactions in all runs. */

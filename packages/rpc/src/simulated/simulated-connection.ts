@@ -157,10 +157,11 @@ export class SimulatedConnection implements StreamLink {
 
   #lost(error: NetworkError | undefined): void {
     if (this.#closed) return;
+    // The closed connection discards these frames, but a checker that observes it must see all that this side has sent.
+    this.#flush();
     this.#closed = true;
     this.#keepalive?.cancel();
     this.#linger?.cancel();
-    this.#outbox = [];
     const failure = new RpcError('unavailable', error === undefined ? 'the connection closed' : error.message);
     for (const stream of [...this.streams.values()]) stream.connectionLost(failure);
     this.streams.clear();
