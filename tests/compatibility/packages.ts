@@ -5,7 +5,7 @@ import { pack, packNaru, pinnedNode, root, runOrThrow } from '../package/packed.
 import { extract, recorded } from './archives.ts';
 import type { RestoredCluster } from './restored-cluster.ts';
 
-const services = ['client', 'streams', 'testing'];
+const services = ['client', 'schema-registry', 'streams', 'testing'];
 
 /** Creates a project that has today's published packages, and the libraries of the checkout. Returns its path. */
 export async function installPackages(directory: string): Promise<string> {
