@@ -14,8 +14,14 @@ export const keepCompilerThreads = '-XX:-UseDynamicNumberOfCompilerThreads';
 const javaOptions = ['-Xms1G', '-Xmx1G', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20', keepCompilerThreads];
 
 /**
+ * Linux can divide the cores among sessions before it divides them among threads. Each node of Naru has its own
+ * session, so each node of Kafka gets one too. Ctrl-C then no longer reaches the node, which ends with its parent.
+ */
+const launcher = process.platform === 'linux' ? ['setsid', 'setpriv', '--pdeathsig', 'KILL'] : [];
+
+/**
  * Starts three brokers. With its defaults, Kafka acknowledges records once they are in the page cache of the replicas.
  */
 export async function startApacheCluster(options: Partial<ApacheKafkaOptions> = {}): Promise<ApacheKafka> {
-  return ApacheKafka.start({ classPath: await release.classPath(), javaOptions, nodes: 3, ...options });
+  return ApacheKafka.start({ classPath: await release.classPath(), javaOptions, launcher, nodes: 3, ...options });
 }

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Floor } from '../limits/floor.ts';
 import { JavaLoad } from '../load/java-load.ts';
 import { Driver, type Loads, type Metric, metrics, observe, type Result, warmUpNote } from '../load/measurements.ts';
@@ -11,6 +12,7 @@ import { modelGp3, type Variant, variantOf } from '../load/variants.ts';
 import { needsJavaClient, type Workload, workloadOf } from '../load/workloads.ts';
 import { type Figure, formatValue, median } from '../report.ts';
 import { ifKafkaIsAvailable, type Settings, startKafka, startNaru } from '../systems.ts';
+import { costOf } from '../usage.ts';
 
 /** Both lists are separated by commas. The first system is compared with the others. */
 interface Table {
@@ -19,13 +21,12 @@ interface Table {
 }
 
 const on = (systems: string, workloads: string): Table => ({ systems, workloads });
-const short = 'full-24,paced-100,full-100';
 
 export const comparisons = {
   load: on('naru,kafka', 'json-24,zstd-24,fan-out-24,transactions-24,replay-24,paced-100,write-100,many-full-100'),
-  secured: on('naru+tls,kafka+tls', short),
+  secured: on('naru+tls,kafka+tls', 'full-24,full-100'),
   sustained: on('naru+tls,kafka+tls,naru+tls+backup', 'sustained-24'),
-  gp3: on('naru+gp3,kafka+gp3,kafka-synced+gp3', short),
+  gp3: on('naru+gp3,kafka+gp3,kafka-synced+gp3', 'json-24,paced-100'),
   floor: on('naru,floor', 'sdk-single-3,sdk-batched-3'),
   checkpoint: on('naru', 'checkpoint-100'),
   crash: on('naru', 'crash-1000'),
@@ -75,6 +76,8 @@ interface Column {
   syncMs?: number;
   warmUpSeconds?: number;
   isWarm?: boolean;
+  /** The share of a core that the system uses between its runs, and thus during the runs of the others. */
+  idlePercent?: number;
 }
 
 type Runner = (workload: Workload) => Promise<Result>;
@@ -158,6 +161,8 @@ async function start(
   const secondsMax = options.warmUpSeconds ?? (product === 'kafka' ? 900 : 120) * options.scale;
   column.isWarm = await driver.warmUp(workloads, secondsMax);
   column.warmUpSeconds = Math.round((performance.now() - startMs) / 1_000);
+  const idle = await costOf(system.pids, () => delay(5_000 * options.scale));
+  column.idlePercent = (100 * idle.cpuSeconds) / idle.seconds;
   if (store) await driver.enableBackup(store.path);
   return (workload) => driver.measure(workload);
 }
@@ -232,6 +237,7 @@ function figuresOf(columns: readonly Column[]): Figure[] {
   return [
     figure('Before the load: one sync', 'ms', ({ syncMs }) => [syncMs]),
     { ...figure('Before the load: warm-up', 's', ({ warmUpSeconds }) => [warmUpSeconds]), note: warmUpNote(cut) },
+    figure('Before the load: idle', '% of a core', ({ idlePercent }) => [idlePercent]),
     ...measured.filter(({ runs = {} }) => Object.values(runs).flat().length > 0),
   ];
 }

@@ -10,6 +10,8 @@ export interface ApacheKafkaOptions {
   readonly classPath: string;
   readonly javaOptions: readonly string[];
   readonly nodes: number;
+  /** A command that executes the command line of each node in its own process. */
+  readonly launcher?: readonly string[];
   /** Security protocols that get a listener of the same name, in addition to PLAINTEXT. */
   readonly protocols?: readonly string[];
   /** Additional lines for the properties file of each node. Without them, Kafka's defaults apply. */
@@ -29,11 +31,13 @@ const clusterId = 'YmVuY2gtb24ta2Fma2EtMQ';
 export class ApacheKafka implements AsyncDisposable {
   readonly directory: string;
   readonly #java: readonly string[];
+  readonly #launcher: readonly string[];
   readonly #nodes: Listeners[] = [];
   #programs: Program[] = [];
 
-  private constructor(directory: string, { javaOptions, classPath }: ApacheKafkaOptions) {
+  private constructor(directory: string, { javaOptions, classPath, launcher = [] }: ApacheKafkaOptions) {
     this.directory = directory;
+    this.#launcher = launcher;
     this.#java = [...javaOptions, '-cp', classPath];
   }
 
@@ -78,7 +82,8 @@ export class ApacheKafka implements AsyncDisposable {
   /** Starts a node that is not running, and does not wait until it is ready. */
   startNode(id: number): void {
     const options = { cwd: this.directory, logFile: join(this.directory, 'output.txt') };
-    this.#programs[id - 1] = new Program('java', [...this.#java, 'kafka.Kafka', `${id}.properties`], options);
+    const [program, ...argv] = [...this.#launcher, 'java', ...this.#java, 'kafka.Kafka', `${id}.properties`];
+    this.#programs[id - 1] = new Program(program as string, argv, options);
   }
 
   /** The processes of the nodes, in the order of their ids. */
