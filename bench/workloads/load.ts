@@ -158,7 +158,7 @@ async function start(
   const system = running.use(await (product === 'kafka' ? startKafka : startNaru)({ settings, isSecure, checkout }));
   const driver = running.use(new Driver(system, loads, options.scale));
   const startMs = performance.now();
-  const secondsMax = options.warmUpSeconds ?? (product === 'kafka' ? 900 : 120) * options.scale;
+  const secondsMax = options.warmUpSeconds ?? 900 * options.scale;
   column.isWarm = await driver.warmUp(workloads, secondsMax);
   column.warmUpSeconds = Math.round((performance.now() - startMs) / 1_000);
   const idle = await costOf(system.pids, () => delay(5_000 * options.scale));
