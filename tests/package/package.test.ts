@@ -153,7 +153,8 @@ describe('the tarball of @naru/client in an empty project', () => {
   test('the name of every error is that of its class, also in the bundle', async () => {
     const program = `import * as sdk from '@naru/client';
       const classes = Object.entries(sdk).filter(([, one]) => typeof one === 'function' && one.prototype instanceof Error);
-      console.log(classes.length, classes.filter(([name, one]) => name !== new one('', {}).name).map(([name]) => name));`;
+      const create = (one) => new one(one === sdk.PostponeError ? 1_000 : '', {});
+      console.log(classes.length, classes.filter(([name, one]) => name !== create(one).name).map(([name]) => name));`;
     const output = await runOrThrow(pinnedNode, ['--input-type=module', '-e', program], project);
     expect(output).toMatch(/^\d\d \[\]\n$/);
   });
