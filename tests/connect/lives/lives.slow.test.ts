@@ -44,17 +44,21 @@ it.for(targetProducts)(
       'ALTER TABLE t ADD seen timestamp(3) NOT NULL',
       'ALTER TABLE t RENAME note TO label',
     ].map((sql) => ({ name: sql, sql }));
-    expect(await Array.fromAsync(playMigrations(copy, migrations, 1))).toMatchObject(
-      [false, true, false].map((neededEmptyTables) => ({ outcome: 'unattended', neededEmptyTables, unfilled: [] })),
-    );
+    const results = playMigrations(copy, migrations, 1);
+    const playNext = async (neededEmptyTables: boolean) =>
+      expect((await results.next()).value).toMatchObject({ outcome: 'unattended', neededEmptyTables, unfilled: [] });
+    await playNext(false);
+    await playNext(true);
+    // The faults precede the rename, whose repair would undo them.
     for (const fault of [
-      "UPDATE t SET label = CONCAT(label, ' ')",
+      "UPDATE t SET note = CONCAT(note, ' ')",
       'UPDATE t SET price = price + 0.00000000000000000001',
       "UPDATE t SET seen = seen + INTERVAL '0.000001' SECOND",
       'DELETE FROM t',
       'INSERT INTO t (id) VALUES (-1)',
     ]) {
-      await copy.run("UPDATE t SET label = label || ''");
+      // Every row must change, or the copy is equal before these events arrive, and they then undo the fault.
+      await copy.run('UPDATE t SET note = md5(note)');
       await settle(copy);
       await copy.target.query(fault);
       await expect(settle(copy, 0), fault).rejects.toMatchObject({
@@ -62,5 +66,6 @@ it.for(targetProducts)(
         message: expect.stringMatching(/^t: the \w+ alone has/m),
       });
     }
+    await playNext(false);
   },
 );
