@@ -15,6 +15,8 @@ const onEveryMachine: Skips = {
   'PostgreSQL has this timeout from version 17': /migrations\.test\.ts > .*\b1[0-6]\b.*transaction_timeout$/,
   'PostgreSQL publishes these columns from version 18':
     /migrations\.test\.ts > .*\b1[0-7]\b.*can have generated columns/,
+  'the test needs the enum types of PostgreSQL':
+    /sql-repairs\.slow\.test\.ts > copies in '(?!PostgreSQL).*the constraints that only the copy still has$/,
   'Debian provides neither of them': /^deploy > aws-hosts > (Amazon Linux|Grafana)$/,
 };
 
