@@ -20,3 +20,6 @@
     - name: No output with --check
       ansible.builtin.command: df
       changed_when: false
+    - name: A tuple added to a list
+      ansible.builtin.debug:
+        msg: "{{ [playbook_dir] + ansible_inventory_sources }}"

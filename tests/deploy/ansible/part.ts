@@ -72,7 +72,7 @@ async function checkRules({ python, version }: Ansible, results: Results): Promi
   const problems = await problemsOf(...globSync(`${playbookFolder}/{*,roles/*/!(meta)/*}.{yml,j2}`));
   results.check(`${version}: conditions, facts and privileges follow the rules`, problems === '', problems);
   const broken = await problemsOf(join(import.meta.dirname, 'broken.yml'));
-  results.check(`${version}: each rule detects its violation`, broken.match(/ must /g)?.length === 6, broken);
+  results.check(`${version}: each rule detects its violation`, broken.match(/ must /g)?.length === 7, broken);
 }
 
 /** Most conditions of checks.yml are evaluated only when the hosts have data. */

@@ -64,6 +64,8 @@ for path in sys.argv[1:]:
         text = file.read()
     facts = re.findall(rf"\b(?!{NOT_FACTS}\b)ansible_\w+", text)
     problems = [f"a fact must be read from ansible_facts: {fact}" for fact in facts]
+    if re.search(r"ansible_inventory_sources(?!\s*\|)", text):
+        problems.append("ansible_inventory_sources can be a tuple, and must pass through a filter such as list")
     if path.endswith(".yml"):
         problems.extend(problems_in(yaml.safe_load(text)))
     for problem in problems:

@@ -4,7 +4,7 @@
 
 - name: Look for hosts and groups that choose their own release, which this play cannot see
   ansible.builtin.command:
-    argv: "{{ ['grep', '-rqsE', '--exclude=all.yml', '^ *naru_release'] + ansible_inventory_sources + folders }}"
+    argv: "{{ ['grep', '-rqsE', '--exclude=all.yml', '^ *naru_release'] + ansible_inventory_sources | list + folders }}"
   register: aws_own_releases
   changed_when: false
   check_mode: false
