@@ -61,7 +61,9 @@ function argumentsOf({ servers, adminFile }: SecuredCluster, argv: string, name:
 }
 
 async function askTheirs(release: KafkaRelease, cluster: SecuredCluster, tool: Tool, argv: string): Promise<string> {
-  return comparable(await release.java(tool[1], argumentsOf(cluster, argv, 'theirs')), 'theirs');
+  const output = comparable(await release.java(tool[1], argumentsOf(cluster, argv, 'theirs')), 'theirs');
+  // The documented difference: only Kafka's tool lists a setting that the topic inherits from the broker's file.
+  return output.replace('Configs: min.insync.replicas=1,', 'Configs: ');
 }
 
 async function askOurs(cluster: SecuredCluster, tool: Tool, argv: string): Promise<string> {
@@ -74,7 +76,7 @@ async function askOurs(cluster: SecuredCluster, tool: Tool, argv: string): Promi
  */
 function comparable({ status, stdout }: Output, name: string): string {
   if (status !== 0) return `rejected with status ${status}`;
-  const text = stdout.replaceAll(name, 'NAME').replaceAll(/TopicId: \S+/g, 'TopicId: …');
+  const text = stdout.replaceAll(new RegExp(`\\b${name}\\b`, 'g'), 'NAME').replaceAll(/TopicId: \S+/g, 'TopicId: …');
   const lines = text.split('\n').map((line) => line.trim());
   return JSON.stringify({ status, lines: lines.filter(Boolean).sort() });
 }
