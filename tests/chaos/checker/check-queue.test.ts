@@ -44,6 +44,8 @@ const rulesOf = (history: QueueHistory, atMs = faultMs): string =>
 const late = run(plain, 500, 'unconfirmed', 1, 'b');
 const overlap = (of: string, fromMs = 50, toMs = 600): Overlap[] => [{ of, fromMs, toMs }];
 const released = run(extra, 100, 'released');
+const releasedAtLimit = (count: number): JobEvent[] =>
+  Array.from({ length: count }, (_, i) => run(extra, 300 * i, 'released', 5)).flat();
 
 test.each<[string, string, Additions]>([
   ['a correct history', '', {}],
@@ -59,6 +61,9 @@ test.each<[string, string, Additions]>([
   ['two acceptances', 'Q2', { events: run(plain, 500), overlaps: overlap('jobs-0') }],
   ['a sixth attempt', 'Q4', { events: run(extra, 100, '', 6) }],
   ['a lost delivery count', 'Q4', { events: [...released, ...run(extra, 900)] }],
+  ['four retries after crashes have used the deliveries', '', { events: releasedAtLimit(4) }],
+  ['a fifth retry', 'Q4', { events: releasedAtLimit(5) }],
+  ['a count that falls below the limit', 'Q4', { events: [...releasedAtLimit(1), ...run(extra, 900, undefined, 4)] }],
   ['an early retry', 'Q4', { events: [...released, ...run(extra, 200, undefined, 2)] }],
   ['a job of an aborted transaction', 'T5', { events: run('atomic/0/plain', 100) }],
   ['a job that compaction has removed since', '', { events: run('compacted/0/plain', 100, '') }],

@@ -109,10 +109,14 @@ function* wrongAttempts(own: readonly JobEvent[]): Generator<string> {
   const confirmed = own.filter((event) => event.step === 'released' || isFinal(event));
   const runOf = (event: JobEvent): JobEvent =>
     runs.findLast((run) => isSameDelivery(run, event) && run.atMs <= event.atMs) ?? event;
-  for (const release of confirmed.filter(({ step }) => step === 'released')) {
+  const releases = confirmed.filter(({ step }) => step === 'released');
+  if (releases.length >= deliveryLimit) yield `was retried after ${releases.length} failures`;
+  for (const release of releases) {
     const { attempt, atMs } = runOf(release);
     for (const next of confirmed.map(runOf).filter((run) => run.atMs > atMs)) {
-      if (next.attempt <= attempt) yield `had attempt ${next.attempt} after the release of attempt ${attempt}`;
+      // Crashes use none of a job's retries, so the count can reach the limit early. It then stays there.
+      if (next.attempt < Math.min(attempt + 1, deliveryLimit))
+        yield `had attempt ${next.attempt} after the release of attempt ${attempt}`;
       else if (next.atMs < atMs + backoffMs - clockToleranceMs)
         yield `was retried after only ${Math.round(next.atMs - atMs)} ms`;
     }
