@@ -55,7 +55,11 @@ export class CellBackup {
     const cluster = this.#cluster;
     const { point, earlierMs } = this.#choosePoint(transactions);
     const [first = '', ...others] = cluster.nodes.map(({ name }) => name);
-    for (const { directory } of cluster.nodes) renameSync(join(directory, 'data'), join(directory, 'lost'));
+    for (const { directory } of cluster.nodes) {
+      renameSync(join(directory, 'data'), join(directory, 'lost'));
+      // The shim that traces syncs needs the directory when the process starts.
+      mkdirSync(join(directory, 'data'));
+    }
     const stored = this.#files().join();
     const options = ['--point', `${point.round}`, '--config', cluster.coordinatorFile(first)];
     this.#note(await cluster.tool('naru', 'backup', 'restore', storeOf(cluster), ...options));
