@@ -74,12 +74,12 @@ export const codeAreas: readonly Area[] = [
   {
     paths: [`${broker}/**/share*/**`, `${client}/worker/**`],
     tests: ['simulation/{queues/*,sdk/worker}', '**/share-*', 'manual/queues', 'compatibility/programs'],
-    stages: ['queue-seeds'],
+    stages: ['queue-seeds', 'queue-chaos'],
   },
   {
     paths: [`${broker}/{backup,restore/points,replication/tiering}/**`, 'services/cli/src/backup/**'],
     tests: ['simulation/{backup-rounds,restore,tiering}/*', 'compatibility/backups/*'],
-    stages: ['backup-seeds'],
+    stages: ['backup-seeds', 'backup-chaos'],
   },
   {
     paths: [`${broker}/{requests,listeners}/**`, 'packages/kafka-protocol/src/**'],

@@ -83,6 +83,7 @@ function inBackground(stage: Stage): Stage {
   return { ...stage, runs: 'background', minutesMax: stage.minutesMax + 60 };
 }
 
+const chaos = `npm run chaos -- --out ${reportsFolder}/chaos`;
 const keptSeeds = sweep('kept-seeds', 'npm run sim -- --kept --resume', 30);
 const exhaustive = sweep('exhaustive', 'npm run sim:exhaustive -- --resume', 30);
 
@@ -95,6 +96,8 @@ export const strongerStages: readonly Stage[] = [
   keptSeeds,
   sweep('backup-seeds', 'npm run sim -- --from 3000000001 --seeds 16 --resume', 10),
   sweep('queue-seeds', 'npm run sim -- --from 2000000001 --seeds 16 --resume', 10),
+  { name: 'backup-chaos', command: `${chaos} --once --cell backup/power-loss`, minutesMax: 6, programs: faults },
+  { name: 'queue-chaos', command: `${chaos} --once --cell queue/kill-leader`, minutesMax: 6, programs: faults },
 ];
 
 const common: readonly Stage[] = [
@@ -117,8 +120,6 @@ const common: readonly Stage[] = [
   inBackground({ name: 'docs', command: 'npm run docs -- --emit none', minutesMax: 5 }),
   { name: 'workflows', command: 'node scripts/ci/check-workflows.ts', minutesMax: 2, programs: ['actionlint'] },
 ];
-
-const chaos = `npm run chaos -- --out ${reportsFolder}/chaos`;
 
 export const profiles: Readonly<Record<'pull-request' | 'nightly', readonly Stage[]>> = {
   // It must stay below 20 minutes on two cores, including the installation.
