@@ -45,7 +45,7 @@ export const codeAreas: readonly Area[] = [
   },
   {
     paths: [`${broker}/log/directories/space-*`, 'services/coordinator/src/disk-reserve.ts'],
-    tests: ['chaos/full-disks'],
+    tests: ['chaos/{full-disks,reserve}'],
   },
   {
     paths: [`${broker}/{controller,metadata}/**`],

@@ -24,7 +24,8 @@ export async function lockDirectory(directory: string): Promise<DiskLock> {
       return openStore(path);
     });
     reserve.resize(sizeBytes);
-    return { ...lock, reserve };
+    await reserve.synced;
+    return { reserve, release: () => reserve.synced.then(lock.release) };
   } catch (error) {
     if (!isLocked(error)) throw toDiskError((error as Error).cause ?? error, 'lock', directory);
     throw new DiskError('locked', directory, `cannot lock ${directory}: another process uses it`, { cause: error });
