@@ -134,4 +134,5 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 500_078, showed: 'a log that opened on a full disk was synced, but did not say so (R2 now reads the disk)' },
   { seed: 18_675_533, showed: 'the run read a segment after a power loss, before the journal was replayed (R4)' },
   { seed: 774_437_717, showed: 'a foreign segment replaced that of an unused log, and was committed (row 98)' },
+  { seed: 2_084_313_524, showed: 'a corrected clock moved with each comparison, and ended a delay early (Q4)' },
 ];

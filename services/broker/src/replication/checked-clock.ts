@@ -1,6 +1,9 @@
 import type { Clock } from '@naru/runtime';
 import { skewMsMax, type TimeBounds, timeBounds } from './core/cleanup-terms.ts';
 
+/** Comparisons vary with the latency of the witnesses. A clock that followed each of them would end delays early. */
+const noiseMsMax = 1_000;
+
 /**
  * The clock of a broker: that of its host, corrected if the clocks of the other hosts contradict it. It keeps the
  * result of the last comparison, and the monotonic clock advances that result.
@@ -67,7 +70,8 @@ export class CheckedClock implements Clock {
     if (offsets === undefined) return;
     this.#comparedOffsetMs = ownMs;
     this.#offsets = offsets;
-    if (offsets.latestMs - offsets.earliestMs < skewMsMax) this.#certainOffsetMs = offsets.earliestMs;
+    const isNoise = Math.abs(offsets.earliestMs - (this.#certainOffsetMs ?? Number.POSITIVE_INFINITY)) < noiseMsMax;
+    if (!isNoise && offsets.latestMs - offsets.earliestMs < skewMsMax) this.#certainOffsetMs = offsets.earliestMs;
   }
 
   /** How far a clock with this offset may be from the true time. It is 0 until a witness has responded. */
