@@ -44,3 +44,11 @@ test('delays follow the clock only when a majority has moved', () => {
   clock.compare([trueMs + hourMs]);
   expect(clock.steady.wallMs()).toBe(trueMs + hourMs);
 });
+
+test('Q4: delays on a corrected clock do not follow the latency of the witnesses', () => {
+  const { clock } = clockAt(-hourMs, 0, 0);
+  for (const noiseMs of [60, -60]) {
+    clock.compare([trueMs + noiseMs, trueMs + noiseMs]);
+    expect(clock.steady.wallMs()).toBe(trueMs);
+  }
+});
