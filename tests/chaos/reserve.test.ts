@@ -9,6 +9,8 @@ test.skipIf(!Ext4Image.isAvailable).each([0, 1_048_576])(
     const { disk } = createNodeRuntime();
     const first = await disk.lock(image.path);
     first.reserve?.resize(bytes);
+    // The lock syncs the space that it needs itself.
+    if (bytes > 0) await first.reserve?.sync();
     await first.release();
     image.cutPower();
     image.fill();

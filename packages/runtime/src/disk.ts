@@ -73,6 +73,8 @@ export interface ReserveFile {
   readonly sizeBytes: number;
   /** The file grows only as far as the disk has space. */
   resize(bytes: number): void;
+  /** Makes the size durable. Another program could otherwise take the space that a power failure frees. */
+  sync(): Promise<void>;
   /** Like `Disk.freeBytes`, but synchronous. Undefined if the measurement fails. */
   freeBytesNow(): number | undefined;
 }

@@ -23,6 +23,8 @@ export class SpaceReserve {
   readonly #file: ReserveFile;
   #borrowersCount = 0;
   #lentBytes = 0;
+  #needsSync = false;
+  #isSyncing = false;
 
   constructor(file: ReserveFile) {
     this.#file = file;
@@ -39,6 +41,8 @@ export class SpaceReserve {
     const { sizeBytes } = this.#file;
     const change = Math.floor(Math.min(wantedBytes - sizeBytes, stepBytesMax, freeBytes - leftBytes));
     if (change > 0 || sizeBytes > 2 * wantedBytes) this.#file.resize(sizeBytes + change);
+    this.#needsSync ||= change > 0;
+    if (this.#needsSync && !this.#isSyncing) void this.#sync();
   }
 
   /** Runs a repeatable write with growing loans, until it succeeds or the reserve is empty. */
@@ -90,6 +94,16 @@ export class SpaceReserve {
     }
   }
 
+  /** Nothing waits for the sync, and the next adjustment repeats a failed one. The writes of data report the fault. */
+  async #sync(): Promise<void> {
+    this.#needsSync = false;
+    this.#isSyncing = true;
+    await this.#file.sync().catch(() => {
+      this.#needsSync = true;
+    });
+    this.#isSyncing = false;
+  }
+
   /** Returns false if nothing was left to release. */
   #release(bytes: number, keptBytes: number): boolean {
     const before = this.#file.sizeBytes;
@@ -102,5 +116,7 @@ export class SpaceReserve {
     if (--this.#borrowersCount > 0 || this.#lentBytes === 0) return;
     this.#file.resize(this.heldBytes);
     this.#lentBytes = 0;
+    // On a full disk, a loan ends after every write, so the sync waits until the disk has space again.
+    this.#needsSync = true;
   }
 }

@@ -24,8 +24,9 @@ export async function lockDirectory(directory: string): Promise<DiskLock> {
       return openStore(path);
     });
     reserve.resize(sizeBytes);
-    await reserve.synced;
-    return { reserve, release: () => reserve.synced.then(lock.release) };
+    // The writes of data report a disk that cannot sync.
+    await reserve.sync().catch(() => undefined);
+    return { ...lock, reserve };
   } catch (error) {
     if (!isLocked(error)) throw toDiskError((error as Error).cause ?? error, 'lock', directory);
     throw new DiskError('locked', directory, `cannot lock ${directory}: another process uses it`, { cause: error });

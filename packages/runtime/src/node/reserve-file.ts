@@ -16,15 +16,9 @@ export function spaceOf(found: Pick<StatsFs, 'bsize' | 'bavail' | 'blocks'> & { 
   return { freeBytes: found.bavail * unitBytes, totalBytes: found.blocks * unitBytes };
 }
 
-/**
- * The file is synced in the background when it reaches a new size, because another program could take the space that
- * a power failure frees. The return of a loan is not synced: on a full disk, it follows every write.
- */
 export class NodeReserveFile implements ReserveFile {
   readonly #path: string;
   #fileBytes: number;
-  #largestBytes = 0;
-  #synced = Promise.resolve();
 
   constructor(path: string) {
     this.#path = path;
@@ -37,15 +31,11 @@ export class NodeReserveFile implements ReserveFile {
 
   resize(bytes: number): void {
     this.#resizeFile(bytes + lockBytes);
-    if (this.#fileBytes <= this.#largestBytes) return;
-    this.#largestBytes = this.#fileBytes;
-    // The writes of data report a disk that cannot sync.
-    this.#synced = this.#synced.then(() => this.#sync()).catch(() => undefined);
   }
 
-  /** Resolves when the syncs so far have ended. */
-  get synced(): Promise<void> {
-    return this.#synced;
+  async sync(): Promise<void> {
+    const file = await open(this.#path, 'r+');
+    await file.sync().finally(() => file.close());
   }
 
   /** Frees the space that taking the lock needs. */
@@ -71,11 +61,6 @@ export class NodeReserveFile implements ReserveFile {
       // On a full disk, the file has taken what remained. The writes of data report every other fault of the disk.
     }
     this.#fileBytes = this.#measure();
-  }
-
-  async #sync(): Promise<void> {
-    const file = await open(this.#path, 'r+');
-    await file.sync().finally(() => file.close());
   }
 
   #measure(): number {

@@ -41,6 +41,7 @@ export function simulatedReserve(tree: Occupant, path: string, isAlive: () => bo
     resize: (bytes) => {
       if (isAlive()) tree.allocations.set(path, Math.min(bytes, sizeBytes() + tree.freeBytes));
     },
+    sync: async () => {},
     freeBytesNow: () => tree.freeBytes,
   };
 }
