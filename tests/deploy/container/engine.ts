@@ -7,7 +7,9 @@ import type { Image } from './container.ts';
 
 const timeoutMs = 300_000;
 /** Podman's default limits exceed the hard limits of many CI machines, which often delegate no cgroups either. */
-export const runFlags = ['--pull=never', '--cgroups=disabled', '--ulimit=nofile=8192', '--ulimit=nproc=4096'];
+const runFlags = ['--pull=never', '--cgroups=disabled', '--ulimit=nofile=8192', '--ulimit=nproc=4096'];
+/** crun rejects a host that mounts both versions of cgroups, even if it uses neither. Only the command sees this change. */
+const withOneCgroupVersion = ['--mount', 'sh', '-c', 'umount /sys/fs/cgroup/unified 2> /dev/null; exec "$@"', '-'];
 
 /** Podman and Buildah with a temporary store, so that the machine's images and containers remain untouched. */
 export class Engine implements Disposable {
@@ -25,13 +27,15 @@ export class Engine implements Disposable {
     process.once('exit', this.#remove);
   }
 
-  attempt(argv: readonly string[]): Promise<Output> {
-    return run('podman', [...this.#flags, ...argv], { timeoutMs });
+  /** Runs an image without a network, until its command exits. */
+  runOnce(image: string, ...command: readonly string[]): Promise<Output> {
+    const argv = [...this.#flags, 'run', '--rm', ...runFlags, '--network=none', image, ...command];
+    return run('unshare', [...withOneCgroupVersion, 'podman', ...argv], { timeoutMs });
   }
 
   /** Returns the standard output. Throws if the command fails. */
   async podman(...argv: readonly string[]): Promise<string> {
-    const { status, stdout, stderr } = await this.attempt(argv);
+    const { status, stdout, stderr } = await run('podman', [...this.#flags, ...argv], { timeoutMs });
     if (status !== 0) throw new Error(`podman ${argv[0]}: ${lastLine(stderr || stdout)}`);
     return stdout.trim();
   }

@@ -4,7 +4,7 @@ import { isInstalled, lastLine, run } from '../../harness/processes.ts';
 import { debianSlim } from '../hosts/image.ts';
 import { buildReleases } from '../hosts/releases.ts';
 import type { Part, Results } from '../part.ts';
-import { Engine, runFlags } from './engine.ts';
+import { Engine } from './engine.ts';
 import type { ComposeFile } from './project.ts';
 import { checkDefaults, checkEntryPoint, checkProject, checkTestcontainers } from './scenarios.ts';
 import { checkTestcontainersForNode } from './testcontainers.ts';
@@ -60,10 +60,9 @@ async function checkImage(results: Results, files: readonly ComposeFile[]): Prom
   const built = await engine.build([...argv, '--file', join(root, 'deploy/container/Containerfile'), folder]);
   results.check('buildah builds the image on a base from mmdebstrap', built.status === 0, built.stderr);
   if (built.status !== 0) return;
-  const once = (...command: string[]) => engine.attempt(['run', '--rm', ...runFlags, '--network=none', ...command]);
   // If the base image does not run either, the cause is the machine.
-  const probe = await once(base, '/bin/true');
-  const printed = probe.status === 0 ? await once(image, 'version') : undefined;
+  const probe = await engine.runOnce(base, '/bin/true');
+  const printed = probe.status === 0 ? await engine.runOnce(image, 'version') : undefined;
   if (printed === undefined) results.skip('podman run starts the image', lastLine(probe.stderr));
   else results.check('podman run starts the image', printed.stdout.includes(version), printed.stderr);
   await checkEntryPoint(results, engine, image);
