@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { interruptedStatus, runCommand } from '../tests/harness/command-line.ts';
 import { CheckRecord } from './checks/record.ts';
 import { type Plan, planOf, usage } from './ci/plan.ts';
-import { reportsFolder, type Stage } from './ci/profiles.ts';
+import { reportsFolder, type Stage, titleOf } from './ci/profiles.ts';
 import { root } from './ci/programs.ts';
 import { type Outcome, runStage } from './ci/run-stage.ts';
 import { stageCheck } from './ci/stage-check.ts';
@@ -27,7 +27,7 @@ await runCommand(async () => {
   const plan = planOf(process.argv.slice(2));
   if (plan.change !== undefined) console.log(plan.change);
   if (plan.action === 'help') console.log(usage);
-  else if (plan.action === 'list') for (const { name, command } of plan.stages) console.log(`${name}: ${command}`);
+  else if (plan.action === 'list') for (const stage of plan.stages) console.log(`${titleOf(stage)}: ${stage.command}`);
   else await runAll(plan);
   return interruption.signal.aborted ? interruptedStatus : hasFailed() ? 1 : 0;
 });
@@ -35,7 +35,7 @@ await runCommand(async () => {
 async function runAll({ stages, change }: Plan): Promise<void> {
   const runInSequence = async (queue: Iterable<Stage>): Promise<void> => {
     for (const stage of queue) {
-      if (interruption.signal.aborted || (change !== undefined && hasFailed())) lines.push(`not run ${stage.name}`);
+      if (interruption.signal.aborted || (change !== undefined && hasFailed())) lines.push(`not run ${titleOf(stage)}`);
       else await run(stage);
     }
   };
@@ -51,19 +51,20 @@ async function runAll({ stages, change }: Plan): Promise<void> {
 }
 
 async function run(stage: Stage): Promise<void> {
-  console.log(`\n=== ${stage.name}: ${stage.command}`);
+  const title = titleOf(stage);
+  console.log(`\n=== ${title}: ${stage.command}`);
   const check = stage.isSweep ? undefined : stageCheck(stage);
   const start = performance.now();
   const outcome = await runStage(stage, join(root, reportsFolder), interruption.signal);
   const minutes = ((performance.now() - start) / 60_000).toFixed(1);
   const hasPassed = outcome.failed === 0;
   if (check !== undefined && !interruption.signal.aborted && (outcome.isComplete || !hasPassed))
-    new CheckRecord().add(check, hasPassed, stage.name);
-  const [verdict, log] = hasPassed ? ['ok', ''] : ['FAILED', ` (${reportsFolder}/${stage.name}.log)`];
+    new CheckRecord().add(check, hasPassed, title);
+  const [verdict, log] = hasPassed ? ['ok', ''] : ['FAILED', ` (${reportsFolder}/${title}.log)`];
   const where = stage.runs === 'background' ? ', in the background' : '';
   outcomes.push(outcome);
-  remarks.push(...outcome.remarks.map((remark) => `${stage.name}: ${remark}`));
-  lines.push(`${verdict.padEnd(7)} ${stage.name}: ${totalsOf([outcome])} in ${minutes} min${where}${log}`);
+  remarks.push(...outcome.remarks.map((remark) => `${title}: ${remark}`));
+  lines.push(`${verdict.padEnd(7)} ${title}: ${totalsOf([outcome])} in ${minutes} min${where}${log}`);
 }
 
 function hasFailed(): boolean {

@@ -1,4 +1,4 @@
-import { positiveNumber, UsageError, type Values } from '../../tests/harness/command-line.ts';
+import { parseShard, positiveNumber, type Values } from '../../tests/harness/command-line.ts';
 import { type TestResult, writeReport } from '../../tests/harness/report.ts';
 import { hashOf } from './code-hash.ts';
 import type { Check, CheckRecord } from './record.ts';
@@ -22,11 +22,9 @@ export interface Portion {
 }
 
 /** Throws a UsageError if the options are invalid. */
-export function portionOf({ minutes, shard = '1/1', resume = false }: Values<typeof portionOptions>): Portion {
-  const [number = 0, count = 0] = /^\d+\/\d+$/.test(shard) ? shard.split('/').map(Number) : [];
-  if (number < 1 || number > count) throw new UsageError(`--shard is N/COUNT with N from 1 to COUNT, not '${shard}'`);
+export function portionOf({ minutes, shard, resume = false }: Values<typeof portionOptions>): Portion {
   const limitMs = minutes === undefined ? Number.POSITIVE_INFINITY : 60_000 * positiveNumber('minutes', minutes);
-  return { limitMs, shard: [number, count], resumes: resume };
+  return { limitMs, shard: parseShard(shard), resumes: resume };
 }
 
 /** Hands out the checks of one portion of a sweep, and records their results. */

@@ -38,7 +38,7 @@ await runCommand(async () => {
     const { length } = checks.filter((check) => !record.hasPassed(check));
     const reason =
       length === 0 ? objection : `${checks.length === 1 ? '' : `${length} of ${checks.length} `}not passed`;
-    const command = stage.isSweep ? stage.command : `.ci/run nightly ${stage.name}`;
+    const command = stage.isSweep ? stage.command : `.ci/run nightly --resume ${stage.name}`;
     return reason === undefined ? [] : [`${stage.name.padEnd(14)} ${reason.padEnd(26)} ${command}`];
   });
   if (open.length === 0) console.error('The current code has passed all checks.');

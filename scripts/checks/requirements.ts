@@ -6,7 +6,7 @@ import { mutantCheck } from '../../tests/simulation/mutants/checks.ts';
 import { mutants } from '../../tests/simulation/mutants/mutants.ts';
 import { activitySuite, consecutiveSeeds, keptSeeds, seedOfCode } from '../../tests/simulation/sweep/checks.ts';
 import { vacuityOf } from '../../tests/simulation/sweep/summary.ts';
-import { profiles, releaseSeedsCount, type Stage } from '../ci/profiles.ts';
+import { profiles, releaseSeedsCount, type Stage, shardsOf } from '../ci/profiles.ts';
 import { stageCheck } from '../ci/stage-check.ts';
 import type { Check, CheckRecord } from './record.ts';
 
@@ -35,5 +35,8 @@ export async function requirements(record: CheckRecord): Promise<Requirement[]> 
     damage: { checks: damage.filter(({ isRedundant }) => !isRedundant) },
     mutants: { checks: mutants.map(mutantCheck) },
   };
-  return profiles.nightly.map((stage) => ({ stage, ...(sweeps[stage.name] ?? { checks: [stageCheck(stage)] }) }));
+  return profiles.nightly.map((stage) => ({
+    stage,
+    ...(sweeps[stage.name] ?? { checks: shardsOf(stage).map(stageCheck) }),
+  }));
 }

@@ -1,13 +1,13 @@
 import { parseArgs } from 'node:util';
 import { UsageError } from '../../tests/harness/command-line.ts';
 import { CheckRecord } from '../checks/record.ts';
-import { profiles, type Stage } from './profiles.ts';
+import { profiles, type Stage, shardsOf, titleOf } from './profiles.ts';
 import { changedSince, isUnknown, stagesFor } from './selection.ts';
 import { stageCheck } from './stage-check.ts';
 
 export const usage = `.ci/run [pull-request | nightly | --since COMMIT] [--resume] [--list] [STAGE...]
    --since COMMIT   check the files that differ from this commit, and stop after the first stage that fails
-   --resume         skip the stages that the current files have already passed (npm run checks)
+   --resume         skip the stages and shards that the current files have already passed (npm run checks)
    --list           print the stages instead of running them
 Exit status 1: a stage failed. 2: wrong arguments. 130: interrupted.`;
 
@@ -26,17 +26,24 @@ export function planOf(argv: readonly string[]): Plan {
   const changed = values.since === undefined ? undefined : changedSince(values.since);
   const all = changed === undefined ? (profile ?? profiles['pull-request']) : stagesFor(changed);
   const names = positionals.slice(profile === undefined ? 0 : 1);
-  const unknown = names.find((name) => !all.some((stage) => stage.name === name));
+  const unknown = names.find((name) => !all.flatMap(shardsOf).some((stage) => isNamed(stage, name)));
   if (unknown !== undefined)
     throw new UsageError(`there is no stage '${unknown}', only ${all.map(({ name }) => name).join(', ')}`);
   const record = values.resume ? new CheckRecord() : undefined;
   return {
     action: values.help ? 'help' : values.list ? 'list' : 'run',
-    stages: all.filter(
-      (stage) => (names.length === 0 || names.includes(stage.name)) && !record?.hasPassed(stageCheck(stage)),
-    ),
+    stages: all
+      .flatMap(shardsOf)
+      .filter(
+        (stage) =>
+          (names.length === 0 || names.some((name) => isNamed(stage, name))) && !record?.hasPassed(stageCheck(stage)),
+      ),
     change: changed && describe(changed),
   };
+}
+
+function isNamed(stage: Stage, name: string): boolean {
+  return name === stage.name || name === titleOf(stage);
 }
 
 interface Arguments {

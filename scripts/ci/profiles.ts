@@ -6,7 +6,7 @@ export interface Stage {
   readonly name: string;
   /** A shell command, which runs in the root of the repository. */
   readonly command: string;
-  /** A stage that runs longer is considered hung. It is killed and fails. */
+  /** A stage or shard that runs longer is considered hung. It is killed and fails. */
   readonly minutesMax: number;
   /** The programs that `.ci/setup` installs for the stage. `expected-skips.ts` says when a test may be skipped. */
   readonly programs?: readonly string[];
@@ -19,6 +19,26 @@ export interface Stage {
   readonly isSweep?: boolean;
   /** The recorded result stays valid when only pages change. */
   readonly ignoresPages?: boolean;
+  /** The command is an npm script that accepts `--shard`. Each shard is recorded, so a failure does not repeat hours. */
+  readonly shardsCount?: number;
+  /** Set by `shardsOf`. It replaces `{shard}` in the command. */
+  readonly shard?: number;
+}
+
+/** The runs that a stage consists of. */
+export function shardsOf({ shardsCount, ...stage }: Stage): Stage[] {
+  if (shardsCount === undefined) return [stage];
+  const command = stage.command.includes(' -- ') ? stage.command : `${stage.command} --`;
+  return Array.from({ length: shardsCount }, (_, index) => ({
+    ...stage,
+    shard: index + 1,
+    command: `${command} --shard {shard}/${shardsCount}`.replaceAll('{shard}', String(index + 1)),
+  }));
+}
+
+/** The name of a run in the output and in the names of its reports. */
+export function titleOf({ name, shard }: Stage): string {
+  return shard === undefined ? name : `${name}-${shard}`;
 }
 
 /** The ignored folder for JUnit reports and for the logs of failed stages. */
@@ -170,7 +190,8 @@ export const profiles: Readonly<Record<'pull-request' | 'nightly', readonly Stag
     {
       name: 'slow',
       command: 'npm run test:slow',
-      minutesMax: 120,
+      shardsCount: 4,
+      minutesMax: 60,
       programs: ['chromium', 'nginx', ...connectServers, ...java, ...faults],
     },
     {
@@ -183,7 +204,8 @@ export const profiles: Readonly<Record<'pull-request' | 'nightly', readonly Stag
     {
       name: 'connect',
       command: 'NARU_HISTORIES=500 NARU_ORACLE_VALUES=25 NARU_SERDE_VALUES=50000 npm run test:connect',
-      minutesMax: 90,
+      shardsCount: 4,
+      minutesMax: 60,
       programs: connectServers,
     },
     {
@@ -215,9 +237,17 @@ export const profiles: Readonly<Record<'pull-request' | 'nightly', readonly Stag
       name: 'deploy',
       // The parts with hosts run twice: with the oldest and with the newest ansible-core.
       command: 'npm run test:deploy',
-      minutesMax: 330,
+      shardsCount: 14,
+      minutesMax: 120,
       programs: [...deployChecks, ...deployHosts, 'etcd', 'go', 'prometheus-node-exporter', 'prometheus-alertmanager'],
     },
-    { name: 'chaos', command: chaos, minutesMax: 330, programs: [...faults, ...java], ignoresPages: true },
+    {
+      name: 'chaos',
+      command: `${chaos}/{shard}`,
+      shardsCount: 20,
+      minutesMax: 30,
+      programs: [...faults, ...java],
+      ignoresPages: true,
+    },
   ],
 };

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { JsonTestResults } from 'vitest/node';
 import { type Counts, writeReport } from '../../tests/harness/report.ts';
 import { machineFor, unexpectedSkips } from './expected-skips.ts';
-import type { Stage } from './profiles.ts';
+import { type Stage, titleOf } from './profiles.ts';
 import { root, searchPath } from './programs.ts';
 
 export interface Outcome {
@@ -35,7 +35,7 @@ export async function runStage(
   signal: AbortSignal,
   machine = machineFor(stage),
 ): Promise<Outcome> {
-  const [json, xml, log] = ['json', 'xml', 'log'].map((type) => join(folder, `${stage.name}.${type}`)) as [
+  const [json, xml, log] = ['json', 'xml', 'log'].map((type) => join(folder, `${titleOf(stage)}.${type}`)) as [
     string,
     string,
     string,

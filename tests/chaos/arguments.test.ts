@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { planOf } from '../../scripts/ci/plan.ts';
 import { UsageError } from '../harness/command-line.ts';
 import { type ChaosOptions, parseArguments } from './arguments.ts';
 import { cells, shortCells, smokeCells } from './cells.ts';
@@ -21,6 +22,15 @@ describe('arguments of npm run chaos', () => {
     expect(parse('')).toMatchObject({ ...once, cells });
     expect(parse('--short')).toMatchObject(once);
     expect(names('--short')).toEqual(shortCells);
+  });
+
+  test('the shards of the nightly profile together run every cell once', () => {
+    const { stages } = planOf(['nightly', 'chaos']);
+    const runs = stages.map(({ command }) => parse(command.replace('npm run chaos --', '')) as ChaosOptions);
+    expect(runs.flatMap((run) => run.cells.map(({ name }) => name)).sort()).toEqual(names('').sort());
+    expect(new Set(runs.map(({ directory }) => directory)).size).toBe(stages.length);
+    expect(planOf(['nightly', 'chaos-2']).stages).toEqual([stages[1]]);
+    expect(() => parse('--short --shard 4/4')).toThrow('use at most 3 shards');
   });
 
   test('time', () => {

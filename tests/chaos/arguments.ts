@@ -1,5 +1,12 @@
 import { resolve } from 'node:path';
-import { parseOptions, positiveNumber, refuseTogether, UsageError, wholeNumber } from '../harness/command-line.ts';
+import {
+  inShard,
+  parseOptions,
+  positiveNumber,
+  refuseTogether,
+  UsageError,
+  wholeNumber,
+} from '../harness/command-line.ts';
 import type { Mutant } from '../simulation/mutants/mutant.ts';
 import { mutantNamed } from '../simulation/mutants/mutants.ts';
 import { type Cell, cells, shortCells, smokeCells } from './cells.ts';
@@ -17,6 +24,7 @@ Runs every cell once, unless --short, --cell, --profile, --minutes, --once or --
   --once               run every selected cell once, without a time limit
   --runs N             perform N runs, cycling through the selected cells; no time limit unless --minutes sets one
   --profile NAME       smoke (default): one cell of each kind; nightly: all cells
+  --shard 2/4          run only every fourth of the selected cells, starting with the second
   --network KIND       namespaces or proxies (default: namespaces if the host permits them)
   --fault-seconds N    duration of a fault (default 6)
   --seed N             seed for the random choices of the faults (default: from the clock)
@@ -63,6 +71,7 @@ export function parseArguments(argv: readonly string[]): Command {
     runs: { type: 'string' },
     streams: { type: 'string' },
     profile: { type: 'string' },
+    shard: { type: 'string' },
     network: { type: 'string' },
     'fault-seconds': { type: 'string', default: '6' },
     seed: { type: 'string' },
@@ -80,7 +89,8 @@ export function parseArguments(argv: readonly string[]): Command {
   if (values.short) refuseTogether(values, extent, 'not allowed with --short, which runs a fixed selection');
   const isEverything = !values.short && !values.once && extent.every((option) => values[option] === undefined);
   const named = values.cell ?? (values.short ? shortCells : smokeCells);
-  const chosen = isEverything || profile === 'nightly' ? cells : [...new Set(named.flatMap(cellsNamed))];
+  const selected = isEverything || profile === 'nightly' ? cells : [...new Set(named.flatMap(cellsNamed))];
+  const chosen = inShard(selected, values.shard);
   if (values.list) return { kind: 'list', cells: chosen };
   const minutes = positiveNumber('minutes', values.minutes ?? minutesDefault[profile ?? 'smoke']);
   const runs = values.runs === undefined ? Number.POSITIVE_INFINITY : wholeNumber('runs', values.runs, 1);

@@ -3,7 +3,7 @@
  * cannot run on this machine is reported as skipped, with the reason.
  */
 import { parseArgs } from 'node:util';
-import { interruptedStatus, runCommand, UsageError } from '../harness/command-line.ts';
+import { inShard, interruptedStatus, runCommand, UsageError } from '../harness/command-line.ts';
 import { countsOf, type TestResult, writeReport } from '../harness/report.ts';
 import { part as ansible } from './ansible/part.ts';
 import { parts as aws } from './aws/part.ts';
@@ -33,9 +33,10 @@ const parts: readonly Part[] = [
 /** The default parts of `--short`. They need no host image, no release archive and no Kubernetes build. */
 const shortParts: readonly Part[] = [checks, ansible, container, kubernetes, monitoring];
 
-const usage = `npm run test:deploy -- [PART …] [--short]
+const usage = `npm run test:deploy -- [PART …] [--short] [--shard 2/4]
    PART      ${parts.map(({ name }) => name).join(', ')}; default: all
    --short   run a fixed subset of the checks; default parts: ${shortParts.map(({ name }) => name).join(', ')}
+   --shard   2/4 runs only every fourth of the selected parts, starting with the second
 Exit status 1: a check failed. 2: invalid arguments.`;
 
 // The processes that a part has started exit with this process.
@@ -44,7 +45,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 await runCommand(async () => {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { short: { type: 'boolean' }, help: { type: 'boolean' } },
+    options: { short: { type: 'boolean' }, shard: { type: 'string' }, help: { type: 'boolean' } },
   });
   if (values.help) {
     console.log(usage);
@@ -55,7 +56,8 @@ await runCommand(async () => {
   const defaults = values.short ? shortParts : parts;
   const chosen = positionals.length === 0 ? defaults : parts.filter(({ name }) => positionals.includes(name));
   const all: TestResult[] = [];
-  for (const part of chosen) all.push(...(await run(part, values.short ? 'short' : 'whole')).all);
+  for (const part of inShard(chosen, values.shard))
+    all.push(...(await run(part, values.short ? 'short' : 'whole')).all);
   console.log();
   for (const { name } of parts) console.log(`${name.padEnd(24)}${extentOf(name, all)}`);
   return summarize(all) ? 0 : 1;
