@@ -34,7 +34,7 @@ export const mutants: readonly Mutant[] = [
     line: 'const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), this.#log.logStartOffset);',
     wrong: 'const to = this.#replica.state.highWatermark;',
     guard: 'row 1 (KIP-101): R8, R1',
-    known: { seed: 4, taken: 6 },
+    known: { seed: 11, taken: 11 },
   },
   {
     name: 'compare-offsets-without-epochs',
@@ -52,7 +52,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return Math.min(leaderEnd.endOffset, ownEnd?.endOffset ?? ownLogStartOffset);',
     wrong: 'return leaderEnd.endOffset;',
     guard: 'row 3 (KIP-279): L7, by liveness',
-    known: { seed: 4, taken: 4 },
+    known: { seed: 11, taken: 11 },
   },
   {
     name: 'high-watermark-over-the-isr-alone',
@@ -84,7 +84,7 @@ export const mutants: readonly Mutant[] = [
     line: 'progress.replicatedOffset >= this.leadership.epochStartOffset',
     wrong: 'true',
     guard: 'row 11: R2',
-    known: { seed: 24, taken: 24 },
+    known: { seed: 2, taken: 2 },
   },
   {
     name: 'admit-below-the-high-watermark',
@@ -134,7 +134,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'version: -1,',
     guard: 'rows 5, 24: R5, R9, Z13',
     weather: 'slow-quorum',
-    known: { seed: 17, taken: 4 },
+    known: { seed: 37 },
   },
   {
     name: 'isr-change-without-the-creation-of-the-topic',
@@ -152,7 +152,7 @@ export const mutants: readonly Mutant[] = [
     wrong: "if (before !== undefined) return [{ kind: 'set-data', path, data, version: -1 }];",
     guard: 'rows 23, 24: R2',
     weather: 'overtaking',
-    known: { seed: 120, taken: 28 },
+    known: { seed: 89, taken: 3 },
   },
   {
     name: 'elect-anybody-alive',
@@ -255,7 +255,7 @@ export const mutants: readonly Mutant[] = [
     line: "return this.#role.kind === 'leader' && this.#highWatermark >= this.#role.state.leadership.epochStartOffset;",
     wrong: "return this.#role.kind === 'leader';",
     guard: 'row 15: C10',
-    known: { seed: 27, taken: 27 },
+    known: { seed: 2, taken: 2 },
   },
   {
     name: 'keep-waiting-acks-over-a-change-of-leader',
