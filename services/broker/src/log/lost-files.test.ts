@@ -347,6 +347,15 @@ test('the clean shutdown marker of an earlier stop is not trusted', async () => 
   expect((await world.start()).cleanShutdownEpoch).toBeUndefined();
 });
 
+test('transaction indexes from before a cleaning hide no record, even if their proofs return with them', async () => {
+  const used = await usedLog(true, 'clean');
+  for (const [round, files] of used.history.entries()) {
+    const world = await copyOf(used);
+    for (const [path, bytes] of files) if (path.includes('.txnindex')) world.node.disk.writeAtRest(path, bytes);
+    expect(await committedOf(world, await world.open()), `round ${round}`).toEqual(used.served);
+  }
+});
+
 test('an older manifest, as a downgrade leaves it, causes no damage', async () => {
   const { world, history, served } = await usedLog(true, 'clean');
   world.node.disk.writeAtRest(manifestPath, history[0]?.get(manifestPath) as Uint8Array);
