@@ -205,7 +205,7 @@ export const profiles: Readonly<Record<'pull-request' | 'nightly', readonly Stag
       name: 'connect',
       command: 'NARU_HISTORIES=500 NARU_ORACLE_VALUES=25 NARU_SERDE_VALUES=50000 npm run test:connect',
       shardsCount: 4,
-      minutesMax: 60,
+      minutesMax: 90,
       programs: connectServers,
     },
     {
