@@ -1,11 +1,14 @@
 import { appendFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { FuzzTarget } from './target.ts';
 
 const directory = import.meta.dirname;
 
 /** Longer findings are not kept in the repository. */
 const lineBytesMax = 4_096;
+/** Marks a compressed input. The inputs that make a decoder slow are long, but repetitive. */
+const deflated = 'deflated:';
 /** The repository keeps only a few short non-failing inputs for each target. */
 const plainInputs = { bytesMax: 256, countMax: 30 } as const;
 
@@ -35,7 +38,8 @@ export function keptInputs(name: string): readonly KeptInput[] {
     .filter((line) => line !== '')
     .map((line) => {
       const [bytes = '', ...fault] = line.split(' ');
-      return { input: Buffer.from(bytes, 'base64'), fault: fault.join(' ') };
+      const stored = Buffer.from(bytes.replace(deflated, ''), 'base64');
+      return { input: bytes.startsWith(deflated) ? inflateRawSync(stored) : stored, fault: fault.join(' ') };
     });
 }
 
@@ -60,7 +64,11 @@ export function keepInputs(name: string, inputs: readonly Buffer[]): void {
 }
 
 function lineOf({ input, fault }: KeptInput): string {
-  return `${`${input.toString('base64')} ${fault}`.trimEnd()}\n`;
+  const text =
+    input.length > plainInputs.bytesMax
+      ? deflated + deflateRawSync(input).toString('base64')
+      : input.toString('base64');
+  return `${`${text} ${fault}`.trimEnd()}\n`;
 }
 
 function pathOf(name: string): string {

@@ -60,17 +60,17 @@ export class Search {
     return this.try(this.#mutator.mutate(this.#pick(), this.#pick()));
   }
 
-  async try(input: Buffer): Promise<Finding | undefined> {
+  /** A seed is always mutated later, because it may differ from the others only in the code of a library. */
+  async try(input: Buffer, isSeed = false): Promise<Finding | undefined> {
     this.#onInput(input);
     this.runs++;
     const { isAccepted, fault } = await this.#judge.judge(input);
     const regions = this.#coverage.finish();
     if (fault !== undefined) return this.#reported(await this.#shrink(input, fault), fault);
     if (isAccepted) this.accepted++;
-    if (regions === undefined) return undefined;
-    for (const literal of regions.flatMap(({ literals }) => literals)) this.#mutator.learn(literal);
-    if (input.length <= keptBytesMax || this.#kept.length === 0)
-      this.#kept.push({ input, isFurther: regions.length > 0 });
+    if (regions === undefined && !isSeed) return undefined;
+    for (const literal of regions?.flatMap(({ literals }) => literals) ?? []) this.#mutator.learn(literal);
+    if (input.length <= keptBytesMax || isSeed) this.#kept.push({ input, isFurther: Boolean(regions?.length) });
     return undefined;
   }
 
@@ -95,6 +95,8 @@ export class Search {
 
   /** Removes parts of the input as long as the fault stays the same. */
   async #shrink(input: Buffer, fault: string): Promise<Buffer> {
+    // A slow input would take many minutes to shrink, and would end just above the limit, where it fails only at times.
+    if (/^takes \d+ ms$/.test(fault)) return input;
     let smallest = input;
     let runs = 0;
     for (let size = smallest.length >> 1; size > 0; size >>= 1) {

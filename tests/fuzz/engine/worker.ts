@@ -57,7 +57,7 @@ async function work({ name, seed, ms, inputsMax, memory, mutant }: Task): Promis
   };
   const first = [Buffer.alloc(0), ...target.seeds, ...keptInputs(name).map(({ input }) => input)];
   for (const input of first) {
-    const finding = await search.try(Buffer.from(input));
+    const finding = await search.try(Buffer.from(input), target.seeds.includes(input));
     if (finding !== undefined) return report(finding);
   }
   const endMs = performance.now() + ms;
