@@ -1,7 +1,7 @@
 import assert from 'node:assert';
 import { ConfigState } from '../../../services/connect/src/storage/config-state.ts';
 import { StatusState } from '../../../services/connect/src/storage/status-state.ts';
-import { type FuzzTarget, textSeeds } from '../target.ts';
+import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
 /** The entries of Connect's config and status topics, with a key and a value on each line. */
 export const target: FuzzTarget = {
@@ -15,8 +15,12 @@ export const target: FuzzTarget = {
     let isValid = true;
     for (const [offset, line] of input.toString().split('\n').entries()) {
       const [key = '', value = ''] = line.split(' ');
+      // Only parsed values reach the states. Thousands of syntax errors would measure this loop instead of them.
+      const parsed: unknown = decoded(() => JSON.parse(value), SyntaxError);
+      isValid &&= parsed !== undefined;
+      if (parsed === undefined) break;
       try {
-        (key.startsWith('status') ? status : config).apply(key, JSON.parse(value), offset);
+        (key.startsWith('status') ? status : config).apply(key, parsed, offset);
       } catch (error) {
         if (!(error instanceof TypeError || error instanceof SyntaxError)) throw error;
         isValid = false;

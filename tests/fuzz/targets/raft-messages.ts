@@ -32,7 +32,9 @@ export const target: FuzzTarget = {
     const message = decoded(() => decode(input), Error, RangeError)?.message;
     const plain = message && fromWire(message);
     if (plain === undefined) return false;
-    assert.deepStrictEqual(fromWire(decode(encoded(plain)).message as never), plain);
+    // Empty bytes are a Buffer if the field is present, and a Uint8Array if it is absent. A clone has only the latter.
+    const [again, first] = structuredClone([fromWire(decode(encoded(plain)).message as never), plain]);
+    assert.deepStrictEqual(again, first);
     return true;
   },
 };
