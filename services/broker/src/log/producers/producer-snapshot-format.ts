@@ -84,6 +84,8 @@ export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | und
     // A newer epoch starts with no runs. Within an epoch, runs are consecutive.
     const runs = before !== undefined && before.epoch === row.epoch ? before.runs : [];
     if (row.run !== undefined) runs.push(row.run);
+    // No writer puts an entry without a run after a run, whose last sequence it would contradict.
+    else if (runs.length > 0) return undefined;
     if (runs.length > runsPerProducerMax) runs.shift();
     const { run: _, ...producer } = row;
     producers.set(row.producerId, { ...producer, runs });
