@@ -104,7 +104,8 @@ class Translator {
   }
 
   #take(token: RegExp): RegExpExecArray | null {
-    if (this.#flags.includes('x'))
+    // Spaces precede `#` in ASCII.
+    if (this.#pattern.charAt(this.#position) <= '#' && this.#flags.includes('x'))
       this.#position += /^(?:[ \t-\r]|#.*)*/.exec(this.#pattern.slice(this.#position))![0].length;
     token.lastIndex = this.#position;
     const match = token.exec(this.#pattern);
@@ -130,6 +131,8 @@ class Translator {
   }
 
   #atom(): string {
+    // Most characters are literals, which need none of the attempts below.
+    if (this.#take(/(?=[^-|(.^$*+?[\\])/y)) return this.#folded(this.#character());
     const ends = this.#flags.includes('d') ? '\\n' : lineEnds;
     if (this.#take(/\|/y)) return '|';
     if (this.#take(/-/y)) return '-';
@@ -193,16 +196,16 @@ class Translator {
   }
 
   #character(): string {
+    const plain = this.#take(/[^\\]/uy);
+    if (plain) return literal(plain[0].codePointAt(0)!);
     const pair = this.#take(/\\ud[89ab]\w\w\\ud[c-f]\w\w/iy);
     if (pair) return pair[0];
     const hex = this.#take(/\\(?:[xu]\{(\w+)\}|x(\w\w)|u(\w{4}))/y);
     if (hex) return `\\u{${hex[1] ?? hex[2] ?? hex[3]}}`;
-    const [, octal, control, named, escaped, plain] =
-      this.#take(/\\(?:0([0-3]?[0-7]{1,2})|c([@-_])|([tnfrae])|([^a-zA-Z\d]))|([^\\])/uy) ?? this.#fail();
+    const [, octal, control, named, escaped] =
+      this.#take(/\\(?:0([0-3]?[0-7]{1,2})|c([@-_])|([tnfrae])|([^a-zA-Z\d]))/uy) ?? this.#fail();
     if (octal) return literal(Number.parseInt(octal, 8));
-    return literal(
-      control ? control.charCodeAt(0) ^ 64 : named ? controls[named]! : (escaped ?? plain)!.codePointAt(0)!,
-    );
+    return literal(control ? control.charCodeAt(0) ^ 64 : named ? controls[named]! : escaped!.codePointAt(0)!);
   }
 
   /** With the flag i, adds the other cases of the letters. Java does that beyond ASCII only with the flag u. */

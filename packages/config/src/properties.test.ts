@@ -110,3 +110,9 @@ test("Java's tools can read the written files, which they take for ISO 8859-1", 
   expect(text).toMatch(/^[ -~\n]*$/);
   expect(parseProperties(text)).toEqual(values);
 });
+
+test('the error for a file with thousands of invalid lines says where the reading stopped', () => {
+  expect(() => parseProperties('\\u\n'.repeat(5_000))).toThrow(
+    /line 100: .*\n.*line 101 and later lines were not read.*$/,
+  );
+});

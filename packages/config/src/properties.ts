@@ -1,6 +1,9 @@
 import { ConfigError, joinProblems, ProblemCollector } from './config-error.ts';
 import { decodeLatin1, decodeUnicode } from './text-file.ts';
 
+/** Limits the length of the error for a file of another kind. */
+const invalidLinesMax = 100;
+
 /** The contents of a properties file. */
 export interface Properties {
   readonly values: Readonly<Record<string, string>>;
@@ -14,7 +17,7 @@ export interface Properties {
  * Reads a `.properties` file as `java.util.Properties` does: `key=value`, `key: value` or `key value`, `#` and `!`
  * comments, a backslash at the end of a line joins it with the next, `\\`, `\n`, `\t`, `\:`, `\=`, `\uXXXX`. Trailing
  * blanks belong to the value. If a key occurs twice, the last entry is used. Bytes may be UTF-8, UTF-16 or else
- * ISO-8859-1, Java's encoding of these files. Throws one `ConfigError` for all lines that cannot be read.
+ * ISO-8859-1, Java's encoding of these files. Throws one `ConfigError` for the lines that cannot be read.
  */
 export function readProperties(source: string | Uint8Array): Properties {
   const unicode = typeof source === 'string' ? source : decodeUnicode(source);
@@ -27,6 +30,10 @@ export function readProperties(source: string | Uint8Array): Properties {
   const remarks: string[] = [];
   const problems = new ProblemCollector();
   for (const { line, content } of logicalLines(text)) {
+    if (problems.problems.length === invalidLinesMax) {
+      problems.add([new ConfigError('', `line ${line} and later lines were not read: correct the lines above first`)]);
+      break;
+    }
     const entry = problems.attempt(() => entryOf(content, line));
     if (entry === undefined) continue;
     const { key, value } = entry;
@@ -84,13 +91,14 @@ function* logicalLines(text: string): Generator<LogicalLine> {
   const natural = text.split(/\r\n|\n|\r/);
   for (let i = 0; i < natural.length; i++) {
     const line = i + 1;
-    let content = withoutIndent(natural[i] as string);
-    if (content === '' || content.startsWith('#') || content.startsWith('!')) continue;
-    while (/(?:^|[^\\])(?:\\\\)*\\$/.test(content)) {
-      i++;
-      content = content.slice(0, -1) + withoutIndent(natural[i] ?? '');
-      if (i >= natural.length) break;
+    let last = withoutIndent(natural[i] as string);
+    if (last.startsWith('#') || last.startsWith('!')) continue;
+    let content = '';
+    while (/(?:^|[^\\])(?:\\\\)*\\$/.test(last)) {
+      content += last.slice(0, -1);
+      last = withoutIndent(natural[++i] ?? '');
     }
+    content += last;
     if (content !== '') yield { line, content };
   }
 }

@@ -16,7 +16,8 @@ const encryptionHeaders =
  */
 export function asciiOf(bytes: Buffer): string {
   const text = Buffer.from(bytes.filter((byte) => byte > 0 && byte < 0x80)).toString('latin1');
-  return text.replace(/\\+[rn]/g, '\n');
+  // Without the lookbehind, a long run of backslashes would take quadratic time.
+  return text.replace(/(?<!\\)\\+[rn]/g, '\n');
 }
 
 /**
