@@ -1,4 +1,5 @@
-import { RE2JS } from 're2js';
+import type { RE2JS } from 're2js';
+import { compilePattern } from '../compile-pattern.ts';
 import { type Principal, userPrincipal } from './principal.ts';
 
 /** The principal of a certificate's subject; undefined if no rule matches it. */
@@ -39,7 +40,7 @@ export function parsePrincipalMapping(text: string): PrincipalMapping {
 function ruleOf(pattern: string, replacement: string, letters: string): Rule {
   let compiled: RE2JS;
   try {
-    compiled = RE2JS.compile(pattern);
+    compiled = compilePattern(pattern);
   } catch (error) {
     const hint = /\(\?[=!<]|\\\d/.test(pattern) ? '; look-ahead and back references are not supported' : '';
     throw new Error(`the pattern '${pattern}' cannot be used: ${(error as Error).message}${hint}`);
@@ -72,8 +73,9 @@ function expand(replacement: string, matcher: ReturnType<RE2JS['matcher']>): str
   const groups = matcher.groupCount();
   return replacement.replace(/\\([\s\S])|\$(\d+)/g, (whole, escaped: string | undefined, digits = '') => {
     if (escaped !== undefined) return escaped;
-    let length = digits.length;
-    while (length > 0 && Number(digits.slice(0, length)) > groups) length--;
-    return length === 0 ? whole : (matcher.group(Number(digits.slice(0, length))) ?? '') + digits.slice(length);
+    let [group, length] = [0, 0];
+    while (length < digits.length && 10 * group + Number(digits[length]) <= groups)
+      group = 10 * group + Number(digits[length++]);
+    return length === 0 ? whole : (matcher.group(group) ?? '') + digits.slice(length);
   });
 }
