@@ -46,7 +46,7 @@ export function keptInputs(name: string): readonly KeptInput[] {
 export function keepFinding(name: string, input: Buffer, fault: string): boolean {
   const line = lineOf({ input, fault: fault.split('\n', 1)[0] as string });
   if (line.length > lineBytesMax) return false;
-  appendFileSync(pathOf(name), line);
+  if (!keptInputs(name).some((kept) => kept.input.equals(input))) appendFileSync(pathOf(name), line);
   return true;
 }
 
