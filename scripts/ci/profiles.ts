@@ -19,7 +19,7 @@ export interface Stage {
   readonly isSweep?: boolean;
   /** The recorded result stays valid when only pages change. */
   readonly ignoresPages?: boolean;
-  /** The command is an npm script that accepts `--shard`. Each shard is recorded, so a failure does not repeat hours. */
+  /** The command is an npm script that accepts `--shard`. The result of each shard is recorded. */
   readonly shardsCount?: number;
   /** Set by `shardsOf`. It replaces `{shard}` in the command. */
   readonly shard?: number;

@@ -86,7 +86,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/broker/src/security': {
     packages: ['runtime', 'observability', 'config', 'kafka-protocol'],
-    within: ['metadata'],
+    within: ['metadata', 'compile-pattern.ts'],
     node: ['node:crypto'],
   },
   'services/broker/src/observability/timeline': { packages: [], within: ['metadata'] },
@@ -131,7 +131,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/broker/src/groups/classic': { packages: ['kafka-protocol', 'runtime'], within: ['groups/records'] },
   'services/broker/src/groups/server-assigned': {
     packages: ['kafka-protocol', 'runtime'],
-    within: ['groups/records', 'groups/classic'],
+    within: ['groups/records', 'groups/classic', 'compile-pattern.ts'],
   },
   'services/broker/src/groups/migration': {
     packages: ['kafka-protocol'],

@@ -369,6 +369,12 @@ export const differences: readonly Difference[] = [
   },
   {
     since: '0.5.0',
+    kind: 'closed security hole',
+    summary:
+      "A client's pattern that ignores case has at most eight ranges beyond ASCII. Thousands of them blocked a broker.",
+  },
+  {
+    since: '0.5.0',
     kind: 'corrected result',
     summary: 'The lag of a group leaves out deleted offsets, and is never negative.',
   },

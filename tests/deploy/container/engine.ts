@@ -8,7 +8,7 @@ import type { Image } from './container.ts';
 const timeoutMs = 300_000;
 /** Podman's default limits exceed the hard limits of many CI machines, which often delegate no cgroups either. */
 const runFlags = ['--pull=never', '--cgroups=disabled', '--ulimit=nofile=8192', '--ulimit=nproc=4096'];
-/** crun rejects a host that mounts both versions of cgroups, even if it uses neither. Only the command sees this change. */
+/** crun rejects a host with both versions of cgroups, even if it uses neither. Only the command sees this change. */
 const withOneCgroupVersion = ['--mount', 'sh', '-c', 'umount /sys/fs/cgroup/unified 2> /dev/null; exec "$@"', '-'];
 
 /** Podman and Buildah with a temporary store, so that the machine's images and containers remain untouched. */
