@@ -94,7 +94,8 @@ export class Subscriptions {
   }
 
   #match(source: string): readonly string[] {
-    const matches = topicPattern(source) ?? (() => false);
+    // The limit applies to requests. A pattern that an earlier release has stored must keep its topics.
+    const matches = topicPattern(source, Number.POSITIVE_INFINITY) ?? (() => false);
     return [...this.#catalog.names()].filter(matches);
   }
 }

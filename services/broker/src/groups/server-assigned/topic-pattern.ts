@@ -8,10 +8,13 @@ const foldedRangesMax = 8;
  * Compiles the pattern of a subscription. As in Kafka, the syntax is RE2, which matches any pattern in linear time.
  * Returns undefined if the pattern is invalid, or if it ignores case and has too many ranges that end beyond ASCII.
  */
-export function topicPattern(source: string): ((topic: string) => boolean) | undefined {
+export function topicPattern(
+  source: string,
+  rangesMax: number = foldedRangesMax,
+): ((topic: string) => boolean) | undefined {
   // A hyphen can form a range only after a character class has begun.
   const wideRanges = source.replace(/^[^[]*/, '').match(/-(?:\\?[^\0-\x7f]|\\x\{0*[1-9a-f][\da-f]{2})/gi) ?? [];
-  if (wideRanges.length > foldedRangesMax && /\(\?[msU]*i/.test(source)) return undefined;
+  if (wideRanges.length > rangesMax && /\(\?[msU]*i/.test(source)) return undefined;
   try {
     const pattern = compilePattern(source);
     return (topic) => pattern.matches(topic);
