@@ -163,7 +163,12 @@ const table = {
   INVALID_VOTER_KEY: [125, false, 'definite', "The voter's key is not the one of the receiver"],
   DUPLICATE_VOTER: [126, false, 'definite', 'The voter already exists'],
   VOTER_NOT_FOUND: [127, false, 'definite', 'The voter is not known'],
-  INVALID_REGULAR_EXPRESSION: [128, false, 'definite', 'The regular expression is invalid'],
+  INVALID_REGULAR_EXPRESSION: [
+    128,
+    false,
+    'definite',
+    'The regular expression is not valid in the syntax of RE2, or its ranges are too wide to ignore case',
+  ],
   REBOOTSTRAP_REQUIRED: [129, false, 'definite', 'The metadata of the client is too old: it should bootstrap again'],
   STREAMS_INVALID_TOPOLOGY: [130, false, 'definite', 'The topology is invalid'],
   STREAMS_INVALID_TOPOLOGY_EPOCH: [131, false, 'definite', 'The epoch of the topology is invalid'],
