@@ -3,6 +3,8 @@ import type { ConsumerGroupRecord } from '../records/group-record.ts';
 import type { MemberHeartbeat, ServerAssignedGroupSettings } from './group-types.ts';
 import { noPartitions, type PartitionSet } from './partition-set.ts';
 import { ServerAssignedGroup } from './server-assigned-group.ts';
+import { Subscriptions } from './subscriptions.ts';
+import { topicPattern } from './topic-pattern.ts';
 
 const settings: ServerAssignedGroupSettings = {
   sessionTimeoutMs: 45_000,
@@ -80,6 +82,15 @@ beforeEach(() => {
 });
 
 describe('a pattern', () => {
+  test('that an earlier release has stored keeps its topics, although it exceeds the limit for requests', () => {
+    const subscribedTopicRegex = `(?i)[${'a-\ufffd'.repeat(8)}]+`;
+    expect(topicPattern(subscribedTopicRegex)).toBeUndefined();
+    members.beat('boss');
+    const member = members.group.state.members.get('boss')!;
+    const stored = { ...member, metadata: { ...member.metadata, subscribedTopicRegex } };
+    expect([...new Subscriptions({ ...catalog, isRestricted: false }).topicsOf(stored)]).toEqual(['orders']);
+  });
+
   test('matches only topics that the member may see', () => {
     expect(members.settle('alice')).toEqual({ alice: orders });
     const { alice = [], boss = [] } = members.settle('alice', 'boss');
