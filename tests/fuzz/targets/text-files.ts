@@ -1,7 +1,7 @@
 import assert from 'node:assert';
 import { DataError } from '../../../services/connect/src/api/errors.ts';
 import { CsvParser } from '../../../services/connect/src/connectors/file/csv.ts';
-import { LineSplitter } from '../../../services/connect/src/connectors/file/lines.ts';
+import { type Line, LineSplitter } from '../../../services/connect/src/connectors/file/lines.ts';
 import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
 const text = { encoding: 'UTF-8', 'line.max.bytes': 64 } as const;
@@ -12,10 +12,16 @@ export const target: FuzzTarget = {
   check: (input) => {
     const linesOf = (...chunks: Buffer[]) => {
       const splitter = new LineSplitter(text);
-      return [...chunks.flatMap((chunk) => splitter.push(chunk)), ...splitter.end()];
+      return ([] as Line[]).concat(...chunks.map((chunk) => splitter.push(chunk)), splitter.end());
     };
     const lines = linesOf(input);
-    assert.deepStrictEqual(linesOf(input.subarray(0, input.length / 2), input.subarray(input.length / 2)), lines);
+    const inHalves = linesOf(input.subarray(0, input.length / 2), input.subarray(input.length / 2));
+    assert.strictEqual(inHalves.length, lines.length);
+    // A deep comparison of many short lines would take longer than the decoder, and count against its time.
+    lines.forEach((line, index) => {
+      let field: keyof Line;
+      for (field in line) if (inHalves[index]![field] !== line[field]) assert.deepStrictEqual(inHalves[index], line);
+    });
     const csv = new CsvParser({ ...text, 'csv.delimiter': 'auto', 'csv.columns': [], 'csv.skip.lines': 0 });
     return decoded(() => lines.map((line) => csv.parse(line.text ?? '', line.ending)), DataError) !== undefined;
   },
