@@ -5,6 +5,8 @@ export interface PatternOptions {
   readonly flags?: string;
   /** Whether a character that only JavaScript counts as a space matches both `\s` and `\S`. */
   readonly hasLenientSpaces?: boolean;
+  /** Omits the other cases of letters, which are expensive to find. The result serves only to check the syntax. */
+  readonly isSyntaxOnly?: boolean;
 }
 
 export interface TranslatedPattern {
@@ -80,14 +82,14 @@ class Translator {
   readonly #pattern: string;
   #position = 0;
   #flags: string;
-  readonly #hasLenientSpaces: boolean;
+  readonly #options: PatternOptions;
   /** All groups receive names, because those that imitate atomic groups would shift the numbers. */
   readonly #groups: string[] = [];
   #atomicGroups = 0;
 
-  constructor(pattern: string, { flags = '', hasLenientSpaces = false }: PatternOptions) {
-    this.#flags = flags;
-    this.#hasLenientSpaces = hasLenientSpaces;
+  constructor(pattern: string, options: PatternOptions) {
+    this.#flags = options.flags ?? '';
+    this.#options = options;
     this.#pattern = pattern.replace(/\\Q(.*?)(?:\\E|$)|\\./gs, (token, quoted?: string) =>
       quoted === undefined ? token : quoted.replace(/./gsu, (one) => `\\x{${one.codePointAt(0)!.toString(16)}}`),
     );
@@ -174,7 +176,7 @@ class Translator {
     const [name, isNegated] = [braced ?? letter ?? token.toLowerCase(), token[1]! < 'a'];
     const known = classes.get(name.replace(/^Is/, ''));
     const members = known?.at(this.#flags.includes('U') || name.startsWith('Is') ? -1 : 0) ?? propertyOf(name);
-    const spaces = this.#hasLenientSpaces && name === '\\s' && isNegated === isExcluded ? '\\s' : '';
+    const spaces = this.#options.hasLenientSpaces && name === '\\s' && isNegated === isExcluded ? '\\s' : '';
     return classOf(this.#folded(`[${members}${spaces}]`, /^(Is|L[ul])/.test(name)), isNegated);
   }
 
@@ -210,7 +212,7 @@ class Translator {
 
   /** With the flag i, adds the other cases of the letters. Java does that beyond ASCII only with the flag u. */
   #folded(set: string, isUnicode = false): string {
-    if (!this.#flags.includes('i')) return set;
+    if (!this.#flags.includes('i') || this.#options.isSyntaxOnly) return set;
     const hasAll = isUnicode || /u/i.test(this.#flags);
     const key = `${hasAll} ${set}`;
     if (!otherCases.has(key)) {

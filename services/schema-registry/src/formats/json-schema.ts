@@ -1,6 +1,6 @@
 import type { Dependencies } from '../schema.ts';
 import { type Draft, draftOf } from './json-draft.ts';
-import { compilePattern } from './json-pattern.ts';
+import { checkPattern } from './json-pattern.ts';
 import { References } from './json-references.ts';
 import { isObject, type JsonObject, mapValues, parseJson } from './json-text.ts';
 
@@ -53,8 +53,7 @@ const keywords = new Map(
     'allOf anyOf oneOf prefixItems': list,
     items: (value, reduce) => (Array.isArray(value) ? list : one)(value, reduce),
     'properties dependentSchemas': (value, reduce) => mapValues(objectOf(value), reduce),
-    patternProperties: (value, reduce) =>
-      mapValues(objectOf(value), (part, key) => compilePattern(key) && reduce(part, key)),
+    patternProperties: (value, reduce) => mapValues(objectOf(value), (part, key) => reduce(part, checkPattern(key))),
     dependencies: (value, reduce) =>
       mapValues(objectOf(value), (part, key) => (isNames(part) ? part : reduce(part, key))),
     dependentRequired: (value) => mapValues(objectOf(value), namesOf),
@@ -66,7 +65,7 @@ const keywords = new Map(
       [value].flat().every((name) => typeNames.includes(name)) ? value : must(`one of ${typeNames.join(', ')}`),
     enum: (value) => (Array.isArray(value) ? value : must('an array')),
     uniqueItems: (value) => (typeof value === 'boolean' ? value : must('a boolean')),
-    pattern: (value) => compilePattern(textOf(value)) && value,
+    pattern: (value) => checkPattern(textOf(value)),
     format: textOf,
     'const default': (value) => value,
   }).flatMap(([names, keyword]) => names.split(' ').map((name) => [name, keyword] as const)),
