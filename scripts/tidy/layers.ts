@@ -37,7 +37,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   // The digests of crypto are pure.
   'packages/kafka-protocol': { packages: [], node: ['node:crypto'] },
   // The synchronous functions of zlib are pure.
-  'packages/record': { packages: [], node: ['node:zlib', 'node:module'] },
+  'packages/record': { packages: [], node: ['node:zlib', 'node:module', 'node:fs'] },
   // The edge of a node: signals, exit status, standard streams, files that its settings refer to.
   'packages/service-process': {
     packages: ['runtime', 'config', 'observability'],
