@@ -52,6 +52,12 @@ export const identityMutants: readonly Mutant[] = [
       'const namedSegment = active;',
     ],
     ['keep-the-empty-proof', 'log/log-durability.ts', 'await proofs.settle();', ''],
+    [
+      'discard-proofs-with-the-manifest',
+      'log/files/log-manifest.ts',
+      'this.hasProofs = content === undefined ? false : content.hasProofs;',
+      'this.hasProofs = content?.hasProofs;',
+    ],
   ]),
   ...mutantsOf('row 99', 'tests/simulation/storage/differing-replicas.test.ts', [
     [

@@ -2,6 +2,7 @@
 
 import { DiskError } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
+import { decodeCheckedJson, encodeCheckedJson } from './files/checked-json.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { damagedRangeOf, installReplacement, writeReplacement } from './repair/damaged-range.ts';
 import { append, JournalWorld } from './testing/journal-world.ts';
@@ -98,17 +99,36 @@ test('a first batch is committed although the disk has no space for its proof', 
   expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: 1 });
 });
 
-test.each([
-  ['an earlier release or an operator has removed its proof', '.tmp'],
-  ['the manifest does not say that proofs were kept', 'log-manifest'],
-])('batches in an empty segment are adopted if %s', async (_, suffix) => {
+test('batches in an empty segment are adopted if an earlier release or an operator has removed its proof', async () => {
   const { replace, lose, after } = await withEmptySegment('creation');
   await after('shutdown', () => {
     replace();
-    lose(suffix);
+    lose('.tmp');
   });
   expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: 1 });
 });
+
+test('batches in an empty segment are adopted if a release without proofs has written the manifest', async () => {
+  const { world, replace, after } = await withEmptySegment('creation');
+  await after('shutdown', () => {
+    replace();
+    const [path] = world.pathsWith('log-manifest') as [string];
+    const content = decodeCheckedJson(world.node.disk.contentOf(path), 1);
+    world.node.disk.writeAtRest(path, encodeCheckedJson({ ...content, version: 1, hasProofs: undefined }));
+  });
+  expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: 1 });
+});
+
+test.each<Stop>(['shutdown', 'crash'])(
+  'a foreign file stays damage if the manifest is lost after a %s',
+  async (stop) => {
+    const { replace, lose, after } = await withEmptySegment('creation');
+    const { damage } = await after(stop, replace);
+    expect(damage).toBeDefined();
+    expect((await after(stop, () => lose('log-manifest'))).damage).toEqual(damage);
+    expect((await after('power loss')).damage).toEqual(damage);
+  },
+);
 
 test('a repair can put batches in the place of an empty segment', async () => {
   const { world, foreign, replace, after } = await withEmptySegment('creation');

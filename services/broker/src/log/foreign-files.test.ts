@@ -21,7 +21,12 @@ async function restarted(
 }
 
 /** Writes two topics with the same name, and gives the second one the files of the first that have these suffixes. */
-async function withOldFiles(suffixes: readonly string[], old: Uint8Array[], current: Uint8Array[]) {
+async function withOldFiles(
+  suffixes: readonly string[],
+  old: Uint8Array[],
+  current: Uint8Array[],
+  damage?: (world: JournalWorld) => void,
+) {
   const world = new JournalWorld();
   await world.start();
   const first = await world.leasedLog();
@@ -33,6 +38,7 @@ async function withOldFiles(suffixes: readonly string[], old: Uint8Array[], curr
   for (const records of current) await world.write(second, records);
   const log = await restarted(world, second, () => {
     for (const restore of restores) restore();
+    damage?.(world);
   });
   return { world, log };
 }
@@ -72,6 +78,16 @@ test('the segment of a deleted topic is damage until it is removed', async () =>
   await world.complete(again.assignEpoch(2, 0));
   await world.write(again);
   expect((await restarted(world, again)).damage).toBeUndefined();
+});
+
+test('the loss of the manifest does not make the files of a deleted topic acceptable', async () => {
+  const loseManifest = (world: JournalWorld): void => {
+    for (const path of world.pathsWith('log-manifest')) world.node.disk.loseFile(path);
+  };
+  const segment = await withOldFiles(['.log'], plain(3), plain(3), loseManifest);
+  expect(segment.log.damage).toMatchObject({ offset: 0, reason: expect.stringContaining('another log') });
+  const { log } = await withOldFiles(['.snapshot'], plain(6), [begin(7), ...plain(5)], loseManifest);
+  expect(log.committed.lastStableOffset(log.logEndOffset)).toBe(1);
 });
 
 test('a snapshot from before a truncation is ignored, even with its proof', async () => {

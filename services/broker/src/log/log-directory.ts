@@ -47,8 +47,8 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   /** From the clean shutdown marker of the last broker process; undefined after a crash. */
   readonly cleanShutdown: { readonly brokerEpoch: number } | undefined;
   readonly ignoresCase: boolean;
-  /** Whether the last broker process kept `FileProofs`. */
-  readonly hadProofs: boolean;
+  /** The value of `LogManifest.hasProofs` when the directory was opened. */
+  readonly hadProofs: boolean | undefined;
   readonly logs = new Set<PartitionLog>();
   readonly expected: ExpectedLogs;
   readonly journal: Journal;

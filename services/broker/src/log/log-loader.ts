@@ -72,9 +72,11 @@ export async function loadLogs(
     const { topic, partition } = kind;
     pending.push({ topic, partition, topicId, config: options.defaultConfig });
   }
+  const { hadProofs } = directory;
+  const adoptsFiles = hadProofs ? undefined : hadProofs === false ? 'unproven' : 'all';
   await forEachConcurrently(pending, async (wanted) => {
     const files = listings.get(partitionDirectoryName(wanted.topic, wanted.partition));
-    await registry.open(directory, wanted, { isNew: false, files, adoptsFiles: !directory.hadProofs });
+    await registry.open(directory, wanted, { isNew: false, files, adoptsFiles });
   });
   await directory.journal.start();
   await ignoreShortage(directory.correctLogStarts());

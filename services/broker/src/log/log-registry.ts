@@ -1,4 +1,5 @@
 import { MovableDirectory } from './directories/movable-directory.ts';
+import type { FileProofsOptions } from './files/file-proofs.ts';
 import { incomingMarkFile, type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
 import type { Journal } from './journal/journal.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -59,7 +60,7 @@ export class LogRegistry {
     options: {
       readonly isNew: boolean;
       readonly files?: readonly string[] | undefined;
-      readonly adoptsFiles?: boolean;
+      readonly adoptsFiles?: FileProofsOptions['adoptsFiles'];
     },
   ): Promise<PartitionLog> {
     const { runtime, logger, onFailure, onDamage, several } = this.#options;

@@ -43,8 +43,11 @@ export interface FileProofsOptions {
   readonly directory: string;
   readonly topicId: string;
   readonly partition: number;
-  /** The last release that used the directory may not have kept proofs, so the files are accepted as they are. */
-  readonly adoptsFiles?: boolean | undefined;
+  /**
+   * The files that are accepted as they are: `all` if the last release that used the directory kept no proofs, because
+   * the proofs may then be outdated, and those without a proof if that release is unknown.
+   */
+  readonly adoptsFiles?: 'all' | 'unproven' | undefined;
 }
 
 /**
@@ -82,12 +85,13 @@ export class FileProofs {
     for (const name of names) {
       const [, file, logId, epoch, checksum] = markPattern.exec(name) ?? [];
       if (file === undefined) continue;
-      if (options.adoptsFiles || Number(logId) !== proofs.#logId || !present.has(file)) obsolete.push(name);
+      if (options.adoptsFiles === 'all' || Number(logId) !== proofs.#logId || !present.has(file)) obsolete.push(name);
       else proofs.#proofs.set(file, [...proofs.#of(file), { epoch: Number(epoch), checksum: Number(checksum) }]);
     }
     proofs.#needsSettling = [...proofs.#proofs].some(([, ofFile]) => ofFile.length > 1);
     await proofs.#removeDurably(obsolete);
     for (const file of options.adoptsFiles ? names.filter((name) => derivedPattern.test(name)) : []) {
+      if (proofs.#of(file).length > 0) continue;
       proofs.#add(file, { epoch: -1, checksum: crc32c(await options.disk.readFile(proofs.#pathOf(file))) });
     }
     return proofs;

@@ -38,8 +38,11 @@ export class LogManifest {
   readonly found: Pick<Content, 'owner' | 'start'> | undefined;
   /** The number of times that the directory has been opened, including this time. */
   readonly start: number;
-  /** Set once the proofs of all adopted files are durable. Until then, each start adopts the files again. */
-  hasProofs: boolean;
+  /**
+   * True once the proofs of all adopted files are durable. Until then, each start adopts the files again. It is
+   * undefined if a release without proofs has used the directory, and false if the proofs that exist are valid.
+   */
+  hasProofs: boolean | undefined;
   readonly #entries: Map<string, ManifestEntry>;
   readonly #writes: GroupCommit;
   #owner: DirectoryIdentity | undefined;
@@ -48,7 +51,8 @@ export class LogManifest {
   private constructor(disk: Disk, path: string, content: Content | undefined) {
     this.found = content && { owner: content.owner, start: content.start };
     this.start = (content?.start ?? 0) + 1;
-    this.hasProofs = content?.hasProofs === true;
+    // The loss of the manifest is no evidence of an earlier release, and must not disable the checks of other files.
+    this.hasProofs = content === undefined ? false : content.hasProofs;
     this.#entries = new Map(content?.logs);
     this.#writes = new GroupCommit(() => this.#write(disk, path));
   }
