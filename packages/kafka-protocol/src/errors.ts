@@ -167,7 +167,7 @@ const table = {
     128,
     false,
     'definite',
-    'The regular expression is not valid in the syntax of RE2, or its ranges are too wide to ignore case',
+    'The regular expression is not valid in the syntax of RE2, or it is too large with its repetitions and classes expanded',
   ],
   REBOOTSTRAP_REQUIRED: [129, false, 'definite', 'The metadata of the client is too old: it should bootstrap again'],
   STREAMS_INVALID_TOPOLOGY: [130, false, 'definite', 'The topology is invalid'],

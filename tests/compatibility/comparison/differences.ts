@@ -371,7 +371,7 @@ export const differences: readonly Difference[] = [
     since: '0.5.0',
     kind: 'closed security hole',
     summary:
-      "A client's pattern that ignores case has at most 500,000 characters in ranges. Wider ranges blocked a broker.",
+      "A client's pattern has at most 32,767 characters when it is expanded. A larger one could exhaust a broker's memory.",
   },
   {
     since: '0.5.0',
