@@ -77,9 +77,7 @@ function linkLibraries(root: string): void {
 }
 
 function installLibraries(root: string): void {
-  const options = ['--no-audit', '--no-fund'];
   // `npm ci` refuses the lock file of 0.1.0, which omits the packages of other platforms. `npm install` adds them, and
   // keeps the locked versions.
-  if (spawnSync('npm', ['ci', ...options], { cwd: root, stdio: 'ignore' }).status === 0) return;
-  execFileSync('npm', ['install', ...options], { cwd: root });
+  execFileSync('npm', ['install', '--no-audit', '--no-fund'], { cwd: root });
 }
