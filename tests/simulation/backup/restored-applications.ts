@@ -136,7 +136,9 @@ export class RestoredApplications {
     );
     const ran = new Set<string>();
     const topics = [...new Set(consumed.map(({ topic }) => topic))];
-    const worker = this.#client.worker({ groupId: queueGroup, topics, concurrency: 200 }, (record) => {
+    // A job that was exhausted at the point waits for a worker that writes dead letters, as the lost workers did.
+    const letters = world.parameters.queue?.workerWritesLetters === true && { deadLetter: lettersTopic };
+    const worker = this.#client.worker({ groupId: queueGroup, topics, concurrency: 200, ...letters }, (record) => {
       ran.add(`${record.topic}-${record.partition}@${record.offset}`);
     });
     for (const log of consumed) {
