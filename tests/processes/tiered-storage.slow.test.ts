@@ -119,6 +119,31 @@ test('a topic holds ten times its disks, and kcat and Java read it while a broke
   }
 });
 
+test('two instances of kcat read 100 remote partitions', { timeout: 300_000 }, async ({ skip }) => {
+  skip(!(await isInstalled('kcat')), 'needs kcat');
+  const { servers, client } = await startCluster(scratch, [1, 2, 3]);
+  const partitions = Array.from({ length: 100 }, (_, partition) => ({ topic, partition }));
+  const offsets = Array.from({ length: 160 }, (_, offset) => offset);
+  const configs = { ...tiered, 'local.retention.ms': '0' };
+  await createTopic(client, { name: topic, partitions: partitions.length, replicationFactor: 3, configs });
+  const [producer, admin] = [client.producer(), client.admin()];
+  const value = Buffer.alloc(recordBytes, 'x');
+  for (const place of partitions) await producer.sendMany(offsets.map(() => ({ ...place, value })));
+  await admin.requestBackupPoint();
+  await expect
+    .poll(() => admin.listOffsets(partitions.map((place) => ({ ...place, spec: 'earliest-local' }))), patience)
+    .toMatchObject(partitions.map(() => ({ offset: BigInt(offsets.length) })));
+
+  const readers = ['', ' -X fetch.message.max.bytes=262144'].map((limit) =>
+    run('kcat', `-C -b ${servers} -t ${topic} -e -q -f %p:%o\\n${limit}`.split(' '), { timeoutMs: 120_000 }),
+  );
+  const expected = partitions.flatMap(({ partition }) => offsets.map((offset) => `${partition}:${offset}`)).sort();
+  for (const { status, stdout, stderr } of await Promise.all(readers)) {
+    expect(status, stderr).toBe(0);
+    expect(stdout.trim().split('\n').sort()).toEqual(expected);
+  }
+});
+
 test('kcat and Java wait for a store that is unreachable', { timeout: 300_000 }, async ({ skip }) => {
   const kafka = new KafkaRelease('4.4.0');
   skip(!(await isInstalled('kcat')), 'needs kcat');

@@ -107,15 +107,16 @@ export class RemoteReader {
   /** The footers are read further ahead than the chunks, so that the end of an object causes no pause. */
   async #readAhead(manifest: Manifest, from: number, upTo: number): Promise<void> {
     let chunksLeft = Math.floor(chunksAheadMax / this.#positions.size);
+    // With more readers than chunks, a read-ahead would only evict what other readers are about to use.
+    if (chunksLeft === 0 || from >= upTo || this.#cache.isBusy) return;
     // A request costs about as much CPU time as a chunk, so a long read-ahead takes several chunks with each.
     const runLength = Math.ceil(chunksLeft / 4);
-    if (from >= upTo || this.#cache.isBusy) return;
     const first = objectAt(manifest, from);
     const objects = manifest.objects.slice(first, first + chunksLeft + 1).filter(({ baseOffset }) => baseOffset < upTo);
     for (const index of objects.map((object) => this.#indexOf(manifest, object))) {
       const chunks = (await index).chunks.filter(({ endOffset }) => endOffset > from);
-      for (let chunk = chunks[0]; chunk !== undefined; chunk = chunks[0]) {
-        const run = chunks.splice(0, this.#cache.has(chunkKeyOf(manifest, chunk)) ? 1 : runLength);
+      for (let chunk = chunks.shift(); chunk !== undefined; chunk = chunks.shift()) {
+        const run = [chunk, ...chunks.splice(0, this.#cache.has(chunkKeyOf(manifest, chunk)) ? 0 : runLength - 1)];
         for (const { sizeBytes } of run) chunksLeft -= Math.ceil(sizeBytes / chunkBytesMax);
         if (chunksLeft < 0 || this.#cache.isBusy) return;
         this.#download(manifest, run);
