@@ -19,7 +19,9 @@ test('every reader finishes, although there are more read positions than cached 
   const producer = client.producer();
   for (const partition of partitions) await run(producer.sendMany(offsets.map(() => ({ topic, partition, value }))));
   await offload();
-  await sim.runUntil(() => partitions.every((each) => cluster.logOf(1, topic, each)?.logStartOffset === 3), 60_000);
+  await sim.runFor(5_000);
+  const localStarts = partitions.map((partition) => ({ topic, partition, spec: 'earliest-local' as const }));
+  expect(await run(client.admin().listOffsets(localStarts))).toMatchObject(partitions.map(() => ({ offset: 3n })));
 
   const read = async (assigned: number[], reader: number): Promise<void> => {
     const { client } = stage(reader % 2 === 0 ? 'kafka' : 'naru');
