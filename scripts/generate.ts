@@ -9,6 +9,7 @@ import { parseArgs } from 'node:util';
 import { conditionsPage } from './generate/conditions-page.ts';
 import { connectPages } from './generate/connect-pages.ts';
 import { dashboardFiles } from './generate/dashboards/index.ts';
+import { invariantsPage } from './generate/invariants-page.ts';
 import { kafkaApisPage } from './generate/kafka-apis-page.ts';
 import { kafkaDifferencePages } from './generate/kafka-differences.ts';
 import { kafkaSettingsModule } from './generate/kafka-settings.ts';
@@ -49,6 +50,7 @@ const files = new Map([
   ...rpcTypes(root),
   ['services/broker/src/config/generated/kafka-settings.ts', kafkaSettingsModule()],
   ...kafkaDifferencePages(root),
+  invariantsPage(root),
   ...settingsPages(),
   ...(await connectPages()),
   ['docs/reference/conditions.md', conditionsPage()],
