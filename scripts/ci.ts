@@ -1,16 +1,15 @@
 /**
- * Runs the stages of `.ci/run` without installing anything. `scripts/ci/profiles.ts` defines the profiles.
+ * Runs the stages of `.ci/run`, which `ci/gates.ts` and `ci/exploration.ts` define.
  *
  * The output ends with the failures and skips of all stages, one line for each stage, and the totals.
  */
 import { join } from 'node:path';
 import { interruptedStatus, runCommand } from '../tests/harness/command-line.ts';
-import { CheckRecord } from './checks/record.ts';
+import { type Exploration, turnsOf } from './ci/exploration.ts';
+import { reportsFolder, type Stage } from './ci/gates.ts';
 import { type Plan, planOf, usage } from './ci/plan.ts';
-import { reportsFolder, type Stage, titleOf } from './ci/profiles.ts';
-import { root } from './ci/programs.ts';
+import { installMissing, root } from './ci/programs.ts';
 import { type Outcome, runStage } from './ci/run-stage.ts';
-import { stageCheck } from './ci/stage-check.ts';
 
 /** These limits keep the closing lines visible, however many tests fail. */
 const remarksMax = 40;
@@ -27,15 +26,19 @@ await runCommand(async () => {
   const plan = planOf(process.argv.slice(2));
   if (plan.change !== undefined) console.log(plan.change);
   if (plan.action === 'help') console.log(usage);
-  else if (plan.action === 'list') for (const stage of plan.stages) console.log(`${titleOf(stage)}: ${stage.command}`);
-  else await runAll(plan);
+  else if (plan.action === 'list') for (const stage of plan.stages) console.log(`${stage.name}: ${stage.command}`);
+  else {
+    await (plan.exploration === undefined ? runAll(plan) : explore(plan.exploration));
+    printSummary();
+  }
   return interruption.signal.aborted ? interruptedStatus : hasFailed() ? 1 : 0;
 });
 
 async function runAll({ stages, change }: Plan): Promise<void> {
+  installMissing(stages.flatMap(({ programs = [] }) => programs));
   const runInSequence = async (queue: Iterable<Stage>): Promise<void> => {
     for (const stage of queue) {
-      if (interruption.signal.aborted || (change !== undefined && hasFailed())) lines.push(`not run ${titleOf(stage)}`);
+      if (interruption.signal.aborted || (change !== undefined && hasFailed())) lines.push(`not run ${stage.name}`);
       else await run(stage);
     }
   };
@@ -44,27 +47,33 @@ async function runAll({ stages, change }: Plan): Promise<void> {
   await runInSequence(alone);
   const pairedQueue = paired.values();
   await Promise.all([runInSequence(pairedQueue), runInSequence(pairedQueue), inBackground]);
+}
 
+async function explore(exploration: Exploration): Promise<void> {
+  for (const turn of turnsOf(exploration, () => process.uptime() / 60)) {
+    installMissing(turn.programs ?? []);
+    await run(turn);
+    if (interruption.signal.aborted) return;
+    if (hasFailed()) return void lines.push(`To repeat the search that failed: ${turn.command}`);
+  }
+}
+
+function printSummary(): void {
   for (const remark of remarks.slice(0, remarksMax)) console.log(remark.replaceAll('\n', ' ').slice(0, remarkCharsMax));
   if (remarks.length > remarksMax) console.log(`and ${remarks.length - remarksMax} more`);
-  console.log(`\n${lines.join('\n')}\n${totalsOf(outcomes)}`);
+  console.log(`\n${lines.join('\n')}\nTotal time: ${(process.uptime() / 60).toFixed(1)} min\n${totalsOf(outcomes)}`);
 }
 
 async function run(stage: Stage): Promise<void> {
-  const title = titleOf(stage);
-  console.log(`\n=== ${title}: ${stage.command}`);
-  const check = stage.isSweep ? undefined : stageCheck(stage);
+  console.log(`\n=== ${stage.name}: ${stage.command}`);
   const start = performance.now();
   const outcome = await runStage(stage, join(root, reportsFolder), interruption.signal);
   const minutes = ((performance.now() - start) / 60_000).toFixed(1);
-  const hasPassed = outcome.failed === 0;
-  if (check !== undefined && !interruption.signal.aborted && (outcome.isComplete || !hasPassed))
-    new CheckRecord().add(check, hasPassed, title);
-  const [verdict, log] = hasPassed ? ['ok', ''] : ['FAILED', ` (${reportsFolder}/${title}.log)`];
+  const [verdict, log] = outcome.failed === 0 ? ['ok', ''] : ['FAILED', ` (${reportsFolder}/${stage.name}.log)`];
   const where = stage.runs === 'background' ? ', in the background' : '';
   outcomes.push(outcome);
-  remarks.push(...outcome.remarks.map((remark) => `${title}: ${remark}`));
-  lines.push(`${verdict.padEnd(7)} ${title}: ${totalsOf([outcome])} in ${minutes} min${where}${log}`);
+  remarks.push(...outcome.remarks.map((remark) => `${stage.name}: ${remark}`));
+  lines.push(`${verdict.padEnd(7)} ${stage.name}: ${totalsOf([outcome])} in ${minutes} min${where}${log}`);
 }
 
 function hasFailed(): boolean {

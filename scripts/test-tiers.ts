@@ -16,11 +16,10 @@ const smoke = [
   'tests/streams/golden.test.ts',
   'tests/connect/formats/golden.test.ts',
   'tests/compatibility/formats/formats.test.ts',
-  'tests/simulation/swarm.test.ts',
   'tests/processes/leader-failover.test.ts',
 ];
 
-/** The files that run every night, and when `.ci/run --since` selects them for a change. */
+/** Exploration runs these files. The release gate and `.ci/run --since` select some of them. */
 const slow = [
   'tests/**/*.slow.test.ts',
   'tests/simulation/exhaustive/exhaustive.test.ts',
@@ -70,24 +69,30 @@ const slow = [
   'tests/streams/simulated-faults.test.ts',
 ];
 
-const simulationsBesideCode = 'services/**/*.{simulation,faults}.test.ts';
+const longBesideCode = [
+  'services/**/*.{simulation,faults}.test.ts',
+  // Each of these takes more than six seconds.
+  'packages/kafka-protocol/src/messages.test.ts',
+  'packages/rpc/src/socket/socket-rpc.test.ts',
+  'services/broker/src/log/damage-at-rest.test.ts',
+];
 const processesBesideCode = [
   // These need a program or a device of the system, which `npm test` must not.
   '{packages,services,scripts}/**/*.system.test.ts',
-  'scripts/ci/ci.test.ts',
-  // It starts many processes in sequence.
-  'services/coordinator/src/main.test.ts',
+  'scripts/ci/{ci,code-hash}.test.ts',
+  // These start many processes in sequence.
+  'services/{broker,coordinator}/src/main.test.ts',
 ];
 
 export const tiers: Readonly<Record<string, Tier>> = {
   quick: {
     script: 'test',
     include: ['{packages,services,scripts,tests/harness,tests/fuzz}/**/*.test.ts', 'tests/*.test.ts', ...smoke],
-    exclude: [simulationsBesideCode, ...processesBesideCode],
+    exclude: [...longBesideCode, ...processesBesideCode],
   },
   simulation: {
     script: 'test:simulation',
-    include: ['tests/{simulation,streams}/**/*.test.ts', simulationsBesideCode],
+    include: ['tests/{simulation,streams}/**/*.test.ts', ...longBesideCode],
     exclude: [...smoke, ...slow],
   },
   'end-to-end': {

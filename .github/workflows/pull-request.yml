@@ -20,22 +20,19 @@ jobs:
       fail-fast: false
       matrix:
         stage:
+          - static
           - tests
           - simulation
-          - end-to-end
+          - system
+          - conformance
+          - chaos
           - compatibility
-          - docs
-          - workflows
           - connect
-          - oracles
           - seeds
           - damage
-          - conformance
-          - deploy
-          - chaos
     uses: ./.github/workflows/stage.yml
     with:
-      profile: pull-request
+      mode: pull-request
       stage: ${{ matrix.stage }}
 
   # The slow tests, kept seeds and mutants of the changed parts.
@@ -43,7 +40,7 @@ jobs:
     if: github.event_name == 'pull_request'
     uses: ./.github/workflows/stage.yml
     with:
-      profile: --since=${{ github.event.pull_request.base.sha }}
+      mode: --since=${{ github.event.pull_request.base.sha }}
 
   macos:
     uses: ./.github/workflows/macos.yml

@@ -9,11 +9,16 @@ permissions:
   contents: read
 
 jobs:
-  tests:
-    uses: ./.github/workflows/nightly.yml
+  gate:
+    uses: ./.github/workflows/stage.yml
+    with:
+      mode: release
+
+  macos:
+    uses: ./.github/workflows/macos.yml
 
   release:
-    needs: tests
+    needs: [gate, macos]
     runs-on: ubuntu-latest
     permissions:
       contents: write
@@ -25,15 +30,6 @@ jobs:
       - name: Check that the tag names the version of the packages
         run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./package.json').version")"
       - run: npm ci
-      - uses: actions/download-artifact@v4
-        with:
-          pattern: reports-*
-          path: ${{ runner.temp }}/reports
-      - name: Check that this code has passed every check
-        run: |
-          mkdir -p .ci/reports
-          cat "$RUNNER_TEMP"/reports/*/checks.jsonl > .ci/reports/checks.jsonl
-          npm run checks
       - run: npm run release
       - uses: actions/upload-artifact@v4
         with:

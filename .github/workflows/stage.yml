@@ -1,10 +1,11 @@
-# Runs one stage of scripts/ci/profiles.ts. `.ci/run PROFILE STAGE` does the same on any machine.
+# Runs `.ci/run MODE STAGE`, which does the same on any machine.
 name: Stage
 
 on:
   workflow_call:
     inputs:
-      profile:
+      mode:
+        description: A gate, explore or --since.
         type: string
         required: true
       stage:
@@ -35,22 +36,19 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: apt-get update -qq && apt-get install -qq -y --no-install-recommends python3-venv prometheus-node-exporter
       - name: Install a current Python for the newest Ansible, and a kubectl that supports components
-        if: inputs.stage == 'deploy' || inputs.stage == 'end-to-end' || inputs.stage == ''
+        if: inputs.stage == ''
         run: micromamba create --yes --prefix "$PWD/.cache/conda" --channel conda-forge python kubernetes-client
       # Debian's Go is too old for Kubernetes and for the Go clients.
-      - if: inputs.profile == 'nightly'
+      - if: startsWith(inputs.mode, 'explore')
         uses: actions/setup-go@v5
         with:
           go-version: stable
           cache: false
-      - name: Install dependencies and system packages
-        run: .ci/setup ${{ inputs.profile }} ${{ inputs.stage }}
-      - name: Run ${{ inputs.stage }}
-        run: node_modules/.bin/node scripts/ci.ts ${{ inputs.profile }} ${{ inputs.stage }}
-      - name: Upload JUnit reports, the record of checks and the logs of failures
+      - run: .ci/run ${{ inputs.mode }} ${{ inputs.stage }}
+      - name: Upload JUnit reports and the logs of failures
         if: always()
         uses: actions/upload-artifact@v4
         with:
-          name: reports-${{ inputs.profile }}-${{ inputs.stage }}
+          name: reports-${{ inputs.mode }}-${{ inputs.stage }}
           path: .ci/reports/
           include-hidden-files: true

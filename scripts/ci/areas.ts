@@ -8,7 +8,7 @@ export interface Area {
   readonly paths: readonly string[];
   /** Globs of test files below `tests/`, without `.test.ts`. They can belong to any tier. */
   readonly tests?: readonly string[];
-  /** Stages of the pull-request profile or of `strongerStages`. */
+  /** Names of `selectableStages`. */
   readonly stages?: readonly string[];
 }
 
@@ -83,7 +83,11 @@ export const codeAreas: readonly Area[] = [
   },
   {
     paths: [`${broker}/{requests,listeners}/**`, 'packages/kafka-protocol/src/**'],
-    tests: ['simulation/{requests,kafka-wire,access}/*', 'processes/request-limits'],
+    tests: [
+      'simulation/{requests,kafka-wire,access}/*',
+      'processes/request-limits',
+      'compatibility/comparison/cluster/*',
+    ],
     stages: ['seeds', 'conformance'],
   },
   {
@@ -93,9 +97,13 @@ export const codeAreas: readonly Area[] = [
   {
     paths: [`${broker}/{observability,operations}/**`],
     tests: ['simulation/conditions/*', 'processes/{metrics,operations}'],
-    stages: ['compatibility'],
+    stages: ['compatibility', 'comparison'],
   },
-  { paths: [`${client}/**`], tests: ['simulation/sdk/*', 'manual/{names,samples}'], stages: ['compatibility', 'docs'] },
+  {
+    paths: [`${client}/**`],
+    tests: ['simulation/sdk/*', 'manual/{names,samples}'],
+    stages: ['compatibility', 'comparison', 'docs'],
+  },
   {
     paths: ['services/streams/src/**', 'tests/streams/**'],
     tests: ['streams/*', 'compatibility/{programs,comparison/{libraries,cluster}/*}'],
@@ -116,7 +124,11 @@ export const codeAreas: readonly Area[] = [
     paths: ['services/console/src/**', `${broker}/console/**`, 'tests/console/**'],
     tests: ['console/*', 'compatibility/comparison/cluster/*'],
   },
-  { paths: ['services/cli/**', 'bin/**'], tests: ['processes/*', 'manual/quick-start'], stages: ['compatibility'] },
+  {
+    paths: ['services/cli/**', 'bin/**'],
+    tests: ['processes/*', 'manual/quick-start'],
+    stages: ['compatibility', 'comparison'],
+  },
   { paths: ['services/cli/src/**/doctor/**'], tests: ['chaos/doctor/*'] },
   { paths: ['examples/**', 'services/testing/**'], tests: ['**/examples', 'package/naru'], stages: ['docs'] },
   { paths: ['deploy/**', 'tests/deploy/**'], tests: ['deploy/**/*'], stages: ['deploy'] },
@@ -126,7 +138,7 @@ export const codeAreas: readonly Area[] = [
   { paths: ['tests/simulation/damage/**'], stages: ['damage'] },
   { paths: ['tests/chaos/**'], stages: ['chaos'] },
   { paths: ['tests/conformance/**'], stages: ['conformance'] },
-  { paths: ['tests/compatibility/**'], stages: ['compatibility'] },
+  { paths: ['tests/compatibility/**'], stages: ['compatibility', 'comparison'] },
   { paths: ['tests/fuzz/**'], tests: ['fuzz/*'] },
   // The static checks and the tests that import these files cover them.
   { paths: ['bench/**', 'scripts/{tidy,generate}/**', 'tests/{connect,processes,manual,package}/**/*.ts'] },

@@ -9,7 +9,7 @@ if (isInstalled('actionlint')) {
   const env = { ...process.env, PATH: searchPath };
   process.exitCode = spawnSync('actionlint', files, { cwd: root, env, stdio: 'inherit' }).status ?? 1;
 } else {
-  const detail = 'it is not installed; .ci/setup installs it from conda-forge if micromamba is available';
+  const detail = 'it is not installed; .ci/run installs it from conda-forge if micromamba is available';
   console.log(`skipped actionlint: ${detail}`);
   writeReport('workflows', [{ name: 'actionlint', outcome: 'skipped', detail }]);
 }

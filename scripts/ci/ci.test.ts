@@ -4,24 +4,27 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { tiers } from '../test-tiers.ts';
 import { unexpectedSkips } from './expected-skips.ts';
-import { profiles } from './profiles.ts';
+import { searches } from './exploration.ts';
+import { gates } from './gates.ts';
 import { root } from './programs.ts';
 import { runStage } from './run-stage.ts';
 
-test('the nightly profile runs every tier', () => {
-  const commands = profiles.nightly.map(({ command }) => command.replace(/^(?:\w+=\w+ )*npm (?:run )?/, ''));
+test('every tier runs whole in a gate or in the turns of a search', () => {
+  const commands = [...gates.release, ...searches].map(({ command }) =>
+    // The stage comparison runs what the stage compatibility excludes.
+    command.replace(/^(?:\w+=\S+ )*npm (?:run )?| -- --(?:shard \S+|exclude \S+comparison\S+)$/g, ''),
+  );
   expect(commands).toEqual(expect.arrayContaining(Object.values(tiers).map(({ script }) => script)));
 });
 
-test('no stage decides by the clock how much it tests', () => {
-  const stages = Object.values(profiles).flat();
-  expect(stages.filter(({ command }) => command.includes('--minutes'))).toEqual([]);
+test('no gate decides by the clock how much it tests', () => {
+  expect(gates.release.filter(({ command }) => command.includes('--minutes'))).toEqual([]);
 });
 
-test.each(Object.entries(profiles))('the workflow %s has a job for every stage of its profile', (profile, stages) => {
-  const workflow = readFileSync(join(root, `.github/workflows/${profile}.yml`), 'utf8');
+test('the workflow of a pull request has a job for every stage of its gate', () => {
+  const workflow = readFileSync(join(root, '.github/workflows/pull-request.yml'), 'utf8');
   const jobs = Array.from(workflow.matchAll(/^ +- ([\w-]+)$/gm), ([, name]) => name);
-  expect(jobs).toEqual(stages.map(({ name }) => name));
+  expect(jobs).toEqual(gates['pull-request'].map(({ name }) => name));
 });
 
 const strict = { isStrict: true, isPrepared: true };
@@ -35,6 +38,7 @@ test.each([
   ['connect', 'tests/connect/oracle/values.test.ts', 'other databases &gt; &apos;MySQL&apos;', [1, 0]],
   ['conformance', 'conformance', 'kafka-python', [1, 0]],
   ['deploy', 'kubernetes', 'an API server and controllers of Kubernetes', [1, 0]],
+  ['deploy-1234', 'aws-hosts', 'Grafana', [0, 0]],
   ['deploy', 'checks', 'shellcheck', [1, 1]],
   ['end-to-end', 'tests/console/page.test.ts', 'the views in Chromium', [1, 1]],
   ['tests', 'services/client/src/producer/producer.test.ts', 'any test', [1, 1]],
@@ -58,13 +62,13 @@ describe('a stage', () => {
 
   test('that succeeds leaves only a JUnit report', async () => {
     const files = { 'a.xml': expect.stringContaining('failures="0"') };
-    expect(await run('echo')).toEqual({ passed: 1, failed: 0, skipped: 0, isComplete: true, remarks: [], files });
+    expect(await run('echo')).toEqual({ passed: 1, failed: 0, skipped: 0, remarks: [], files });
   });
 
   test('that fails after its tests have passed is a failure, and leaves its log', async () => {
     const files = { 'a.log': '\n', 'a.xml': expect.stringContaining('failures="1"') };
     const outcome = await run(`${counts(5)}; echo >&2; exit 3`);
-    expect(outcome).toEqual({ passed: 5, failed: 1, skipped: 0, isComplete: true, remarks: ['exit status 3'], files });
+    expect(outcome).toEqual({ passed: 5, failed: 1, skipped: 0, remarks: ['exit status 3'], files });
   });
 
   test('that skips a test unexpectedly is a failure', async () => {
@@ -72,10 +76,10 @@ describe('a stage', () => {
     expect(outcome).toMatchObject({ passed: 1, failed: 1, skipped: 0, remarks: [expect.stringMatching(/: c > d$/)] });
   });
 
-  test('that skips a test for lack of a program passes, but is too incomplete for a release', async () => {
+  test('that skips a test for lack of a program passes outside the workflows', async () => {
     const command = `${counts(1, 1)}; echo '${junitOf('c', 'd')}' > "$NARU_TEST_JUNIT"`;
     const outcome = await run(command, 1, { isStrict: false, isPrepared: false });
-    expect(outcome).toMatchObject({ failed: 0, skipped: 1, isComplete: false });
+    expect(outcome).toMatchObject({ failed: 0, skipped: 1 });
   });
 
   test('that finds no tests is a failure', async () => {

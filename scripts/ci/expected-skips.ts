@@ -1,7 +1,7 @@
 /**
  * The tests that CI may skip. Any other skip fails its stage. A pattern matches `STAGE > FILE OR SUITE > TEST`.
  */
-import type { Stage } from './profiles.ts';
+import type { Stage } from './gates.ts';
 import { isInstalled } from './programs.ts';
 
 /** Patterns, by the reason for the skip. */
@@ -11,7 +11,7 @@ const onEveryMachine: Skips = {
   'no native module has this framing':
     /fallback-codecs\.test\.ts > 'snappy in the xerial framing'.*each other's output$/,
   'root has every permission': / > a missing permission is not-permitted$/,
-  'the stage deselects them with -t, and the nightly stage connect runs them': /^oracles > \S+ > other databases > /,
+  'the stage deselects them with -t, and the search connect runs them': /^oracles > \S+ > other databases > /,
   'PostgreSQL has this timeout from version 17': /migrations\.test\.ts > .*\b1[0-6]\b.*transaction_timeout$/,
   'PostgreSQL publishes these columns from version 18':
     /migrations\.test\.ts > .*\b1[0-7]\b.*can have generated columns/,
@@ -20,18 +20,18 @@ const onEveryMachine: Skips = {
   'Debian provides neither of them': /^deploy > aws-hosts > (Amazon Linux|Grafana)$/,
 };
 
-/** These tests need something that `.ci/setup` cannot guarantee. The workflows provide all of it. */
+/** These tests need something that `.ci/run` cannot guarantee. The workflows provide all of it. */
 const unlessStrict: Skips = {
   'clients and servers come from Maven Central, PyPI, npm, the Go proxy or conda-forge':
-    /^(conformance|oracles) > | > tests\/(package|connect|schema-registry|streams\/takeover)\b/,
+    /^(conformance|administration|oracles) > | > tests\/(package|connect|schema-registry|streams\/takeover)\b/,
   'earlier releases come from the history of the repository':
     / > tests\/(compatibility\/|processes\/(rolling-upgrade|shared-hosts|foreign-files))/,
   'faults need the permission to mount and to create namespaces':
-    /^chaos > | > tests\/(chaos\/|processes\/(developer-machine|handover|resource-limits|waiting))/,
+    /^(\w+-)?chaos > | > tests\/(chaos\/|processes\/(developer-machine|handover|resource-limits|waiting))/,
   'a container may lack IPv6': /\/bind\.test\.ts > with IPv6/,
   'a sandbox may lack /dev/full': /\/(log-output|disk)\.system\.test\.ts > .*(full|space)/,
-  'these parts need downloads, namespaces, IPv6 or loop devices': /^deploy > (?!checks >|monitoring >)/,
-  'only the nightly profile installs node_exporter': /^deploy > monitoring > the dashboard hosts$/,
+  'these parts need downloads, namespaces, IPv6 or loop devices': /^(deploy|aws) > (?!checks >|monitoring >)/,
+  'only exploration installs node_exporter': /^deploy > monitoring > the dashboard hosts$/,
 };
 
 export interface Machine {
@@ -55,8 +55,10 @@ export function unexpectedSkips(stage: string, junit: string, { isStrict, isPrep
   const skipped = junit.matchAll(
     /<testcase classname="([^"]*)" name="([^"]*)"[^>]*>(?:(?!<testcase)[\s\S])*?<skipped/g,
   );
+  // The turn of a search has its seed after the name.
+  const stageName = stage.replace(/-\d+$/, '');
   return Array.from(skipped, ([, suite, name]) => unescaped(`${suite} > ${name}`)).filter(
-    (title) => !patterns.some((pattern) => pattern.test(`${stage} > ${title}`)),
+    (title) => !patterns.some((pattern) => pattern.test(`${stageName} > ${title}`)),
   );
 }
 

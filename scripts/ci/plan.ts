@@ -1,64 +1,65 @@
-import { parseArgs } from 'node:util';
-import { UsageError } from '../../tests/harness/command-line.ts';
-import { CheckRecord } from '../checks/record.ts';
-import { profiles, type Stage, shardsOf, titleOf } from './profiles.ts';
+import { randomInt } from 'node:crypto';
+import {
+  parseCommand,
+  positiveNumber,
+  refuseTogether,
+  UsageError,
+  wholeNumber,
+} from '../../tests/harness/command-line.ts';
+import { type Exploration, searches, seedsMax, turnOf } from './exploration.ts';
+import { gates, type Stage } from './gates.ts';
 import { changedSince, isUnknown, stagesFor } from './selection.ts';
-import { stageCheck } from './stage-check.ts';
 
-export const usage = `.ci/run [pull-request | nightly | --since COMMIT] [--resume] [--list] [STAGE...]
+export const usage = `.ci/run [pull-request | release | --since COMMIT] [--list] [STAGE...]
+.ci/run explore [--minutes 60] [--seed N] [--list] [SEARCH...]
    --since COMMIT   check the files that differ from this commit, and stop after the first stage that fails
-   --resume         skip the stages and shards that the current files have already passed (npm run checks)
-   --list           print the stages instead of running them
+   --minutes 60     explore for about this time, or until a search fails
+   --seed N         selects the inputs and the order of the searches; by default, a new one
+   --list           print the stages or searches instead of running them
 Exit status 1: a stage failed. 2: wrong arguments. 130: interrupted.`;
 
 export interface Plan {
   readonly action: 'run' | 'list' | 'help';
+  /** For an exploration, one turn of each search. */
   readonly stages: readonly Stage[];
+  readonly exploration?: Exploration;
   /** Defined if the stages were selected by a change. */
-  readonly change: string | undefined;
+  readonly change?: string;
 }
 
 /** Interprets the arguments of `.ci/run`. Throws a UsageError if they are invalid. */
 export function planOf(argv: readonly string[]): Plan {
-  const { values, positionals } = parse(argv);
-  const profile = Object.entries(profiles).find(([name]) => name === positionals[0])?.[1];
-  if (profile !== undefined && values.since !== undefined) throw new UsageError('give a profile or --since, not both');
-  const changed = values.since === undefined ? undefined : changedSince(values.since);
-  const all = changed === undefined ? (profile ?? profiles['pull-request']) : stagesFor(changed);
-  const names = positionals.slice(profile === undefined ? 0 : 1);
-  const unknown = names.find((name) => !all.flatMap(shardsOf).some((stage) => isNamed(stage, name)));
-  if (unknown !== undefined)
-    throw new UsageError(`there is no stage '${unknown}', only ${all.map(({ name }) => name).join(', ')}`);
-  const record = values.resume ? new CheckRecord() : undefined;
-  return {
-    action: values.help ? 'help' : values.list ? 'list' : 'run',
-    stages: all
-      .flatMap(shardsOf)
-      .filter(
-        (stage) =>
-          (names.length === 0 || names.some((name) => isNamed(stage, name))) && !record?.hasPassed(stageCheck(stage)),
-      ),
-    change: changed && describe(changed),
-  };
-}
-
-function isNamed(stage: Stage, name: string): boolean {
-  return name === stage.name || name === titleOf(stage);
-}
-
-interface Arguments {
-  readonly values: { since?: string; resume?: boolean; list?: boolean; help?: boolean };
-  readonly positionals: readonly string[];
-}
-
-function parse(argv: readonly string[]): Arguments {
-  const flag = { type: 'boolean' } as const;
-  const options = { since: { type: 'string' }, resume: flag, list: flag, help: flag } as const;
-  try {
-    return parseArgs({ args: [...argv], options, allowPositionals: true });
-  } catch (error) {
-    throw new UsageError((error as Error).message);
+  const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
+  const options = { since: text, minutes: text, seed: text, list: flag, help: flag };
+  const { values, positionals } = parseCommand(argv, options);
+  const action = values.help ? 'help' : values.list ? 'list' : 'run';
+  const [first, ...rest] = positionals;
+  const gate = Object.entries(gates).find(([name]) => name === first)?.[1];
+  if ((gate !== undefined || first === 'explore') && values.since !== undefined)
+    throw new UsageError(`give '${first}' or --since, not both`);
+  if (first === 'explore') {
+    const exploration = explorationOf(rest, values);
+    return { action, exploration, stages: exploration.searches.map((search) => turnOf(search, exploration.seed)) };
   }
+  refuseTogether(values, ['minutes', 'seed'], "only for '.ci/run explore', because a gate always runs whole");
+  if (gate !== undefined) return { action, stages: named(gate, rest) };
+  if (values.since === undefined) return { action, stages: named(gates['pull-request'], positionals) };
+  const changed = changedSince(values.since);
+  return { action, stages: named(stagesFor(changed), positionals), change: describe(changed) };
+}
+
+function explorationOf(names: readonly string[], values: { seed?: string; minutes?: string }): Exploration {
+  const seed = values.seed === undefined ? randomInt(1, seedsMax) : wholeNumber('seed', values.seed);
+  const minutes = positiveNumber('minutes', values.minutes ?? '60');
+  return { searches: named(searches, names), seed, minutes, runsEach: names.length > 0 };
+}
+
+/** Without names, all are selected. */
+function named<Item extends { readonly name: string }>(all: readonly Item[], names: readonly string[]): Item[] {
+  const known = all.map(({ name }) => name);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new UsageError(`there is no stage '${unknown}', only ${known.join(', ')}`);
+  return all.filter(({ name }) => names.length === 0 || names.includes(name));
 }
 
 function describe(changed: readonly string[]): string {

@@ -6,15 +6,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { JsonTestResults } from 'vitest/node';
 import { type Counts, writeReport } from '../../tests/harness/report.ts';
 import { machineFor, unexpectedSkips } from './expected-skips.ts';
-import { type Stage, titleOf } from './profiles.ts';
+import type { Stage } from './gates.ts';
 import { root, searchPath } from './programs.ts';
 
 export interface Outcome {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
-  /** False if tests were skipped that a better equipped machine would have run. */
-  readonly isComplete: boolean;
   /** One line for each failure and for each reason why tests were skipped. */
   readonly remarks: readonly string[];
 }
@@ -35,7 +33,7 @@ export async function runStage(
   signal: AbortSignal,
   machine = machineFor(stage),
 ): Promise<Outcome> {
-  const [json, xml, log] = ['json', 'xml', 'log'].map((type) => join(folder, `${titleOf(stage)}.${type}`)) as [
+  const [json, xml, log] = ['json', 'xml', 'log'].map((type) => join(folder, `${stage.name}.${type}`)) as [
     string,
     string,
     string,
@@ -58,12 +56,11 @@ export async function runStage(
   if (outcome.failed === 0 && outcome.skipped > 0) {
     const junit = readFileSync(xml, 'utf8');
     const titles = unexpectedSkips(stage.name, junit, machine);
-    const isComplete = unexpectedSkips(stage.name, junit, { ...machine, isStrict: true }).length === 0;
     const remarks = [
       ...titles.map((title) => `skipped, but not declared in expected-skips.ts: ${title}`),
       ...outcome.remarks,
     ];
-    outcome = { ...outcome, failed: titles.length, skipped: outcome.skipped - titles.length, isComplete, remarks };
+    outcome = { ...outcome, failed: titles.length, skipped: outcome.skipped - titles.length, remarks };
   }
   rmSync(json);
   if (outcome.failed === 0) rmSync(log, { force: true });
@@ -128,7 +125,6 @@ function outcomeOf(report: Report): Outcome {
     passed: report.numPassedTests,
     failed: report.numFailedTests,
     skipped: report.numPendingTests,
-    isComplete: true,
     remarks: [...failures, ...inFiles, ...skips.map((skip) => `skipped ${skip}`)],
   };
 }

@@ -5,8 +5,8 @@ import { join, matchesGlob } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { repositoryFiles } from '../repository-files.ts';
 import { codeAreas, pageAreas } from './areas.ts';
+import { selectableStages } from './gates.ts';
 import { planOf } from './plan.ts';
-import { profiles, staticStage, strongerStages } from './profiles.ts';
 import { root } from './programs.ts';
 import { changedSince, isPage, stagesFor } from './selection.ts';
 
@@ -23,13 +23,13 @@ test('every glob and stage of an area exists, so that a renamed file is not left
     return files.some((file) => file.startsWith(prefix) && matchesGlob(file, glob));
   };
   expect(globs.filter((glob) => !exists(glob))).toEqual([]);
-  const known = [staticStage, ...profiles['pull-request'], ...strongerStages].map(({ name }) => name);
+  const known = selectableStages.map(({ name }) => name);
   expect(known).toEqual(expect.arrayContaining(areas.flatMap(({ stages = [] }) => stages)));
 });
 
 test('a change of replication runs its strongest checks, and none of the console or Connect', () => {
   const commands = commandsFor(leaderState);
-  expect(Object.keys(commands)).toEqual(['static', 'selected-tests', 'exhaustive', 'kept-seeds', 'mutants']);
+  expect(Object.keys(commands)).toEqual(['static', 'selected-tests', 'kept-seeds', 'exhaustive', 'mutants']);
   expect(commands['selected-tests']).toMatch(/partition-state-machine\.test.*rolling-upgrade.*replication-sweep/);
   expect(commands['selected-tests']).not.toMatch(/tests\/(console|connect)/);
   expect(commands.mutants).toContain('high-watermark-over-the-isr-alone');
@@ -46,7 +46,7 @@ test.each(['new-folder/a.ts', 'package-lock.json', 'packages/runtime/src/index.t
   '%s selects everything, including the slow checks of other changes',
   (path) => {
     const commands = commandsFor(path, leaderState);
-    const all = [...profiles['pull-request'], ...strongerStages].map(({ name }) => name);
+    const all = selectableStages.map(({ name }) => name);
     expect(Object.keys(commands)).toEqual(expect.arrayContaining([...all, 'mutants']));
     expect(commands['selected-tests']).toContain('rolling-upgrade');
     expect(commands['selected-tests']).not.toContain('partition-state-machine');
@@ -57,6 +57,13 @@ test('a changed test runs itself, a deleted test does not, and a decoder runs it
   const commands = commandsFor('tests/processes/moves.test.ts', 'tests/processes/deleted.test.ts');
   expect(commands['selected-tests']?.match(/processes\/\w+/g)).toEqual(['processes/moves']);
   expect(commandsFor('services/broker/src/log/journal/journal-format.ts').fuzz).toContain('journal-frames');
+});
+
+test('the fuzzer accepts the command that a change selects', () => {
+  const { fuzz } = commandsFor('tests/fuzz/targets/varints.ts');
+  expect(
+    execFileSync('sh', ['-c', `NARU_TEST_REPORT= NARU_TEST_JUNIT= ${fuzz}`], { cwd: root, encoding: 'utf8' }),
+  ).toMatch(/^varints +5000 inputs/m);
 });
 
 test('committed, moved, edited and untracked files count as changed', () => {
@@ -73,8 +80,10 @@ test('committed, moved, edited and untracked files count as changed', () => {
 test.each([
   ['--since no-such-commit', "--since needs a commit of this clone, not 'no-such-commit'"],
   ['--since', 'argument missing'],
-  ['nightly --since HEAD', 'not both'],
-  ['nightly oracles', "there is no stage 'oracles'"],
+  ['release --since HEAD', 'not both'],
+  ['release --minutes 5', 'a gate always runs whole'],
+  ['explore --minutes 0', 'a number above 0'],
+  ['explore oracles', "there is no stage 'oracles'"],
 ])('%s is rejected', (line, message) => {
   expect(() => planOf(line.split(' '))).toThrow(message);
 });

@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import { basename, dirname, join, matchesGlob } from 'node:path';
 import { UsageError } from '../../tests/harness/command-line.ts';
 import { mutants } from '../../tests/simulation/mutants/mutants.ts';
-import { filesOf } from '../checks/code-hash.ts';
 import { repositoryFiles } from '../repository-files.ts';
 import { tiers, tiersOf } from '../test-tiers.ts';
 import { type Area, codeAreas, pageAreas } from './areas.ts';
-import { profiles, programsOfTests, type Stage, staticStage, strongerStages } from './profiles.ts';
-import { root } from './programs.ts';
+import { filesOf } from './code-hash.ts';
+import { type Stage, selectableStages } from './gates.ts';
+import { programsOfTests, root } from './programs.ts';
 
 /** The files that differ from a commit, including uncommitted and untracked files, and both names of a moved file. */
 export function changedSince(commit: string, cwd = root): string[] {
@@ -20,7 +20,7 @@ export function changedSince(commit: string, cwd = root): string[] {
   return [
     ...git('diff', '-z', '--name-only', '--no-renames', '--end-of-options', commit, '--'),
     ...git('ls-files', '-z', '--others', '--exclude-standard'),
-  ].filter((path) => path !== '.ci/checks.jsonl');
+  ];
 }
 
 export function isPage(path: string): boolean {
@@ -43,23 +43,23 @@ export function isUnknown(path: string): boolean {
 /** The stages that check a change. The quickest come first. */
 export function stagesFor(changed: readonly string[], files: readonly string[] = repositoryFiles(root)): Stage[] {
   const names = new Set(changed.flatMap(areasOf).flatMap(({ stages = [] }) => stages));
-  if (!changed.every(isPage)) names.add(staticStage.name);
+  if (!changed.every(isPage)) names.add('static');
   const isEverything = changed.some(isUnknown);
-  const named = [...profiles['pull-request'], ...strongerStages].filter(({ name }) => isEverything || names.has(name));
+  const named = selectableStages.filter(({ name }) => isEverything || names.has(name));
   const tests = testsFor(changed, files.filter(isTest)).filter(
     (test) => !named.some(({ command }) => command === commandOfTier(test)),
   );
   const mutantNames = mutantsFor(changed, files);
   const targets = fuzzTargetsFor(changed, files);
   return [
-    ...(names.has(staticStage.name) && !isEverything ? [staticStage] : []),
+    ...named.filter(({ name }) => name === 'static'),
     ...stageOf('selected-tests', 'npx vitest run', tests).map((stage) => ({
       ...stage,
       programs: programsOfTests(tests),
     })),
-    ...named,
-    ...stageOf('fuzz', 'npm run fuzz -- --inputs 5000 --seed 1', targets),
-    ...stageOf('mutants', 'npm run sim:mutants -- --resume --only', mutantNames, ','),
+    ...named.filter(({ name }) => name !== 'static'),
+    ...stageOf('fuzz', 'npm run fuzz -- --untimed --inputs 5000 --seed 1', targets),
+    ...stageOf('mutants', 'npm run sim:mutants -- --only', mutantNames, ','),
   ];
 }
 

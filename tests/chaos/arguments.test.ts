@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { planOf } from '../../scripts/ci/plan.ts';
 import { UsageError } from '../harness/command-line.ts';
 import { type ChaosOptions, parseArguments } from './arguments.ts';
 import { cells, shortCells, smokeCells } from './cells.ts';
@@ -24,12 +23,9 @@ describe('arguments of npm run chaos', () => {
     expect(names('--short')).toEqual(shortCells);
   });
 
-  test('the shards of the nightly profile together run every cell once', () => {
-    const { stages } = planOf(['nightly', 'chaos']);
-    const runs = stages.map(({ command }) => parse(command.replace('npm run chaos --', '')) as ChaosOptions);
-    expect(runs.flatMap((run) => run.cells.map(({ name }) => name)).sort()).toEqual(names('').sort());
-    expect(new Set(runs.map(({ directory }) => directory)).size).toBe(stages.length);
-    expect(planOf(['nightly', 'chaos-2']).stages).toEqual([stages[1]]);
+  test('the shards together run every cell once', () => {
+    expect([1, 2, 3].flatMap((shard) => names(`--shard ${shard}/3`)).sort()).toEqual(names('').sort());
+    for (const shard of ['3/2', '0/2']) expect(() => parse(`--shard ${shard}`)).toThrow(`to COUNT, not '${shard}'`);
     expect(() => parse('--short --shard 4/4')).toThrow('use at most 3 shards');
   });
 

@@ -2,7 +2,7 @@
  * Runs third-party clients against a cluster of real processes: `npm run test:conformance`. Clients are installed
  * outside the project on first use. A client that is not available is reported as skipped, never as passed.
  */
-import { parseOptions, positiveNumber, runCommand, UsageError } from '../harness/command-line.ts';
+import { inShard, parseOptions, positiveNumber, runCommand, UsageError } from '../harness/command-line.ts';
 import { Unavailable } from '../harness/installed.ts';
 import { KafkaRelease } from '../harness/kafka-release.ts';
 import { type TestResult, writeReport } from '../harness/report.ts';
@@ -75,9 +75,10 @@ type Report =
   | { readonly name: string; readonly version: string; readonly checks: readonly Check[]; readonly seconds: number }
   | { readonly name: string; readonly skipped: string };
 
-const usage = `npm run test:conformance -- [--short] [--only kcat,java] [--minutes 7] [--list]
+const usage = `npm run test:conformance -- [--short] [--only kcat,java] [--shard 2/4] [--minutes 7] [--list]
    --short            run a fixed selection: kcat, KafkaJS and the Java client, also with TLS and SASL
    --only kcat,java   run only the suites whose names start with one of these prefixes
+   --shard 2/4        run only every fourth of the selected suites, starting with the second
    --minutes 7        skip the suites that have not started after this time
    --list             print the names of the suites
 Exit status 1: a check failed. 2: invalid arguments.`;
@@ -92,11 +93,12 @@ await runCommand(async () => {
   const values = parseOptions(process.argv.slice(2), {
     short: { type: 'boolean' },
     only: { type: 'string' },
+    shard: { type: 'string' },
     minutes: { type: 'string' },
     list: { type: 'boolean' },
     help: { type: 'boolean' },
   });
-  const suites = chosen(values.short ? short : all, values.only);
+  const suites = inShard(chosen(values.short ? short : all, values.only), values.shard);
   if (values.help) console.log(usage);
   else if (values.list) for (const { name } of suites) console.log(name);
   if (values.help || values.list) return 0;

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { withWrongLine } from '../simulation/mutants/wrong-line.ts';
+import { Judge } from './engine/judge.ts';
 import { keptInputs, loadTarget, targetNames } from './inputs.ts';
 import { fuzzMutants } from './mutants.ts';
 
@@ -17,7 +18,8 @@ describe.each(targetNames)('%s', async (name) => {
   test('keeps the rules with all kept inputs', async () => {
     for (const { input, fault } of [{ input: Buffer.alloc(0), fault: '' }, ...keptInputs(name)]) {
       const hint = `${input.toString('base64')} ${fault}`;
-      await expect(Promise.resolve(input).then(target.check), hint).resolves.toBeTypeOf('boolean');
+      // A new judge measures the memory of its first input.
+      expect((await new Judge(target, false).judge(input)).fault, hint).toBeUndefined();
     }
   });
 });

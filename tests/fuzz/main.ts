@@ -1,7 +1,8 @@
 import {
+  inShard,
   interruptedStatus,
   interruption,
-  parseOptions,
+  parseCommand,
   positiveNumber,
   runCommand,
   UsageError,
@@ -13,17 +14,19 @@ import type { Progress } from './engine/worker.ts';
 import { keepFinding, keepInputs, targetNames } from './inputs.ts';
 import { fuzzMutants } from './mutants.ts';
 
-const usage = `npm run fuzz -- [TARGET ...] [--minutes 10 | --inputs N] [--seed N] [--keep] [--mutants] [--list]
+const usage = `npm run fuzz -- [TARGET ...] [--minutes 10 | --inputs N] [options]
 Feeds generated input to Naru's decoders, and reports any input that makes a decoder crash, hang, use too much memory,
 or fail a round trip. The search continues with the inputs that reach the most code. It does not use the network.
    TARGET         run only these targets; by default, all targets run in sequence
    --minutes 10   time for all targets together
    --inputs N     number of inputs for each target or mutant, instead of a time limit
    --seed N       tries the same inputs as an earlier run with this seed
+   --shard 2/4    run only every fourth of the selected targets, starting with the second
+   --untimed      accepts slow inputs unless they hang, so that the result does not depend on the processor
    --keep         keeps inputs that reach more code than the seeds, for later runs and for npm test
    --mutants      removes one limit or check from a decoder at a time; each removal must be detected
    --list         prints all targets
-A failing input is added to tests/fuzz/inputs/TARGET.txt, so that npm test fails until the fault is fixed.
+A failing input is added to tests/fuzz/inputs/TARGET.txt, where npm test and every later search try it again.
 Exit status 1: a fault was found. 2: wrong arguments. 130: interrupted.`;
 
 const seedsMax = 1_000_000_000;
@@ -53,16 +56,17 @@ interface SearchOptions {
   readonly inputsMax: number;
   readonly signal: AbortSignal;
   readonly keeps: boolean;
+  readonly isTimed: boolean;
 }
 
 /** Returns whether no target has a fault. */
-async function searchAll({ names, seed, ms, inputsMax, signal, keeps }: SearchOptions): Promise<boolean> {
+async function searchAll({ names, seed, ms, inputsMax, isTimed, signal, keeps }: SearchOptions): Promise<boolean> {
   const results: TestResult[] = [];
   for (const name of names) {
     const onProgress = (progress: Progress): void => {
       if (process.stdout.isTTY) process.stdout.write(`\r${statusLine(name, progress)}`);
     };
-    const result = await runTarget({ name, seed, ms: ms / names.length, inputsMax, signal, onProgress });
+    const result = await runTarget({ name, seed, ms: ms / names.length, inputsMax, isTimed, signal, onProgress });
     console.log(`${process.stdout.isTTY ? '\r' : ''}${statusLine(name, result)}`);
     if (signal.aborted) break;
     results.push({ name, outcome: result.finding === undefined ? 'passed' : 'failed', detail: result.finding?.fault });
@@ -78,7 +82,7 @@ async function searchAll({ names, seed, ms, inputsMax, signal, keeps }: SearchOp
 }
 
 /** Returns whether the search finds all mutants of these targets. */
-async function findMutants({ names, seed, ms, inputsMax, signal }: SearchOptions): Promise<boolean> {
+async function findMutants({ names, seed, ms, inputsMax, isTimed, signal }: SearchOptions): Promise<boolean> {
   const wanted = fuzzMutants.filter(({ target }) => names.includes(target));
   let found = 0;
   for (const mutant of wanted) {
@@ -87,6 +91,7 @@ async function findMutants({ names, seed, ms, inputsMax, signal }: SearchOptions
       seed,
       ms: ms / wanted.length,
       inputsMax,
+      isTimed,
       mutant,
       signal,
       onProgress: () => {},
@@ -102,19 +107,18 @@ async function findMutants({ names, seed, ms, inputsMax, signal }: SearchOptions
 }
 
 await runCommand(async () => {
-  const argv = process.argv.slice(2);
-  const optionsFrom = argv.findIndex((argument) => argument.startsWith('-'));
-  const given = optionsFrom === -1 ? argv : argv.slice(0, optionsFrom);
-  const values = parseOptions(argv.slice(given.length), {
+  const { values, positionals } = parseCommand(process.argv.slice(2), {
     minutes: { type: 'string', default: '10' },
     inputs: { type: 'string' },
     seed: { type: 'string', default: String(Math.floor(Math.random() * seedsMax)) },
+    shard: { type: 'string' },
+    untimed: { type: 'boolean', default: false },
     keep: { type: 'boolean', default: false },
     mutants: { type: 'boolean', default: false },
     list: { type: 'boolean' },
     help: { type: 'boolean' },
   });
-  const names = chosenTargets(given);
+  const names = inShard(chosenTargets(positionals), values.shard);
   if (values.help) console.log(usage);
   else if (values.list) console.log(targetNames.join('\n'));
   if (values.help || values.list) return 0;
@@ -123,7 +127,7 @@ await runCommand(async () => {
   const inputsMax = values.inputs === undefined ? Infinity : wholeNumber('inputs', values.inputs, 1);
   const ms = values.inputs === undefined ? positiveNumber('minutes', values.minutes) * 60_000 : Infinity;
   console.log(`seed ${seed}`);
-  const search = { names, seed, ms, inputsMax, signal, keeps: values.keep };
+  const search = { names, seed, ms, inputsMax, signal, keeps: values.keep, isTimed: !values.untimed };
   const isGood = values.mutants ? await findMutants(search) : await searchAll(search);
   return signal.aborted ? interruptedStatus : isGood ? 0 : 1;
 });

@@ -4,6 +4,8 @@ export interface FuzzTarget {
   readonly seeds: readonly Uint8Array[];
   /** The maximum length of a generated input. */
   readonly bytesMax?: number;
+  /** The input is an operator's own file or setting, and does not come from the network. It may take longer. */
+  readonly isLocal?: true;
   /**
    * Decodes an input and returns whether the decoder accepted it. Throws if the decoder broke a rule: it may throw only
    * the errors passed to `decoded`, and a decoded value must survive another round of encoding and decoding.

@@ -9,8 +9,17 @@ export type Values<T extends ParseArgsOptionsConfig> = ReturnType<typeof parseAr
 
 /** Parses the options of a test program. Throws a UsageError if they are invalid. */
 export function parseOptions<const T extends ParseArgsOptionsConfig>(argv: readonly string[], options: T): Values<T> {
+  return parseCommand(argv, options, false).values;
+}
+
+/** Like `parseOptions`, for a program that also has operands. */
+export function parseCommand<const T extends ParseArgsOptionsConfig>(
+  argv: readonly string[],
+  options: T,
+  allowPositionals = true,
+): { values: Values<T>; positionals: string[] } {
   try {
-    return parseArgs({ args: [...argv], options }).values;
+    return parseArgs({ args: [...argv], options, allowPositionals });
   } catch (error) {
     throw new UsageError((error as Error).message.replaceAll('\n', ' '));
   }
@@ -71,16 +80,10 @@ export function interruption(): AbortSignal {
 /** Exit status of an interrupted program. */
 export const interruptedStatus = 130;
 
-/** Throws a UsageError unless the value of `--shard` is like `2/4`. */
-export function parseShard(text = '1/1'): [number: number, count: number] {
+/** The items that the value of `--shard`, such as `2/4`, selects. Throws a UsageError if there are none. */
+export function inShard<Item>(items: readonly Item[], text = '1/1'): Item[] {
   const [number = 0, count = 0] = /^\d+\/\d+$/.test(text) ? text.split('/').map(Number) : [];
   if (number < 1 || number > count) throw new UsageError(`--shard is N/COUNT with N from 1 to COUNT, not '${text}'`);
-  return [number, count];
-}
-
-/** The items of a fixed list that the value of `--shard` selects. Throws a UsageError if there are none. */
-export function inShard<Item>(items: readonly Item[], text: string | undefined): Item[] {
-  const [number, count] = parseShard(text);
   if (number > items.length) throw new UsageError(`--shard ${text} is empty; use at most ${items.length} shards`);
   return items.filter((_, index) => index % count === number - 1);
 }

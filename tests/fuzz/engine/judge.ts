@@ -1,8 +1,9 @@
-import { getHeapStatistics } from 'node:v8';
+import v8 from 'node:v8';
 import type { FuzzTarget } from '../target.ts';
 
-/** The time limit for one input. */
-const checkMsMax = 100;
+/** The time limits for one input. A client can repeat its input, whereas a file or a setting is read once. */
+const networkMsMax = 100;
+const localMsMax = 1_000;
 /** The memory limit for one input. */
 const memoryBytesMax = 64 * 1_048_576;
 /** A slow run counts only if it is reproducible, because the first run may include compilation. */
@@ -25,21 +26,25 @@ interface Run extends Judgement {
 /** Passes one input to the decoder and checks the result, the time and the memory use. */
 export class Judge {
   readonly #target: FuzzTarget;
+  readonly #msMax: number;
   #runs = 0;
 
-  constructor(target: FuzzTarget) {
+  /** The time depends on the processor, so only exploration judges it. */
+  constructor(target: FuzzTarget, isTimed: boolean) {
+    this.#msMax = !isTimed ? Number.POSITIVE_INFINITY : target.isLocal ? localMsMax : networkMsMax;
     this.#target = target;
   }
 
   async judge(input: Buffer): Promise<Judgement> {
     const first = this.#runs++ % measuredEvery === 0 ? await this.#measured(input) : await this.#run(input);
-    if (first.fault !== undefined || (first.ms <= checkMsMax && first.bytes <= memoryBytesMax)) return first;
+    if (first.fault !== undefined || (first.ms <= networkMsMax && first.bytes <= memoryBytesMax)) return first;
+    // A slow run is measured even if its time is acceptable, because it may have used much memory.
     let { ms, bytes } = await this.#measured(input);
-    for (let runs = 1; runs < slowRunsMin; runs++) {
+    for (let runs = 1; runs < slowRunsMin && (ms > this.#msMax || bytes > memoryBytesMax); runs++) {
       const again = await this.#measured(input);
       [ms, bytes] = [Math.min(ms, again.ms), Math.min(bytes, again.bytes)];
     }
-    if (ms > checkMsMax) return { isAccepted: false, fault: `takes ${Math.round(ms)} ms` };
+    if (ms > this.#msMax) return { isAccepted: false, fault: `takes ${Math.round(ms)} ms` };
     if (bytes <= memoryBytesMax) return first;
     return { isAccepted: false, fault: `takes ${Math.round(bytes / 1_048_576)} MiB of memory` };
   }
@@ -68,7 +73,7 @@ export class Judge {
 
 /** Includes memory that the next garbage collection will free. */
 function usedBytes(): number {
-  const { used_heap_size: heap, external_memory: external } = getHeapStatistics();
+  const { used_heap_size: heap, external_memory: external } = v8.getHeapStatistics();
   return heap + external;
 }
 

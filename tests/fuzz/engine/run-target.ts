@@ -14,6 +14,7 @@ export interface RunOptions {
   readonly seed: number;
   readonly ms: number;
   readonly inputsMax?: number;
+  readonly isTimed: boolean;
   readonly mutant?: WrongLine | undefined;
   readonly signal: AbortSignal;
   readonly onProgress: (progress: Progress) => void;
@@ -21,9 +22,9 @@ export interface RunOptions {
 
 /** Searches for faults of one target, in a thread that may hang or run out of memory. */
 export async function runTarget(options: RunOptions): Promise<Progress> {
-  const { name, seed, ms, inputsMax = Infinity, mutant, signal, onProgress } = options;
+  const { name, seed, ms, inputsMax = Infinity, isTimed, mutant, signal, onProgress } = options;
   const current = new CurrentInput(inputBytesMax);
-  const task: Task = { name, seed, ms, inputsMax, memory: current.memory, mutant };
+  const task: Task = { name, seed, ms, inputsMax, isTimed, memory: current.memory, mutant };
   const worker = new Worker(new URL('worker.ts', import.meta.url), {
     workerData: task,
     resourceLimits: { maxOldGenerationSizeMb: heapMegabytesMax },

@@ -40,9 +40,15 @@ export class Search {
   accepted = 0;
 
   /** `onInput` is called before each input, in case the decoder never returns. */
-  constructor(target: FuzzTarget, coverage: Coverage, seed: number, onInput: (input: Buffer) => void) {
+  constructor(
+    target: FuzzTarget,
+    coverage: Coverage,
+    seed: number,
+    isTimed: boolean,
+    onInput: (input: Buffer) => void,
+  ) {
     this.#coverage = coverage;
-    this.#judge = new Judge(target);
+    this.#judge = new Judge(target, isTimed);
     this.#random = new SeededRandom(String(seed));
     this.#mutator = new Mutator(this.#random.fork('mutator'), target.bytesMax ?? bytesMaxDefault);
     this.#onInput = onInput;

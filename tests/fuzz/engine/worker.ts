@@ -12,6 +12,7 @@ export interface Task {
   readonly seed: number;
   readonly ms: number;
   readonly inputsMax: number;
+  readonly isTimed: boolean;
   readonly memory: SharedArrayBuffer;
   /** The mutant to inject into the product code. */
   readonly mutant: WrongLine | undefined;
@@ -33,7 +34,7 @@ export interface Progress {
 const turnMs = 20;
 const reportMs = 1_000;
 
-async function work({ name, seed, ms, inputsMax, memory, mutant }: Task): Promise<void> {
+async function work({ name, seed, ms, inputsMax, isTimed, memory, mutant }: Task): Promise<void> {
   if (mutant !== undefined) injectLine(mutant);
   const coverage = new Coverage();
   coverage.install();
@@ -41,7 +42,7 @@ async function work({ name, seed, ms, inputsMax, memory, mutant }: Task): Promis
   const { Search } = await import('./search.ts');
   const target = await loadTarget(name);
   const current = new CurrentInput(memory);
-  const search = new Search(target, coverage, seed, (input) => current.set(input));
+  const search = new Search(target, coverage, seed, isTimed, (input) => current.set(input));
   const report = (finding?: Finding, isDone = finding !== undefined): void => {
     const { runs, accepted, furtherInputs } = search;
     const inputs = isDone ? furtherInputs.filter((input) => !target.seeds.some((seed) => input.equals(seed))) : [];

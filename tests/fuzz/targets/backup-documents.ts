@@ -76,6 +76,7 @@ const rewriters: readonly ((bytes: Uint8Array) => Uint8Array)[] = [
 
 /** Footers, manifests, points and `/backup`. What is accepted is written and read again without a change. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds,
   check: (input) =>
     rewriters.some((rewrite) => {

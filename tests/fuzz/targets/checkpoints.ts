@@ -6,6 +6,7 @@ const fieldsPerEntry = 3;
 
 /** Kafka's text files with one line for each partition. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: [
     formatCheckpoint([
       ['orders', 0, 17],

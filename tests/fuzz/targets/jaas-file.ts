@@ -4,6 +4,7 @@ import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
 /** The JAAS file that `KAFKA_OPTS` names. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: textSeeds(
     'KafkaServer {\n a.PlainLoginModule required user_a="x\\"y" b=c; // comment\n};',
     "/* comment */ a.KafkaServer { M optional p='\"'; N required; };",

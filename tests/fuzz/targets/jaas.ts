@@ -4,6 +4,7 @@ import { type FuzzTarget, textSeeds } from '../target.ts';
 
 /** `sasl.jaas.config`, as users write it. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: textSeeds(
     format({
       module: 'PlainLoginModule',

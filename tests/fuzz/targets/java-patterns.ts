@@ -5,6 +5,7 @@ import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
 /** The patterns of Connect's transforms: a date pattern and a date, or a regular expression and a replacement. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: textSeeds(
     "EEE MMM d yy'T'hh:mm a z\nTue Jan 2 24T01:04 PM GMT+1:00",
     '(?i)\\Qa.\\E([a-z&&[^x]]\\p{Alpha}{1,2})\n$1\\$',

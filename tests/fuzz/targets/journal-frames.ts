@@ -19,6 +19,7 @@ function frameOf(entries: readonly JournalEntry[]): Buffer {
 
 /** A frame of the journal. Each input is padded to one block, and its checksum is recomputed. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: [
     frameOf([
       { leaseId, baseOffset: 42, position: 100, bytes: Buffer.from('batches') },

@@ -4,6 +4,7 @@ import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
 /** The conditions of the transform `Filter$Value`. One that is accepted must not fail on a record. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: textSeeds(`$.a[?(@.b >= -1.5 && !(@['c'] in ['x', null]))]`, '$[?(@.a[0].c =~ /x.*/i || @.d != "y")]'),
   bytesMax: 256,
   check: (input) => {

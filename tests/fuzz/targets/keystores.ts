@@ -18,6 +18,7 @@ const stores = ['rsa.jks', 'trust-open.p12', 'chain.p7b'];
 
 /** A file that is read as a keystore and as a truststore: PEM, JKS, PKCS #12 or something else. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: [
     Buffer.from(key + certificate + authority.certificate),
     ...stores.map((name) => readFileSync(storeFile(name))),

@@ -15,6 +15,7 @@ for (let i = 1; i < 4; i++) {
 
 /** `.index` and `.timeindex` files. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: [offsets.encode(), times.encode()],
   check: (input) => {
     const offsetIndex = OffsetIndex.decode(baseOffset, input, segmentBytes);

@@ -4,6 +4,7 @@ import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
 /** `ssl.principal.mapping.rules` and, after a NUL, the subject of a certificate. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: textSeeds(
     'RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/,DEFAULT\0CN=alice,OU=ServiceUsers,O=Example',
     'RULE:^CN=([^,]+),.*$/$1@\\$2/L , RULE:(a|b)*/x$1/U\0CN=Alice,OU=Users',

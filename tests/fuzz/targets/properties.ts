@@ -4,6 +4,7 @@ import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
 /** The file with the settings of a node or a tool. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: textSeeds(
     formatProperties({ 'broker.id': 1, listeners: 'PLAINTEXT://:9092', 'a b': ' x\\\n' }),
     '# comment\nkey: va\\\n  lue\n\\u0041=\\t',

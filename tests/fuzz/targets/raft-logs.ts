@@ -15,6 +15,7 @@ const entries: readonly Entry[] = [
 
 /** The stored log of a coordinator: for each value the index of its entry (0: the state), its length, its bytes. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: [await written()],
   check: async (input) => {
     try {

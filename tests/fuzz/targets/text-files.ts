@@ -8,6 +8,7 @@ const text = { encoding: 'UTF-8', 'line.max.bytes': 64 } as const;
 
 /** The files that Connect's sources read. Their lines must not depend on how the bytes arrive. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: [...textSeeds('a,b\n1,"x\n""y"""\n', '\ufeffsep=;\r\na;b\r\nä;'), Buffer.from('\ufeffa\tb\r1\t2', 'utf16le')],
   check: (input) => {
     const linesOf = (...chunks: Buffer[]) => {

@@ -11,6 +11,7 @@ const crcBytes = 4;
 
 /** `.txnindex` files of a log. The checksum is recomputed for each input. */
 export const target: FuzzTarget = {
+  isLocal: true,
   seeds: [
     encodeTransactionIndex([], segmentEnd),
     encodeTransactionIndex(

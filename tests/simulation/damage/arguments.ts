@@ -1,5 +1,5 @@
-import { portionOf, portionOptions, portionUsage } from '../../../scripts/checks/check-queue.ts';
 import { parseOptions, UsageError, wholeNumber } from '../../harness/command-line.ts';
+import { limitMsOf } from '../sweep/task-queue.ts';
 import { type Case, machineFaults, orders, outages, roles, volumeFaults } from './cases.ts';
 import { damageKinds } from './file-damage.ts';
 
@@ -18,7 +18,7 @@ export const usage = `npm run sim:damage -- [options]    damage each file of one
                       Every sweep runs these cases first, and the others in random order
    --sample 200       only the first 200 cases
    --seed 1|code      determines the order of the cases, default 1; code: derived from the code
-${portionUsage}
+   --minutes 10       start no new case after this time
    --workers 2        number of processes, default 2
    --mutant NAME      replace a rule of the production code with a wrong one (npm run sim:mutants -- --list)
    --list             print the selected cases instead of running them
@@ -33,8 +33,7 @@ export function parseArguments(argv: readonly string[]) {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
   const values = parseOptions(argv, {
     ...{ role: text, outage: text, order: text, damage: text, path: text, match: text, directories: text },
-    ...{ sample: text, seed: text, workers: text, mutant: text },
-    ...portionOptions,
+    ...{ sample: text, minutes: text, seed: text, workers: text, mutant: text },
     ...{ covering: flag, list: flag, verbose: flag, trace: flag, help: flag },
   });
   const chosenOrders = someOf('order', values.order, orders);
@@ -58,7 +57,7 @@ export function parseArguments(argv: readonly string[]) {
     sample: values.sample === undefined ? Number.POSITIVE_INFINITY : wholeNumber('sample', values.sample),
     seed: values.seed === 'code' ? ('code' as const) : wholeNumber('seed', values.seed ?? '1', 0),
     covering: values.covering === true,
-    ...portionOf(values),
+    limitMs: limitMsOf(values.minutes),
     workers: wholeNumber('workers', values.workers ?? '2'),
     mutant: values.mutant,
     list: values.list === true,

@@ -1,15 +1,20 @@
 import { fileURLToPath } from 'node:url';
-import { CheckQueue } from '../../../scripts/checks/check-queue.ts';
-import { CheckRecord } from '../../../scripts/checks/record.ts';
 import { UsageError } from '../../harness/command-line.ts';
 import { RunLog } from '../swarm/run-log.ts';
-import { seedOfCode } from '../sweep/checks.ts';
 import { runInWorkers } from '../sweep/pool.ts';
+import { seedOfCode } from '../sweep/seed-tasks.ts';
+import { TaskQueue } from '../sweep/task-queue.ts';
 import type { Options } from './arguments.ts';
-import { argumentsOf, type CaseReport } from './cases.ts';
-import { type DamageCheck, damageChecks, pastFailures } from './checks.ts';
+import { argumentsOf, type Case, type CaseReport } from './cases.ts';
 import { rankByCoverage } from './coverage.ts';
+import { keptCases } from './kept-cases.ts';
 import { DamageCases } from './play.ts';
+
+export interface DamageCheck {
+  readonly case: Case;
+  /** The case has never failed, and changes nothing or produces the same disk as another case. */
+  readonly isRedundant: boolean;
+}
 
 const printEveryMs = 30_000;
 const examplesPerKind = 3;
@@ -17,12 +22,10 @@ const examplesPerKind = 3;
 /** Runs the selected cases and prints a summary, even if interrupted. Returns false if a case failed. */
 export async function sweepDamage(options: Options, signal: AbortSignal): Promise<boolean> {
   const player = new DamageCases();
-  const record = new CheckRecord();
-  const checks = await select(player, options, record);
-  // A run with a mutant says nothing about the code.
-  const queue = new CheckQueue(checks, options, options.mutant === undefined ? record : undefined);
+  const checks = await select(player, options);
+  const queue = new TaskQueue(checks, options.limitMs);
   if (options.list) {
-    for (let check = queue.next(); check !== undefined; check = queue.next()) console.log(argumentsOf(check.case));
+    for (const check of checks) console.log(argumentsOf(check.case));
     return true;
   }
   if (options.trace && checks.length > 1)
@@ -36,10 +39,15 @@ export async function sweepDamage(options: Options, signal: AbortSignal): Promis
   return queue.close('damage');
 }
 
-async function select(player: DamageCases, options: Options, record: CheckRecord): Promise<DamageCheck[]> {
-  const all = await damageChecks(player, options.situations, record);
+async function select(player: DamageCases, options: Options): Promise<DamageCheck[]> {
+  const failures = keptCases.map(argumentsOf);
+  const all: DamageCheck[] = [];
+  for (const situation of options.situations) {
+    const { cases, skipped } = await player.list(situation);
+    for (const each of cases) all.push({ case: each, isRedundant: false });
+    for (const each of skipped) all.push({ case: each, isRedundant: !failures.includes(argumentsOf(each)) });
+  }
   const matching = all.filter((check) => options.selects(check.case));
-  const failures = pastFailures(new Set(matching.map(({ suite }) => suite)), record);
   const selected = matching.filter(({ isRedundant }) => !isRedundant || options.isPathNamed);
   if (selected.length === 0)
     throw new UsageError('no case matches; --list without --path and --match prints the paths');
@@ -53,15 +61,15 @@ async function select(player: DamageCases, options: Options, record: CheckRecord
   return [...covering, ...(options.covering ? [] : others)].slice(0, options.sample);
 }
 
-async function playOne(player: DamageCases, queue: CheckQueue<DamageCheck>, options: Options): Promise<CaseReport[]> {
+async function playOne(player: DamageCases, queue: TaskQueue<DamageCheck>, options: Options): Promise<CaseReport[]> {
   const check = queue.next();
   if (check === undefined) return [];
   const report = await player.play(check.case, new RunLog(options.trace ? console.log : undefined));
-  queue.finish(check, report.failure?.message, argumentsOf(check.case));
+  queue.finish(argumentsOf(check.case), report.failure?.message);
   return [report];
 }
 
-async function playAll(queue: CheckQueue<DamageCheck>, options: Options, signal: AbortSignal): Promise<CaseReport[]> {
+async function playAll(queue: TaskQueue<DamageCheck>, options: Options, signal: AbortSignal): Promise<CaseReport[]> {
   const reports: CaseReport[] = [];
   let printedMs = performance.now();
   const preload = new URL('../mutants/preload.ts', import.meta.url).href;
@@ -74,7 +82,7 @@ async function playAll(queue: CheckQueue<DamageCheck>, options: Options, signal:
     lost: (check, message) => ({ case: check.case, failure: { kind: 'crash', message }, events: 0, cpuMs: 0 }),
     onReport: (report, check) => {
       reports.push(report);
-      queue.finish(check, report.failure?.message, argumentsOf(check.case));
+      queue.finish(argumentsOf(check.case), report.failure?.message);
       if (performance.now() - printedMs > printEveryMs) {
         printedMs = performance.now();
         console.log(

@@ -2,14 +2,7 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
-  CheckQueue,
-  type Portion,
-  portionOf,
-  portionOptions,
-  portionUsage,
-} from '../../../scripts/checks/check-queue.ts';
-import { CheckRecord } from '../../../scripts/checks/record.ts';
-import {
+  inShard,
   interruptedStatus,
   interruption,
   parseOptions,
@@ -21,8 +14,8 @@ import { backupSeedsBase } from '../backup/parameters.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
 import { drawParameters } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
+import { limitMsOf, TaskQueue } from '../sweep/task-queue.ts';
 import { playInAnotherProcess, playInWorkers, type SeedTask } from '../sweep/workers.ts';
-import { type MutantCheck, mutantCheck } from './checks.ts';
 import { failedTest } from './failed-test.ts';
 import type { Mutant } from './mutant.ts';
 import { mutantNamed, mutants } from './mutants.ts';
@@ -38,12 +31,13 @@ test file must make that file fail instead.
    --from 1           first seed
    --fresh            ignore the known seeds, to see how many seeds it takes
    --workers 2        number of mutants to search for at the same time
-${portionUsage}
+   --minutes 10       start no new test or seed after this time
+   --shard 2/4        only every fourth of the selected mutants, starting with the second
    --list             print all mutants
 npm run sim -- --seed N --mutant NAME --trace shows how a mutant was found, --minimise with how few faults.
 Exit status 1: a mutant was not found. 2: wrong arguments. 130: interrupted.`;
 
-interface Options extends Portion {
+interface Options {
   readonly only: readonly Mutant[] | undefined;
   readonly seeds: number;
   readonly from: number;
@@ -53,7 +47,7 @@ interface Options extends Portion {
 
 /** The search for one mutant. */
 interface Hunt {
-  readonly check: MutantCheck;
+  readonly mutant: Mutant;
   readonly seeds: Iterator<number, undefined>;
   played: number;
 }
@@ -63,7 +57,6 @@ const turnSeeds = 12;
 
 /** By seed: many mutants share one. */
 const resultsWithoutMutant = new Map<number, Promise<RunReport>>();
-const record = new CheckRecord();
 
 /** The seeds to try, in this order: the known one, those with the mutant's weather and protocol, then the others. */
 function* seedsFor(
@@ -98,7 +91,7 @@ async function takeTurn(
   isOver: () => boolean,
   signal: AbortSignal,
 ): Promise<RunReport | 'ended' | undefined> {
-  const { mutant, suite } = hunt.check;
+  const { mutant } = hunt;
   const failed: RunReport[] = [];
   let left = turnSeeds;
   let isAtEnd = false;
@@ -119,7 +112,6 @@ async function takeTurn(
       if (report.events === 0) throw new Error(`${mutant.name}: ${report.violation?.message}`);
       hunt.played++;
       if (report.violation !== undefined) failed.push(report);
-      else record.add({ suite, id: report.seed }, true);
       return failed.length === 0;
     },
   });
@@ -134,7 +126,7 @@ async function takeTurn(
   return isAtEnd ? 'ended' : undefined;
 }
 
-function printResult({ check: { mutant }, played }: Hunt, found: RunReport | undefined, isFresh: boolean): void {
+function printResult({ mutant, played }: Hunt, found: RunReport | undefined, isFresh: boolean): void {
   const { known } = mutant;
   const fresh = known?.taken === undefined ? '' : `, ${known.taken} from a fresh start`;
   const outcome =
@@ -166,24 +158,19 @@ async function isCovered(mutant: Mutant, signal: AbortSignal): Promise<boolean> 
   return alone === undefined && together !== undefined;
 }
 
-function startHunt(check: MutantCheck, options: Options): Hunt {
-  const isUntried = (id: number): boolean => !options.resumes || !record.hasPassed({ suite: check.suite, id });
-  return { check, seeds: seedsFor(check.mutant, options).filter(isUntried), played: 0 };
-}
-
-async function huntAll(queue: CheckQueue<MutantCheck>, options: Options, signal: AbortSignal): Promise<void> {
+async function huntAll(queue: TaskQueue<Mutant>, options: Options, signal: AbortSignal): Promise<void> {
   const unfinished: Hunt[] = [];
   const isOver = (): boolean => signal.aborted || queue.isOutOfTime;
-  const finish = ({ check }: Hunt, isFound: boolean): void => {
+  const finish = ({ mutant }: Hunt, isFound: boolean): void => {
     // An interrupted search has no result.
-    if (!signal.aborted) queue.finish(check, isFound ? undefined : 'the mutant was not found');
+    if (!signal.aborted) queue.finish(mutant.name, isFound ? undefined : 'the mutant was not found');
   };
   const takeTurns = async (): Promise<void> => {
     while (!isOver()) {
-      const check = queue.next();
-      const hunt = check === undefined ? unfinished.shift() : startHunt(check, options);
+      const next = queue.next();
+      const hunt = next ? { mutant: next, seeds: seedsFor(next, options), played: 0 } : unfinished.shift();
       if (hunt === undefined) return;
-      const { mutant } = hunt.check;
+      const { mutant } = hunt;
       if (mutant.test !== undefined) {
         finish(hunt, await isFoundByTest(mutant, mutant.test, signal));
         continue;
@@ -198,6 +185,7 @@ async function huntAll(queue: CheckQueue<MutantCheck>, options: Options, signal:
     }
   };
   await Promise.all(Array.from({ length: options.workers }, takeTurns));
+  for (const { mutant, played } of unfinished) printLine(mutant, `unfinished after ${played} seeds`);
 }
 
 function list(): void {
@@ -212,7 +200,8 @@ await runCommand(async () => {
     from: { type: 'string', default: '1' },
     fresh: { type: 'boolean', default: false },
     workers: { type: 'string', default: '2' },
-    ...portionOptions,
+    minutes: { type: 'string' },
+    shard: { type: 'string' },
     list: { type: 'boolean' },
     help: { type: 'boolean' },
   });
@@ -222,7 +211,6 @@ await runCommand(async () => {
     from: wholeNumber('from', values.from, 0),
     isFresh: values.fresh,
     workers: wholeNumber('workers', values.workers),
-    ...portionOf(values),
   };
   if (values.help) console.log(usage);
   else if (values.list) list();
@@ -233,7 +221,7 @@ await runCommand(async () => {
   const wanted = (options.only ?? mutants).filter(({ guard }) => guard.includes(values.guard));
   if (wanted.length === 0) throw new UsageError(`no guard contains '${values.guard}'; --list prints the guards`);
   const signal = interruption();
-  const queue = new CheckQueue(wanted.map(mutantCheck), options, record);
+  const queue = new TaskQueue(inShard(wanted, values.shard), limitMsOf(values.minutes));
   await huntAll(queue, options, signal);
   const hasPassed = queue.close('mutants');
   return signal.aborted ? interruptedStatus : hasPassed ? 0 : 1;

@@ -3,7 +3,7 @@ import type { PartitionState } from '../../../services/broker/src/metadata/parti
 import { LocalReplica } from '../../../services/broker/src/replication/local-replica.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
-/** The nightly profile uses 100,000. */
+/** Exploration uses 100,000. */
 const manyPartitions = Number(process.env.NARU_PARTITIONS ?? 150);
 const partitionsPerTopic = 1_000;
 const settleMs = 5_000;

@@ -11,8 +11,6 @@ describe('arguments of npm run sim', () => {
       from: 1,
       seeds: 100,
       limitMs: Number.POSITIVE_INFINITY,
-      shard: [1, 1],
-      resumes: false,
       workers: 2,
       transactions: 'all',
     };
@@ -58,8 +56,6 @@ describe('arguments of npm run sim', () => {
     ['--minutes x', "not 'x'"],
     ['--from yesterday', "--from is a whole number from 0 on, not 'yesterday'"],
     ['--seeds', '--seeds'],
-    ['--shard 3/2', "--shard is N/COUNT with N from 1 to COUNT, not '3/2'"],
-    ['--shard 0/2', "not '0/2'"],
     ['--kept --seeds 3', '--seeds: --kept determines the runs'],
     ['--nosuch', '--nosuch'],
     ['extra', 'extra'],

@@ -1,6 +1,6 @@
-import { type Portion, portionOf, portionOptions, portionUsage } from '../../../scripts/checks/check-queue.ts';
 import { parseOptions, refuseTogether, UsageError, wholeNumber } from '../../harness/command-line.ts';
 import type { RunsWithTransactions } from '../swarm/parameters.ts';
+import { limitMsOf } from './task-queue.ts';
 
 export const usage = `npm run sim -- --seeds 1000 [--from 1|code] [--minutes 10] [--workers 2]   play many seeds
 npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play one seed and print its result
@@ -10,7 +10,7 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
                       Seeds above 2000000000 have a share group, and those above 3000000000 a backup. A sweep of lower
                       seeds adds some of both
    --kept             play the seeds that have failed before, instead of consecutive ones
-${portionUsage}
+   --minutes 10       start no new seed after this time
    --workers 2        number of processes, default 2
    --transactions all|some
                       which runs have transactions. Default all, with --mutant some. some: 10 of 64, and more plain
@@ -22,11 +22,12 @@ ${portionUsage}
    --time 4000        stop injecting faults after this many milliseconds
 Exit status 1: an invariant was violated, or the runs proved too little. 2: wrong arguments. 130: interrupted.`;
 
-export interface Sweep extends Portion {
+export interface Sweep {
   readonly kind: 'sweep';
   readonly from: number | 'code' | 'kept';
   /** Infinity: as many as there is time for. */
   readonly seeds: number;
+  readonly limitMs: number;
   readonly workers: number;
   readonly transactions: RunsWithTransactions;
 }
@@ -52,7 +53,7 @@ export function parseArguments(argv: readonly string[]): Command {
     seeds: { type: 'string' },
     from: { type: 'string' },
     kept: { type: 'boolean' },
-    ...portionOptions,
+    minutes: { type: 'string' },
     workers: { type: 'string' },
     seed: { type: 'string' },
     trace: { type: 'boolean' },
@@ -69,11 +70,7 @@ export function parseArguments(argv: readonly string[]): Command {
     throw new UsageError(`--transactions is all or some, not '${transactions}'`);
   }
   if (values.seed !== undefined) {
-    refuseTogether(
-      values,
-      ['seeds', 'from', 'kept', 'minutes', 'shard', 'resume', 'workers'],
-      '--seed plays one seed alone',
-    );
+    refuseTogether(values, ['seeds', 'from', 'kept', 'minutes', 'workers'], '--seed plays one seed alone');
     if (values.trace && values.minimise)
       throw new UsageError('--minimise plays many runs, --trace prints a single one');
     return {
@@ -95,7 +92,7 @@ export function parseArguments(argv: readonly string[]): Command {
     kind: 'sweep',
     from: values.kept ? 'kept' : firstSeedOf(values.from),
     seeds: seedsOf(values),
-    ...portionOf(values),
+    limitMs: limitMsOf(values.minutes),
     workers: wholeNumber('workers', values.workers ?? '2'),
     transactions,
   };

@@ -1,10 +1,9 @@
-import { CheckQueue } from '../../../scripts/checks/check-queue.ts';
-import { CheckRecord } from '../../../scripts/checks/record.ts';
 import type { RunReport } from '../swarm/run.ts';
 import type { Sweep } from './arguments.ts';
-import { activitySuite, consecutiveSeeds, keptSeeds, type SeedCheck, seedOfCode } from './checks.ts';
+import { consecutiveSeeds, keptSeeds, seedOfCode } from './seed-tasks.ts';
 import { activityOf, Summary, vacuityOf } from './summary.ts';
-import { playInWorkers } from './workers.ts';
+import { TaskQueue } from './task-queue.ts';
+import { playInWorkers, type SeedTask } from './workers.ts';
 
 const printEveryMs = 10_000;
 
@@ -13,10 +12,8 @@ const printEveryMs = 10_000;
  * sweep proved too little.
  */
 export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolean> {
-  const record = new CheckRecord();
-  const queue = new CheckQueue(select(options, record), options, record);
-  const activitySuites = { some: activitySuite('some'), all: activitySuite('all') };
-  const activity = new Set(options.resumes ? record.passedIn(activitySuites[options.transactions]) : []);
+  const queue = new TaskQueue(select(options), options.limitMs);
+  const activity = new Set<string>();
   const summary = new Summary();
   const startedMs = performance.now();
   let printedMs = startedMs;
@@ -24,14 +21,11 @@ export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolea
     workers: options.workers,
     signal,
     nextTask: () => queue.next(),
-    onReport: (report, check) => {
+    onReport: (report, task) => {
       summary.add(report);
-      for (const id of activityOf(report)) {
-        activity.add(id);
-        record.add({ suite: activitySuites[check.transactions], id }, true);
-      }
-      queue.finish(check, report.violation?.message);
-      if (report.violation !== undefined) printFailure(report, check);
+      for (const name of activityOf(report)) activity.add(name);
+      queue.finish(`--seed ${task.id} --transactions ${task.transactions}`, report.violation?.message);
+      if (report.violation !== undefined) printFailure(report, task);
       if (performance.now() - printedMs > printEveryMs) {
         printedMs = performance.now();
         console.log(`… ${summary.seeds.length} seeds in ${((printedMs - startedMs) / 1_000).toFixed(0)} s`);
@@ -40,23 +34,24 @@ export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolea
     },
   });
   for (const line of summary.lines(performance.now() - startedMs)) console.log(line);
-  // The kept seeds and a shard lack some kinds of runs. `npm run checks` judges all shards together.
-  const isSample = options.from !== 'kept' && options.shard[1] === 1;
-  const seeds = [...queue.resumed.map(({ id }) => id), ...summary.seeds];
-  const vacuity = isSample ? vacuityOf(seeds, activity, options.transactions) : undefined;
-  if (vacuity === undefined) return queue.close('seeds');
-  console.log(`VACUOUS ${vacuity}`);
-  return queue.close('seeds', [{ name: 'coverage of the sweep', outcome: 'failed', detail: vacuity }]);
+  // The kept seeds lack some kinds of runs.
+  const vacuity = options.from === 'kept' ? undefined : vacuityOf(summary.seeds, activity, options.transactions);
+  if (vacuity !== undefined) {
+    console.log(`VACUOUS ${vacuity}`);
+    // A sweep that was cut short can miss a rare fault by chance.
+    if (!queue.isOutOfTime && !signal.aborted) queue.finish('coverage of the sweep', vacuity);
+  }
+  return queue.close('seeds');
 }
 
-function select({ from, seeds, transactions }: Sweep, record: CheckRecord): Iterable<SeedCheck> {
-  if (from === 'kept') return keptSeeds(record);
+function select({ from, seeds, transactions }: Sweep): Iterable<SeedTask> {
+  if (from === 'kept') return keptSeeds;
   const first = from === 'code' ? seedOfCode() : from;
   console.log(`seeds from ${first}, transactions in ${transactions} runs`);
   return consecutiveSeeds(first, seeds, transactions);
 }
 
-function printFailure({ seed, violation }: RunReport, { transactions }: SeedCheck): void {
+function printFailure({ seed, violation }: RunReport, { transactions }: SeedTask): void {
   console.log(`VIOLATION in seed ${seed}: ${violation?.message.split('\n').slice(0, 3).join('\n  ')}`);
   console.log(`  npm run sim -- --seed ${seed} --transactions ${transactions} --trace`);
 }

@@ -7,14 +7,13 @@ import { minifySync, transformSync } from 'rolldown/utils';
 const root = join(import.meta.dirname, '../..');
 
 interface Source {
-  readonly changedNs: bigint | undefined;
   readonly hash: string;
   readonly references: readonly string[];
 }
 
 const sources = new Map<string, Source>();
 
-export function hashOf(parts: Iterable<string | Uint8Array>): string {
+function hashOf(parts: Iterable<string | Uint8Array>): string {
   const hash = createHash('sha256');
   for (const part of parts) hash.update(`${part.length}:`).update(part);
   return hash.digest('hex').slice(0, 16);
@@ -37,19 +36,15 @@ function sourcesOf(entries: readonly string[]): Map<string, Source> {
   const found = new Map<string, Source>();
   const files = new Set(entries.map((entry) => resolve(root, entry)));
   for (const file of files) {
-    const changedNs = statSync(file, { bigint: true, throwIfNoEntry: false })?.ctimeNs;
-    let source = sources.get(file);
-    if (source === undefined || source.changedNs !== changedNs) {
-      source = { changedNs, ...(changedNs === undefined ? { hash: 'missing', references: [] } : read(file)) };
-      sources.set(file, source);
-    }
+    const source = sources.get(file) ?? read(file);
+    sources.set(file, source);
     found.set(file, source);
     for (const reference of source.references) files.add(reference);
   }
   return found;
 }
 
-function read(file: string): Omit<Source, 'changedNs'> {
+function read(file: string): Source {
   if (!/\.m?[jt]s$/.test(file)) return { hash: hashOf([readFileSync(file)]), references: [] };
   const text = readFileSync(file, 'utf8');
   const stripped = transformSync(file, text, { tsconfig: false, typescript: { onlyRemoveTypeImports: true } });

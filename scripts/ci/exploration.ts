@@ -1,0 +1,125 @@
+/** The searches of `.ci/run explore`: every check that no gate runs whole. */
+import { reportsFolder, type Stage } from './gates.ts';
+import { connectServers, deployChecks, deployHosts, faults, java } from './programs.ts';
+
+export interface Search {
+  readonly name: string;
+  /** The command of one turn, which gives `{seed}`, `{minutes}` and `{shard}` their values. */
+  readonly command: string;
+  /** The time that a turn needs. A turn is never interrupted, because that could hide a failure that it has found. */
+  readonly minutes: number;
+  /** The number of turns that cover the search. The seed selects one of these shards. */
+  readonly shardsCount?: number;
+  readonly programs?: readonly string[];
+}
+
+const simulation: Search = { name: 'seeds', command: 'npm run sim -- --from {seed} --minutes {minutes}', minutes: 5 };
+
+export const searches: readonly Search[] = [
+  simulation,
+  { name: 'fuzz', command: 'npm run fuzz -- --seed {seed} --minutes 2 --shard {shard}', minutes: 2.5, shardsCount: 8 },
+  {
+    name: 'chaos',
+    command: `npm run chaos -- --seed {seed} --shard {shard} --out ${reportsFolder}/chaos-{seed}`,
+    minutes: 3,
+    shardsCount: 53,
+    programs: [...faults, ...java],
+  },
+  {
+    name: 'connect',
+    command:
+      'NARU_HISTORY_SEED={seed} NARU_ORACLE_SEED={seed} NARU_SEED={seed} NARU_HISTORIES=500 NARU_ORACLE_VALUES=25 NARU_SERDE_VALUES=50000 npm run test:connect -- --shard {shard}',
+    minutes: 20,
+    shardsCount: 8,
+    programs: connectServers,
+  },
+  { name: 'damage', command: 'npm run sim:damage -- --seed {seed} --minutes 4', minutes: 5 },
+  { name: 'properties', command: 'NARU_TEST_SEED={seed} npm test', minutes: 2 },
+  {
+    name: 'slow',
+    command: 'NARU_TEST_SEED={seed} npm run test:slow -- --shard {shard}',
+    minutes: 10,
+    shardsCount: 8,
+    programs: ['chromium', 'nginx', 'kcat', ...connectServers, ...faults],
+  },
+  { name: 'mutants', command: 'npm run sim:mutants -- --minutes 5 --shard {shard}', minutes: 5, shardsCount: 20 },
+  {
+    name: 'lives',
+    command: 'node tests/connect/lives/run-lives.ts --seed {seed} --lives 25 --parallel 1',
+    minutes: 5,
+    programs: connectServers,
+  },
+  {
+    name: 'conformance',
+    command: 'NARU_ORACLE_SEED={seed} npm run test:conformance -- --shard {shard}',
+    minutes: 10,
+    shardsCount: 10,
+    programs: ['kcat', 'pg_ctlcluster', 'go', 'ip', ...java],
+  },
+  { name: 'topologies', command: 'node tests/streams/properties/main.ts --from {seed} --seeds 2000', minutes: 1 },
+  {
+    name: 'deploy',
+    command: 'npm run test:deploy -- --shard {shard}',
+    minutes: 25,
+    shardsCount: 14,
+    programs: [...deployChecks, ...deployHosts, 'etcd', 'go', 'prometheus-node-exporter', 'prometheus-alertmanager'],
+  },
+  {
+    name: 'comparison',
+    command: 'NARU_COMPARISON_SEED={seed} NARU_COMPARISON_SIZE=2 npx vitest run tests/compatibility/comparison',
+    minutes: 15,
+    programs: ['pg_ctlcluster', 'mariadbd'],
+  },
+  { name: 'exhaustive', command: 'npm run sim:exhaustive', minutes: 3 },
+  {
+    name: 'streams',
+    command: 'NARU_TEST_SEED={seed} NARU_SEEDS=100 NARU_INTERRUPTIONS=25 npm run test:streams',
+    minutes: 20,
+    programs: java,
+  },
+  { name: 'fuzz-mutants', command: 'npm run fuzz -- --mutants --seed {seed} --inputs 2000000', minutes: 5 },
+  {
+    name: 'partitions',
+    command: 'NARU_PARTITIONS=100000 NODE_OPTIONS=--max-old-space-size=12288 npx vitest run idle-partitions',
+    minutes: 15,
+  },
+];
+
+export interface Exploration {
+  readonly searches: readonly Search[];
+  readonly seed: number;
+  readonly minutes: number;
+  /** Whether each search gets a turn even if it does not fit into the time. */
+  readonly runsEach: boolean;
+}
+
+/** Higher seeds select special runs of the simulation. */
+export const seedsMax = 1_000_000_000;
+/** A prime, so that consecutive rounds visit every shard. It also exceeds the number of seeds that a turn uses. */
+const seedsPerRound = 100_003;
+
+export function turnOf({ shardsCount = 1, ...search }: Search, seed: number, minutes = search.minutes): Stage {
+  const command = search.command
+    .replaceAll('{seed}', String(seed))
+    .replace('{minutes}', minutes.toFixed(2))
+    .replace('{shard}', `${1 + (seed % shardsCount)}/${shardsCount}`);
+  return { ...search, name: `${search.name}-${seed}`, command, minutesMax: 30 + 4 * minutes };
+}
+
+/**
+ * The searches take turns, beginning with one that the seed selects, for as long as one of them fits into the time.
+ * The simulation finds most faults, so it gets the second half of the time and whatever the others leave.
+ */
+export function* turnsOf(exploration: Exploration, elapsedMinutes: () => number): Generator<Stage> {
+  const { searches, seed, minutes, runsEach } = exploration;
+  const others = searches.filter((search) => search !== simulation);
+  const hasSimulation = others.length < searches.length;
+  const fits = (search: Search): boolean => elapsedMinutes() + search.minutes <= minutes / (hasSimulation ? 2 : 1);
+  // The low digits of the seed select the shards, and must not also select the search.
+  const first = Math.floor(seed / 1_000) % others.length;
+  const rotation = [...others.slice(first), ...others.slice(0, first)];
+  for (let round = 0; round === 0 || rotation.some(fits); round++)
+    for (const search of rotation)
+      if ((runsEach && round === 0) || fits(search)) yield turnOf(search, seed + round * seedsPerRound);
+  if (hasSimulation) yield turnOf(simulation, seed, Math.max(0.01, minutes - elapsedMinutes()));
+}

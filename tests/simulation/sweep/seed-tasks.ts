@@ -1,0 +1,34 @@
+import { codeHash } from '../../../scripts/ci/code-hash.ts';
+import { backupSeedsBase } from '../backup/parameters.ts';
+import { queueSeedsBase } from '../queues/parameters.ts';
+import { seedsThatFailed, seedsWithTransactionsThatFailed } from '../seeds.ts';
+import type { RunsWithTransactions } from '../swarm/parameters.ts';
+import type { SeedTask } from './workers.ts';
+
+/** A seed between a million and a thousand million, so that each change of the code is tested with other seeds. */
+export function seedOfCode(): number {
+  const hash = codeHash(['tests/simulation/sweep/worker.ts']);
+  return 1_000_000 + (Number.parseInt(hash.slice(0, 8), 16) % 999_000_000);
+}
+
+/**
+ * A seed with a share group follows every eighth seed, and one with a backup every tenth. These are consecutive too,
+ * so that all weathers occur.
+ */
+export function* consecutiveSeeds(
+  first: number,
+  count: number,
+  transactions: RunsWithTransactions,
+): Generator<SeedTask, undefined> {
+  for (let played = 1; played <= count; played++) {
+    yield { id: first + played - 1, transactions };
+    if (first > queueSeedsBase) continue;
+    if (played % 8 === 0) yield { id: queueSeedsBase + Math.floor((first + played) / 8), transactions };
+    if (played % 10 === 0) yield { id: backupSeedsBase + Math.floor((first + played) / 10), transactions };
+  }
+}
+
+export const keptSeeds: readonly SeedTask[] = [
+  ...seedsThatFailed.map(({ seed }) => ({ id: seed, transactions: 'some' as const })),
+  ...seedsWithTransactionsThatFailed.map(({ seed }) => ({ id: seed, transactions: 'all' as const })),
+];
