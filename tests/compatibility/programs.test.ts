@@ -45,7 +45,9 @@ test.each(Object.keys(releases))(
     const folder = join(directory.path, version);
     const released = join(folder, 'released');
     await extract(recorded(`${version}/${version === '0.1.0' ? 'declarations' : 'contracts'}.tar.gz`), released);
-    const entries = earlyEntries[version] ?? entriesIn(released);
+    const entries = { ...(earlyEntries[version] ?? entriesIn(released)) };
+    // The slow types of Streams in 0.5.0 include these. The entry `@naru/streams` still checks their names.
+    if (version === '0.4.0') delete entries['naru/streams'];
     expect(entries).not.toEqual({});
     expect(await compareDeclarations(project, folder, entries)).toMatchObject({ status: 0, stdout: '' });
   },
@@ -110,6 +112,14 @@ test('a program of release 0.4.0 continues with its jobs and databases after a c
   expect(await missingRoutes('0.4.0', cluster)).toEqual([]);
   if (server instanceof Unavailable) context.skip(`change capture was left out: ${server.message}`);
 }, 900_000);
+
+test('a program of release 0.5.0 continues with its tiered topic, dead jobs and sinks after a crash; routes remain', async () => {
+  const data = join(directory.path, 'data-0.5.0');
+  await extract(recorded('0.5.0/data.tar.gz'), data);
+  await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
+  await runProgram({ project, version: '0.5.0', mode: 'check', data, cluster });
+  expect(await missingRoutes('0.5.0', cluster)).toEqual([]);
+}, 400_000);
 
 async function missingRoutes(version: string, cluster: RestoredCluster): Promise<string[]> {
   const current = await currentRoutes(cluster);

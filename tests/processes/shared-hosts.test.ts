@@ -7,6 +7,7 @@ import { BatchBuilder } from '@naru/record';
 import { brokerMethods, createRpc } from '@naru/rpc';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterEach, expect, test, vi } from 'vitest';
+import { isBefore } from '../compatibility/comparison/compare.ts';
 import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
 import { releases } from '../compatibility/releases.ts';
 import { runTool } from '../harness/processes.ts';
@@ -184,7 +185,8 @@ test('partitions with two replicas serve after all hosts were killed and one doe
   }
 });
 
-const earlier = Object.values(releases);
+/** The releases whose nodes do not name their hosts. */
+const earlier = Object.values(releases).filter(({ version }) => isBefore(version, '0.5.0'));
 
 test.skipIf(!earlier.every(isInHistory))('brokers and coordinators of earlier releases lead and witness', async () => {
   const programs = earlier.map((release) => join(checkOutRelease(release), 'bin/naru'));

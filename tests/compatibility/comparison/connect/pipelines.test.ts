@@ -51,7 +51,8 @@ describe.skipIf(!hasOracles)('upgrades of running pipelines', { timeout: compari
     const pairs = await upgrade(all, [oldest!, current, current]);
     for (const code of others) pairs.push(...(await upgrade(all, [code, current])));
     const chained = all.filter(({ name }) => /^JsonConverter|^ProtobufConverter\(\)/.test(name));
-    pairs.push(...(await upgrade(chained, [oldest!, ...others, current])));
+    for (const i of others.keys())
+      pairs.push(...(await upgrade(chained, [oldest!, ...others.slice(0, i + 1), current])));
     expectListed('pipelines', pairs);
   });
 });
