@@ -280,9 +280,9 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/connect/src/transforms': { packages: ['config'], within: ['api', 'data'] },
   'services/connect/src/converters': { packages: ['client', 'schema-registry'], within: ['api', 'data'] },
   'services/connect/src/connectors': {
-    packages: ['client', 'config', 'runtime', 'http'],
+    packages: ['client', 'config', 'runtime', 'http', 'record'],
     within: ['api', 'data', 'converters'],
-    drivers: ['@aws-sdk/client-s3', 'hyparquet-writer', 'ioredis', 'mysql2', 'pg', 'snappy'],
+    drivers: ['@aws-sdk/client-s3', 'hyparquet-writer', 'ioredis', 'mysql2', 'pg'],
     node: 'anything',
   },
   'services/connect/src': {

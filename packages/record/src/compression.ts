@@ -130,6 +130,11 @@ function nativeCodec<Codec, Module>(name: string, wrap: (native: Module) => Code
 const snappyBlocks = nativeOr<SnappyBlocks, SnappyModule>('snappy', wrapSnappy, snappyInJavaScript);
 const lz4 = nativeOr<Lz4Frames, Lz4Module>('lz4-napi', wrapLz4, lz4InJavaScript);
 
+/** Returns one raw block, without the framing of Kafka's batches. */
+export function compressSnappyBlock(bytes: Uint8Array): Uint8Array {
+  return snappyBlocks().compress(bytes);
+}
+
 function wrapSnappy(native: SnappyModule): SnappyBlocks {
   return {
     compress: (bytes) => native.compressSync(bytes),

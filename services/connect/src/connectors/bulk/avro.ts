@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { crc32, deflateRawSync } from 'node:zlib';
+import { compressSnappyBlock } from '@naru/record';
 import { avroEncoder } from '../../converters/avro/encoder.ts';
 import type { Schema } from '../../data/schema.ts';
-import { loadDriver } from '../driver.ts';
 import type { Encoder } from './encoder.ts';
 import type { RollingConfig } from './settings.ts';
 
@@ -14,7 +14,7 @@ const options = { 'scrub.invalid.names': true, 'ignore.default.for.nullables': t
 
 /** Returns the encoders of Avro's object container files. */
 export async function avroFiles(codec: Codec): Promise<(schema: Schema) => Promise<Encoder<Uint8Array>>> {
-  const compress = await compressorOf(codec);
+  const compress = compressorOf(codec);
   return async (schema) => {
     // Files have no tombstones, and query engines expect a record instead of a union with null.
     const { schemaText, encode } = await avroEncoder({ ...schema, optional: false }, options);
@@ -36,13 +36,12 @@ export async function avroFiles(codec: Codec): Promise<(schema: Schema) => Promi
   };
 }
 
-async function compressorOf(codec: Codec): Promise<(block: Buffer) => Buffer> {
+function compressorOf(codec: Codec): (block: Buffer) => Buffer {
   if (codec !== 'snappy') return codec === 'deflate' ? deflateRawSync : (block) => block;
-  const { compressSync } = await loadDriver<typeof import('snappy')>('snappy');
   return (block) => {
     const checksum = Buffer.alloc(4);
     checksum.writeUInt32BE(crc32(block));
-    return Buffer.concat([compressSync(block), checksum]);
+    return Buffer.concat([compressSnappyBlock(block), checksum]);
   };
 }
 
