@@ -111,6 +111,17 @@ test('the offsets of a group with members cannot be altered or deleted', async (
   expect((await done(admin.listGroupOffsets('g'))).map(({ partition }) => partition)).toEqual([1, 2]);
 });
 
+test.each(['naru', 'kafka'] as const)('the offsets of a deleted topic can be deleted, over %s', async (protocol) => {
+  await cluster.createTopic('old', 1, 1);
+  const old = { topic: 'old', partition: 0, offset: 0n };
+  await done(admin.alterGroupOffsets('g', [old, { ...old, topic }]).orThrow());
+  await done(admin.deleteTopics(['old']).orThrow());
+  await cluster.sim.runFor(5_000);
+  const client = new Client({ bootstrapServers: 'b1:9092', runtime: cluster.client.runtime, protocol });
+  expect((await done(client.admin().deleteGroupOffsets('g', [old]))).map(code)).toEqual([undefined]);
+  expect(await done(admin.listGroupOffsets('g'))).toMatchObject([{ topic }]);
+});
+
 test('clients cannot write to __consumer_offsets', async () => {
   await done(admin.alterGroupOffsets('g', [{ topic, partition: 0, offset: 1n }]));
   const client = new Client({ bootstrapServers: 'b1:9092,b2:9092,b3:9092', runtime: cluster.client.runtime });

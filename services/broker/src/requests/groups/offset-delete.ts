@@ -19,7 +19,7 @@ export const offsetDeleteApi = defineApi(groupMethods.offsetDelete, {
       handlesEmptyList: true,
     }),
   ),
-  handle: ({ groups }, request) => offsetDelete(groups, request),
+  handle: ({ groups }, request, _, isKafka?: boolean) => offsetDelete(groups, request, isKafka),
   audit: ({ groupId: group }, { partitions, errorCode }) =>
     errorCode === errorCodes.NONE
       ? partitions.map(({ errorCode, ...offset }) => ({ group, ...offset, errorCode }))
@@ -28,7 +28,7 @@ export const offsetDeleteApi = defineApi(groupMethods.offsetDelete, {
   const partitions = topics.flatMap(({ name, partitions: requested }) =>
     requested.map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex })),
   );
-  const deleted = await call({ groupId, partitions });
+  const deleted = await call({ groupId, partitions }, true);
   if (groupId === '' && deleted.errorCode === errorCodes.GROUP_ID_NOT_FOUND)
     return { errorCode: errorCodes.INVALID_GROUP_ID, topics: [] };
   if (deleted.errorCode !== 0) return { errorCode: deleted.errorCode, topics: [] };
@@ -47,13 +47,16 @@ export const offsetDeleteApi = defineApi(groupMethods.offsetDelete, {
 async function offsetDelete(
   { coordinator }: GroupDependencies,
   { groupId, partitions }: groups.OffsetDeleteRequest,
+  isKafka = false,
 ): Promise<groups.OffsetDeleteResponse> {
   const deleted = await deleteOffsets(coordinator, groupId, partitions);
   if (!deleted.ok) return { ...wireError(deleted.error), partitions: [] };
   return {
     ...noError,
     partitions: partitions.map(({ topic, partition }, i) => {
-      return { topic, partition, errorCode: wireError(deleted.errors[i]).errorCode };
+      // The offsets of a deleted topic disappear in the background, and the result must not depend on that race.
+      const isGone = !isKafka && deleted.errors[i] === 'UNKNOWN_TOPIC_OR_PARTITION';
+      return { topic, partition, errorCode: isGone ? errorCodes.NONE : wireError(deleted.errors[i]).errorCode };
     }),
   };
 }

@@ -73,7 +73,10 @@ export abstract class GroupCalls {
     return calls.change('alterGroupOffsets', options, (limit) => groupAdmin.alterOffsets(groupId, offsets, limit));
   }
 
-  /** Deletes committed offsets of topics that no member of the group is subscribed to. */
+  /**
+   * Deletes committed offsets of topics that no member of the group is subscribed to. It also succeeds for a partition
+   * that has no offset or does not exist, as after the deletion of its topic.
+   */
   deleteGroupOffsets(
     groupId: string,
     partitions: readonly TopicPartition[],
