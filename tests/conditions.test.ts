@@ -40,7 +40,7 @@ function selects(rule: string, name: string): boolean {
   );
 }
 
-/** The problems on the first page, for a cluster whose metadata shows nothing wrong. */
+/** The problems and notes on the first page, for a cluster whose metadata shows nothing wrong. */
 async function firstPage(reporter: string, condition: object): Promise<string[]> {
   const of = (kind: string) => (kind === reporter ? [{ ...condition, brokerId: 1 }] : []);
   const { port } = service.address() as AddressInfo;
@@ -53,7 +53,8 @@ async function firstPage(reporter: string, condition: object): Promise<string[]>
     settings: { [`console.${reporter.replace('-', '.')}.url`]: [url] },
   } as unknown as BrokerView;
   const { problems } = await describeNodes(view, Promise.resolve([]));
-  return [...overviewOf(view, () => false).problems, ...problems].map(({ text }) => text);
+  const overview = overviewOf(view, () => false);
+  return [...overview.problems, ...(overview.notes ?? []), ...problems].map(({ text }) => text);
 }
 
 describe.for([...conditionCatalog.keys(), 'from-a-later-release'])('%s', (name) => {

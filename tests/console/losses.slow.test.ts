@@ -1,6 +1,6 @@
 import { Client, type NewAcl, TopicAuthorizationError, UnrecoverableError } from '@naru/client';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { DeadJobPage, GroupDetail, GroupHistory } from '../../services/console/src/api-types.ts';
+import type { DeadJobPage, GroupDetail, GroupHistory, Overview } from '../../services/console/src/api-types.ts';
 import { findChromium, launchChromium } from '../harness/chromium.ts';
 import type { ApiClient } from './api-client.ts';
 import { ConsoleTab, markup, phone } from './console-browser.ts';
@@ -64,6 +64,12 @@ test.for(['orders-billing', 'orders-queue'])('the page, its chart and the metric
   expect(text).toContain(`naru_group_lost_records{consumergroup="${group}",topic="orders"} 60\n`);
 });
 
+test('the overview has discarded jobs as a note instead of a problem', async () => {
+  const notes = [{ text: expect.stringContaining('orders-plain has discarded 12 jobs') }];
+  await expect.poll(() => api.get('overview'), patiently).toMatchObject({ notes });
+  expect(JSON.stringify((await api.get<Overview>('overview')).problems)).not.toContain('discarded');
+});
+
 test('a user sees and clears only the losses of permitted groups in permitted topics', async () => {
   const [reader, admin] = [await cluster.signIn('reader'), cluster.client('reader').admin()];
   expect(JSON.stringify(await api.get('overview'))).toContain('hidden has lost 60');
@@ -113,6 +119,8 @@ test.skipIf(!chromium)('a user retries one job, all jobs, and the job of a lette
     await tab.button('Apply').click();
     await expect.poll(lags, patiently).toEqual(expected);
   };
+  await tab.visit('/');
+  await tab.see('orders-plain has discarded 12 jobs');
   await tab.visit('/groups?id=orders-plain');
   for (const text of [markup, 'discarded 12 jobs', '12 without a letter']) await tab.see(text);
   expect(await tab.flaws()).toEqual([]);

@@ -12,7 +12,7 @@ export interface CatalogEntry extends ConditionKind {
   readonly alerts?: readonly string[];
   /** The progress of a rebalance shows the condition. */
   readonly delaysMoves?: boolean;
-  /** The condition usually follows from a decision of the operator, so `naru doctor` reports it without failing. */
+  /** The condition usually follows from a decision of an operator or a program, so `naru doctor` only notes it. */
   readonly isRequested?: boolean;
 }
 
@@ -383,6 +383,7 @@ const catalog = {
     remedy:
       'Correct the cause and run `naru dead-jobs retry --group GROUP --all`, or accept the loss with `naru losses --group GROUP --clear`.',
     alerts: ['NaruJobsDiscarded'],
+    isRequested: true,
   },
   'share-limit-reached': {
     of: ['broker'],

@@ -87,6 +87,7 @@ export class WireMember {
       firstOffset,
       lastOffset,
       acknowledgeTypes,
+      hasLetters: false,
     }));
     return [{ topicId, partitions: [{ partitionIndex, batches: all }] }];
   }

@@ -1,5 +1,6 @@
-import { UnrecoverableError } from '@naru/client';
+import { Client, UnrecoverableError } from '@naru/client';
 import { describe, expect, test } from 'vitest';
+import { reportFindings } from '../../../services/cli/src/doctor/report-findings.ts';
 import { LossStage, place } from './loss-stage.ts';
 
 test('retention is counted once for groups without members, through crashes and a power loss', async () => {
@@ -196,4 +197,30 @@ test('jobs without a letter are reported until they are retried, also without me
   expect(await reported()).toEqual([]);
   await stage.deleteBefore(7);
   expect(await stage.lost('g', 'careful')).toEqual([7, 0]);
+});
+
+test("with Kafka's protocol, only a job without a letter is discarded, which the doctor notes", async () => {
+  const stage = await LossStage.start();
+  const { cluster, admin } = stage;
+  for (const topic of ['letters', 'dlq.both']) await cluster.createTopic(topic, 1, 1);
+  const changes = [
+    { resource: { type: 'topic', name: 'dlq.both' }, set: { 'errors.deadletterqueue.group.enable': true } },
+    { resource: { type: 'group', name: 'both' }, set: { 'errors.deadletterqueue.topic.name': 'dlq.both' } },
+  ] as const;
+  await stage.run(admin.incrementalAlterConfigs(changes).orThrow());
+  await stage.produce(3);
+  const { runtime } = cluster.client;
+  const client = new Client({ bootstrapServers: 'b1:9092', runtime, protocol: 'kafka', logger: false });
+  for (const groupId of ['plain', 'careful', 'both']) {
+    await stage.startQueue(groupId, 0);
+    const options = { groupId, topics: [place.topic], ...(groupId !== 'plain' && { deadLetter: 'letters' }) };
+    client.worker(options, () => Promise.reject(new UnrecoverableError('invalid')));
+  }
+  await cluster.sim.runFor(20_000);
+  const ends = ['letters', 'dlq.both'].map((topic) => ({ topic, partition: 0, spec: 'latest' }) as const);
+  expect(await stage.run(admin.listOffsets(ends))).toMatchObject([{ offset: 6n }, { offset: 3n }]);
+  const { nodes } = await stage.run(admin.describeConditions({ broker: 1 }));
+  expect(reportFindings([{ node: 'broker 1', conditions: nodes[0]?.conditions ?? [] }], '')).toMatchObject([
+    { severity: 'note', what: 'broker 1 reports: group plain has discarded 3 jobs of orders-0 without a dead letter' },
+  ]);
 });

@@ -90,7 +90,13 @@ const acknowledgements = structs({
   partitions: structs({
     partitionIndex: int32(),
     /** A batch has one type for all offsets or one for each: 0 gap, 1 accept, 2 release, 3 reject, 4 renew. */
-    batches: structs({ firstOffset: int64(), lastOffset: int64(), acknowledgeTypes: array(int8()) }),
+    batches: structs({
+      firstOffset: int64(),
+      lastOffset: int64(),
+      acknowledgeTypes: array(int8()),
+      /** Naru's own tag, which Kafka ignores: the member has written dead letters for the records that it rejects. */
+      hasLetters: bool({ tag: 10_000, default: false }),
+    }),
   }),
 });
 

@@ -104,7 +104,11 @@ export class ShareStream extends TranslatedStream<shares.ShareFetchRequest, shar
     const named = all.map((one) => ({ ...one, topic: '' }));
     const topics = nested(named, ({ partition, ranges }) => ({
       partitionIndex: partition,
-      batches: ranges.map((range) => ({ ...range, acknowledgeTypes: [kafkaTypes[range.type] ?? range.type] })),
+      batches: ranges.map((range) => ({
+        ...range,
+        acknowledgeTypes: [kafkaTypes[range.type] ?? range.type],
+        hasLetters: range.type === ackTypes.deadLettered,
+      })),
     }));
     const isRenewAck = all.some(({ ranges }) => ranges.some(({ type }) => type === ackTypes.renew));
     this.#respond(id, false, await to.call(apis.shareAcknowledge, { ...this.#nextInSession(), isRenewAck, topics }));

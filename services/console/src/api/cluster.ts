@@ -17,6 +17,8 @@ export interface Overview {
   readonly isWritable: boolean;
   readonly controller: number | null;
   readonly problems: readonly Problem[];
+  /** Conditions that also occur in a healthy cluster. Absent if there are none. */
+  readonly notes?: readonly Omit<Problem, 'severity'>[];
   readonly brokers: readonly BrokerSummary[];
   /** The number of topics, including the internal ones. */
   readonly topics: number;

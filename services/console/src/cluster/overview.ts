@@ -15,14 +15,18 @@ export function overviewOf(view: BrokerView, isInternal: (topic: string) => bool
   }
   const derived = [...clusterProblems(cluster), ...partitionProblems(affectedBy(counts), troubled)];
   const backup = view.backup();
+  const conditions = view.conditions.filter(({ name }) => !derived.some(({ condition }) => condition === name));
+  const reported = problemsOf(conditions.filter(({ name }) => !routine.includes(name)));
+  const notes = problemsOf(conditions.filter(({ name }) => routine.includes(name)));
   return {
     clusterId: cluster.clusterId ?? '',
     servedBy: view.brokerId,
     isWritable: view.isWritable,
     controller: cluster.brokers.has(cluster.controllerId) ? cluster.controllerId : null,
-    problems: [...conditionsOf(view, derived), ...derived.map(({ condition: _, ...problem }) => problem)].sort(
+    problems: [...reported, ...derived.map(({ condition: _, ...problem }) => problem)].sort(
       (a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'),
     ),
+    ...(notes.length > 0 && { notes: notes.map(({ severity: _, ...note }) => note) }),
     brokers: brokersOf(cluster),
     topics: cluster.topics.size,
     internalTopics: [...cluster.topics.keys()].filter(isInternal).length,
@@ -57,24 +61,25 @@ const pages: Readonly<Record<string, string>> = {
 /** Every broker reports these, and the page shows them once. */
 const ofWholeCluster = ['backup-overdue', 'backup-suspended'];
 
+/** A healthy application rejects bad input. */
+const routine = ['jobs-discarded'];
+
 const namedGroupsMax = 5;
 
-function conditionsOf({ conditions }: BrokerView, derived: readonly Derived[]): Problem[] {
-  return conditions
-    .filter(({ name }) => !derived.some(({ condition }) => condition === name))
-    .flatMap(({ name, severity, text, groups = [], brokerId: id }, index, all): Problem | Problem[] => {
-      if (ofWholeCluster.includes(name))
-        return all.findIndex((each) => each.name === name) === index ? { severity, text: `cluster: ${text}` } : [];
-      const link = `/console/${pages[name] ?? `brokers/${id}`}`;
-      if (groups.length === 0) return { severity, text: `broker ${id}: ${text}`, link };
-      const named = groups.slice(0, namedGroupsMax).map(({ group, text: own }) => ({
-        severity,
-        text: own.charAt(0).toUpperCase() + own.slice(1),
-        link: `/console/groups?id=${encodeURIComponent(group)}`,
-      }));
-      const more = { severity, text: `broker ${id}: ${groups.length - named.length} more with ${name}`, link };
-      return groups.length > named.length ? [...named, more] : named;
-    });
+function problemsOf(conditions: BrokerView['conditions']): Problem[] {
+  return conditions.flatMap(({ name, severity, text, groups = [], brokerId: id }, index, all): Problem | Problem[] => {
+    if (ofWholeCluster.includes(name))
+      return all.findIndex((each) => each.name === name) === index ? { severity, text: `cluster: ${text}` } : [];
+    const link = `/console/${pages[name] ?? `brokers/${id}`}`;
+    if (groups.length === 0) return { severity, text: `broker ${id}: ${text}`, link };
+    const named = groups.slice(0, namedGroupsMax).map(({ group, text: own }) => ({
+      severity,
+      text: own.charAt(0).toUpperCase() + own.slice(1),
+      link: `/console/groups?id=${encodeURIComponent(group)}`,
+    }));
+    const more = { severity, text: `broker ${id}: ${groups.length - named.length} more with ${name}`, link };
+    return groups.length > named.length ? [...named, more] : named;
+  });
 }
 
 function clusterProblems({ brokers, absences, controllerId }: ClusterImage): Derived[] {

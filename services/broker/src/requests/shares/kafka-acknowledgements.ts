@@ -32,7 +32,8 @@ function appendRanges(ranges: shares.ShareAcknowledgement[], batch: Batch, mayRe
     if (type === ackTypes.renew && !mayRenew) return invalidRequest('A renewal needs version 2 and IsRenewAck.');
     if (type === types[i - 1]) continue;
     if (i > 0) (ranges.at(-1) as shares.ShareAcknowledgement).lastOffset = firstOffset + i - 1;
-    ranges.push({ firstOffset: firstOffset + i, lastOffset, type });
+    const hasLetter = batch.hasLetters && type === ackTypes.reject;
+    ranges.push({ firstOffset: firstOffset + i, lastOffset, type: hasLetter ? ackTypes.deadLettered : type });
   }
   return undefined;
 }

@@ -136,7 +136,7 @@ class World {
       else if (ack.type === 5) job.owner = undefined;
       else if (ack.type === 7) this.postpone(job);
       else if (ack.type === 8) job.isIsolated = true;
-      else if (ack.type === 6 || !this.rules.deadLetterTopic) this.die(offset);
+      else if ((ack.type === 6 && holder.isWorker) || !this.rules.deadLetterTopic) this.die(offset);
       else Object.assign(job, { count: job.count + 1, state: 'rejected', owner: undefined });
     }
   }

@@ -291,8 +291,10 @@ export class ShareState {
       }
       if (offset <= ack.lastOffset) return notAcquired;
     }
+    // With Kafka's protocol, the group's topic receives a letter in addition to that of the member, as in Kafka.
+    const addsLetter = !holder.isWorker && this.#rules.deadLetterTopic !== undefined;
     for (const ack of acks) {
-      const name = ackNames.get(ack.type) as AckName;
+      const name = addsLetter && ack.type === ackTypes.deadLettered ? 'reject' : (ackNames.get(ack.type) as AckName);
       this.#apply(name, ack, (range) => {
         assert(range.lock?.holder === holder, 'Q3: only the holder of a lock acknowledges its records');
         return this.#acknowledged(range, name, ack.delayMs, now);

@@ -26,6 +26,11 @@ export function Cluster(): VNode {
         {(data) => (
           <>
             {problems.length > 0 && <Problems problems={problems} />}
+            {data.notes?.map(({ text, link }) => (
+              <Notice key={text} tone="info">
+                {link === undefined ? text : <a href={link}>{text}</a>}
+              </Notice>
+            ))}
             <Summary overview={data} nodes={nodes.data} />
             <HistoryCharts path="history" />
             <Card title="Brokers">

@@ -38,7 +38,7 @@ export function LossNotices({ losses, offsets }: GroupDetail): VNode {
         </Notice>
       )}
       {discarded > 0 && (
-        <Notice tone="warning">
+        <Notice tone={evicted > 0 ? 'warning' : 'info'}>
           This group has discarded <strong>{plural(discarded, 'job')}</strong> without a dead letter. A job can be
           retried while its record is retained.
           {evicted > 0 && ` The limit of dead jobs has removed ${numberText(evicted)} for good.`}
