@@ -180,3 +180,18 @@ test('a running transaction does not appear to hang to a user who may not descri
   await expect(reader.preview('abort-hanging-transaction', input)).rejects.toThrow('409');
   await transaction.commit();
 });
+
+test('a Deny on a topic takes precedence over All on the cluster, also after the preview', async () => {
+  const { principal } = acl;
+  await grant({ pattern: { type: 'cluster', name: 'kafka-cluster' }, entry: { principal, operation: 'all' } });
+  await grant({ pattern: { type: 'topic', name: '*' }, entry: { principal, operation: 'all' } });
+  const plans = [
+    () => nobody.preview('delete-topic', { topic }),
+    () => nobody.preview('create-topic', { name: 'new' }),
+  ];
+  const previews = await Promise.all(plans.map((plan) => plan()));
+  for (const operation of ['delete', 'create'] as const)
+    await grant({ pattern: { type: 'topic', name: '*' }, entry: { principal, operation, permissionType: 'deny' } });
+  for (const plan of plans) await expect(plan()).rejects.toThrow('403');
+  for (const preview of previews) await expect(nobody.apply(preview)).rejects.toThrow('403');
+});

@@ -1,3 +1,5 @@
+import { aclOperations, aclTypes } from './security-actions.ts';
+
 /** An intended difference from Apache Kafka. `npm run generate` writes these into the manual. */
 export interface Difference {
   readonly subject: string;
@@ -119,11 +121,22 @@ const accepted: readonly Difference[] = [
   },
   {
     subject: 'DeleteTopics with both the name and the id of a topic',
-    naru: 'Accepts them in one entry. In separate entries, each receives INVALID_REQUEST',
+    naru: 'Deletes the topic',
     kafka: 'INVALID_REQUEST for one entry. Separate entries share that error, unless they are not authorized',
     mismatches: [/^DeleteTopics/],
     sent: /v6.*("name":"([^"]+)".*"id \d+ of \2"|"id \d+ of ([^"]+)".*"name":"\3")/,
     diverges: true,
+  },
+  {
+    subject: 'DeleteTopics repeats a name or an id',
+    naru: 'Deletes the topic, and repeats its result',
+    kafka: 'One INVALID_REQUEST',
+    mismatches: [
+      code('DeleteTopics', '\\w+', 'INVALID_REQUEST'),
+      /^DeleteTopics.*: (\S+ instead of absent|absent instead of \{INVALID_REQUEST\})$/,
+    ],
+    sent: /"topicNames":\[[^\]]*("[^",]*"),[^\]]*\1|(\{"name":[^}]*\}).*\2/,
+    received: /INVALID_REQUEST/,
   },
   {
     subject: 'DeleteTopics by name, by a user who has Delete but is denied Describe',
@@ -186,6 +199,54 @@ const accepted: readonly Difference[] = [
     kafka: 'UNKNOWN_MEMBER_ID or STALE_MEMBER_EPOCH',
     mismatches: [code('OffsetFetch', 'NONE', 'UNKNOWN_MEMBER_ID|STALE_MEMBER_EPOCH')],
     sent: /"memberEpoch":-1/,
+  },
+];
+
+/** Matches earlier exchanges with an Allow on the cluster, and a Deny of the operation on a resource. */
+function overruled(type: 'topic' | 'group', operation: keyof typeof aclOperations): RegExp {
+  const acl = (resourceType: number, permission: string): string =>
+    `(?=.*"resourceType":${resourceType},[^}]*${permission})`;
+  const deny = `"operation":(${aclOperations.all}|${aclOperations[operation]}),"permissionType":2`;
+  return new RegExp(`^${acl(aclTypes.cluster, '"permissionType":3')}${acl(aclTypes[type], deny)}`);
+}
+
+const clusterPermissions: readonly Difference[] = [
+  {
+    subject: 'DeleteTopics with Delete on the cluster, if an ACL denies Delete on the topic',
+    naru: 'TOPIC_AUTHORIZATION_FAILED',
+    kafka: 'Deletes the topic',
+    mismatches: [
+      code('DeleteTopics', 'TOPIC_AUTHORIZATION_FAILED', 'NONE|UNKNOWN_TOPIC_OR_PARTITION'),
+      /^DeleteTopics.*: (\{TOPIC_AUTHORIZATION_FAILED\} instead of absent|absent instead of \{NONE\})$/,
+    ],
+    sent: /^(alice|bob)/,
+    after: overruled('topic', 'delete'),
+  },
+  {
+    subject: 'DeleteTopics with `allow.everyone.if.no.acl.found=true`, if the topic has ACLs and the cluster has none',
+    naru: 'Requires Delete on the topic',
+    kafka: 'Deletes the topic',
+  },
+  {
+    subject: 'CreateTopics or automatic creation with Create on the cluster, if an ACL denies Create on the topic',
+    naru: 'TOPIC_AUTHORIZATION_FAILED',
+    kafka: 'Creates the topic',
+    mismatches: [code('CreateTopics', 'TOPIC_AUTHORIZATION_FAILED', '\\w+')],
+    sent: /^(alice|bob)/,
+    after: overruled('topic', 'create'),
+  },
+  {
+    subject: 'ListGroups with Describe on the cluster, if an ACL denies Describe on a group',
+    naru: 'Omits the group',
+    kafka: 'Lists it',
+    mismatches: [/^ListGroups.groups.*: absent instead of/],
+    sent: /^(alice|bob)/,
+    after: overruled('group', 'describe'),
+  },
+  {
+    subject: 'OffsetForLeaderEpoch with ClusterAction, if an ACL denies Describe on the topic',
+    naru: 'TOPIC_AUTHORIZATION_FAILED',
+    kafka: 'Returns the offset',
   },
 ];
 
@@ -394,6 +455,7 @@ const others: readonly Difference[] = [
 export const sections = {
   'Differences in behaviour': behaviour,
   'Requests that only Naru accepts': accepted,
+  'Permissions on the cluster': clusterPermissions,
   'Topics that the user may not describe': hiddenNames,
   'Descriptions of settings': settings,
   Groups: groups,

@@ -2,7 +2,7 @@ import { apis } from '@naru/kafka-protocol';
 import { topologyOf } from '../../../services/broker/src/groups/streams/testing/topologies.ts';
 import type { Action } from './choices.ts';
 import { operations, resourceTypes, subtractConcurrently } from './config-actions.ts';
-import { aclOperations, aclTypes, allow } from './security-actions.ts';
+import { aclOperations, aclTypes, allow, denied } from './security-actions.ts';
 import type { Session } from './session.ts';
 
 const alice = { user: 'alice' } as const;
@@ -55,7 +55,6 @@ export const examples: Readonly<Record<string, Action>> = {
     const [topicId] = session.idsOf(name);
     const byId = { topics: [{ topicId }], timeoutMs };
     await session.send(apis.deleteTopics, { topics: [{ name: other, topicId }], timeoutMs });
-    await session.send(apis.deleteTopics, { topics: [{ name }, { name }], timeoutMs });
     await session.send(apis.createAcls, { creations: [allow('alice', aclOperations.describe, aclTypes.topic, name)] });
     await session.send(apis.deleteTopics, byId, alice);
     await session.send(apis.createAcls, { creations: [allow('alice', aclOperations.all, aclTypes.cluster)] });
@@ -63,6 +62,36 @@ export const examples: Readonly<Record<string, Action>> = {
     await session.send(apis.createTopics, { topics: [{ name, numPartitions: 1, replicationFactor: 1 }] });
     await session.send(apis.deleteTopics, byId);
     await session.send(apis.metadata, { topics: null });
+  },
+
+  async repeatedDeletion({ session }) {
+    const name = session.name('orders');
+    await session.send(apis.deleteTopics, { topics: [{ name }, { name }], timeoutMs });
+  },
+
+  async deniedDeletion({ session }) {
+    const name = session.name('orders');
+    const creations = [
+      allow('alice', aclOperations.all, aclTypes.cluster),
+      { ...allow('*', aclOperations.delete, aclTypes.topic, name), permissionType: denied },
+    ];
+    await session.send(apis.createAcls, { creations });
+    await session.send(apis.deleteTopics, { topics: [{ name }], timeoutMs }, alice);
+  },
+
+  async deniedListingAndCreation({ session }) {
+    const [groupId, name] = [session.name('manual'), session.name('new')];
+    const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }];
+    const topics = [{ name: session.name('orders'), partitions }];
+    await session.send(apis.offsetCommit, { groupId, memberId: '', generationId: -1, topics }, { version: 8 });
+    const creations = [
+      allow('alice', aclOperations.all, aclTypes.cluster),
+      { ...allow('alice', aclOperations.describe, aclTypes.group, groupId), permissionType: denied },
+      { ...allow('alice', aclOperations.create, aclTypes.topic, name), permissionType: denied },
+    ];
+    await session.send(apis.createAcls, { creations });
+    await session.send(apis.listGroups, { statesFilter: [], typesFilter: [] }, alice);
+    await session.send(apis.createTopics, { topics: [{ name, numPartitions: 1, replicationFactor: 1 }] }, alice);
   },
 
   async validation({ session }) {

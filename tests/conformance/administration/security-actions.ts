@@ -17,7 +17,8 @@ export const aclOperations = {
   alterConfigs: 11,
 } as const;
 const [literal, prefixed] = [3, 4];
-const [denied, allowed] = [2, 3];
+export const denied = 2;
+const allowed = 3;
 
 export function allow(user: string, operation: number, resourceType: number, resourceName = 'kafka-cluster'): Acl {
   return {

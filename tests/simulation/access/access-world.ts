@@ -28,11 +28,12 @@ export class AccessWorld {
     this.channel = channel;
   }
 
-  static async start(): Promise<AccessWorld> {
+  static async start(settings: Readonly<Record<string, string | boolean>> = {}): Promise<AccessWorld> {
     const brokerConfig = {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'group.consumer.session.timeout.ms': hourMs,
       'group.consumer.max.session.timeout.ms': hourMs,
+      ...settings,
     };
     const cluster = await SimulatedCluster.start({ seed: 1, brokers: 1, coordinators: 1, brokerConfig });
     const acls = await Acls.create(cluster);

@@ -44,7 +44,7 @@ export function everythingBut(missing: readonly { readonly operation: Operation;
 export class Acls {
   readonly #cluster: SimulatedCluster;
   readonly #session: CoordinatorSession;
-  #current = '';
+  #current: readonly Rule[] = [];
 
   private constructor(cluster: SimulatedCluster, session: CoordinatorSession) {
     this.#cluster = cluster;
@@ -53,27 +53,22 @@ export class Acls {
 
   static async create(cluster: SimulatedCluster): Promise<Acls> {
     const session = await cluster.sim.complete(openSession(cluster.client.runtime, { servers: ['c1:2181'] }));
-    const acls = new Acls(cluster, session);
-    const created = resourceTypes.map(
-      (type) => ({ kind: 'create', path: pathOf(type), data: encodeAcls([]) }) as const,
-    );
-    await cluster.sim.complete(session.write(created));
-    return acls;
+    return new Acls(cluster, session);
   }
 
   /** Resolves when all brokers have applied the rules. */
   async set(rules: readonly Rule[]): Promise<void> {
-    const wanted = JSON.stringify(rules);
-    if (wanted === this.#current) return;
-    this.#current = wanted;
-    const { zxid } = await this.#cluster.sim.complete(
-      this.#session.write(
-        resourceTypes.map((type) => {
-          const entries = rules.filter((rule) => rule.type === type).map(entryOf);
-          return { kind: 'set-data', path: pathOf(type), data: encodeAcls(entries) };
-        }),
-      ),
-    );
+    const before = this.#current;
+    if (JSON.stringify(rules) === JSON.stringify(before)) return;
+    this.#current = rules;
+    const writes = resourceTypes.flatMap((type): Parameters<CoordinatorSession['write']>[0] => {
+      const entries = rules.filter((rule) => rule.type === type).map(entryOf);
+      const [path, exists] = [pathOf(type), before.some((rule) => rule.type === type)];
+      // As in a real cluster, a resource without ACLs has no znode.
+      if (entries.length === 0) return exists ? [{ kind: 'delete', path }] : [];
+      return [{ kind: exists ? 'set-data' : 'create', path, data: encodeAcls(entries) }];
+    });
+    const { zxid } = await this.#cluster.sim.complete(this.#session.write(writes));
     await this.#cluster.sim.runUntil(() =>
       this.#cluster.brokers.every(({ publisher }) => publisher.image.zxid >= zxid),
     );

@@ -97,7 +97,7 @@ function sufficient(needs: Needs): readonly (readonly Permission[])[] {
 const allow = ({ operation, type }: Permission): Rule => ({ permission: 'allow', operation, type });
 const deny = ({ operation, type }: Permission): Rule => ({ permission: 'deny', operation, type });
 
-/** Runs the four cases of one request and reports those with a wrong response. */
+/** Runs the cases of one request and reports those with a wrong response. */
 async function mistakes(all: Needs, sample: Sample, ask: () => Promise<unknown>): Promise<readonly string[]> {
   const needs = neededBy(sample, all);
   const found: string[] = [];
@@ -111,6 +111,9 @@ async function mistakes(all: Needs, sample: Sample, ask: () => Promise<unknown>)
   for (const { oneOf } of needs) {
     await check(`all rights but ${JSON.stringify(oneOf)}`, everythingBut(oneOf), true);
     await check(`denied ${JSON.stringify(oneOf)}`, [...everything, ...oneOf.map(deny)], true);
+    const onResource = oneOf.filter(({ type, isAny }) => type !== 'cluster' && !isAny);
+    if (onResource.length > 0 && onResource.length < oneOf.length)
+      await check('denied only on the resource', [...everything, ...onResource.map(deny)], true);
   }
   for (const rights of sufficient(needs)) await check(`only ${JSON.stringify(rights)}`, rights.map(allow), false);
   return found;

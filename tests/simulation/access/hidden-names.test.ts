@@ -15,7 +15,7 @@ const secret = { topic: 'classified.topic', group: 'classified-group', transacti
 const [application, transfer] = ['application', 'transfer'];
 
 /** As in Kafka, these list what their permission on the cluster covers. The manual names them too. */
-const clusterListings = ['DescribeAcls', 'DescribeLogDirs', 'ListConfigResources', 'ListGroups'];
+const clusterListings = ['DescribeAcls', 'DescribeLogDirs', 'ListConfigResources'];
 
 const batch = batchOf('value');
 const streams = [brokerMethods, shareMethods]
@@ -92,7 +92,7 @@ beforeAll(async () => {
       3,
     );
   }
-  revealing = [...(await leaks()).keys()];
+  revealing = [...(await leaks(false)).keys()];
   const denied = { resourcePatternType: 4, permissionType: 2 };
   const creations = [aclTypes.topic, aclTypes.group, aclTypes.transactionalId].map((type) => ({
     ...allow('*', aclOperations.all, type, 'classified'),
@@ -149,7 +149,7 @@ function samplesOf(name: string, ...tables: readonly Samples[]): Samples[string]
 }
 
 /** Sends all samples of all APIs, and returns a response of each API that has named a secret resource. */
-async function leaks(): Promise<Map<string, string>> {
+async function leaks(isDenied = true): Promise<Map<string, string>> {
   const found = new Map<string, string>();
   const inspect = (name: string, response: unknown): void => {
     expect(response, name).toBeDefined();
@@ -160,8 +160,10 @@ async function leaks(): Promise<Map<string, string>> {
   };
   const copying = [{ name: 'errors.deadletterqueue.copy.record.enable', configOperation: 0, value: 'true' }];
   const ofKafka: Samples = {
-    // A repeated id is not deleted.
-    DeleteTopics: [{ request: { topics: [{ topicId: secretId }, { topicId: secretId }], timeoutMs: 100 } }],
+    // Without the Deny, this request would delete the topic.
+    DeleteTopics: isDenied
+      ? [{ request: { topics: [{ topicId: secretId }, { topicId: secretId }], timeoutMs: 100 } }]
+      : [],
     IncrementalAlterConfigs: [
       {
         request: { resources: [{ resourceType: 32, resourceName: names.queue, configs: copying }], validateOnly: true },

@@ -103,13 +103,26 @@ describe('DeleteTopics', () => {
 
   test.each([
     ['the id of another topic', [{ name: wire.topic, topicId: 'BBBBBBBBBBBBBBBBBBBBBA' }]],
-    ['a repeated name', [{ name: wire.topic }, { name: wire.topic }]],
     ['neither a name nor an id', [{ name: null }]],
   ])('%s deletes nothing', async (_, topics) => {
     await wire.start();
     const response = await wire.call(apis.deleteTopics, 6, { topics, timeoutMs });
     expect(response.topics).toMatchObject([{ errorCode: errorCodes.INVALID_REQUEST }]);
     expect(wire.idOf(wire.topic)).not.toBe('');
+  });
+
+  test.each([
+    [1, 'name', 'name'],
+    [6, 'name', 'name'],
+    [6, 'id', 'id'],
+    [6, 'id', 'name'],
+  ])('version %i deletes a topic that is listed by %s and again by %s', async (version, ...forms) => {
+    await wire.start();
+    const name = wire.topic;
+    const topics = forms.map((form) => (form === 'id' ? { topicId: wire.idOf(name) } : { name }));
+    const response = await wire.call(apis.deleteTopics, version, { topics, topicNames: [name, name], timeoutMs });
+    expect(response.topics).toMatchObject(forms.map(() => ({ name, errorCode: errorCodes.NONE })));
+    expect(wire.idOf(name)).toBe('');
   });
 
   test('a refusal has the id of the request', async () => {

@@ -2,8 +2,8 @@ import { clusterName, type Operation, type ResourceAcls, type ResourceType, reso
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { SharedMap } from '../metadata/shared-map.ts';
 import { AclIndex } from './acl-index.ts';
-import { isAllowed } from './acl-permissions.ts';
-import type { Authorizer } from './authorizer.ts';
+import { isAllowed, isDenied } from './acl-permissions.ts';
+import type { Authorizer, Verdict } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 
 /** This broker's view of the cluster. See `MetadataPublisher`. */
@@ -47,6 +47,13 @@ export class AclAuthorizer implements Authorizer {
     if (this.#superUsers.has(caller.principal)) return true;
     const index = this.#index(type);
     return index !== undefined && isAllowed(index.permissionsFor(caller, name), operation, this.#allowsWithoutAcls);
+  }
+
+  verdict(caller: Caller, operation: Operation, type: ResourceType, name: string): Verdict {
+    if (this.#superUsers.has(caller.principal)) return 'allow';
+    const permissions = this.#index(type)?.permissionsFor(caller, name);
+    if (permissions === undefined || isDenied(permissions, operation)) return 'deny';
+    return isAllowed(permissions, operation, false) ? 'allow' : undefined;
   }
 
   allowsAny(caller: Caller, operation: Operation, type: ResourceType): boolean {

@@ -3,9 +3,14 @@ import type { Caller } from './caller.ts';
 
 export { clusterName, type Operation, type ResourceType } from '../metadata/acl.ts';
 
+/** The result of the ACLs that match a request, or undefined if none does. */
+export type Verdict = 'allow' | 'deny' | undefined;
+
 /** Decides whether a client may perform an operation on a resource. */
 export interface Authorizer {
   allows(caller: Caller, operation: Operation, type: ResourceType, name: string): boolean;
+  /** Unlike `allows`, applies no default. A super user always has the verdict `allow`. */
+  verdict(caller: Caller, operation: Operation, type: ResourceType, name: string): Verdict;
   /** Whether `caller` is allowed the operation on at least one possible resource of this type. */
   allowsAny(caller: Caller, operation: Operation, type: ResourceType): boolean;
   /** Changes whenever a result may have changed, so that callers can invalidate cached results. */
@@ -15,4 +20,9 @@ export interface Authorizer {
 }
 
 /** For a broker without `authorizer.class.name`. */
-export const everythingAllowed: Authorizer = { allows: () => true, allowsAny: () => true, version: undefined };
+export const everythingAllowed: Authorizer = {
+  allows: () => true,
+  verdict: () => 'allow',
+  allowsAny: () => true,
+  version: undefined,
+};

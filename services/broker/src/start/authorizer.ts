@@ -32,6 +32,7 @@ function withBrokers(authorizer: Authorizer, gate: BrokerGate, onDenied: Authori
     // The ACLs are checked first, because client requests are far more frequent.
     allows: (caller, ...what) => authorizer.allows(caller, ...what) || gate.hasProof(caller),
     allowsAny: (caller, ...what) => authorizer.allowsAny(caller, ...what) || gate.hasProof(caller),
+    verdict: (caller, ...what) => (gate.hasProof(caller) ? 'allow' : authorizer.verdict(caller, ...what)),
   };
 }
 

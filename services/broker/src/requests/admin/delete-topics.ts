@@ -1,12 +1,11 @@
 import { apis, errorCodes, zeroUuid } from '@naru/kafka-protocol';
 import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
-import { groupBy } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { Access, theCluster } from '../authorization/access.ts';
 import { eachItem } from '../authorization/acl-rule.ts';
-import { need } from '../authorization/required-acls.ts';
+import { type Need, need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull, wireTopicId } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
@@ -30,9 +29,14 @@ const deleteTopicsCall: ControllerCall<broker.DeleteTopicsRequest, broker.Delete
   isNotController,
 };
 
+/** A cluster without ACLs must not expose the topics that have some. */
+const deletion: Need = {
+  oneOf: [...need('delete', 'topic').oneOf, { operation: 'delete', type: 'cluster', isExplicit: true }],
+};
+
 export const deleteTopicsApi = defineApi(brokerMethods.deleteTopics, {
   cost: largeCost,
-  rule: eachItem([need('delete', 'topic', 'cluster')], {
+  rule: eachItem([deletion], {
     of: ['names', 'topics'],
     resources: (topic) => ({ topic, ...theCluster }),
     refused: topicResult,
@@ -52,7 +56,7 @@ export const deleteTopicsApi = defineApi(brokerMethods.deleteTopics, {
   const targets = resolveTargets(requested, image);
   const valid = targets.flatMap(({ name, id, problem }) => (name === null || problem ? [] : { name, id }));
   const expected = { topics: valid.flatMap(({ name, id }) => (id === undefined ? [] : { name, id })) };
-  const deleted = await call({ names: valid.map(({ name }) => name), expected, timeoutMs }, version >= 5);
+  const deleted = await call({ names: [...new Set(valid.map(({ name }) => name))], expected, timeoutMs }, version >= 5);
   const results = new Map(deleted.topics.map((result) => [result.name, result]));
   return {
     topics: targets.map(({ name, id, problem }) => {
@@ -74,35 +78,24 @@ export const deleteTopicsApi = defineApi(brokerMethods.deleteTopics, {
 });
 
 interface Target {
-  /** Null for an id that is unknown or repeated. */
+  /** Null for an id that is unknown. */
   readonly name: string | null;
   /** The id in the request. */
   readonly id: string | undefined;
   readonly problem?: string;
 }
 
-/** An entry must identify one topic beyond doubt. Repeated entries get one result, as in Kafka. */
+/** An entry must identify one topic beyond doubt. */
 function resolveTargets(
   requested: readonly { readonly name: string | null; readonly topicId: string }[],
   { topicNames }: MetadataImage,
 ): Target[] {
-  const targets = requested.map(({ name, topicId }): Target => {
+  return requested.map(({ name, topicId }): Target => {
     const id = topicId === zeroUuid || topicId === '' ? undefined : topicId;
     if (id === undefined) return name === null ? { name, id, problem: 'Specify a topic name or id.' } : { name, id };
     const known = topicNames.get(id) ?? null;
     return name === null || name === known ? { name: known, id } : { name, id, problem: 'The topic has another id.' };
   });
-  const wellFormed = targets.filter(({ problem }) => problem === undefined);
-  const resolved = [...groupBy(wellFormed, ({ name, id }) => name ?? `/${id}`).values()].flatMap((same) => {
-    if (same.length === 1) return same;
-    const distinct = [...new Map(same.map((target) => [target.id, target])).values()];
-    return distinct.map(({ name, id }) => ({
-      name: id === undefined ? name : null,
-      id,
-      problem: 'The topic is listed twice.',
-    }));
-  });
-  return [...resolved, ...targets.filter(({ problem }) => problem !== undefined)];
 }
 
 /**

@@ -2,7 +2,7 @@ import type { KafkaErrorName } from '@naru/kafka-protocol';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import { type Authorizer, clusterName, type Operation, type ResourceType } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
-import { anyText, type Need, type Needs, textOf } from './required-acls.ts';
+import { anyText, type Need, type Needs, type Permission, textOf } from './required-acls.ts';
 
 /** The resources that a request or one of its items names. */
 export type Resources = { readonly [Type in ResourceType]?: string };
@@ -34,7 +34,9 @@ export class Access {
   refusal(needs: Needs, resources: Resources): Refusal | undefined {
     const missing = needs.find((need) => !this.#meets(need, resources));
     if (missing === undefined) return undefined;
-    const named = missing.oneOf.filter(({ type, isAny }) => isAny || resources[type] !== undefined);
+    const named = this.#alternatives(missing, resources).filter(
+      ({ type, isAny }) => isAny || resources[type] !== undefined,
+    );
     // As in Kafka, the resource type determines the error. With several resources, the first one does.
     const error = errorOf[named[0]?.type ?? 'cluster'];
     const permission = anyText(named, resources);
@@ -53,10 +55,22 @@ export class Access {
     return needs.every((need) => this.#meets(need, resources));
   }
 
-  #meets({ oneOf }: Need, resources: Resources): boolean {
-    return oneOf.some(({ operation, type, isAny }) => {
+  /** A permission on the cluster does not substitute for one that an ACL denies on the resource. */
+  #alternatives({ oneOf }: Need, resources: Resources): readonly Permission[] {
+    if (oneOf.length === 1) return oneOf;
+    const denied = oneOf.find(({ operation, type }) => {
+      const name = type === 'cluster' ? undefined : resources[type];
+      return name !== undefined && this.#authorizer.verdict(this.#caller, operation, type, name) === 'deny';
+    });
+    return denied === undefined ? oneOf : [denied];
+  }
+
+  #meets(need: Need, resources: Resources): boolean {
+    return this.#alternatives(need, resources).some(({ operation, type, isAny, isExplicit }) => {
       if (isAny) return this.#authorizer.allowsAny(this.#caller, operation, type);
       const name = resources[type];
+      if (isExplicit && name !== undefined)
+        return this.#authorizer.verdict(this.#caller, operation, type, name) === 'allow';
       return name !== undefined && this.allows(operation, type, name);
     });
   }

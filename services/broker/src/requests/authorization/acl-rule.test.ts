@@ -23,6 +23,7 @@ const rule: Rule<Request, Response> = eachItem([need('read', 'topic')], {
 /** Allows reading the topics whose name begins with a lower-case letter. */
 const authorizer: Authorizer = {
   allows: (_, operation, type, name) => operation === 'read' && type === 'topic' && /^[a-z]/.test(name),
+  verdict: () => undefined,
   allowsAny: () => false,
   version: undefined,
 };

@@ -6,9 +6,11 @@ export interface Permission {
   readonly type: ResourceType;
   /** Permission on any resource of the type is sufficient. */
   readonly isAny?: true;
+  /** Only an Allow ACL grants it, even with `allow.everyone.if.no.acl.found`. */
+  readonly isExplicit?: true;
 }
 
-/** A requirement that is met by any one of several permissions. */
+/** A requirement that is met by any one of several permissions, unless an ACL denies it on the named resource. */
 export interface Need {
   readonly oneOf: readonly Permission[];
   /** Each request names a resource of one of the types, and requires the permission for that type. */

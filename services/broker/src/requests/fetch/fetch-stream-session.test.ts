@@ -21,7 +21,13 @@ class Leader {
   readonly session: FetchStreamSession;
   readonly answers: broker.PartitionFetched[][] = [];
 
-  readonly authorizer = { version: 1, isOpen: true, allows: () => this.authorizer.isOpen, allowsAny: () => false };
+  readonly authorizer = {
+    version: 1,
+    isOpen: true,
+    allows: () => this.authorizer.isOpen,
+    verdict: () => undefined,
+    allowsAny: () => false,
+  };
 
   private constructor(world: ReplicaWorld, partition: Partition) {
     this.world = world;
