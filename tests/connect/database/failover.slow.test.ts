@@ -70,6 +70,7 @@ it('waits for a stopped standby, and continues on it after a failover', async ()
 it.for([
   ['undone', 'INSERT INTO undone VALUES (9)', 'SELECT', [1]],
   ['overtaken', 'SELECT', 'INSERT INTO overtaken VALUES (2)', [1, 2]],
+  ['caught', 'INSERT INTO caught VALUES (9); COMMIT; INSERT INTO unselected VALUES (2)', 'SELECT', [1]],
 ] as const)('tells a crash from a restore of the files: %s', async ([name, before, after, ids]) => {
   const { database } = stage;
   const whileDown = async (command: string): Promise<void> => {
@@ -77,16 +78,19 @@ it.for([
     await database.run(['sh', '-c', command]);
     await database.start();
   };
+  // In the last case, the last transaction that was read arrives only through the catch-all publication.
+  const settings = { ...often, 'publication.autocreate.mode': name === 'caught' ? 'all_tables' : 'filtered' };
+  await query('CREATE TABLE IF NOT EXISTS unselected (id int)');
   await create(name);
-  await captureAndStop(name, often);
-  await query(`UPDATE ${name} SET v = 'x'`);
-  await captureAndStop(name, often);
+  await captureAndStop(name, settings);
+  await query(`UPDATE ${name} SET v = 'x'; COMMIT; INSERT INTO unselected VALUES (1)`);
+  await captureAndStop(name, settings);
   await whileDown('cp -a data backup');
   await query(`${before}; ${noise(500_000)}`);
-  await captureAndStop(name, often);
+  await captureAndStop(name, settings);
   await whileDown('rm -r data && mv backup data');
   await query(`${after}; COMMIT; ${noise(2_000_000)}`);
-  await expectGap(name, often, /restore of its files/, [...ids]);
+  await expectGap(name, settings, /restore of its files/, [...ids]);
 });
 
 it('refuses another server with a slot of the same name', async () => {

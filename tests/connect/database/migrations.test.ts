@@ -265,7 +265,7 @@ describe.each(postgresVersions)('PostgreSQL %i', (version) => {
       }
       await follow(`beside_${name}`, { 'publication.autocreate.mode': 'all_tables' });
       await create(`beside_${name}`);
-      expect(await summary(`beside_${name}`, 1)).toBe('r1');
+      expect(await summary(`beside_${name}`, 1)).toBe('c1');
       await query(`UPDATE ${name} SET id = 2; DELETE FROM ${name}; DROP TABLE ${name}`);
     });
 

@@ -97,6 +97,7 @@ it.for([
     await query(sql);
     await capture(name, automatic);
     await untilConfirmed(name);
+    if (sql.includes('CREATE TABLE')) await notes(name).dismiss((await untilWarned(name, /before it joined/)).id);
     await untilQuiet(name);
   }
   await stage.until(async () => (await repaired(`db.public.${name}`))[0].after.v === null);
@@ -180,5 +181,5 @@ it('publishes only selected tables by default, and reads a later one despite sna
   await untilConfirmed('young');
   await query('CREATE TABLE unrelated AS SELECT 1 AS id; DELETE FROM unrelated');
   await create('young');
-  expect(await summary('young', 1)).toBe('r1');
+  expect(await summary('young', 1)).toBe('c1');
 });

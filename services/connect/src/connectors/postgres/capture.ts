@@ -19,6 +19,10 @@ export interface Capture extends SourceContext<Config> {
   readonly warnings: Warnings;
   /** Set when a change shows that the catalog should be read before the next heartbeat. */
   isSurveyDue: boolean;
+  /** The tables that other connectors ask this one to publish. Undefined unless it can do that. */
+  requestedTables: ReadonlySet<number> | undefined;
+  /** The memory that remains for `EarlyRows`. */
+  readonly earlyBudget: { bytes: number };
   readonly moneyScale: number;
   readonly heartbeatMs: number;
   /** Runs short queries on the session for the catalog, one caller at a time. */
@@ -38,6 +42,7 @@ export interface Capture extends SourceContext<Config> {
 /** The slot is queried regularly, so this limit also detects a server that has disappeared without a reset. */
 const queryTimeoutMs = 60_000;
 const visibleMsMax = 10_000;
+const earlyBytesMax = 32 * 2 ** 20;
 const warningsMax = 10_000;
 /** The first minor releases whose decoder notices `ALTER PUBLICATION` despite a transaction that spans it. */
 const fixedMinors: Readonly<Record<number, number>> = { 13: 21, 14: 18, 15: 13, 16: 9, 17: 5 };
@@ -77,6 +82,8 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
     version,
     overlooksNewTables: release % 10_000 < (fixedMinors[version] ?? 0),
     isSurveyDue: false,
+    requestedTables: undefined,
+    earlyBudget: { bytes: earlyBytesMax },
     moneyScale: (await readDefaults(catalog)).moneyScale,
     heartbeatMs: config['heartbeat.interval.ms'] || settings['heartbeat.interval.ms'].default,
     withCatalog,

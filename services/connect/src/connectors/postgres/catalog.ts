@@ -20,7 +20,11 @@ export interface CatalogTable extends Named {
   readonly isListedForInserts: boolean;
   /** Whether only the publication of `insertsOf` has the table. */
   readonly hasOnlyInserts: boolean;
+  /** Whether the publication lists the table or an ancestor, but did not when the table's creation was committed. */
+  readonly isListedLate: boolean;
   readonly hasIdentity: boolean;
+  /** Whether the replica identity is the primary key, which new partitions inherit. */
+  readonly hasPrimaryIdentity: boolean;
   /** Whether the replica identity has a generated column that the publication omits, which PostgreSQL 18 refuses. */
   readonly hidesIdentity: boolean;
   /** Null if the table is not in the publication. Column lists and row filters exist since PostgreSQL 15. */
@@ -73,6 +77,8 @@ export interface Definition extends Relation {
 
 /** Names the publication for tables whose updates and deletes would fail if they were published. */
 export const insertsOf = (publication: string): string => `${publication.slice(0, 50)}_naru_inserts`;
+/** Names the catch-all publication. It has the inserts and truncates of all tables, for which they need no key. */
+export const catchAllOf = (publication: string): string => `${publication.slice(0, 50)}_naru_all`;
 
 export const fullName = ({ schema, name }: Named): string => `${schema}.${name}`;
 /** Names a table in SQL, with its partitions but without the tables that inherit from it. */
@@ -107,7 +113,11 @@ export async function readTables(client: pg.Client, publication: string): Promis
         WHERE (q.pubname, prrelid) = ($2, c.oid)) AS "isListedForInserts",
       ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS ancestors,
       EXISTS (SELECT FROM pg_publication_rel WHERE (prpubid, prrelid) = (b.oid, c.oid)) AS "isListed",
-      relreplident = 'f' OR i.indrelid IS NOT NULL AS "hasIdentity",
+      relreplident = 'f' OR i.indrelid IS NOT NULL AS "hasIdentity", i.indisprimary IS TRUE AS "hasPrimaryIdentity",
+      (SELECT bool_and(NOT (r.xmin = s.xmin OR r.oid < c.oid AND (h.xmin = s.xmin) IS TRUE))
+        FROM pg_publication_rel r, pg_attribute s LEFT JOIN pg_inherits h ON inhrelid = attrelid
+        WHERE (attrelid, attnum) = (c.oid, -1) AND prpubid = b.oid
+          AND prrelid = ANY (c.oid || ARRAY(SELECT pg_partition_ancestors(c.oid)::oid))) IS TRUE AS "isListedLate",
       current_setting('server_version_num')::int >= 180000 AND EXISTS (
         SELECT FROM pg_attribute a WHERE attrelid = c.oid AND NOT attisdropped AND ${isIdentity}
           AND attgenerated::text NOT IN ('', coalesce(to_json(b) ->> 'pubgencols', ''))) AS "hidesIdentity",
@@ -139,6 +149,7 @@ const linksSql = `
   WITH b AS (SELECT oid, xmin AS xid FROM pg_publication WHERE pubname = $2),
     family AS (SELECT parts.ids || ARRAY(SELECT pg_partition_ancestors(c.oid)::oid) AS ids)
   SELECT 'publication' AS name, xid::text FROM b
+  UNION ALL SELECT 'entry', r.oid::text FROM pg_publication_rel r, b WHERE (prpubid, prrelid) = (b.oid, c.oid)
   UNION ALL SELECT 'partition ' || inhrelid, h.xmin::text FROM pg_inherits h, family
     WHERE inhrelid = ANY (family.ids) AND (c.relispartition OR c.relkind = 'p')
   UNION ALL SELECT 'schema ' || id, concat(t.xmin, ' ', s.xid) FROM family, unnest(family.ids) id,

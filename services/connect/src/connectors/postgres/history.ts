@@ -4,7 +4,7 @@ import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
 import { type Capture, isRefusal } from './capture.ts';
 import { epochUs, formatLsn, parseLsn } from './pgoutput.ts';
-import { publicationNames } from './publication.ts';
+import { publicationNames, readPublication } from './publication.ts';
 import type { Slot } from './slot.ts';
 
 export interface History {
@@ -20,6 +20,8 @@ export interface History {
 export interface LastCommit {
   readonly lsn: number;
   readonly timeUs: number | null;
+  /** Whether it was read with the catch-all publication, without which the server may leave it out. */
+  readonly hasCatchAll?: boolean;
 }
 
 export async function readHistory(capture: Capture): Promise<History> {
@@ -47,8 +49,17 @@ export function historyText({ system, timelines, started }: History): string {
   return JSON.stringify({ system, timeline: timelines.at(-1), started });
 }
 
+/** An earlier version may not find a commit of the catch-all, so its fields say only that no other has followed. */
+export function commitFields({ lsn, timeUs, hasCatchAll }: LastCommit): SourceFields {
+  return hasCatchAll
+    ? { __commit_lsn: lsn + 1, __commit_us: null, __all_commit_us: timeUs }
+    : { __commit_lsn: lsn, __commit_us: timeUs };
+}
+
 export function lastCommitOf(offset: SourceFields | undefined): LastCommit | undefined {
   if (typeof offset?.__commit_lsn !== 'number') return undefined;
+  if (typeof offset.__all_commit_us === 'number')
+    return { lsn: offset.__commit_lsn - 1, timeUs: offset.__all_commit_us, hasCatchAll: true };
   return { lsn: offset.__commit_lsn, timeUs: typeof offset.__commit_us === 'number' ? offset.__commit_us : null };
 }
 
@@ -74,7 +85,7 @@ export async function whyDiverged(
   if (index < 0) return `the timeline ${id} that was read is not in the server's history, as after a restore`;
   const forkLsn = timelines[index + 1]?.startLsn ?? Number.POSITIVE_INFINITY;
   // Within a transaction, the position is the start of a commit record that must have survived too.
-  if (lsn > forkLsn || (lsn === forkLsn && Number(offset.changes) > 0))
+  if (lsn > forkLsn || (lsn === forkLsn && Number(offset.__all_changes ?? offset.changes) > 0))
     return `the server left the timeline ${id} at ${formatLsn(forkLsn)} in a failover or a restore`;
   const last = lastCommitOf(offset);
   if (stored.started === started || last === undefined || (await hasSameCommits(capture, slot, last, lsn)))
@@ -106,11 +117,18 @@ async function hasSameCommits(capture: Capture, slot: Slot, last: LastCommit, ls
       FROM pg_logical_slot_peek_binary_changes($1, $2, NULL, 'proto_version', '1', 'publication_names', $3)
       WHERE get_byte(data, 0) = ascii('B')) commits
     WHERE lsn >= $4 AND lsn < $5 LIMIT 2`;
-  const values = [capture.config['slot.name'], formatLsn(endLsn), await publicationNames(capture), last.lsn, endLsn];
+  const hasCompanion = (await readPublication(capture))?.hasCompanion === true;
   const client = await capture.connect();
+  const commits = async (hasCatchAll: boolean): Promise<LastCommit[]> => {
+    const names = publicationNames(capture, hasCompanion, hasCatchAll);
+    return (await client.query(sql, [capture.config['slot.name'], formatLsn(endLsn), names, last.lsn, endLsn])).rows;
+  };
   try {
-    const expected = last.timeUs !== null && slot.confirmedLsn <= last.lsn ? [last] : [];
-    return isDeepStrictEqual((await client.query(sql, values)).rows, expected);
+    const expected =
+      last.timeUs !== null && slot.confirmedLsn <= last.lsn ? [{ lsn: last.lsn, timeUs: last.timeUs }] : [];
+    const found = await commits(false);
+    const isHidden = last.hasCatchAll && found.length < expected.length;
+    return isDeepStrictEqual(isHidden ? (await commits(true)).slice(0, 1) : found, expected);
   } catch (error) {
     if (!isRefusal(error)) throw error;
     capture.log.warn({}, `cannot check whether the restarted server was restored from older files: ${error.message}`);

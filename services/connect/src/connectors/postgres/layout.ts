@@ -53,6 +53,10 @@ export function disturbedBy({ isIncluded }: Capture, relation: Relation, layout:
 const isRewritten = (old: Layout, next: Layout): boolean =>
   Object.entries(old.files).some(([id, file]) => (next.files[id] ?? file) !== file);
 
+/** A partition with an entry of its own stays published when it is detached from a published table. */
+const isRepublished = (old: Layout, next: Layout): boolean =>
+  old.membership !== next.membership && (old.links?.entry === undefined || old.links.entry !== next.links?.entry);
+
 /** Returns why the rows may differ from their last events. A snapshot corrects that. */
 export function whyOutdated(
   old: Layout,
@@ -60,7 +64,7 @@ export function whyOutdated(
   definition: Definition,
   hasUnknownPast: boolean,
 ): string | undefined {
-  if (old.membership !== next.membership) return 'its publication has changed';
+  if (isRepublished(old, next)) return 'its publication has changed';
   const hasNewFile = isRewritten(old, next);
   const added = definition.columns.filter(({ number }) => number > old.lastNumber);
   // Between the two layouts, a column was added and then dropped or renamed.
@@ -103,7 +107,7 @@ const hasNewKey = (old: Layout, next: Layout): boolean =>
 export function whyRowsRemain(old: Layout, next: Layout, isTruncated: boolean): string | undefined {
   const parts = Object.keys(old.files);
   if (parts.some((id) => !(id in next.files))) return 'a partition was detached or dropped';
-  if (old.membership !== next.membership) return 'its publication has changed';
+  if (isRepublished(old, next)) return 'its publication has changed';
   const isKeyAltered = old.key.some(({ xid, labels }, i) => {
     const column = next.key[i];
     return !column?.labels.startsWith(labels) || (column.xid !== xid && isRewritten(old, next));

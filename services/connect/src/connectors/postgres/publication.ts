@@ -2,10 +2,11 @@ import type pg from 'pg';
 import { ConnectError } from '../../api/errors.ts';
 import type { Warning } from '../../api/warnings.ts';
 import { type Capture, isRefusal } from './capture.ts';
-import { type CatalogTable, fullName, insertsOf, sqlName } from './catalog.ts';
+import { type CatalogTable, catchAllOf, fullName, insertsOf, sqlName } from './catalog.ts';
 import { quoteName, quoteText } from './client.ts';
 import { GapError } from './gap.ts';
-import { hasTableFilter } from './settings.ts';
+import { type Config, hasTableFilter } from './settings.ts';
+import { requestTables } from './table-requests.ts';
 
 export interface Publication {
   readonly id: number;
@@ -17,30 +18,59 @@ export interface Publication {
   readonly hasCompanion: boolean;
   /** Whether a connector has created it as a list of tables. */
   readonly isOwn: boolean;
+  /** Whether the connector's role has the privileges of the owner. */
+  readonly mayAlter: boolean;
+  /** Whether the connector reads the publication of `catchAllOf` too, or would if that existed. */
+  readonly catchAll: 'used' | 'missing' | 'unwanted';
 }
 
 /** Marks a publication whose tables the connector lists, even if `publication.autocreate.mode` is `all_tables`. */
 const ownComment = 'Naru Connect adds the captured tables to this publication.';
 
-export async function queryPublication(client: pg.Client, name: string): Promise<Publication | undefined> {
+/**
+ * The server merges the publications of a stream. The catch-all would override what an operator has left out of this
+ * one, conflict with its columns, or report a partition that is listed alone under the name of its root.
+ */
+const toleratesCatchAll = `pubinsert AND pubtruncate AND coalesce(to_json(b) ->> 'pubgencols', 'n') = 'n' AND NOT EXISTS (
+  WITH listed AS (SELECT r.* FROM pg_publication_rel r JOIN pg_publication q ON q.oid = prpubid WHERE pubname IN ($1, $2))
+  SELECT FROM listed WHERE coalesce(to_json(listed) ->> 'prqual', to_json(listed) ->> 'prattrs') IS NOT NULL
+    OR pubviaroot AND pg_partition_root(prrelid)::oid NOT IN (SELECT prrelid FROM listed))`;
+
+export async function queryPublication(client: pg.Client, config: Config): Promise<Publication | undefined> {
+  const { 'publication.name': name, 'publication.autocreate.mode': mode } = config;
   const sql = `
     SELECT oid AS id, puballtables AS "hasAllTables", pubviaroot AS "isViaRoot", pubupdate OR pubdelete AS "hasUpdates",
       pubinsert AND pubupdate AND pubdelete AS "isComplete",
-      (obj_description(oid, 'pg_publication') = $3) IS TRUE AS "isOwn",
+      "isOwn", pg_has_role(pubowner, 'USAGE') AS "mayAlter",
+      CASE WHEN NOT ($5 AND "isOwn" AND ${toleratesCatchAll}) THEN 'unwanted'
+        WHEN EXISTS (SELECT FROM pg_publication WHERE pubname = $4 AND puballtables AND pubviaroot = b.pubviaroot)
+        THEN 'used' ELSE 'missing' END AS "catchAll",
       EXISTS (SELECT FROM pg_publication WHERE pubname = $2) AS "hasCompanion"
-    FROM pg_publication WHERE pubname = $1`;
-  return (await client.query<Publication>(sql, [name, insertsOf(name), ownComment])).rows[0];
+    FROM pg_publication b, LATERAL (SELECT (obj_description(b.oid, 'pg_publication') = $3) IS TRUE AS "isOwn") own
+    WHERE pubname = $1`;
+  const values = [name, insertsOf(name), ownComment, catchAllOf(name), mode === 'all_tables'];
+  return (await client.query<Publication>({ name: 'publication', text: sql, values })).rows[0];
 }
 
 export function readPublication({ withCatalog, config }: Capture): Promise<Publication | undefined> {
-  return withCatalog((client) => queryPublication(client, config['publication.name']));
+  return withCatalog((client) => queryPublication(client, config));
 }
 
 /** Returns the option `publication_names` of the decoder. */
-export async function publicationNames(capture: Capture): Promise<string> {
-  const name = capture.config['publication.name'];
-  return ((await readPublication(capture))?.hasCompanion ? [name, insertsOf(name)] : [name]).map(quoteName).join();
+export function publicationNames({ config }: Capture, hasCompanion: boolean, hasCatchAll: boolean): string {
+  const name = config['publication.name'];
+  return [name, ...(hasCompanion ? [insertsOf(name)] : []), ...(hasCatchAll ? [catchAllOf(name)] : [])]
+    .map(quoteName)
+    .join();
 }
+
+/** Whether the connector has the inserts of all tables, but depends on another role for their other changes. */
+export const isBorrowed = (publication: Publication | undefined): boolean =>
+  publication?.catchAll === 'used' && !publication.mayAlter;
+
+/** Whether the catch-all reports changes under the name of this table. */
+export const isCaught = ({ ancestors, isPartitioned }: CatalogTable, publication: Publication | undefined): boolean =>
+  publication?.catchAll === 'used' && (publication.isViaRoot ? ancestors.length === 0 : !isPartitioned);
 
 /** The server decodes a change with the catalog of its time, so a new publication does not close this gap. */
 export function publicationGap(capture: Capture): GapError {
@@ -63,7 +93,7 @@ export async function createPublication(capture: Capture, tables: readonly Catal
   const isNamedAlone = ({ id, isPartitioned }: CatalogTable): boolean =>
     isPartitioned && config['table.include.list'].length > 0 && !wanted.some((one) => one.ancestors.includes(id));
   const isViaRoot = config['publish.via.partition.root'] || wanted.some(isNamedAlone);
-  // Such a publication also takes in later tables without a key, but only it has the very first events of a new table.
+  // Such a publication also takes in later tables without a key, but only it has the first updates of a new table.
   const isExplicit = 'publication.autocreate.mode' in capture.properties;
   const wantsAll = mode === 'all_tables' && (isExplicit || !hasTableFilter(config)) && !config['auto.repair'];
   const harm = wantsAll ? harmOf(tables, tables) : undefined;
@@ -80,6 +110,18 @@ export async function createPublication(capture: Capture, tables: readonly Catal
   if (harm) log.warn({}, `the publication ${name} has only the selected tables, because with all tables ${harm}`);
 }
 
+/** Only a superuser can create it, and the connector also works without it. */
+export async function ensureCatchAll(capture: Capture): Promise<void> {
+  const publication = await readPublication(capture);
+  if (publication?.catchAll !== 'missing') return;
+  const name = quoteName(catchAllOf(capture.config['publication.name']));
+  const options = `publish = 'insert, truncate', publish_via_partition_root = ${publication.isViaRoot}`;
+  const sql = `DROP PUBLICATION IF EXISTS ${name}; CREATE PUBLICATION ${name} FOR ALL TABLES WITH (${options})`;
+  const failure = await attempt(capture, sql);
+  if (failure)
+    capture.log.warn({}, `the first inserts of a table that is created later will have no events: ${failure}`);
+}
+
 /**
  * Adds the selected tables if the connector maintains the publication. Tables that are no longer selected stay, because
  * other connectors may need them. The warnings explain the tables that are still missing.
@@ -87,7 +129,7 @@ export async function createPublication(capture: Capture, tables: readonly Catal
 export async function extendPublication(
   capture: Capture,
   tables: readonly CatalogTable[],
-): Promise<{ hasChanged: boolean; warnings: Warning[] }> {
+): Promise<{ hasChanged: boolean; hasRequests: boolean; warnings: Warning[] }> {
   const { config, warnOnce } = capture;
   const { 'publication.name': name, 'publication.autocreate.mode': mode } = config;
   const publication = await readPublication(capture);
@@ -101,12 +143,9 @@ export async function extendPublication(
       : ({ kind: 'manual', text: 'Give it a primary key.' } as const);
     warnings.push({ id: `unpublished:${fullName(table)}`, message, steps: [step] });
   };
-  // A table that has received a replica identity moves to the complete publication.
-  const wanted = wantedTables(capture, tables).map((table) =>
-    table.hasOnlyInserts && !harmOf([table], tables) ? { ...table, published: null } : table,
-  );
+  const requests: number[] = [];
   const added = new Set<number>();
-  for (const table of unpublished(wanted)) {
+  for (const table of unpublished(wantedTables(capture, tables), tables)) {
     if (table.ancestors.some((id) => added.has(id))) continue;
     const add = `${alter} ADD TABLE ${sqlName(table)}`;
     const isMember = table.isListed || publication.hasAllTables;
@@ -114,7 +153,12 @@ export async function extendPublication(
       const refusal = publication.hasUpdates && refusalOf([table], tables);
       const sql = refusal ? addInserts(name, table) : add;
       if (refusal && !publication.hasCompanion) report(table, refusal);
-      else {
+      else if (isBorrowed(publication)) {
+        requests.push(table.id);
+        const cause = `the role does not own the publication ${name}`;
+        const fix = `start a connector with the owner's role, or run ${sql}`;
+        report(table, `updates and deletes of ${fullName(table)} are not captured, because ${cause}: ${fix}`, sql);
+      } else {
         const failure = await attempt(capture, sql);
         if (failure === undefined) added.add(table.id);
         else report(table, `${fullName(table)} is not published: ${failure}`, sql);
@@ -125,11 +169,38 @@ export async function extendPublication(
       report(table, `${problem}: run ${fix}`, fix);
     }
   }
+  if (isBorrowed(publication)) await requestTables(capture, publication.id, requests);
+  const isProvider = publication.catchAll === 'used' && publication.mayAlter;
+  capture.requestedTables = isProvider ? (capture.requestedTables ?? new Set()) : undefined;
+  for (const table of isProvider ? furtherTables(capture, tables, publication) : []) {
+    if ([table.id, ...table.ancestors].some((id) => added.has(id))) continue;
+    const sql = harmOf([table], tables) ? addInserts(name, table) : `${alter} ADD TABLE ${sqlName(table)}`;
+    const failure = await attempt(capture, sql);
+    if (failure === undefined) added.add(table.id);
+    else warnOnce(`${fullName(table)} is not added to the publication: ${failure}`);
+  }
   const mayWithdraw = isMaintained && publication.isOwn && publication.hasCompanion && publication.hasUpdates;
   const hasChanged = (mayWithdraw && (await withdrawHarmed(capture, tables))) || added.size > 0;
-  if (!hasChanged && !tables.some((table) => table.published && capture.isSelected(table)))
+  if (!hasChanged && requests.length === 0 && !tables.some((table) => table.published && capture.isSelected(table)))
     warnOnce('no table is captured yet; table.include.list needs names such as public.orders');
-  return { hasChanged, warnings };
+  return { hasChanged, hasRequests: requests.length > 0, warnings };
+}
+
+/**
+ * Returns the tables that other connectors ask for, and the parents of selected partitions. A parent publishes all
+ * changes of its later partitions, which is safe if they inherit a key. They are still listed, as they may be detached.
+ */
+function furtherTables(capture: Capture, tables: readonly CatalogTable[], { isViaRoot }: Publication): CatalogTable[] {
+  const requested = tables.filter(({ id }) => capture.requestedTables?.has(id));
+  const wanted = isViaRoot ? [] : wantedTables(capture, tables);
+  const wantedIds = new Set(wanted.map(({ id }) => id));
+  const partitions = wanted.filter(
+    ({ ancestors }) => ancestors.length > 0 && !ancestors.some((id) => wantedIds.has(id)),
+  );
+  const parentIds = new Set(partitions.flatMap(({ ancestors }) => ancestors));
+  const parents = tables.filter(({ id, hasPrimaryIdentity }) => parentIds.has(id) && hasPrimaryIdentity);
+  const family = [...partitions, ...parents].filter((table) => !table.isListed && !harmOf([table], tables));
+  return [...unpublished(requested, tables), ...family];
 }
 
 /** Lets the application write again to tables that have lost their key. Returns whether it has moved any. */
@@ -189,8 +260,9 @@ export function harmOf(published: readonly CatalogTable[], all: readonly Catalog
 }
 
 /** A partitioned table is published either under its own name or under the names of its partitions. */
-function unpublished(tables: readonly CatalogTable[]): CatalogTable[] {
-  const published = tables.filter((table) => table.published);
+function unpublished(tables: readonly CatalogTable[], all: readonly CatalogTable[]): CatalogTable[] {
+  // A table that has received a replica identity moves to the complete publication.
+  const published = tables.filter((table) => table.published && (!table.hasOnlyInserts || harmOf([table], all)));
   const ids = new Set(published.map(({ id }) => id));
   const above = new Set(published.flatMap(({ ancestors }) => ancestors));
   return tables

@@ -6,6 +6,7 @@ import type { Capture } from './capture.ts';
 import { fullName } from './catalog.ts';
 import { disturbedBy, layoutOf, whyOutdated, whyRowsRemain, whyUncertain, whyUnobserved } from './layout.ts';
 import type { Relation } from './pgoutput.ts';
+import { isCaught } from './publication.ts';
 import { inheritanceOf, type Predecessor } from './schema-format.ts';
 import { type Config, takesSnapshots } from './settings.ts';
 import type { Survey, SurveyedTable } from './survey.ts';
@@ -24,6 +25,8 @@ export class Roster {
   readonly predecessor: Predecessor;
   /** The selected tables that have disappeared, until the status has taken them. */
   readonly departures: string[] = [];
+  /** The new tables that were published after their creation, until the status has taken them. */
+  readonly latecomers: TableState[] = [];
   readonly #capture: Capture;
   /** The topics of tables that are no longer captured. */
   readonly #formerTopics = new Map<string, string>();
@@ -122,18 +125,38 @@ export class Roster {
     for (const table of survey.captured) {
       const state = this.#stateOf(table.definition);
       missing.delete(state);
-      if (state.memory.layout === undefined && this.#wasPublishedLate(state, survey)) state.setSnapshot('new');
+      if (state.memory.layout === undefined) this.#admit(state, table, survey);
       this.#compare(state, table, survey.lsn, attached);
     }
     for (const state of missing) {
       // A table that only the stream has seen can be newer than this survey, but not than the next.
       if (state.memory.layout === undefined && ++state.missedSurveys === 1) continue;
+      // Its inserts keep arriving while a lock, for example, keeps it out of the publication.
+      const table = state.memory.layout ? undefined : survey.all.find((one) => fullName(one) === state.name);
+      if (table && this.#capture.isSelected(table) && isCaught(table, survey.publication)) continue;
       this.#remove(state, survey);
     }
     const differs = ({ snapshot, memory }: TableState): boolean =>
       snapshot === 'outdated' || memory.staleBy !== undefined;
     this.#capture.gauge('outdated_tables', this.states.filter(differs).length);
     this.#capture.gauge('snapshot_pending_tables', this.states.filter(({ isPending }) => isPending).length);
+  }
+
+  /** Notes the tables that `load` has given a layout, although the log has changes from before they were published. */
+  notePublished(before: Survey, survey: Survey): void {
+    const ids = new Set(before.captured.map(({ definition }) => definition.id));
+    for (const state of this.states) {
+      if (ids.has(state.memory.id) || state.snapshot !== 'initial' || state.surveyed === undefined) continue;
+      state.remember({ publishedLsn: survey.lsn });
+      this.#admit(state, state.surveyed, survey);
+    }
+  }
+
+  #admit(state: TableState, { isListedLate }: SurveyedTable, survey: Survey): void {
+    if (this.#wasPublishedLate(state, survey)) state.setSnapshot('new');
+    const isNew = state.memory.id > (survey.publication?.id ?? 0);
+    if (isListedLate && (isNew || state.memory.hasEarlyRows)) this.latecomers.push(state);
+    if (!state.isPending) state.forgetStreamed();
   }
 
   /** Without snapshots, `all_tables` still promises all rows of a table that is younger than the publication. */
@@ -144,6 +167,7 @@ export class Roster {
 
   #remove(state: TableState, survey: Survey): void {
     const { name: table, memory } = state;
+    state.forgetStreamed();
     this.#states.delete(table);
     this.#changed.add(state);
     this.#formerTopics.set(table, memory.topic);
@@ -199,7 +223,7 @@ export class Roster {
     const state = known ?? this.#add(relation);
     state.remember({ id: relation.id, layout: undefined, names: {} });
     state.surveyed = undefined;
-    state.streamedRows = 0;
+    state.forgetStreamed();
     state.setSnapshot(takesSnapshots(config) ? 'new' : 'done');
     if (known) state.adoptCopies('another table has taken its name');
     if (state.memory.repair) state.requestRepair();

@@ -67,6 +67,7 @@ export class Rounds {
   /** Returns whether a snapshot has made progress. */
   async *#apply(survey: Survey): AsyncGenerator<SourceItem[], boolean> {
     if (this.#hasSlot) yield* this.#stream.read(survey.lsn);
+    if (survey.publication?.catchAll === 'used') await this.#stream.useCatchAll();
     this.#roster.reconcile(survey);
     await this.#status.update(survey, this.#unpublished);
     yield* this.#store();

@@ -76,7 +76,7 @@ export const settings = {
     type: 'string',
     default: 'all_tables',
     oneOf: ['all_tables', 'filtered', 'disabled'],
-    doc: 'How a missing publication is created. It lists the selected tables with `auto.repair`, and by default also with a filter.',
+    doc: 'How a missing publication is created. It lists the selected tables with `auto.repair`, and by default also with a filter. `all_tables` then adds one for the inserts of all tables.',
   },
   'publish.via.partition.root': {
     type: 'boolean',

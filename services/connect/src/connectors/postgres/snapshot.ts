@@ -5,6 +5,7 @@ import { type Capture, isRefusal } from './capture.ts';
 import { indexed, readDefinitions, sqlName } from './catalog.ts';
 import { quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
+import { checkEarlyRows } from './early-check.ts';
 import type { Origin } from './envelope.ts';
 import { parseLsn, type Tuple } from './pgoutput.ts';
 import { beginRepair } from './repair.ts';
@@ -68,8 +69,16 @@ export class Snapshot {
     for (const state of states) {
       const table = state.surveyed;
       if (table === undefined || !state.isPending || !(await this.#lock(table))) continue;
+      const early =
+        state.memory.hasEarlyRows &&
+        (yield* checkEarlyRows(this.#client, await this.#describe(state, table), table, this.lsn, origin));
+      if (early === 'postponed') continue;
       begun++;
-      if ((await this.#isStreamed(state, table)) || (yield* this.#readTable(state, table, origin, endMs)))
+      if (
+        early === 'complete' ||
+        (await this.#isStreamed(state, table)) ||
+        (yield* this.#readTable(state, table, origin, endMs))
+      )
         this.#finished.push(state);
       if (clock.monotonicMs() >= endMs) break;
     }
@@ -96,6 +105,14 @@ export class Snapshot {
     return isDeepStrictEqual(then, definition) && isDeepStrictEqual(now, definition);
   }
 
+  #describe(state: TableState, { definition, columns }: SurveyedTable): Promise<CapturedTable> {
+    return describeTable(this.#capture, state, {
+      relation: { ...definition, columns },
+      xid: null,
+      current: definition,
+    });
+  }
+
   /** A table that was published while it was empty has as many rows as its events have left, and needs no snapshot. */
   async #isStreamed(state: TableState, { definition, filter }: SurveyedTable): Promise<boolean> {
     const { streamedRows } = state;
@@ -113,12 +130,12 @@ export class Snapshot {
   /** Returns whether the table is complete. One without a key has no place to continue from, and is read whole. */
   async *#readTable(
     state: TableState,
-    { definition, columns, filter }: SurveyedTable,
+    surveyed: SurveyedTable,
     origin: Origin,
     endMs: number,
   ): AsyncGenerator<SourceItem[], boolean> {
-    const relation = { ...definition, columns };
-    const table = await describeTable(this.#capture, state, { relation, xid: null, current: definition });
+    const { definition, columns, filter } = surveyed;
+    const table = await this.#describe(state, surveyed);
     const key = indexed(definition, 'orderIndex', columns);
     const order = key.map((column) => columns.indexOf(column));
     const names = key.map(({ name }) => quoteName(name));
@@ -136,10 +153,11 @@ export class Snapshot {
       // A further batch shows that the table has more rows.
       if (rows > 0 && key.length > 0 && this.#capture.clock.monotonicMs() >= endMs) return false;
       for (const after of tuples) {
+        if (state.snapshot === 'new' && state.earlyRows?.takeEqual(table, after)) continue;
+        rows++;
         this.#release(origin);
         this.#held = { table, after, order };
       }
-      rows += tuples.length;
       yield this.#items.splice(0);
     }
     return true;

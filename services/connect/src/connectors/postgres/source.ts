@@ -6,7 +6,7 @@ import { type Capture, openCapture } from './capture.ts';
 import { GapError } from './gap.ts';
 import { historyText, lastCommitOf, readHistory, whyDiverged } from './history.ts';
 import { formatLsn } from './pgoutput.ts';
-import { createPublication, extendPublication } from './publication.ts';
+import { createPublication, ensureCatchAll, extendPublication } from './publication.ts';
 import { obeyRequests } from './repair.ts';
 import { Roster } from './roster.ts';
 import { Rounds } from './rounds.ts';
@@ -15,6 +15,7 @@ import { settings, unsupported } from './settings.ts';
 import { checkServer, ensureSlot, gapAfter, idleSlot, watchSlot } from './slot.ts';
 import { ChangeStream, type Position, partitionOf } from './stream.ts';
 import { type Survey, takeSurvey } from './survey.ts';
+import { requestWaitMs, watchRequests } from './table-requests.ts';
 
 /** Captures the rows and then the changes of PostgreSQL tables, as Debezium's connector does. */
 export const PostgresSource: SourceConnector<typeof settings> = source({
@@ -32,7 +33,7 @@ export const PostgresSource: SourceConnector<typeof settings> = source({
     try {
       const capture = await openCapture({ ...context, signal });
       await checkServer(capture);
-      watchSlot(capture).catch((cause: Error) =>
+      Promise.all([watchSlot(capture), watchRequests(capture)]).catch((cause: Error) =>
         end.abort(new RetriableError(`PostgreSQL does not answer: ${cause.message}`, { cause })),
       );
       yield* readAll(capture);
@@ -66,6 +67,7 @@ async function* readAll(capture: Capture): AsyncGenerator<SourceItem[]> {
   else if (epoch && predecessor !== '0.3.0') roster.load(survey, 'new');
   // The offset of Debezium, an earlier version or an operator stands for the tables that were already published.
   else roster.load(found, 'none');
+  if (stored) roster.notePublished(found, survey);
   const stream = new ChangeStream(capture, roster, {
     position,
     history,
@@ -109,8 +111,9 @@ function positionOf(offset: SourceFields | undefined): Position | undefined {
   if (offset.snapshot && !offset.__epoch && !offset.snapshot_completed && !offset.last_snapshot_record)
     return undefined;
   const lsn = Math.max(Number(offset.lsn), Number(offset.lsn_commit ?? 0));
-  const changes = Number(offset.changes ?? 0);
-  if (Number.isSafeInteger(lsn) && Number.isSafeInteger(changes)) return { lsn, changes };
+  const hasCatchAll = Boolean(offset.__all_changes);
+  const changes = Number(offset.__all_changes || (offset.changes ?? 0));
+  if (Number.isSafeInteger(lsn) && Number.isSafeInteger(changes)) return { lsn, changes, hasCatchAll };
   throw new ConnectError('the stored offset needs an integer in the field "lsn": change or reset the offsets');
 }
 
@@ -148,11 +151,22 @@ async function prepare(capture: Capture, stored: Position | undefined, found: Su
         'correct publication.name, drop the slot, or set another slot.name',
     );
   if (!hasPublication) await createPublication(capture, found.all);
-  let extension = await extendPublication(capture, hasPublication ? found.all : (await takeSurvey(capture)).all);
-  while (extension.hasChanged) extension = await extendPublication(capture, (await takeSurvey(capture)).all);
-  const unpublished = extension.warnings;
-  // A table that is added later must not stop the changes of the others.
-  if (stored === undefined && unpublished[0]) throw new ConnectError(unpublished[0].message);
+  await ensureCatchAll(capture);
+  const unpublished = await publishTables(capture, stored === undefined);
   const lsn = await ensureSlot(capture, slot);
   return { position: stored && !gap ? stored : { lsn, changes: 0 }, history: historyText(history), gap, unpublished };
+}
+
+/** Returns the warnings about the selected tables that remain unpublished. */
+async function publishTables(capture: Capture, isFirstRun: boolean): Promise<Warning[]> {
+  const { clock } = capture;
+  for (const deadlineMs = clock.monotonicMs() + requestWaitMs; ; ) {
+    const { all } = await takeSurvey(capture);
+    const { hasChanged, hasRequests, warnings } = await extendPublication(capture, all);
+    if (hasChanged) continue;
+    // A table that is added later must not stop the changes of the others.
+    if (isFirstRun && !hasRequests && warnings[0]) throw new ConnectError(warnings[0].message);
+    if (!hasRequests || clock.monotonicMs() >= deadlineMs) return warnings;
+    await clock.sleep(requestWaitMs / 20);
+  }
 }

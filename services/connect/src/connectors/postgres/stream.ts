@@ -7,9 +7,10 @@ import { fullName } from './catalog.ts';
 import { quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
 import type { Origin } from './envelope.ts';
-import type { LastCommit } from './history.ts';
+import { GapError } from './gap.ts';
+import { commitFields, type LastCommit } from './history.ts';
 import { type Change, decodeMessage, formatLsn, type Message, type Relation, statusUpdate } from './pgoutput.ts';
-import { publicationGap, publicationNames } from './publication.ts';
+import { publicationGap, publicationNames, readPublication } from './publication.ts';
 import type { Roster } from './roster.ts';
 import { obeySignal } from './signals.ts';
 import { idleSlot } from './slot.ts';
@@ -19,7 +20,12 @@ import { type CapturedTable, describeTable } from './table.ts';
  * The transactions that committed before `lsn` are read, and so are the first `changes` of the one that commits at
  * `lsn`. The LSN of a change would not do: transactions interleave in the log, and the rows of a COPY share LSNs.
  */
-export type Position = { readonly lsn: number; readonly changes: number };
+export interface Position {
+  readonly lsn: number;
+  readonly changes: number;
+  /** Whether the changes were counted with those of the catch-all publication. */
+  readonly hasCatchAll?: boolean;
+}
 
 export interface Start {
   readonly position: Position;
@@ -34,6 +40,7 @@ export const partitionOf = ({ config }: Capture): SourceFields => ({ server: con
 
 /** Far below any usual `wal_sender_timeout`. The server's requests for a reply are not seen while the task waits. */
 const statusIntervalMs = 1_000;
+const featureNotSupported = '0A000';
 
 /** Reads the slot in stretches, between which snapshots are written. Its session ends with the task. */
 export class ChangeStream {
@@ -53,6 +60,9 @@ export class ChangeStream {
   #changes = 0;
   #isInSnapshot = false;
   #confirmedLsn = 0;
+  /** Whether the session reads the catch-all publication, and whether the next one must do without it. */
+  #hasCatchAll = false;
+  #avoidsCatchAll = false;
   #sendStatus: (() => void) | undefined;
   /** The offset shows that 0.3.0 came before until the offsets of the tables do, which a crash could leave out. */
   #inherits: boolean;
@@ -87,7 +97,7 @@ export class ChangeStream {
   async *read(endLsn: number, isDone?: () => boolean): AsyncGenerator<SourceItem[]> {
     this.#sendStatus?.();
     while (this.#position.lsn < endLsn && !isDone?.()) {
-      if (this.#messages.length === 0) this.#messages = (await this.#batches.next()).value.reverse();
+      if (this.#messages.length === 0) this.#messages = await this.#next();
       const items: SourceItem[] = [];
       for (let hasWaited = false; !hasWaited && this.#messages.length > 0 && this.#position.lsn < endLsn; ) {
         const message = this.#messages.pop() as Message;
@@ -101,12 +111,39 @@ export class ChangeStream {
             hasWaited ||= querying !== undefined;
             if (querying !== undefined) await querying;
           }
-          this.#position = { lsn: previous.lsn, changes: this.#changes };
+          this.#position = { lsn: previous.lsn, changes: this.#changes, hasCatchAll: this.#hasCatchAll };
         }
         if (this.#position !== previous) this.#roster.drain(items).push(this.#offset());
       }
       if (items.length > 0) yield items;
     }
+  }
+
+  /** Adds the catch-all publication to a session that had to begin without it. */
+  async useCatchAll(): Promise<void> {
+    if (this.#hasCatchAll || this.#position.changes > 0) return;
+    this.#avoidsCatchAll = false;
+    await this.disconnect();
+  }
+
+  /**
+   * Returns the next messages in reverse order. The server refuses the catch-all for changes older than itself, and
+   * beside a column list. It describes the tables again after any change of a publication, such as a new row filter.
+   */
+  async #next(): Promise<Message[]> {
+    try {
+      const messages = (await this.#batches.next()).value;
+      const mustCheck = this.#hasCatchAll && messages.some(({ kind }) => kind === 'relation');
+      if (!mustCheck || (await readPublication(this.#capture))?.catchAll === 'used') return messages.reverse();
+    } catch (error) {
+      const isRefused = error instanceof GapError || (error as pg.DatabaseError).code === featureNotSupported;
+      if (!this.#hasCatchAll || !isRefused) throw error;
+    }
+    this.#hasCatchAll = false;
+    this.#avoidsCatchAll = true;
+    this.#capture.isSurveyDue = true;
+    await this.disconnect();
+    return [];
   }
 
   /** Frees the server's WAL sender. The next `read` continues from the position, as after a restart. */
@@ -124,13 +161,15 @@ export class ChangeStream {
 
   /** Debezium and earlier versions of Naru take a new snapshot if they find the field `snapshot`. */
   #offset(): SourcePosition {
+    const { lsn, changes, hasCatchAll } = this.#position;
     const offset = {
-      lsn: this.#position.lsn,
-      changes: this.#position.changes,
+      lsn,
+      // An earlier version receives fewer changes, so it must repeat the transaction rather than skip that many.
+      changes: hasCatchAll ? 0 : changes,
+      ...(hasCatchAll && { __all_changes: changes }),
       __epoch: this.#roster.epoch,
       __history: this.#start.history,
-      __commit_lsn: this.#lastCommit.lsn,
-      __commit_us: this.#lastCommit.timeUs,
+      ...commitFields(this.#lastCommit),
       ...(this.#inherits && { __inherits: true }),
     };
     return { partition: this.#partition, offset: this.#isInSnapshot ? { ...offset, snapshot: true } : offset };
@@ -141,7 +180,9 @@ export class ChangeStream {
     const signals = this.#capture.config['signal.data.collection'];
     if (signals && change.op === 'c' && fullName(this.#relations.get(id) as Relation) === signals)
       obeySignal(this.#capture, this.#roster, change.after ?? []);
-    return this.#tables.get(id)?.follow(change, this.#transaction, this.#changes === 1, items);
+    const table = this.#tables.get(id);
+    if (this.#hasCatchAll) table?.state.noteCaught(this.#position.lsn);
+    return table?.follow(change, this.#transaction, this.#changes === 1, items);
   }
 
   async #describe(id: number): Promise<void> {
@@ -165,7 +206,7 @@ export class ChangeStream {
     } else if (message.kind === 'begin') {
       const { commitLsn, timeUs, xid } = message;
       this.#transaction = { timeUs, xid, snapshot: 'false', commitLsn };
-      this.#lastCommit = { lsn: commitLsn, timeUs };
+      this.#lastCommit = { lsn: commitLsn, timeUs, hasCatchAll: this.#hasCatchAll };
       this.#changes = 0;
       this.#advance(commitLsn);
     } else if (message.kind === 'commit' || (message.kind === 'keepalive' && this.#transaction === undefined)) {
@@ -204,7 +245,15 @@ export class ChangeStream {
       if (hasGap) throw publicationGap(capture);
       return decodeMessage(bytes);
     };
-    const options = `proto_version '1', publication_names ${quoteText(await publicationNames(capture))}`;
+    const publication = await readPublication(capture);
+    const { lsn, changes, hasCatchAll = false } = this.#position;
+    this.#hasCatchAll = publication?.catchAll === 'used' && !this.#avoidsCatchAll && (changes === 0 || hasCatchAll);
+    if (hasCatchAll && !this.#hasCatchAll) {
+      capture.log.warn({}, 'the publications have changed, so the first events of one transaction may be repeated');
+      this.#position = { lsn, changes: 0 };
+    }
+    const names = publicationNames(capture, publication?.hasCompanion === true, this.#hasCatchAll);
+    const options = `proto_version '1', publication_names ${quoteText(names)}`;
     const from = `${quoteName(config['slot.name'])} LOGICAL ${formatLsn(this.#position.lsn)}`;
     try {
       yield* copyOut(client, `START_REPLICATION SLOT ${from} (${options})`, decode);

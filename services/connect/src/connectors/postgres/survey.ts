@@ -2,7 +2,7 @@
 import type { Capture } from './capture.ts';
 import { type CatalogColumn, type CatalogTable, type Definition, readDefinitions, readTables } from './catalog.ts';
 import { parseLsn } from './pgoutput.ts';
-import { type Publication, queryPublication } from './publication.ts';
+import { isBorrowed, isCaught, type Publication, queryPublication } from './publication.ts';
 
 export interface SurveyedTable {
   readonly definition: Definition;
@@ -12,6 +12,7 @@ export interface SurveyedTable {
   readonly filter: string;
   /** PostgreSQL refuses `SET UNLOGGED` only for a table that a publication lists by its own name. */
   readonly canBeUnlogged: boolean;
+  readonly isListedLate: boolean;
 }
 
 /** The catalog at one moment. */
@@ -36,17 +37,26 @@ export function takeSurvey(capture: Capture, lockTimeoutMs = 0): Promise<Survey>
       const tables = await readTables(client, publication);
       const all = tables.filter(({ isLogged }) => isLogged);
       const selected = new Map(all.filter(capture.isSelected).map((table) => [table.id, table]));
-      const isCaptured = ({ ancestors, published }: CatalogTable): boolean =>
-        mode === 'initial_only' ? !ancestors.some((id) => selected.has(id)) : published !== null;
+      const found = await queryPublication(client, capture.config);
+      const isCaptured = (table: CatalogTable): boolean =>
+        mode === 'initial_only'
+          ? !table.ancestors.some((id) => selected.has(id))
+          : table.published !== null || (isBorrowed(found) && isCaught(table, found));
       const ids = [...selected.values()].filter(isCaptured).map(({ id }) => id);
       const captured = (await readDefinitions(client, ids, publication)).map((definition): SurveyedTable => {
-        const { published, isListed, isListedForInserts } = selected.get(definition.id) as CatalogTable;
+        const { published, isListed, isListedForInserts, isListedLate } = selected.get(definition.id) as CatalogTable;
         const { attnames, rowfilter } = published ?? {};
         const canBeUnlogged = !isListed && !isListedForInserts;
         // Before version 18, the list can have generated columns although they are never sent.
         const isSent = ({ name, isGenerated }: CatalogColumn): boolean =>
           (attnames?.includes(name) ?? !isGenerated) && (capture.version >= 18 || !isGenerated);
-        return { definition, columns: definition.columns.filter(isSent), filter: rowfilter ?? 'true', canBeUnlogged };
+        return {
+          definition,
+          columns: definition.columns.filter(isSent),
+          filter: rowfilter ?? 'true',
+          canBeUnlogged,
+          isListedLate,
+        };
       });
       const sql =
         "SELECT pg_current_wal_flush_lsn() AS lsn, current_setting('synchronized_standby_slots', true) AS slots";
@@ -56,7 +66,7 @@ export function takeSurvey(capture: Capture, lockTimeoutMs = 0): Promise<Survey>
         all,
         captured,
         unlogged: tables.filter(({ isLogged }) => !isLogged),
-        publication: await queryPublication(client, publication),
+        publication: found,
         standbySlots: slots,
       };
     } finally {

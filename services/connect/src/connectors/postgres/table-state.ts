@@ -2,6 +2,7 @@ import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields, SourcePosition } from '../../api/record.ts';
 import type { Repair } from '../../api/repairs.ts';
 import type { Capture } from './capture.ts';
+import { EarlyRows } from './early-rows.ts';
 import type { Layout } from './layout.ts';
 import type { RelationColumn } from './pgoutput.ts';
 import type { Inheritance } from './schema-format.ts';
@@ -21,6 +22,10 @@ interface Memory {
   readonly layout?: Layout | undefined;
   /** The position from which the layout applies. */
   readonly lsn: number;
+  /** The position by which the table was published, if it received its layout before the stream got there. */
+  readonly publishedLsn?: number;
+  /** Whether copies have rows whose deletes may not have been published, until a snapshot has checked that. */
+  readonly hasEarlyRows?: true | undefined;
   /** The transaction of the last truncate in the log. */
   readonly truncateXid?: string;
   /** The columns of the last schema of values. */
@@ -74,6 +79,8 @@ export class TableState {
   streamedRows = 0;
   /** Whether those events had other columns than the table has now. */
   hadOtherColumns = false;
+  /** Undefined despite `hasEarlyRows` after a restart. */
+  earlyRows: EarlyRows | undefined;
   readonly #capture: Capture;
   readonly #partition: SourceFields;
   readonly #epoch: number;
@@ -144,8 +151,24 @@ export class TableState {
   setSnapshot(snapshot: SnapshotState): void {
     this.snapshot = snapshot;
     this.after = null;
-    if (!this.isPending) this.streamedRows = 0;
+    if (!this.isPending) this.forgetStreamed();
     this.#changed.add(this);
+  }
+
+  forgetStreamed(): void {
+    this.streamedRows = 0;
+    this.earlyRows?.discard();
+    this.earlyRows = undefined;
+    this.remember({ hasEarlyRows: undefined });
+  }
+
+  /** Notes a change that may have arrived through the catch-all publication alone. */
+  noteCaught(lsn: number): void {
+    const { layout, publishedLsn = 0, hasEarlyRows } = this.memory;
+    if (hasEarlyRows || (layout !== undefined && lsn >= publishedLsn)) return;
+    this.earlyRows = new EarlyRows(this.#capture.earlyBudget);
+    this.remember({ hasEarlyRows: true });
+    this.#capture.isSurveyDue = true;
   }
 
   requestSnapshot(): void {

@@ -10,6 +10,7 @@ import { type Fields, problemOf, setField } from '../../data/values.ts';
 import { tableLossHandler } from '../table-losses.ts';
 import type { Capture } from './capture.ts';
 import { readTypes } from './catalog.ts';
+import type { RowForm } from './early-rows.ts';
 import { envelope, envelopeSchema, type Origin, sourceOf } from './envelope.ts';
 import { identityOf, positionOf, primaryKey, recordKey, type Versions } from './keys.ts';
 import type { Change, Relation, Tuple } from './pgoutput.ts';
@@ -51,6 +52,7 @@ export async function describeTable(
 export class CapturedTable {
   readonly state: TableState;
   readonly versions: Versions;
+  readonly form: RowForm;
   readonly #capture: Capture;
   readonly #relation: Relation;
   readonly #namespace: string;
@@ -100,6 +102,7 @@ export class CapturedTable {
     this.#key = (key ?? [])
       .map((index) => columns[index] as Column)
       .map((column) => (inherited ? { ...column, schema: earlierKeyField(column.schema) } : column));
+    this.form = formOf(relation, key ?? []);
     this.#isKeyKnown = key !== undefined;
     this.#untraced = this.#key.filter(({ isTraced }) => !isTraced).map(({ name }) => name);
     this.#partition = !this.hasKey && config['auto.repair'] ? 0 : undefined;
@@ -176,7 +179,7 @@ export class CapturedTable {
   follow(change: Change, origin: Origin, isFirst: boolean, items: SourceItem[]): Promise<void> | undefined {
     const { op, after } = change;
     const isSkipped = (this.#capture.config['skipped.operations'] as readonly string[]).includes(op);
-    if (this.state.isPending) this.state.streamedRows += op === 'c' ? 1 : op === 'd' ? -1 : 0;
+    if (this.state.isPending || this.state.earlyRows) this.state.streamedRows += op === 'c' ? 1 : op === 'd' ? -1 : 0;
     if (op === 't') {
       this.state.remember({ truncateXid: String(origin.xid) });
       this.state.streamedRows = 0;
@@ -200,10 +203,20 @@ export class CapturedTable {
   append(change: Change, origin: Origin, items: SourceItem[]): void {
     try {
       this.#append(change, origin, items);
+      if (origin.xid !== null) this.state.earlyRows?.note(this, change);
     } catch (cause) {
       if (!(cause instanceof DataError)) throw cause;
       this.#refuse(change, cause);
     }
+  }
+
+  /** Appends the records of a delete that was not published, with the columns that the log would have had. */
+  appendDelete(row: Tuple, lsn: number, origin: Origin, items: SourceItem[]): void {
+    if (this.#capture.config['skipped.operations'].includes('d')) return;
+    const before = this.#relation.columns.map(({ isIdentity }, i) =>
+      isIdentity || this.form.positions.includes(i) ? row[i] : null,
+    );
+    this.append({ op: 'd', lsn, before }, origin, items);
   }
 
   /** A change stays in the log whatever happens to its row, so only a repair gets past it without a loss. */
@@ -212,6 +225,10 @@ export class CapturedTable {
     const { name: table, memory } = this.state;
     if (op !== 'r' && memory.repair === 'due') {
       warnOnce(`the repair of ${table} replaces a change without an event: ${cause.message}`);
+      return;
+    }
+    if (!this.#isKeyKnown && memory.hasEarlyRows) {
+      warnOnce(`the snapshot of ${table} replaces the inserts from before it had its key columns`);
       return;
     }
     const key = this.#key.map(({ name, index }) => `${name}=${(after ?? before)?.[index]}`).join(', ');
@@ -342,6 +359,14 @@ export class CapturedTable {
   #error({ name }: Column, reason: string): DataError {
     return new DataError(`the column ${this.state.name}.${name} cannot be captured: ${reason}`);
   }
+}
+
+function formOf({ columns, identity }: Relation, key: readonly number[]): RowForm {
+  const all = columns.map((_, index) => index);
+  const positions = key.length === 0 && identity === 'f' ? all : key;
+  const textOf = (some: readonly number[]): string =>
+    JSON.stringify(some.map((i) => [columns[i]?.name, columns[i]?.type]));
+  return { positions, isUnique: key.length > 0, keyText: textOf(positions), columnsText: textOf(all) };
 }
 
 /** The old row has null in the columns outside of the replica identity. */
