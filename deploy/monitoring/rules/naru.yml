@@ -326,7 +326,7 @@ groups:
 
       - alert: NaruJobsDiscarded
         expr: max by (cluster, consumergroup, topic) (naru_group_discarded_jobs) > 0
-        labels: { severity: info }
+        labels: { severity: warning }
         annotations:
           summary: "Group {{ $labels.consumergroup }} has discarded {{ $value }} jobs of {{ $labels.topic }}"
           description: >-

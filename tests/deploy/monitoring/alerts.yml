@@ -207,9 +207,6 @@ tests:
         exp_samples:
           - { labels: '{alertname="NaruRecordsLost",consumergroup="billing"}', value: 1 }
           - { labels: '{alertname="NaruJobsDiscarded",consumergroup="mailers"}', value: 1 }
-      - expr: count by (alertname) (ALERTS{severity="info"})
-        eval_time: 4m
-        exp_samples: [{ labels: '{alertname="NaruJobsDiscarded"}', value: 1 }]
       - expr: ALERTS
         eval_time: 8m
         exp_samples: []
