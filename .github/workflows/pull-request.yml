@@ -28,6 +28,7 @@ jobs:
           - chaos
           - compatibility
           - connect
+          - arm64
           - seeds
           - damage
     uses: ./.github/workflows/stage.yml

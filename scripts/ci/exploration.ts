@@ -1,6 +1,6 @@
 /** The searches of `.ci/run explore`: every check that no gate runs whole. */
 import { reportsFolder, type Stage } from './gates.ts';
-import { connectServers, deployChecks, deployHosts, faults, java } from './programs.ts';
+import { arm64, connectServers, deployChecks, deployHosts, faults, java } from './programs.ts';
 
 export interface Search {
   readonly name: string;
@@ -40,7 +40,7 @@ export const searches: readonly Search[] = [
     command: 'NARU_TEST_SEED={seed} npm run test:slow -- --shard {shard}',
     minutes: 10,
     shardsCount: 8,
-    programs: ['chromium', 'nginx', 'kcat', ...connectServers, ...faults],
+    programs: ['chromium', 'nginx', 'kcat', ...arm64, ...connectServers, ...faults],
   },
   { name: 'mutants', command: 'npm run sim:mutants -- --minutes 5 --shard {shard}', minutes: 5, shardsCount: 20 },
   {

@@ -2,7 +2,7 @@
  * The stages of the gates. Every stage runs a fixed number of seeds, cases, suites or cells, so a busy machine takes
  * longer but tests the same. `scripts/test-tiers.ts` assigns the vitest files to their tiers.
  */
-import { connectServers, deployChecks, faults, java } from './programs.ts';
+import { arm64, connectServers, deployChecks, faults, java } from './programs.ts';
 
 export interface Stage {
   readonly name: string;
@@ -63,6 +63,7 @@ const pullRequest: readonly Stage[] = [
     minutesMax: 10,
     runs: 'paired',
   },
+  { name: 'arm64', command: 'npm run test:slow -- package/arm64', minutesMax: 10, programs: arm64, runs: 'paired' },
   // From 20 seeds on, a sweep also applies statistical checks, which a sample this small could fail by chance.
   inBackground('seeds', 'npm run sim -- --seeds 8 --from code', 5),
   inBackground('damage', 'npm run sim:damage -- --covering --seed code', 10),
@@ -103,7 +104,7 @@ const release: readonly Stage[] = [
     name: 'slow',
     command: 'npm run test:slow -- tests/package/ rolling-upgrade backup tier connect/lives/',
     minutesMax: 45,
-    programs: ['chromium', 'kcat', ...connectServers, ...faults],
+    programs: ['chromium', 'kcat', ...arm64, ...connectServers, ...faults],
   },
   {
     name: 'administration',

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 
 export const root = join(import.meta.dirname, '../..');
 
@@ -10,9 +10,12 @@ const condaPrefix = join(root, '.cache/conda');
 /** The `PATH` of the stages. It starts with the pinned Node. */
 export const searchPath = [join(root, 'node_modules/.bin'), process.env.PATH, join(condaPrefix, 'bin')].join(delimiter);
 
+/** Accepts the name of a program, or the absolute path of a file. */
 export function isInstalled(program: string): boolean {
-  return searchPath.split(delimiter).some((folder) => existsSync(join(folder, program)));
+  return searchPath.split(delimiter).some((folder) => existsSync(resolve(folder, program)));
 }
+
+const arm64Library = '/usr/aarch64-linux-gnu/lib/libstdc++.so.6';
 
 /** The Debian package of each program whose name differs from the name of the package. */
 const debianPackages: Readonly<Record<string, string>> = {
@@ -29,11 +32,14 @@ const debianPackages: Readonly<Record<string, string>> = {
   pg_ctlcluster: 'postgresql',
   pgrep: 'procps',
   promtool: 'prometheus',
+  'qemu-aarch64': 'qemu-user',
+  [arm64Library]: 'libstdc++6-arm64-cross',
   ssh: 'openssh-client',
   'systemd-analyze': 'systemd',
   'systemd-nspawn': 'systemd-container',
 };
 
+export const arm64: readonly string[] = ['qemu-aarch64', arm64Library];
 export const java: readonly string[] = ['javac', 'mvn'];
 export const faults: readonly string[] = ['cc', 'ip', 'mkfs.ext4'];
 export const connectServers: readonly string[] = ['pg_ctlcluster', 'mariadbd', 'redis-server', 'openssl', ...java];
@@ -66,6 +72,7 @@ export function programsOfTests(files: readonly string[]): string[] {
     [/^tests\/(connect|schema-registry)\//, connectServers],
     [/^tests\/compatibility\//, ['pg_ctlcluster']],
     [/^tests\/(processes|chaos|deploy)\/|\.system\./, ['openssl', 'kubectl', ...faults]],
+    [/^tests\/package\//, arm64],
     [/^tests\/streams\//, java],
   ];
   return needs.flatMap(([pattern, programs]) => (files.some((file) => pattern.test(file)) ? programs : []));
