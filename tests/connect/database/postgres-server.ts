@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import pg from 'pg';
 import { freePort } from '../../harness/ports.ts';
@@ -59,6 +59,11 @@ export class PostgresServer extends ServerProcess {
     const usable = `SELECT FROM pg_replication_slots WHERE slot_name = '${name}' AND synced AND NOT temporary`;
     // The server refuses while the standby is behind the slot.
     return (await this.query(`SELECT pg_sync_replication_slots(); ${usable}`).catch(() => [])).length > 0;
+  }
+
+  /** Returns the path of a client program of this version. */
+  program(name: string): string {
+    return join(dirname(realpathSync(join(this.#bin, 'initdb'))), name);
   }
 
   async promote(): Promise<void> {

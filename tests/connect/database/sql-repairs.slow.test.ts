@@ -171,6 +171,21 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
     expect(await count()).toBe(18);
   });
 
+  it('names the setting with which a sink without tables of its own applies a repair', async () => {
+    const pipeline = await pipelineOf({ given: lives.refilled! });
+    for (const own of ['writers', 'tables']) await query(`DROP TABLE IF EXISTS naru_connect_${own}`);
+    await query(`CREATE TABLE ${pipeline.name}_given (id int PRIMARY KEY, v int)`);
+    const sink = await pipeline.sink({ 'auto.create': 'false' });
+    await pipeline.capture();
+    await pipeline.untilEqual();
+    await pipeline.migrate();
+    const steps = async () => (await pipeline.warnings()).flatMap((warning) => warning.steps ?? []);
+    await expect.poll(steps, patiently).toContainEqual({ kind: 'setting', text: 'fencing.enabled=true' });
+    await sink.stop();
+    await pipeline.sink({ 'auto.create': 'false', 'fencing.enabled': 'true' });
+    await pipeline.untilEqual();
+  });
+
   it('does not apply a repair whose records have expired', async () => {
     const pipeline = await pipelineOf({ late: lives.renamed! });
     const [table, admin] = [`${pipeline.name}_late`, stage.cluster.client.admin()];

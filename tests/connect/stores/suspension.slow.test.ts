@@ -80,6 +80,16 @@ const linesOf = (text: string): Count[] =>
 describe('a resumed worker does no harm', { timeout: contractTimeoutMs }, () => {
   describe.for(products)('in $product', ({ start }) => {
     const server = serverFor(start);
+    it('without tables of the sink', async () => {
+      await server().query('CREATE TABLE given (id varchar(9) PRIMARY KEY, n int)');
+      const settings = { ...copySettings, 'auto.create': 'false', 'pk.fields': 'id', 'table.name.format': 'given' };
+      await checkSuspension({
+        config: { 'connector.class': 'SqlSink', ...server().sqlSettings, ...settings },
+        keeps: 'the last value',
+        read: () => server().query<Count>('SELECT n FROM given'),
+      });
+    });
+
     it('with upserts and with inserts', () => {
       const target = (table: string, keeps: Target['keeps'], settings: Settings): Target => ({
         config: { 'connector.class': 'SqlSink', ...server().sqlSettings, 'table.name.format': table, ...settings },

@@ -45,6 +45,8 @@ export interface KeyedTask extends SinkTask {
   write?(records: readonly SinkRecord[], ends: readonly TopicOffset[], mayPostpone: boolean): Promise<SinkRecord[]>;
   /** Removes the stale rows if all partitions have reached the end of a repair. Returns whether the repair is over. */
   finishRepair?(own: TopicPartition, repair: Repair): Promise<boolean>;
+  /** What would enable a sink to take part in repairs, if it cannot now. */
+  readonly stepsForRepairs?: readonly RepairStep[] | undefined;
   /** Marks a sink that also deletes, and so keeps a copy. Says what to delete if the sink cannot apply a repair. */
   readonly copyOf?: ((topic: string) => string) | undefined;
 }
@@ -69,7 +71,9 @@ export interface KeyedHost {
   hasRepair(topic: string): boolean;
   /** Warns if the worker may not read the repairs, which a topic of change events can have. */
   checkAccess(topic: string): Promise<void>;
-  /** Shows a warning in the status until a claim is granted. */
+  /** Commits the offsets before the current batch. Throws a `RetriableError` if the task may have been replaced. */
+  confirm(partitions: readonly TopicPartition[]): Promise<void>;
+  /** Shows a warning in the status until a claim is granted, or a task starts without this warning. */
   warnOfNoFence(cause: string, steps: readonly RepairStep[]): Promise<void>;
   /** Shows a warning in the status until the next repair of the topic begins. */
   warn(topic: string, difference: Difference): Promise<void>;

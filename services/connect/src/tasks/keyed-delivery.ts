@@ -48,6 +48,7 @@ export class KeyedDelivery {
   /** The records that the sink has left out, and since when. */
   #postponed = new Map<SinkRecord, number>();
   #task!: KeyedTask;
+  #isUnfenced = false;
   #maintainAtMs = 0;
   #tracedAtMs: number | undefined;
 
@@ -71,12 +72,15 @@ export class KeyedDelivery {
       hasRepair: (topic) => this.#repairs.of({ topic }) !== undefined,
       checkAccess: (topic) => this.#repairs.checkAccess(topic),
       warn: (topic, difference) => this.#repairs.warn(topic, difference),
-      warnOfNoFence: async (cause, steps) =>
-        context.warnings?.raise({
+      confirm: async (partitions) => this.#claims.confirm(this.stamp(await this.#positionsOf(partitions))),
+      warnOfNoFence: async (cause, steps) => {
+        this.#isUnfenced = true;
+        await context.warnings?.raise({
           id: 'fencing',
           message: `the target cannot reject late or repeated writes (${cause}); fencing.enabled=false accepts this`,
           steps: [...steps, { kind: 'manual', text: 'Restart the tasks of this connector.' }],
-        }),
+        });
+      },
     };
   }
 
@@ -136,11 +140,11 @@ export class KeyedDelivery {
       Object.assign(one, { isClaimed: true, repairId, isRepairing: outcome.grant?.isRepairing });
     }
     this.#reader.applyPause();
-    const { claim, copyOf } = this.#task;
-    if (isFirst && (claim === undefined || outcomes[0]?.grant)) await this.#scope.context.warnings?.clear('fencing');
+    const { copyOf, stepsForRepairs } = this.#task;
+    if (isFirst && (!this.#isUnfenced || outcomes[0]?.grant)) await this.#scope.context.warnings?.clear('fencing');
     if (copyOf === undefined) return;
     for (const [i, outcome] of outcomes.entries())
-      await this.#repairs.onClaimed(outcome, repairs[i], copyOf(outcome.topic));
+      await this.#repairs.onClaimed(outcome, repairs[i], copyOf(outcome.topic), stepsForRepairs);
     for (const [i, outcome] of outcomes.entries())
       if (outcome.offset < positions[i]!.offset) await this.#repairs.checkRetained(outcome);
     await this.#repairs.review(outcomes);

@@ -7,8 +7,12 @@ import type { TopicOffset } from '../api/record.ts';
 import type { TaskScope } from './task.ts';
 
 /** Commits offsets to prove that the group still counts on this member. Otherwise, the next poll revokes them. */
-export async function confirmMembership(consumer: Consumer, offsets: readonly TopicOffset[]): Promise<void> {
-  await consumer.commitSync(offsets).catch((cause) => {
+export async function confirmMembership(
+  consumer: Consumer,
+  offsets: readonly TopicOffset[],
+  options?: { readonly timeoutMs: number },
+): Promise<void> {
+  await consumer.commitSync(offsets, options).catch((cause) => {
     if (!(cause instanceof CommitFailedError || cause instanceof RebalanceInProgressError)) throw cause;
     throw new RetriableError('the group has not confirmed that this task still has its partitions', { cause });
   });
@@ -82,6 +86,17 @@ export class SinkClaims {
     // A successor can only come after this commit, so its claim replaces the one above.
     await confirmMembership(this.#consumer, this.stamp(outcomes));
     return outcomes;
+  }
+
+  /** Confirms the membership within a write. A deleted topic has no successor, and no retry can commit its offsets. */
+  async confirm(offsets: readonly TopicOffset[]): Promise<void> {
+    const timeoutMs = this.#scope.environment.settings['offset.flush.timeout.ms'];
+    await confirmMembership(this.#consumer, offsets, { timeoutMs }).catch(async (error) => {
+      const deleted = error.cause instanceof CommitFailedError ? error.cause.topic : undefined;
+      const others = offsets.filter(({ topic }) => topic !== deleted);
+      if (others.length === offsets.length) throw error;
+      if (others.length > 0) await this.confirm(others);
+    });
   }
 
   /** Adds the lineages to the offsets of a commit. */

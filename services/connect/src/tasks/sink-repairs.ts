@@ -61,6 +61,7 @@ export class SinkRepairs {
     { topic, partition, grant, repairId }: Outcome,
     repair: Repair | undefined,
     copy: string,
+    steps: readonly RepairStep[] | undefined,
   ): Promise<void> {
     this.#ids.set(topic, Math.max(repairId, repair?.id ?? 0));
     if (grant?.isRepairing) await this.notify(topic, 'repair', `the copy of ${topic} is being repaired`);
@@ -70,8 +71,13 @@ export class SinkRepairs {
         id: 'stale',
         message: `records of the repair of ${topic} were deleted before this sink read them`,
       });
-    await this.notify(topic, 'stale', `${topic} was copied again, but this sink cannot remove its stale rows`, [
-      { kind: 'manual', text: `Stop this connector, delete ${copy}, reset the offsets, and resume the connector.` },
+    const text = steps
+      ? 'Restart the tasks of this connector.'
+      : `Stop this connector, delete ${copy}, reset the offsets, and resume the connector.`;
+    const cause = steps ? ' without tables of its own' : '';
+    await this.notify(topic, 'stale', `${topic} was copied again, but this sink cannot remove its stale rows${cause}`, [
+      ...(steps ?? []),
+      { kind: 'manual', text },
     ]);
   }
 

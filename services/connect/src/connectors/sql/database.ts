@@ -156,6 +156,8 @@ export interface Database {
   describe(sql: string): Promise<Rows['columns']>;
   /** Returns nothing if the table does not exist. */
   columns(table: TableName): Promise<TableColumn[]>;
+  /** Returns a publication that a new table of the schema would join. Its subscribers stop unless they have it too. */
+  publicationOfNewTables?(schema: string | undefined): Promise<string | undefined>;
   /** Also rolls back an open transaction. */
   close(): Promise<void>;
 }
@@ -185,6 +187,10 @@ export interface Dialect {
   readonly hasDynamicTypes?: boolean;
   /** The statements around a transaction that the server ends after it was idle for so long. 0 sets no limit. */
   transaction(idleMs: number): { readonly begin: readonly string[]; readonly after?: string };
+  /** The statements that lock hexadecimal ids for one transaction, in this order. `take` selects 1 if it succeeds. */
+  locks?(ids: readonly string[]): { readonly take: string; readonly release?: string };
+  /** If each transaction locks the whole database instead, selects a value that the commits of others change. */
+  readonly dataVersion?: string;
   /** Selects the user of the session in the form that GRANT takes. */
   readonly currentUser?: string;
   /** The clause that locks the selected rows. */

@@ -15,6 +15,9 @@ import { batchesOf, timeText } from './common.ts';
 import { constraintsOf } from './mysql-constraints.ts';
 import { columnsSql, type Flavor, keyTypeNames, quote, resultColumn, tableColumn, typeName } from './mysql-types.ts';
 
+/** InnoDB's default for the locks of rows. */
+const lockWaitSeconds = 50;
+
 const dialect: Omit<Dialect, 'typeName' | 'hasNegativeZero'> = {
   quote,
   fold: (name) => name,
@@ -40,6 +43,10 @@ const dialect: Omit<Dialect, 'typeName' | 'hasNegativeZero'> = {
     idleMs === 0
       ? { begin: ['BEGIN'] }
       : { begin: [`SET wait_timeout = ${Math.ceil(idleMs / 1_000)}`, 'BEGIN'], after: 'SET wait_timeout = DEFAULT' },
+  locks: (ids) => ({
+    take: `SELECT ${ids.map((id) => `GET_LOCK('naru_connect_${id}', ${lockWaitSeconds})`).join(' AND ')}`,
+    release: `DO ${ids.map((id) => `RELEASE_LOCK('naru_connect_${id}')`)}`,
+  }),
   currentUser: `SELECT REPLACE(QUOTE(CURRENT_USER()), '@', '''@''')`,
   forUpdate: 'FOR UPDATE',
   tables: `SELECT table_schema, table_name, IF(table_type = 'VIEW', 'VIEW', 'TABLE')

@@ -29,6 +29,10 @@ const dialect: Dialect = {
     // A deferred constraint would fail the commit without identifying its row.
     return { begin: [`BEGIN; SET CONSTRAINTS ALL IMMEDIATE${limit}`] };
   },
+  locks(ids) {
+    const keys = ids.map((id) => BigInt.asIntN(64, BigInt(`0x${id}`)));
+    return { take: `SELECT least(count(pg_advisory_xact_lock(id)), 1) FROM unnest('{${keys}}'::bigint[]) id` };
+  },
   currentUser: 'SELECT quote_ident(current_user)',
   forUpdate: 'FOR UPDATE',
   tables: `SELECT nspname, relname, CASE WHEN relkind IN ('v', 'm') THEN 'VIEW' ELSE 'TABLE' END
@@ -57,6 +61,21 @@ function fail(error: pg.DatabaseError): never {
   if (code === '23503' || code === '23001') throw new ForeignKeyError(text);
   if (code === '23502') throw new NullError(text, error.column);
   throw refusal.test(code) && !targetFault.test(routine) ? new DataError(text) : new ConnectError(text);
+}
+
+async function publicationOfNewTables(select: Database['select'], schema?: string): Promise<string | undefined> {
+  // Publications of schemas came with version 15, and some compatible servers have no publications at all.
+  const has = async (catalog: string): Promise<boolean> =>
+    (await select('SELECT 1 FROM pg_class WHERE relname = $1', [catalog])).length > 0;
+  if (!(await has('pg_publication'))) return undefined;
+  // The catch-all publication of change capture has no other reader, and capture skips the tables of a sink.
+  const names = await select("SELECT pubname FROM pg_publication WHERE puballtables AND pubname !~ '_naru_all$'");
+  if (await has('pg_publication_namespace')) {
+    const sql = `SELECT pubname FROM pg_publication p JOIN pg_publication_namespace ON pnpubid = p.oid
+      JOIN pg_namespace n ON n.oid = pnnspid WHERE nspname = coalesce($1, current_schema())`;
+    names.push(...(await select(sql, [schema ?? null])));
+  }
+  return names[0]?.toString();
 }
 
 export async function openPostgresql(
@@ -99,6 +118,7 @@ export async function openPostgresql(
       const { rows } = await query(columnsSql, [quoteTable(dialect, table)]);
       return rows.map((row) => tableColumn(row, moneyScale));
     },
+    publicationOfNewTables: (schema) => publicationOfNewTables(select, schema),
     close: () => client.end(),
   };
 }

@@ -52,6 +52,7 @@ const dialect: Dialect = {
   whereFirst: (table, condition) => `WHERE _rowid_ = (SELECT _rowid_ FROM ${table} WHERE ${condition} LIMIT 1)`,
   identical: ({ name }, mark) => `${quoted(name, '"')} = ${mark} COLLATE BINARY`,
   transaction: () => ({ begin: ['BEGIN IMMEDIATE'] }),
+  dataVersion: 'PRAGMA data_version',
   forUpdate: '',
   tables: "SELECT 'main', name, upper(type) FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'",
   timeOf: (column) =>

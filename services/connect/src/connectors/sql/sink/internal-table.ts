@@ -35,13 +35,16 @@ export class InternalTable<const T extends Types> {
     return `CREATE TABLE IF NOT EXISTS ${this.quoted} (id VARCHAR(64) PRIMARY KEY, ${columns.join(', ')})`;
   }
 
+  async exists(): Promise<boolean> {
+    return (await this.#session.database.columns(this.#name)).length > 0;
+  }
+
   /** Creates the table unless it exists or another task creates it. Throws if a privilege is missing. */
   async ensure(): Promise<void> {
-    const { columns, run } = this.#session.database;
-    const isMissing = async (): Promise<boolean> => (await columns(this.#name)).length === 0;
-    if (await isMissing())
+    const { run } = this.#session.database;
+    if (!(await this.exists()))
       await run(this.definition).catch(async (error) => {
-        if (error instanceof RetriableError || (await isMissing())) throw error;
+        if (error instanceof RetriableError || !(await this.exists())) throw error;
       });
     await run(`INSERT INTO ${this.quoted} SELECT * FROM ${this.quoted} WHERE 1 = 0`);
     await run(`UPDATE ${this.quoted} SET id = id WHERE 1 = 0`);

@@ -1,5 +1,4 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: table formats have such placeholders.
-import { fencingSetting } from '../../../api/keyed-sink.ts';
 import type { PluginConfig, PluginSettings, Properties } from '../../../api/plugin.ts';
 import { lossSetting } from '../../../data/loss.ts';
 import { defaultPlaceholder } from '../../postgres/settings.ts';
@@ -81,7 +80,10 @@ export const settings = {
     doc: 'With `never`, names are in lower case in PostgreSQL. They are still quoted.',
   },
   'batch.size': { type: 'int', default: 3_000, min: 0, doc: 'The maximum number of rows in one statement.' },
-  ...fencingSetting,
+  'fencing.enabled': {
+    type: 'boolean',
+    doc: 'Late writes are rejected unless this is false. True lets the sink create its own tables even without `auto.create`, or in a publication.',
+  },
   'transaction.idle.timeout.ms': {
     type: 'int',
     default: 15_000,

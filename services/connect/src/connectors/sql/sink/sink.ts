@@ -14,13 +14,14 @@ import {
 import { partitionKey } from '../../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../../api/record.ts';
 import type { Repair } from '../../../api/repairs.ts';
+import type { RepairStep } from '../../../api/warnings.ts';
 import { lossHandler } from '../../../data/loss.ts';
 import { TimeZone } from '../../../data/time-zone.ts';
 import { connectTimeoutMs } from '../../postgres/client.ts';
 import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
 import { Batch, StaleConflict } from './batch.ts';
 import { ColumnFormats } from './column-formats.ts';
-import { type Fence, openFence } from './fence.ts';
+import { Fence } from './fence.ts';
 import { OffsetsTable } from './offsets.ts';
 import { Refusals } from './refusals.ts';
 import { type Row, rowMapper } from './rows.ts';
@@ -82,9 +83,14 @@ class SqlSinkTask implements KeyedTask {
     this.#session = new Session(config, context.signal);
     this.#refusals = new Refusals(context, warn, (topic) => this.#isRepairing(topic));
     this.#rowsOf = rowMapper(config);
-    if (config['fencing.enabled']) this.claim = (claims) => this.#session.connected(() => this.#claim(claims));
+    if (config['fencing.enabled'] !== false)
+      this.claim = (claims) => this.#session.connected(() => this.#claim(claims));
     if (keepsCopies(config))
       this.copyOf = (topic) => `the rows of ${topic} (or their table, if its key or types have changed)`;
+  }
+
+  get stepsForRepairs(): readonly RepairStep[] | undefined {
+    return this.#fence?.stepsForRepairs;
   }
 
   /** Connects even without `exactly.once`, so that a wrong password is reported before the first record. */
@@ -138,14 +144,10 @@ class SqlSinkTask implements KeyedTask {
   }
 
   async #claim(claims: readonly Claim[]): Promise<Grant[] | undefined> {
-    this.#fence ??= await openFence(this.#context, this.#context.host!, this.#session);
-    if (this.#fence === undefined) return undefined;
-    const grants: Grant[] = [];
-    for (const claim of claims) {
-      const grant = await this.#fence.writers.claim(claim, async () => this.#offsets()?.forget(claim));
-      if (grant.offset < claim.offset || grant.repairId) this.#positions.delete(partitionKey(claim));
-      grants.push(grant);
-    }
+    this.#fence ??= new Fence(this.#context, this.#context.host!, this.#session);
+    const grants = await this.#fence.claim(claims, async (claim) => this.#offsets()?.forget(claim));
+    for (const [i, { offset, repairId }] of grants?.entries() ?? [])
+      if (offset < claims[i]!.offset || repairId) this.#positions.delete(partitionKey(claims[i]!));
     return grants;
   }
 
@@ -156,8 +158,7 @@ class SqlSinkTask implements KeyedTask {
   ): Promise<SinkRecord[]> {
     const offsets = this.#offsets();
     const exactEnds = offsets ? this.#endsOf(records) : [];
-    // Partitions that were read before a privilege was granted have no claim yet.
-    if (this.#fence && ends.some(({ topic }) => !this.#fence?.writers.topics.has(topic))) throw new FencedError(ends);
+    await this.#fence?.checkClaims(ends);
     const rows = await this.#prepare(records);
     const batch = new Batch(this.#session.database, this.#context.config, this.#refusals, mayPostpone && !offsets);
     let postponed: SinkRecord[] = [];
@@ -172,13 +173,13 @@ class SqlSinkTask implements KeyedTask {
       await this.#context.errors.flush();
       return postponed.length === 0 ? ends : notBeyond(ends, postponed);
     };
-    await (this.#fence?.writers.advance(ends, work) ?? this.#session.transaction(work));
+    await (this.#fence?.advance(ends, work) ?? this.#session.transaction(work));
     for (const end of exactEnds) this.#positions.set(partitionKey(end), end.offset);
     return postponed;
   }
 
   #isRepairing(topic: string): boolean {
-    return this.#fence?.writers.topics.get(topic)?.isRepairing ?? false;
+    return this.#fence?.isRepairing(topic) ?? false;
   }
 
   #offsets(): OffsetsTable | undefined {

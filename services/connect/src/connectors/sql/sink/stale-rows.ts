@@ -1,12 +1,18 @@
 import { randomUUID } from 'node:crypto';
 import type { TopicPartition } from '@naru/client';
 import { RetriableError } from '../../../api/errors.ts';
-import { CopyError } from '../../../api/keyed-sink.ts';
+import { CopyError, FencedError } from '../../../api/keyed-sink.ts';
 import type { Repair } from '../../../api/repairs.ts';
 import { type Database, quoteTable, type TableName } from '../database.ts';
 import { type Copies, type Copy, type CopyScope, tableOf } from './copies.ts';
 import { idOf } from './internal-table.ts';
 import type { Row } from './rows.ts';
+
+/**
+ * Ends the name of a table of keys that is unlogged, so that no publication includes it. A crash or a failover of the
+ * server empties such a table. It starts with a row of nulls, whose absence shows that.
+ */
+const unlogged = '_unlogged';
 
 /**
  * Removes the rows that a repair does not write again. The written keys are collected in a table of the database, so
@@ -38,7 +44,7 @@ export class StaleRows {
   /** Deletes the rows that the running repair has not written so far. */
   async sweep(own: TopicPartition, table: TableName): Promise<void> {
     const { session, writers } = this.#scope;
-    const { dialect, run, columns } = session.database;
+    const { dialect, run, select, columns } = session.database;
     const copy = await this.#copies.load(own.topic, table);
     if (copy.seen_table === '' || copy.begun_repair < this.#repairIdOf(copy)) return;
     const [target, seen] = [table, this.#named(copy.seen_table)].map((name) => quoteTable(dialect, name));
@@ -46,8 +52,17 @@ export class StaleRows {
     const same = keys.map((key) => `${seen}.${key} = ${target}.${key}`).join(' AND ');
     const stale = `FROM ${target} WHERE NOT EXISTS (SELECT 1 FROM ${seen} WHERE ${same})`;
     const deletes = (await hasRows(session.database, table)) && !(await this.#isShared(copy));
+    const hasLostKeys = async (): Promise<boolean> =>
+      copy.seen_table.endsWith(unlogged) &&
+      (await select(`SELECT 1 FROM ${seen} WHERE ${keys[0]} IS NULL`)).length === 0;
+    if (await hasLostKeys()) {
+      await this.restart(own, copy);
+      throw new FencedError([own]);
+    }
     if (deletes) await this.#checkReferences(copy, stale);
     await writers.exclusively(own, async () => {
+      // Behind a pooler, this session survives a crash of the server.
+      if (await hasLostKeys()) throw new FencedError([own]);
       const rows = deletes ? await run(`DELETE ${stale}`) : 0;
       await this.#copies.update(copy, { seen_table: '' });
       this.#scope.log.info({ table: target, rows }, 'removing the rows that a repair has not written');
@@ -115,11 +130,16 @@ export class StaleRows {
   }
 
   async #createSeenTable(table: string, keys: readonly string[]): Promise<string> {
-    const { dialect, run } = this.#scope.session.database;
-    const name = `naru_connect_seen_${idOf(randomUUID())}`;
+    const { dialect, run, publicationOfNewTables } = this.#scope.session.database;
+    const isUnlogged = (await publicationOfNewTables?.(this.#scope.schema)) !== undefined;
+    const name = `naru_connect_seen_${idOf(randomUUID())}${isUnlogged ? unlogged : ''}`;
     const [seen, columns] = [quoteTable(dialect, this.#named(name)), keys.map(dialect.quote)];
     try {
-      await run(`CREATE TABLE ${seen} AS SELECT ${columns} FROM ${table} WHERE 1 = 0`);
+      await run(
+        isUnlogged
+          ? `CREATE UNLOGGED TABLE ${seen} AS SELECT ${columns} FROM (SELECT) one LEFT JOIN ${table} copy ON false`
+          : `CREATE TABLE ${seen} AS SELECT ${columns} FROM ${table} WHERE 1 = 0`,
+      );
       await run(`CREATE INDEX ${name}_key ON ${seen} (${columns})`);
       return name;
     } catch (err) {
