@@ -1,5 +1,5 @@
 // Copies through change capture, in topics with three partitions. `NARU_SQL_FORMATS` lists other converters.
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { startRegistry } from '../../schema-registry/harness.ts';
 import { serverFor } from '../oracle/values-route.ts';
 import { patiently } from '../stores/fixture.ts';
@@ -171,18 +171,52 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
     expect(await count()).toBe(18);
   });
 
-  it('names the setting with which a sink without tables of its own applies a repair', async () => {
-    const pipeline = await pipelineOf({ given: lives.refilled! });
+  async function dropOwnTables(): Promise<void> {
     for (const own of ['writers', 'tables']) await query(`DROP TABLE IF EXISTS naru_connect_${own}`);
-    await query(`CREATE TABLE ${pipeline.name}_given (id int PRIMARY KEY, v int)`);
-    const sink = await pipeline.sink({ 'auto.create': 'false' });
+  }
+
+  it('creates its own tables for a repair, which knows the earlier types and the other connectors', async () => {
+    const pipeline = await pipelineOf({ given: lives.refilled!, typed: retyped('text', 'n', 'int USING v::int') });
+    const [a, b] = [
+      await pipelineOf({ a: lives.emptied! }),
+      await pipelineOf({ b: ['id int PRIMARY KEY, v int', '-n, n', 'SELECT'] }),
+    ];
+    const count = async () => (await query('SELECT id FROM common')).length;
+    await dropOwnTables();
+    for (const [table, v] of [
+      ['common', 'int'],
+      [`${pipeline.name}_given`, 'int'],
+      [`${pipeline.name}_typed`, 'text'],
+    ])
+      await query(`CREATE TABLE ${table} (id int PRIMARY KEY, v ${v})`);
+    for (const one of [pipeline, a, b]) {
+      await one.sink({ 'auto.create': 'false', ...(one !== pipeline && { 'table.name.format': 'common' }) });
+      await one.capture();
+    }
+    await pipeline.untilEqual();
+    await expect.poll(count, patiently).toBe(18);
+    await expect(query('SELECT * FROM naru_connect_writers')).rejects.toThrow('naru_connect_writers');
+    await a.migrate();
+    await expect.poll(a.warnings, patiently).toMatchObject([{ message: expect.stringContaining('also has rows of') }]);
+    expect(await count()).toBe(18);
+    await pipeline.migrate();
+    await expect.poll(() => query(`SELECT v FROM ${pipeline.name}_typed WHERE id = 1`), patiently).toEqual([{ v: 1 }]);
+    await pipeline.untilEqual();
+  });
+
+  it.runIf(product === 'PostgreSQL')('names the setting for a repair whose own tables would be published', async () => {
+    const pipeline = await pipelineOf({ given: lives.refilled! });
+    await dropOwnTables();
+    await query('CREATE PUBLICATION everything FOR ALL TABLES');
+    onTestFinished(async () => void (await query('DROP PUBLICATION everything')));
+    const sink = await pipeline.sink();
     await pipeline.capture();
     await pipeline.untilEqual();
     await pipeline.migrate();
     const steps = async () => (await pipeline.warnings()).flatMap((warning) => warning.steps ?? []);
     await expect.poll(steps, patiently).toContainEqual({ kind: 'setting', text: 'fencing.enabled=true' });
     await sink.stop();
-    await pipeline.sink({ 'auto.create': 'false', 'fencing.enabled': 'true' });
+    await pipeline.sink({ 'fencing.enabled': 'true' });
     await pipeline.untilEqual();
   });
 

@@ -45,6 +45,8 @@ export interface KeyedTask extends SinkTask {
   write?(records: readonly SinkRecord[], ends: readonly TopicOffset[], mayPostpone: boolean): Promise<SinkRecord[]>;
   /** Removes the stale rows if all partitions have reached the end of a repair. Returns whether the repair is over. */
   finishRepair?(own: TopicPartition, repair: Repair): Promise<boolean>;
+  /** Whether even idle partitions must be claimed, so that the repairs of other connectors learn of this one. */
+  needsClaims?(): Promise<boolean>;
   /** What would enable a sink to take part in repairs, if it cannot now. */
   readonly stepsForRepairs?: readonly RepairStep[] | undefined;
   /** Marks a sink that also deletes, and so keeps a copy. Says what to delete if the sink cannot apply a repair. */

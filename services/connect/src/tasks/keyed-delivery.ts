@@ -129,7 +129,10 @@ export class KeyedDelivery {
       ...one,
       repair: readable.has(repairs[i]) ? repairs[i] : undefined,
     }));
+    const hadSteps = this.#task.stepsForRepairs !== undefined;
     const outcomes = await this.#claims.claim(this.#task, requests);
+    // The target has begun to store claims, and lacks those of the other partitions.
+    if (hadSteps && !this.#task.stepsForRepairs) for (const one of this.#partitions.values()) one.isClaimed = false;
     const isFirst = partitions.some(({ repairId }) => repairId === undefined);
     for (const [i, outcome] of outcomes.entries()) {
       const [one, repairId] = [partitions[i]!, repairs[i]?.id ?? 0];
@@ -186,7 +189,8 @@ export class KeyedDelivery {
     this.#reader.applyPause();
     // An outage of the topic of repairs must not delay the records of the others.
     if (this.#task.copyOf) void this.#repairs.refresh();
-    await this.claim(partitions.filter((one) => one.isRepairing || this.#hasNewRepair(one)));
+    if (this.#repairs.hasAny && (await this.#task.needsClaims?.())) for (const one of partitions) one.isClaimed = false;
+    await this.claim(partitions.filter((one) => one.isRepairing || one.isClaimed === false || this.#hasNewRepair(one)));
     const repairing = partitions.filter(({ isRepairing }) => isRepairing);
     // The write stores the positions after transaction markers, and fails if another task has restarted the repair.
     if (repairing.length + this.#postponed.size > 0 && (await this.write([], await this.#positionsOf(repairing))))

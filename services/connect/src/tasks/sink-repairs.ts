@@ -42,6 +42,10 @@ export class SinkRepairs {
     return this.#reading;
   }
 
+  get hasAny(): boolean {
+    return this.#announced.size > 0;
+  }
+
   of({ topic, topicId }: Pick<AssignedPartition, 'topic' | 'topicId'>): Repair | undefined {
     const repair = this.#announced.get(topic);
     return topicId && repair?.topicId && repair.topicId !== topicId ? undefined : repair;

@@ -12,23 +12,20 @@ import type { Session } from './session.ts';
 import { type Config, keepsCopies } from './settings.ts';
 import { StaleRows } from './stale-rows.ts';
 import type { TableGuard } from './tables.ts';
+import { UnnotedCopies } from './unnoted-copies.ts';
 import { Writers } from './writers.ts';
 
 type OwnTable = Pick<InternalTable<never>, 'quoted' | 'definition' | 'exists' | 'ensure'>;
-
-/** Without the tables, nothing has noted which connectors share a table. */
-const soleWriter = {
-  kind: 'manual',
-  text: 'Make sure that no other connector fills the same tables, because a repair would delete its rows.',
-} as const;
 
 /** Rejects the writes of a replaced task: with the sink's own tables where it has them, and otherwise with locks. */
 export class Fence {
   guard: TableGuard;
   /** Only for a sink that keeps copies and has all its tables. */
   staleRows: StaleRows | undefined;
+  /** Whether the tables came late, so that other connectors may not have noted their copies yet. */
+  hasLateTables = false;
   /** What gives the sink the tables that it lacks. */
-  #steps: readonly RepairStep[] | undefined;
+  steps: readonly RepairStep[] | undefined;
   readonly #scope: CopyScope;
   readonly #copies: Copies | undefined;
   readonly #locks: PartitionLocks;
@@ -37,6 +34,7 @@ export class Fence {
   /** Those of them that the sink leaves to others to create. */
   #awaited: OwnTable[] = [];
   #usesLocks = false;
+  readonly #unnoted = new UnnotedCopies();
 
   /** The session must be connected. */
   constructor({ config, log }: KeyedContext<Config>, host: KeyedHost, session: Session) {
@@ -46,11 +44,10 @@ export class Fence {
     this.#copies = keepsCopies(config) ? new Copies(this.#scope) : undefined;
     this.#locks = new PartitionLocks(session, host);
     this.#lacking = new Set(this.#copies ? [writers.table, this.#copies.table] : [writers.table]);
-    this.guard = { beforeChange: ({ record: { origin } }) => this.#writers?.check(origin) ?? host.confirm([origin]) };
-  }
-
-  get stepsForRepairs(): readonly RepairStep[] | undefined {
-    return this.#steps && [soleWriter, ...this.#steps];
+    this.guard = {
+      inspect: (row) => this.#copies && this.#unnoted.add(row),
+      beforeChange: ({ record: { origin } }) => this.#writers?.check(origin) ?? host.confirm([origin]),
+    };
   }
 
   isRepairing(topic: string): boolean {
@@ -64,13 +61,13 @@ export class Fence {
   ): Promise<Grant[] | undefined> {
     const { config, host, writers } = this.#scope;
     const lockError = await this.#locks.drain(claims);
-    const tableError = this.#lacking.size > 0 ? await this.#openTables() : undefined;
+    const tableError = this.#lacking.size > 0 ? await this.#openTables(claims.some(({ repair }) => repair)) : undefined;
     // The table of `exactly.once` also rejects late and repeated records.
     const isExact = config['exactly.once'];
     this.#usesLocks = !lockError && !isExact;
     if (this.#writers === undefined) {
       const error = isExact ? this.#copies && tableError : (tableError ?? lockError);
-      if (error) await host.warnOfNoFence(error.message, this.#steps!);
+      if (error) await host.warnOfNoFence(error.message, this.steps!);
       return undefined;
     }
     const grants: Grant[] = [];
@@ -80,13 +77,19 @@ export class Fence {
       );
       grants.push(this.#lacking.size === 0 ? grant : { offset: grant.offset });
     }
+    if (this.staleRows && (this.hasLateTables || !config['auto.create']))
+      for (const topic of new Set(claims.map((one) => one.topic))) await this.#unnoted.store(topic, this.#copies!);
     return grants;
   }
 
   /** Asks for new claims if a table has appeared. The repairs of other connectors must learn where this one writes. */
   async checkClaims(partitions: readonly TopicPartition[]): Promise<void> {
     const isUnclaimed = partitions.some(({ topic }) => this.#writers?.topics.has(topic) === false);
-    if (isUnclaimed || (await this.#awaited[0]?.exists())) throw new FencedError(partitions);
+    if (isUnclaimed || (await this.hasNewTable())) throw new FencedError(partitions);
+  }
+
+  async hasNewTable(): Promise<boolean> {
+    return this.#awaited[0]?.exists() ?? false;
   }
 
   /** Runs the transaction of a batch. `work` returns the offsets that it has reached. */
@@ -101,15 +104,18 @@ export class Fence {
   }
 
   /** Returns the error if the role may not create or use a table. */
-  async #openTables(): Promise<Error | undefined> {
+  async #openTables(hasRepair: boolean): Promise<Error | undefined> {
     const { config, session, schema, writers, log } = this.#scope;
     const publication = await session.database.publicationOfNewTables?.(schema);
-    const mayCreate = config['fencing.enabled'] ?? (config['auto.create'] && publication === undefined);
+    // Only `auto.repair` and an operator's command start a repair, which cannot do without the tables.
+    const mayCreate = config['fencing.enabled'] ?? ((config['auto.create'] || hasRepair) && publication === undefined);
     let failure: Error | undefined;
     this.#awaited = [];
     try {
       for (const table of this.#lacking) {
-        if (mayCreate || (await table.exists())) {
+        const exists = await table.exists();
+        this.hasLateTables ||= !exists && (!config['auto.create'] || publication !== undefined);
+        if (exists || mayCreate) {
           await table.ensure();
           this.#lacking.delete(table);
         } else this.#awaited.push(table);
@@ -124,9 +130,9 @@ export class Fence {
       // Earlier claims have ignored the repairs.
       writers.topics.clear();
     }
-    if (this.#awaited.length > 0 && this.#steps === undefined)
+    if (this.#awaited.length > 0 && this.steps === undefined)
       log.info({ publication }, 'the sink creates no tables of its own here, unless you set fencing.enabled=true');
-    this.#steps = this.#lacking.size > 0 ? await this.#stepsFor(publication, failure !== undefined) : undefined;
+    this.steps = this.#lacking.size > 0 ? await this.#stepsFor(publication, failure !== undefined) : undefined;
     return failure;
   }
 

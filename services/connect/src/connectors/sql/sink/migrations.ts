@@ -190,7 +190,7 @@ function schemasOf({ record, cells }: Row): object[] {
 }
 
 /** A type that is inferred from a value says nothing about the source. */
-function hasSchema({ record, keys }: Row, cell: Cell): boolean {
+export function hasSchema({ record, keys }: Row, cell: Cell): boolean {
   return cell.encoding !== undefined && (keys.includes(cell) ? record.keySchema : record.valueSchema) !== undefined;
 }
 

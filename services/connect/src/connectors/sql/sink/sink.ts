@@ -58,6 +58,9 @@ export const SqlSink: SinkConnector<typeof settings> = sink({
   },
 });
 
+/** The time in which running connectors note their copies in new tables. They look for those every second. */
+const notingMs = 5_000;
+
 /** Each batch is one transaction, so a task that fails again and again on a record does not repeat those before it. */
 class SqlSinkTask implements KeyedTask {
   readonly isRepeatable = true;
@@ -73,6 +76,7 @@ class SqlSinkTask implements KeyedTask {
   readonly #positions = new Map<string, bigint>();
   readonly #topicIds = new Map<string, string | undefined>();
   #fence: Fence | undefined;
+  #hasWaited = false;
 
   constructor(context: KeyedContext<Config>) {
     this.#context = context;
@@ -83,14 +87,13 @@ class SqlSinkTask implements KeyedTask {
     this.#session = new Session(config, context.signal);
     this.#refusals = new Refusals(context, warn, (topic) => this.#isRepairing(topic));
     this.#rowsOf = rowMapper(config);
-    if (config['fencing.enabled'] !== false)
-      this.claim = (claims) => this.#session.connected(() => this.#claim(claims));
+    if (config['fencing.enabled'] !== false) this.claim = (claims) => this.#claimAndWait(claims);
     if (keepsCopies(config))
       this.copyOf = (topic) => `the rows of ${topic} (or their table, if its key or types have changed)`;
   }
 
   get stepsForRepairs(): readonly RepairStep[] | undefined {
-    return this.#fence?.stepsForRepairs;
+    return this.#fence?.steps;
   }
 
   /** Connects even without `exactly.once`, so that a wrong password is reported before the first record. */
@@ -139,8 +142,24 @@ class SqlSinkTask implements KeyedTask {
     return this.#session.connected(async () => this.#fence?.staleRows?.finish(own, repair) ?? true);
   }
 
+  async needsClaims(): Promise<boolean> {
+    const fence = this.#fence;
+    if (fence === undefined) return this.claim !== undefined;
+    return fence.steps !== undefined && this.#session.connected(() => fence.hasNewTable());
+  }
+
   stop(): Promise<void> {
     return this.#session.close();
+  }
+
+  /** A repair deletes no rows of a table that another connector has noted too. */
+  async #claimAndWait(claims: readonly Claim[]): Promise<Grant[] | undefined> {
+    const grants = await this.#session.connected(() => this.#claim(claims));
+    if (this.#fence?.hasLateTables && !this.#hasWaited && grants?.some(({ isRepairing }) => isRepairing)) {
+      await this.#context.clock.sleep(notingMs);
+      this.#hasWaited = true;
+    }
+    return grants;
   }
 
   async #claim(claims: readonly Claim[]): Promise<Grant[] | undefined> {
