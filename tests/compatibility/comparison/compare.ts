@@ -29,8 +29,9 @@ export interface Difference {
   readonly kind: 'addition' | 'corrected result' | 'closed security hole';
   /** The first cell of its row in docs/operations/upgrading.md, with links reduced to their text. */
   readonly summary: string;
-  /** Without claims, the entry only documents a difference that no probe reaches. */
-  readonly claims?: readonly Claim[];
+  /** Why the earlier result in the claims is wrong, and not merely different. A correction since 0.6.0 must have it. */
+  readonly wrongBecause?: string;
+  readonly claims: readonly Claim[];
 }
 
 /** The observations of a release, and those of the current code. */
@@ -89,7 +90,7 @@ export function compare(
   list: readonly Difference[],
   isLarge = false,
 ): { unexplained: Change[]; unused: string[] } {
-  const claimsOf = ({ claims = [] }: Difference): Claim[] => claims.filter((claim) => claim.probe === probe);
+  const claimsOf = ({ claims }: Difference): Claim[] => claims.filter((claim) => claim.probe === probe);
   const used = new Set<Claim>();
   const unexplained: Change[] = [];
   for (const { version, before, after } of pairs) {

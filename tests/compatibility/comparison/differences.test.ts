@@ -3,32 +3,38 @@ import { expect, test } from 'vitest';
 import { type Difference, isBefore, isNarrow } from './compare.ts';
 import { differences } from './differences.ts';
 
-const headings: Readonly<Record<Difference['kind'], string>> = {
-  addition: 'Additions',
-  'corrected result': 'Corrected results',
-  'closed security hole': 'Closed security holes',
-};
-const claims = differences.flatMap((entry) => entry.claims ?? []);
+type Note = Record<'since' | 'summary' | 'kind', string>;
 
-/** Returns the release, the heading and the first cell of each table row in the notes of the releases after 0.3.0. */
-function documented(): string[] {
-  const page = readFileSync(new URL('../../../docs/operations/upgrading.md', import.meta.url), 'utf8');
-  return page.split(/^## /m).flatMap((notes) => {
-    const version = /^Upgrading to (\S+)/.exec(notes)?.[1];
-    if (version === undefined || !isBefore('0.3.0', version)) return [];
-    return notes.split(/^### /m).flatMap((section) => {
-      const rows = section.replace(/^.*\n\|---.*/gm, '').replace(/\[([^[\]]*)\]\([^)]*\)/g, '$1');
-      return Array.from(
-        rows.matchAll(/^\| (.*?) \|/gm),
-        ([, cell]) => `${version}: ${section.split('\n')[0]}: ${cell}`,
-      );
-    });
-  });
-}
+const claims = differences.flatMap((entry) => entry.claims);
+const textOf = ({ since, kind, summary }: Note): string => `${since}: ${kind}: ${summary}`;
+const needsCases = ({ since }: Note): boolean => !isBefore(since, '0.6.0');
 
-test('the upgrade notes and the list name the same differences', () => {
-  const listed = differences.map(({ since, kind, summary }) => `${since}: ${headings[kind]}: ${summary}`);
-  expect(documented().toSorted()).toEqual(listed.toSorted());
+const page = readFileSync(new URL('../../../docs/operations/upgrading.md', import.meta.url), 'utf8');
+/** The rows of the tables below the headings "Upgrading to VERSION". */
+const notes = page.split(/^## /m).flatMap((section): Note[] => {
+  const since = /^Upgrading to (\S+)/.exec(section)?.[1];
+  if (since === undefined) return [];
+  const rows = section.replace(/^.*\n\|---.*/gm, '').replace(/\[([^[\]]*)\]\([^)]*\)/g, '$1');
+  return Array.from(rows.matchAll(/^\| (.*?) \|(.*?)\|/gm), ([, summary = '', kind = '']) => ({
+    since,
+    summary,
+    kind: kind.trim().toLowerCase(),
+  }));
+});
+
+test('every claim has an upgrade note', () => {
+  const documented = notes.map(textOf);
+  expect(differences.map(textOf).filter((text) => !documented.includes(text))).toEqual([]);
+});
+
+// The comparison fails for a claim that it does not observe, so a claim is an executed case.
+test('since 0.6.0, a note is an addition, a closed security hole, or has a case in which the earlier release is wrong', () => {
+  const isShown = (entry: Difference): boolean => !!entry.wrongBecause && entry.claims.some(({ isRare }) => !isRare);
+  const shown = differences.filter(isShown).map(textOf);
+  const corrections = notes
+    .filter(needsCases)
+    .filter(({ kind }) => !['addition', 'closed security hole'].includes(kind));
+  expect(corrections.map(textOf).filter((text) => !shown.includes(text))).toEqual([]);
 });
 
 test('every claim names a probe that a test runs', () => {
