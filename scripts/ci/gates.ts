@@ -57,10 +57,11 @@ const pullRequest: readonly Stage[] = [
   },
   {
     name: 'connect',
-    // The shorter files among those that need neither Java nor another server.
+    // The shorter files among those that need no other program than PostgreSQL.
     command:
-      'npm run test:connect -- tasks/sink tasks/source tasks/user-code worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
-    minutesMax: 10,
+      'NARU_POSTGRES_VERSIONS=15 npm run test:connect -- sql-own-tables later-tables tasks/sink tasks/source tasks/user-code worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
+    minutesMax: 12,
+    programs: ['pg_ctlcluster'],
     runs: 'paired',
   },
   { name: 'arm64', command: 'npm run test:slow -- package/arm64', minutesMax: 10, programs: arm64, runs: 'paired' },
