@@ -17,7 +17,7 @@ const simulation: Search = { name: 'seeds', command: 'npm run sim -- --from {see
 
 export const searches: readonly Search[] = [
   simulation,
-  { name: 'fuzz', command: 'npm run fuzz -- --seed {seed} --minutes 2 --shard {shard}', minutes: 2.5, shardsCount: 8 },
+  { name: 'fuzz', command: 'npm run fuzz -- --seed {seed} --minutes 2 --shard {shard}', minutes: 3, shardsCount: 8 },
   {
     name: 'chaos',
     command: `npm run chaos -- --seed {seed} --shard {shard} --out ${reportsFolder}/chaos-{seed}`,
@@ -42,7 +42,12 @@ export const searches: readonly Search[] = [
     shardsCount: 8,
     programs: ['chromium', 'nginx', 'kcat', ...arm64, ...connectServers, ...faults],
   },
-  { name: 'mutants', command: 'npm run sim:mutants -- --minutes 5 --shard {shard}', minutes: 5, shardsCount: 20 },
+  {
+    name: 'mutants',
+    command: 'npm run sim:mutants -- --from {seed} --minutes 5 --shard {shard}',
+    minutes: 5,
+    shardsCount: 40,
+  },
   {
     name: 'lives',
     command: 'node tests/connect/lives/run-lives.ts --seed {seed} --lives 25 --parallel 1',
