@@ -45,9 +45,7 @@ test.each(Object.keys(releases))(
     const folder = join(directory.path, version);
     const released = join(folder, 'released');
     await extract(recorded(`${version}/${version === '0.1.0' ? 'declarations' : 'contracts'}.tar.gz`), released);
-    const entries = { ...(earlyEntries[version] ?? entriesIn(released)) };
-    // The slow types of Streams in 0.5.0 include these. The entry `@naru/streams` still checks their names.
-    if (version === '0.4.0') delete entries['naru/streams'];
+    const entries = earlyEntries[version] ?? entriesIn(released);
     expect(entries).not.toEqual({});
     expect(await compareDeclarations(project, folder, entries)).toMatchObject({ status: 0, stdout: '' });
   },
