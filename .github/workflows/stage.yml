@@ -34,7 +34,7 @@ jobs:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
-      - run: apt-get update -qq && apt-get install -qq -y --no-install-recommends python3-venv prometheus-node-exporter
+      - run: apt-get update -qq && apt-get install -qq -y --no-install-recommends python3-venv
       - name: Install a current Python for the newest Ansible, and a kubectl that supports components
         if: inputs.stage == ''
         run: micromamba create --yes --prefix "$PWD/.cache/conda" --channel conda-forge python kubernetes-client

@@ -31,7 +31,6 @@ const unlessStrict: Skips = {
   'a container may lack IPv6': /\/bind\.test\.ts > with IPv6/,
   'a sandbox may lack /dev/full': /\/(log-output|disk)\.system\.test\.ts > .*(full|space)/,
   'these parts need downloads, namespaces, IPv6 or loop devices': /^(deploy|aws) > (?!checks >|monitoring >)/,
-  'only exploration installs node_exporter': /^deploy > monitoring > the dashboard hosts$/,
 };
 
 export interface Machine {

@@ -67,7 +67,7 @@ export const searches: readonly Search[] = [
     command: 'npm run test:deploy -- --shard {shard}',
     minutes: 25,
     shardsCount: 14,
-    programs: [...deployChecks, ...deployHosts, 'etcd', 'go', 'prometheus-node-exporter', 'prometheus-alertmanager'],
+    programs: [...deployChecks, ...deployHosts, 'etcd', 'go', 'prometheus-alertmanager'],
   },
   {
     name: 'comparison',

@@ -51,6 +51,7 @@ export const deployChecks: readonly string[] = [
   'systemd-analyze',
   'kubectl',
   'promtool',
+  'prometheus-node-exporter',
   'ip',
 ];
 export const deployHosts: readonly string[] = [
