@@ -1,5 +1,6 @@
 import { type ChildProcess, fork, type Serializable } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { Worker } from 'node:worker_threads';
 
 /** The directory of Node's compile cache, which halves the start time of a worker. */
 export const compiledPath = fileURLToPath(new URL('../../../node_modules/.cache/simulation', import.meta.url));
@@ -74,10 +75,13 @@ function stopWithParent(child: ChildProcess, signal: AbortSignal | undefined): v
 }
 
 /** Makes this process a worker, which runs one task after the other as its parent requests. */
-export function serveTasks<Task>(run: (task: Task) => Promise<unknown>): void {
+export function serveTasks<Task>(run: (task: Task) => Promise<unknown>, cpuSecondsMax = 300): void {
+  const watchdog = new Worker(new URL('./watchdog.ts', import.meta.url), { workerData: cpuSecondsMax, execArgv: [] });
+  watchdog.unref();
   // Thousands of connections break in a run. Collecting a stack for each error would be wasted; a replay shows them.
   Error.stackTraceLimit = 0;
   process.on('message', (task) => {
+    watchdog.postMessage('a task begins');
     void run(task as Task).then((report) => process.send?.(report));
   });
   process.on('disconnect', () => process.exit());

@@ -72,6 +72,17 @@ describe('a power loss and the content of files', () => {
     expect(contentOf(node, '/d/log')).toBe('synced|');
   });
 
+  test('a process that is killed while it extends a file sees it grow, but writes nothing', async () => {
+    const simulation = createSimulation({ seed: 1 });
+    const node = simulation.addNode('a');
+    await setUp(simulation, node.runtime.disk);
+    const file = node.runtime.disk.openNow('/d/log');
+    node.crash();
+    file.append([text('late')]);
+    expect(file.size).toBe('synced|late'.length);
+    expect(contentOf(node, '/d/log')).toBe('synced|');
+  });
+
   test('a sync covers writes before the call, but not those during it', async () => {
     const simulation = createSimulation({ seed: 1 });
     const node = simulation.addNode('a');

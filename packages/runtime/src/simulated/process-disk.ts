@@ -225,6 +225,8 @@ class SimulatedFile implements DiskFile {
   readonly #onClosed: () => void;
   #closed = false;
   #failure: DiskError | undefined;
+  /** The code of a killed process runs until its next wait. A loop that appends up to a size must still end. */
+  #ignoredBytes = 0;
 
   constructor(
     path: string,
@@ -245,11 +247,14 @@ class SimulatedFile implements DiskFile {
   }
 
   get size(): number {
-    return this.#content.cached.length;
+    return this.#content.cached.length + this.#ignoredBytes;
   }
 
   append(chunks: readonly Uint8Array[]): void {
-    if (!this.#mayWrite('append to')) return;
+    if (!this.#mayWrite('append to')) {
+      for (const { length } of chunks) this.#ignoredBytes += length;
+      return;
+    }
     const start = this.size;
     try {
       for (const chunk of chunks) this.#write(this.size, chunk);
