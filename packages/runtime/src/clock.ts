@@ -26,6 +26,8 @@ export interface Timers {
   after(delayMs: number, callback: () => void): Timer;
   /** Runs `callback` after all pending events have been handled (Node: setImmediate). */
   nextTurn(callback: () => void): Timer;
+  /** The time that a step of long work counts for at least. Set where computing takes no time, as in simulations. */
+  readonly stepMsMin?: number;
 }
 
 /**

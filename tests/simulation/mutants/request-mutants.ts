@@ -98,8 +98,8 @@ export const requestMutants: readonly Mutant[] = [
   },
   {
     name: 'serve-all-requests-in-one-turn',
-    file: `${requests}limits/request-scheduler.ts`,
-    line: 'if (this.#spentMs >= turnMsMax) return true;',
+    file: 'packages/runtime/src/scheduling/turn-scheduler.ts',
+    line: 'if (this.#spentMs >= this.#turnMs) return true;',
     wrong: 'if (this.#spentMs >= 0) return false;',
     guard,
     test: tests.fronts,

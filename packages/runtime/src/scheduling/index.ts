@@ -1,3 +1,5 @@
 export * from './alarm.ts';
 export * from './deadlines.ts';
+export * from './limits.ts';
 export * from './turn-end.ts';
+export * from './turn-scheduler.ts';

@@ -84,6 +84,9 @@ export class SimulatedTimers implements Timers {
     return new SimulatedTimer(this.#process.after(delayMs, callback));
   }
 
+  /** Long work yields after a few steps, so that small clusters also see their state change during a walk. */
+  readonly stepMsMin = 0.25;
+
   nextTurn(callback: () => void): Timer {
     return new SimulatedTimer(this.#process.after(0, callback));
   }

@@ -1,6 +1,6 @@
 import { durationText } from '@naru/observability';
 import type { backup } from '@naru/rpc';
-import { isObjectStoreError } from '@naru/runtime';
+import { isObjectStoreError, within } from '@naru/runtime';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { upgradeFor } from '../metadata/features.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
@@ -9,7 +9,6 @@ import { BackupStore } from './core/backup-store.ts';
 import { BackupObjectError } from './core/document.ts';
 import { type ListedPoint, parsePointName } from './core/keys.ts';
 import { ancestryOf, foreignPointOf } from './core/lineage.ts';
-import { within } from './limits.ts';
 import { probeEverywhere, withStore } from './probe.ts';
 import { BackupRefusal, type BackupSettings, checkNotTiered, settingsAfter } from './settings.ts';
 import { activityOf, statusOf } from './status.ts';

@@ -1,5 +1,5 @@
 import type { backupRound } from '@naru/rpc';
-import { ObjectStoreError, workersOf } from '@naru/runtime';
+import { ObjectStoreError, type RateLimit, Slots, within, workersOf } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { type BackupState, checkOf, isRoundRunning } from '../metadata/backup-state.ts';
 import { topicById } from '../metadata/metadata-image.ts';
@@ -12,7 +12,6 @@ import type { BackupContext } from './backup-context.ts';
 import { haveSameValues } from './compacted-digest.ts';
 import { BackupObjectError } from './core/document.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
-import { type RateLimit, Slots, within } from './limits.ts';
 import { type PartitionJob, wasCleaned } from './partition-job.ts';
 import { holdMsMax, leaseMs, pollMs } from './timing.ts';
 import { upload } from './upload.ts';

@@ -1,10 +1,9 @@
 import { type backupRound, peerMethods } from '@naru/rpc';
-import { type ObjectStore, ObjectStoreError, objectStoreOf } from '@naru/runtime';
+import { type ObjectStore, ObjectStoreError, objectStoreOf, within } from '@naru/runtime';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { type BackupContext, problemOf } from './backup-context.ts';
 import { BackupStore } from './core/backup-store.ts';
 import type { Cut } from './cut.ts';
-import { within } from './limits.ts';
 import { BackupRefusal } from './settings.ts';
 import { probeTimeoutMs } from './timing.ts';
 

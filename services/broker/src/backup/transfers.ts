@@ -1,4 +1,5 @@
 import { type backupRound, peerMethods, RpcError } from '@naru/rpc';
+import { within } from '@naru/runtime';
 import { forEachConcurrently } from '../log/concurrently.ts';
 import { type BackupState, checkOf, isRoundRunning } from '../metadata/backup-state.ts';
 import { isAlive } from '../metadata/metadata-image.ts';
@@ -9,7 +10,6 @@ import { partitionKey } from './core/manifest.ts';
 import { type Pair, pairsOf } from './core/pairs.ts';
 import type { Point, SavedPartition } from './core/point.ts';
 import { askEach, type Cut, type CutPartition } from './cut.ts';
-import { within } from './limits.ts';
 import { confirmElsewhere } from './probe.ts';
 import { callTimeoutMs, renewalMs, roundMsMin, stallMs } from './timing.ts';
 

@@ -1,5 +1,6 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
+import type { TurnScheduler } from '@naru/runtime';
 import { StorageError } from '../log/log-errors.ts';
 import { codeOf } from '../replication/error-codes.ts';
 import type { LeaderConfirmation } from '../replication/leader-confirmation.ts';
@@ -12,7 +13,6 @@ import { isolationOf } from './isolation.ts';
 import type { KafkaCaller } from './kafka/kafka-api.ts';
 import type { KafkaDependencies } from './kafka/kafka-dependencies.ts';
 import { smallCost } from './limits/request-costs.ts';
-import type { RequestScheduler } from './limits/request-scheduler.ts';
 
 /** Timestamps with a special meaning, as in Kafka's protocol. */
 const latest = -1;
@@ -64,9 +64,9 @@ export const listOffsetsApi = defineApi(brokerMethods.listOffsets, {
 export class ListOffsetsHandler {
   readonly #replicas: ReplicaManager;
   readonly #leaders: LeaderConfirmation;
-  readonly #scheduler: RequestScheduler;
+  readonly #scheduler: TurnScheduler;
 
-  constructor(replicas: ReplicaManager, leaders: LeaderConfirmation, scheduler: RequestScheduler) {
+  constructor(replicas: ReplicaManager, leaders: LeaderConfirmation, scheduler: TurnScheduler) {
     this.#replicas = replicas;
     this.#leaders = leaders;
     this.#scheduler = scheduler;
@@ -137,11 +137,11 @@ export class ListOffsetsHandler {
 
 /** The timestamp searches of one request. They run sequentially, each in a separate turn of the event loop. */
 class Searches {
-  readonly #scheduler: RequestScheduler;
+  readonly #scheduler: TurnScheduler;
   readonly #counts = new Map<Partition, number>();
   #last: Promise<unknown> | undefined;
 
-  constructor(scheduler: RequestScheduler) {
+  constructor(scheduler: TurnScheduler) {
     this.#scheduler = scheduler;
   }
 

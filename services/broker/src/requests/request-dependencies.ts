@@ -1,6 +1,7 @@
 import type { CoordinatorStatus } from '@naru/coordinator-client';
 import type { ReportedCondition } from '@naru/observability';
 import type { broker } from '@naru/rpc';
+import type { TurnScheduler } from '@naru/runtime';
 import type { BackupAdministration } from '../backup/administration.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import type { AuditLog } from '../security/audit-log.ts';
@@ -16,7 +17,6 @@ import type {
 } from './admin/admin-dependencies.ts';
 import type { FetchHandler } from './fetch/fetch.ts';
 import type { GroupDependencies } from './groups/group-dependencies.ts';
-import type { RequestScheduler } from './limits/request-scheduler.ts';
 import type { ProduceHandler } from './produce/produce.ts';
 import type { ShareSessions } from './shares/share-sessions.ts';
 import type { TransactionDependencies } from './transactions/transaction-dependencies.ts';
@@ -28,7 +28,7 @@ export interface RequestDependencies {
   /** Undefined if users cannot sign in. */
   readonly signIn: SignIn | undefined;
   readonly quotas: ClientQuotas;
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: TurnScheduler;
   readonly produce: ProduceHandler;
   readonly fetch: FetchHandler;
   readonly shares: ShareSessions;

@@ -1,11 +1,10 @@
 import { setMaxListeners } from 'node:events';
 import { peerMethods, RpcError, type UnaryMethod } from '@naru/rpc';
-import { type ObjectStore, ObjectStoreError, objectStoreOf } from '@naru/runtime';
+import { type ObjectStore, ObjectStoreError, objectStoreOf, RateLimit } from '@naru/runtime';
 import { BackupAdministration } from '../backup/administration.ts';
 import { type BackupContext, problemOf } from '../backup/backup-context.ts';
 import { BackupZnode } from '../backup/backup-znode.ts';
 import { BackupStore } from '../backup/core/backup-store.ts';
-import { RateLimit } from '../backup/limits.ts';
 import { Participant } from '../backup/participant.ts';
 import { probe } from '../backup/probe.ts';
 import { Runner } from '../backup/runner.ts';

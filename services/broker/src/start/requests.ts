@@ -1,7 +1,7 @@
 import { coordinatorStatus } from '@naru/coordinator-client';
 import type { LogThreshold } from '@naru/observability';
 import { type Rpc, type RpcHost, withReflection } from '@naru/rpc';
-import { workersOf } from '@naru/runtime';
+import { TurnScheduler, workersOf } from '@naru/runtime';
 import { brokerConfigDefinition } from '../config/broker-config.ts';
 import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
 import { listenerSettingOf } from '../config/listener-settings.ts';
@@ -23,7 +23,6 @@ import { FetchHandler } from '../requests/fetch/fetch.ts';
 import { ReplicaSelector } from '../requests/fetch/replica-selector.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import { kafkaRegistry } from '../requests/kafka/registry.ts';
-import { RequestScheduler } from '../requests/limits/request-scheduler.ts';
 import { ResponseMemory } from '../requests/limits/response-memory.ts';
 import { ListOffsetsHandler } from '../requests/list-offsets.ts';
 import { ProduceHandler } from '../requests/produce/produce.ts';
@@ -75,7 +74,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
   const responseBytesMax = config['fetch.max.bytes'];
   const authorizer = authorizerOf(context, publisher, serving.gate);
   const selector = new ReplicaSelector(config, publisher, clock);
-  const scheduler = new RequestScheduler(runtime);
+  const scheduler = new TurnScheduler(runtime);
   const creationLimits = {
     partitionsMax: config['request.max.new.partitions'],
     defaultPartitions: config['num.partitions'],

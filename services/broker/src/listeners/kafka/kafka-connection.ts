@@ -6,6 +6,7 @@ import {
   readClientId,
   readRequestStart,
 } from '@naru/kafka-protocol';
+import type { TurnScheduler } from '@naru/runtime';
 import {
   type Address,
   type Connection,
@@ -20,7 +21,6 @@ import type { RequestMetrics, RequestTimer } from '../../observability/traffic/r
 import { apiVersionsKey, unsupportedApiVersions } from '../../requests/kafka/api-versions.ts';
 import type { KafkaApi, KafkaCaller, KafkaResult } from '../../requests/kafka/kafka-api.ts';
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
-import type { RequestScheduler } from '../../requests/limits/request-scheduler.ts';
 import type { ResponseReader, ResponseShare } from '../../requests/limits/response-memory.ts';
 import type { ClientSession } from '../../security/caller.ts';
 import { type ClientLimits, isHeartbeat } from '../limits/client-limits.ts';
@@ -58,7 +58,7 @@ export interface KafkaConnectionOptions {
   readonly nowMs: () => number;
   readonly session: ClientSession;
   readonly memory: FrameMemory;
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: TurnScheduler;
   readonly clientLimits: ClientLimits | undefined;
   /** Called once. `reason` is undefined when the peer closed the connection. */
   readonly onClose: (reason: string | undefined) => void;

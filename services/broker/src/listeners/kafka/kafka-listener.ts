@@ -1,8 +1,8 @@
 import type { Logger } from '@naru/observability';
 import type { Clock, Connection, Timer, Timers } from '@naru/runtime';
+import { TurnScheduler } from '@naru/runtime';
 import type { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
-import { RequestScheduler } from '../../requests/limits/request-scheduler.ts';
 import type { AuditLog } from '../../security/audit-log.ts';
 import type { ClientSession } from '../../security/caller.ts';
 import type { Authenticator } from '../../security/sasl/authenticator.ts';
@@ -73,7 +73,7 @@ export class KafkaListener {
       nowMs: () => options.clock.monotonicMs(),
       memory: this.#memory,
       clientLimits: options.clientLimits,
-      scheduler: options.clientLimits?.scheduler ?? new RequestScheduler(options),
+      scheduler: options.clientLimits?.scheduler ?? new TurnScheduler(options),
     };
     this.#checkLater();
   }

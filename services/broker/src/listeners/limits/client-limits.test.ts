@@ -2,12 +2,12 @@ import { apis, encodeResponse, encodeResponseInSteps } from '@naru/kafka-protoco
 import { silentLogger } from '@naru/observability';
 import { brokerMethods, createRpc, encodeInSteps, groupMethods, type RpcHost } from '@naru/rpc';
 import type { Address, Connection } from '@naru/runtime';
+import { TurnScheduler } from '@naru/runtime';
 import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
 import { nothing } from '../../requests/authorization/required-acls.ts';
 import { simpleApi } from '../../requests/kafka/kafka-api.ts';
-import { RequestScheduler } from '../../requests/limits/request-scheduler.ts';
 import { ResponseMemory } from '../../requests/limits/response-memory.ts';
 import { entry } from '../../requests/unary-entry.ts';
 import { ClientSession } from '../../security/caller.ts';
@@ -39,7 +39,7 @@ class World {
       return { cancel: () => {} };
     };
     const clientLimits = new ClientLimits({
-      scheduler: new RequestScheduler({ clock, timers: { nextTurn } }),
+      scheduler: new TurnScheduler({ clock, timers: { nextTurn } }),
       responses: new ResponseMemory({ bytesMax: 1e9, readTimeoutMs: 1e9, idleMsMax: 1e9 }, { clock, timers }),
       entriesMax,
       clusterEntries: () => 0,

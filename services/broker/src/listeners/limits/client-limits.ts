@@ -1,10 +1,10 @@
+import type { TurnScheduler } from '@naru/runtime';
 import { respondsToRepeats } from '../../requests/client-apis.ts';
 import { entriesOf, removeRepeats, repeatsMax } from '../../requests/limits/request-lists.ts';
-import type { RequestScheduler } from '../../requests/limits/request-scheduler.ts';
 import type { ResponseMemory } from '../../requests/limits/response-memory.ts';
 
 export interface ClientLimitsOptions {
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: TurnScheduler;
   readonly responses: ResponseMemory;
   /** `request.max.entries`. */
   readonly entriesMax: number;
@@ -16,7 +16,7 @@ export interface ClientLimitsOptions {
 
 /** Prevents client requests in either protocol from monopolizing the event loop or exhausting memory. */
 export class ClientLimits {
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: TurnScheduler;
   readonly responses: ResponseMemory;
   readonly onClosed: ClientLimitsOptions['onClosed'];
   readonly #options: ClientLimitsOptions;

@@ -1,11 +1,10 @@
 import type { broker } from '@naru/rpc';
-import type { Clock, Deadlines, Timers, Workers } from '@naru/runtime';
+import type { Clock, Deadlines, Timers, TurnScheduler, Workers } from '@naru/runtime';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { TransactionLinks } from '../../transactions/partitions/transaction-links.ts';
-import type { RequestScheduler } from '../limits/request-scheduler.ts';
 import { AppendBatcher } from './append-batcher.ts';
 import { BatchChecker } from './batch-checker.ts';
 import { LeadershipQueue } from './leadership-queue.ts';
@@ -31,7 +30,7 @@ export interface ProduceHandlerOptions {
   readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   readonly timers: Timers;
   readonly workers: Workers;
-  readonly scheduler: RequestScheduler;
+  readonly scheduler: TurnScheduler;
   readonly decodeLimits: DecodeLimits;
   readonly transactions: Pick<TransactionLinks, 'join'>;
 }

@@ -1,11 +1,11 @@
+import { TurnScheduler } from '@naru/runtime';
 import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
-import { RequestScheduler } from '../limits/request-scheduler.ts';
 import { type Check, ValidationQueue } from './validation-queue.ts';
 
 test('row 75: a long check takes several turns; other partitions go first, later checks of its own do not', async () => {
   const sim = createSimulation({ seed: 1 });
-  const checks = new ValidationQueue(new RequestScheduler(sim.addNode('b1').runtime));
+  const checks = new ValidationQueue(new TurnScheduler(sim.addNode('b1').runtime));
   const done: string[] = [];
   function* check(name: string, batches: number): Check {
     for (let i = 0; i < batches; i++) yield 16 * 1_048_576;
@@ -22,7 +22,7 @@ test('row 75: a long check takes several turns; other partitions go first, later
 });
 
 test('a check that waits for a worker thread is not overtaken within its partition', async () => {
-  const checks = new ValidationQueue(new RequestScheduler(createSimulation({ seed: 1 }).addNode('b1').runtime));
+  const checks = new ValidationQueue(new TurnScheduler(createSimulation({ seed: 1 }).addNode('b1').runtime));
   const done: string[] = [];
   function* check(name: string, ...waits: readonly Promise<void>[]): Check {
     yield* waits;

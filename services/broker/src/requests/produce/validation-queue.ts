@@ -1,4 +1,4 @@
-import type { RequestScheduler } from '../limits/request-scheduler.ts';
+import type { TurnScheduler } from '@naru/runtime';
 
 /**
  * An estimate is used instead of a measurement, so that the simulation distributes the work over turns in the same way.
@@ -17,10 +17,10 @@ export type Check = Iterator<CheckStep, void>;
  * checks of one partition complete in the order of their arrival, and partitions are served round-robin.
  */
 export class ValidationQueue {
-  readonly #scheduler: RequestScheduler;
+  readonly #scheduler: TurnScheduler;
   readonly #waiting = new Map<object, Check[]>();
 
-  constructor(scheduler: RequestScheduler) {
+  constructor(scheduler: TurnScheduler) {
     this.#scheduler = scheduler;
   }
 

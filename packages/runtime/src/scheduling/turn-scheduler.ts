@@ -1,17 +1,37 @@
-import type { Clock, Timers } from '@naru/runtime';
+import type { Clock, Timers } from '../clock.ts';
 
-/** The time available to client requests in one turn of the event loop. The step that exceeds it runs to completion. */
-const turnMsMax = 10;
+/** Work that may be interrupted at each `yield`. Any state that it reads can have changed afterwards. */
+export type Steps<Result = void> = Generator<void, Result, void>;
+
+interface Time {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly timers: Pick<Timers, 'nextTurn' | 'stepMsMin'>;
+}
+
+const requestTurnMs = 10;
+/** A replicated write takes several turns on each broker, and long work delays every one of them by this time. */
+const longWorkTurnMs = 1;
 /** The number of list entries that take a few milliseconds to process. */
 const sliceItems = 1_000;
 
+const longWork = new WeakMap<Time['timers'], TurnScheduler>();
+
+/** The scheduler that all long work of a process shares: walks over state, assignments, matches and handshakes. */
+export function longWorkOf(time: Time): TurnScheduler {
+  const scheduler = longWork.get(time.timers) ?? new TurnScheduler(time, longWorkTurnMs);
+  longWork.set(time.timers, scheduler);
+  return scheduler;
+}
+
 /**
- * Shares the event loop between client requests and all other work. When requests have used their time, further steps
- * wait for the next turn, so that timers, heartbeats and replication run in between.
+ * Gives one class of work, such as client requests, a share of each turn of the event loop. When that time is used,
+ * further steps wait for the next turn, so that timers, heartbeats and replication run in between. The step that
+ * exceeds the time runs to completion.
  */
-export class RequestScheduler {
-  readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #timers: Pick<Timers, 'nextTurn'>;
+export class TurnScheduler {
+  readonly #clock: Time['clock'];
+  readonly #timers: Time['timers'];
+  readonly #turnMs: number;
   readonly #waiting: (() => void)[] = [];
   #spentMs = 0;
   #isScheduled = false;
@@ -19,16 +39,17 @@ export class RequestScheduler {
   #resumedMs: number | undefined;
   #isYielding = false;
 
-  constructor({ clock, timers }: { clock: Pick<Clock, 'monotonicMs'>; timers: Pick<Timers, 'nextTurn'> }) {
+  constructor({ clock, timers }: Time, turnMs = requestTurnMs) {
+    this.#turnMs = turnMs;
     this.#clock = clock;
     this.#timers = timers;
   }
 
   /** True if further steps must be deferred with `later`. */
   get isSpent(): boolean {
-    if (this.#spentMs >= turnMsMax) return true;
+    if (this.#spentMs >= this.#turnMs) return true;
     // The elapsed time includes promise continuations and garbage collection, which `spend` does not count.
-    return this.#resumedMs !== undefined && this.#clock.monotonicMs() - this.#resumedMs >= turnMsMax;
+    return this.#resumedMs !== undefined && this.#clock.monotonicMs() - this.#resumedMs >= this.#turnMs;
   }
 
   /** Counts work that was done. */
@@ -85,6 +106,31 @@ export class RequestScheduler {
     this.first(() => this.complete(work, done, failed));
   }
 
+  /**
+   * Runs `work` to its end. It begins within this call if the turn has time left, and alternates with other work, so
+   * that a short walk does not wait for a long one.
+   */
+  run<Result>(work: Iterator<void, Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const proceed = (): void => {
+        try {
+          const step = this.#useTurn(work);
+          if (step.done) resolve(step.value);
+          else this.later(proceed);
+        } catch (error) {
+          reject(error);
+        }
+      };
+      if (this.isSpent) this.later(proceed);
+      else proceed();
+    });
+  }
+
+  /** Visits each item in a step of its own. A `Map` or a `Set` may change meanwhile, as during any iteration. */
+  each<Item>(items: Iterable<Item>, visit: (item: Item) => void): Promise<void> {
+    return this.run(visits(items, visit));
+  }
+
   /** Like `Promise.all` over `items.map`, but starts only a slice of a long list in each turn. */
   async map<Item, Result>(items: readonly Item[], start: (item: Item) => Promise<Result>): Promise<Result[]> {
     const slices: Promise<Result[]>[] = [];
@@ -99,10 +145,23 @@ export class RequestScheduler {
   next(): Promise<void> {
     return new Promise((resolve) => {
       this.later(() => {
-        this.spend(turnMsMax);
+        this.spend(this.#turnMs);
         resolve();
       });
     });
+  }
+
+  #useTurn<Result>(work: Iterator<void, Result>): IteratorResult<void, Result> {
+    const stepMsMin = this.#timers.stepMsMin ?? 0;
+    for (let fromMs = this.#clock.monotonicMs(); ; ) {
+      const step = work.next();
+      const nowMs = this.#clock.monotonicMs();
+      this.#spentMs += Math.max(nowMs - fromMs, step.done ? 0 : stepMsMin);
+      fromMs = nowMs;
+      const isSpent = this.#spentMs >= this.#turnMs;
+      if (isSpent) this.#schedule();
+      if (isSpent || step.done) return step;
+    }
   }
 
   #schedule(): void {
@@ -115,10 +174,17 @@ export class RequestScheduler {
     this.#isScheduled = false;
     // A long step that was started by the network is followed by this callback before the network is read again. The
     // next turn is therefore left to other work, but never two turns in a row, so that the waiting steps progress.
-    this.#isYielding = !this.#isYielding && this.#spentMs >= 2 * turnMsMax;
-    this.#spentMs = this.#isYielding ? turnMsMax : 0;
+    this.#isYielding = !this.#isYielding && this.#spentMs >= 2 * this.#turnMs;
+    this.#spentMs = this.#isYielding ? this.#turnMs : 0;
     this.#resumedMs = this.#waiting.length > 0 ? this.#clock.monotonicMs() : undefined;
     if (this.#isYielding || this.#waiting.length > 0) this.#schedule();
     for (let left = this.#waiting.length; left > 0 && !this.isSpent; left--) this.#waiting.shift()?.();
   };
+}
+
+function* visits<Item>(items: Iterable<Item>, visit: (item: Item) => void): Steps {
+  for (const item of items) {
+    visit(item);
+    yield;
+  }
 }

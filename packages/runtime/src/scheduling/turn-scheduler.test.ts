@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RequestScheduler } from './request-scheduler.ts';
+import { TurnScheduler } from './turn-scheduler.ts';
 
 /** A scheduler whose clock and turns the test controls. */
 function setUp() {
@@ -12,7 +12,7 @@ function setUp() {
   const turn = (): void => {
     for (const callback of due.splice(0)) callback();
   };
-  return { clock, due, turn, scheduler: new RequestScheduler({ clock, timers: { nextTurn } }) };
+  return { clock, due, turn, scheduler: new TurnScheduler({ clock, timers: { nextTurn } }) };
 }
 
 test('the turn after a long step is left to other work', () => {
@@ -59,4 +59,28 @@ test('idle time does not count, and an idle scheduler requests no turns', () => 
   clock.nowMs += 1_000;
   expect(scheduler.isSpent).toBe(false);
   expect(due).toEqual([]);
+});
+
+test('walks share the time of a turn, and a short one does not wait for a long one', async () => {
+  const { scheduler, clock, turn } = setUp();
+  let visited = '';
+  const visit = (letter: string) => {
+    visited += letter;
+    clock.nowMs += 5;
+  };
+  const walks = [scheduler.each('aaaaaaaa', visit), scheduler.each('bb', visit)];
+  expect(visited).toBe('aa');
+  turn();
+  expect(visited).toBe('aaaa');
+  for (let i = 0; i < 6; i++) turn();
+  await Promise.all(walks);
+  expect(visited).toBe('aaaabbaaaa');
+});
+
+test('a walk that fails in a later turn rejects its promise, and the others continue', async () => {
+  const { scheduler, turn } = setUp();
+  scheduler.spend(10);
+  const walks = Promise.allSettled([scheduler.each(['{'], JSON.parse), scheduler.each(['{}'], JSON.parse)]);
+  turn();
+  expect((await walks).map(({ status }) => status)).toEqual(['rejected', 'fulfilled']);
 });

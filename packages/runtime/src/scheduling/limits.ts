@@ -1,4 +1,5 @@
-import { type Runtime, sleep } from '@naru/runtime';
+import { sleep } from '../clock.ts';
+import type { Runtime } from '../runtime.ts';
 
 /** Runs a limited number of calls at a time, in the order of their arrival. */
 export class Slots {
