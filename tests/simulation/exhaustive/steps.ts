@@ -1,5 +1,6 @@
 import { decidePartition, decidePreferred } from '../../../services/broker/src/controller/core/leader-election.ts';
 import { supportedFeatures } from '../../../services/broker/src/metadata/features.ts';
+import { logStartOf } from '../../../services/broker/src/metadata/log-start.ts';
 import {
   type BrokerImage,
   emptyImage,
@@ -229,7 +230,7 @@ function fetch(world: World, id: number): World {
   if (result.kind === 'consistent') {
     const epochs = [...own.epochs, ...log.epochs.slice(logEndOffset, logEndOffset + 1)];
     const highWatermark = Math.max(own.highWatermark, Math.min(log.highWatermark, epochs.length));
-    const start = Math.max(own.start, permittedStart(log.start, state.deletedBelow));
+    const start = Math.max(own.start, permittedStart(log.start, logStartOf(state).retained));
     return commit(withReplica(world, id, { epochs, start, highWatermark, reported: epochs.length }));
   }
   const to = truncationPoint(result.end, endOf(own, result.end.epoch), own.start);
@@ -269,5 +270,7 @@ function retain(world: World, id: number): World {
   const end = Math.min(nowMs, own.highWatermark);
   const isNew = end > (before.deletedBelow ?? 0) && mayRecordDeletion(before, memberOf(id));
   const state = isNew ? change.recordDeletion(before, end) : before;
-  return withReplica({ ...world, state }, id, { start: Math.max(own.start, permittedStart(end, state.deletedBelow)) });
+  return withReplica({ ...world, state }, id, {
+    start: Math.max(own.start, permittedStart(end, logStartOf(state).retained)),
+  });
 }

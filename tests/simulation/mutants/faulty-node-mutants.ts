@@ -46,7 +46,7 @@ export const faultyNodeMutants: readonly Mutant[] = [
     guard: 'row 78',
     test: 'tests/simulation/storage/removal.test.ts',
     file: 'services/broker/src/replication/core/removal-rules.ts',
-    line: 'return Math.min(wanted, deletedBelow ?? 0);',
+    line: 'return Math.min(wanted, dispensableEnd);',
     wrong: 'return wanted;',
   },
   {
@@ -54,7 +54,7 @@ export const faultyNodeMutants: readonly Mutant[] = [
     guard: 'row 78',
     test: 'tests/simulation/storage/removal.test.ts',
     file: 'services/broker/src/replication/core/removal-rules.ts',
-    line: 'return deletedBelow !== undefined && ownStart > Math.max(otherStart, deletedBelow);',
+    line: 'return start.isLocalRecorded && ownStart > Math.max(otherStart, start.localMax);',
     wrong: 'return false;',
   },
   {

@@ -92,8 +92,8 @@ export const identityMutants: readonly Mutant[] = [
     [
       'delete-without-a-record',
       'replication/core/removal-rules.ts',
-      'return Math.min(wanted, deletedBelow ?? 0);',
-      'return Math.min(wanted, deletedBelow ?? wanted);',
+      'return Math.min(wanted, dispensableEnd);',
+      'return Math.min(wanted, dispensableEnd || wanted);',
     ],
   ]),
 ];

@@ -2,11 +2,11 @@ import type { backupRound } from '@naru/rpc';
 import { ObjectStoreError, type RateLimit, Slots, within, workersOf } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { type BackupState, checkOf, isRoundRunning } from '../metadata/backup-state.ts';
+import { type LogStart, logStartOf } from '../metadata/log-start.ts';
 import { topicById } from '../metadata/metadata-image.ts';
-import type { PartitionState } from '../metadata/partition-state.ts';
 import type { Hold } from '../replication/high-watermark-hold.ts';
 import type { Partition } from '../replication/partition.ts';
-import type { Delay, RemovalDelay } from '../replication/removal/removal-delay.ts';
+import type { Delay, Need, RemovalDelay } from '../replication/removal/removal-delay.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { BackupContext } from './backup-context.ts';
 import { haveSameValues } from './compacted-digest.ts';
@@ -19,6 +19,8 @@ import { ReplicasDiffer, witness } from './witness.ts';
 
 /** An upload holds one data object in memory. A witness holds one only for a compacted log. */
 const jobsPerRole = 4;
+/** Stands for `stalled` in `KeptRecords`. Release 0.5.0 takes it for an offset, which has the same effect. */
+export const stalledOffset = 2 ** 52;
 
 export interface ParticipantOptions extends BackupContext {
   readonly replicas: ReplicaManager;
@@ -77,7 +79,6 @@ export class Participant {
     const round = this.#joined(request.round);
     if (!request.keepsAll) round.kept = new Map(request.kept.map((each) => [partitionKey(each), each.fromOffset]));
     round.renewedMs = runtime.clock.monotonicMs();
-    round.delay.progressed();
     return { steps: round.steps };
   }
 
@@ -129,11 +130,11 @@ export class Participant {
   }
 
   #begin(state: BackupState): void {
-    const neededFrom = (log: PartitionLog): number => {
-      if (!this.#isRunning(round)) return Number.POSITIVE_INFINITY;
-      return round.kept === undefined ? 0 : (round.kept.get(partitionKey(log)) ?? Number.POSITIVE_INFINITY);
+    const needOf = (log: PartitionLog): Need | undefined => {
+      const offset = round.kept === undefined ? 0 : round.kept.get(partitionKey(log));
+      return offset === stalledOffset ? 'stalled' : offset;
     };
-    const delay = this.#options.delay.begin({ stallMs: leaseMs, neededFrom });
+    const delay = this.#options.delay.begin({ isRunning: () => this.#isRunning(round), needOf });
     const renewedMs = this.#options.runtime.clock.monotonicMs();
     const round: JoinedRound = { state, delay, jobs: new Map(), renewedMs, steps: 0 };
     this.#round = round;
@@ -150,14 +151,14 @@ export class Participant {
     throw new Error(`the broker is not part of round ${number}`);
   }
 
-  #stateOf({ topicId, partition }: PartitionId): PartitionState | undefined {
-    return topicById(this.#options.publisher.image, topicId)?.partitions[partition]?.state;
+  #startOf({ topicId, partition }: PartitionId): LogStart {
+    return logStartOf(topicById(this.#options.publisher.image, topicId)?.partitions[partition]?.state);
   }
 
   #cutOf({ log, leaderEpoch, highWatermark, confirmedStartOffset }: Partition): backupRound.PartitionCut {
-    const { retainedFrom, deletedBelow = 0 } = this.#stateOf(log) ?? {};
+    const { isTiered, retained } = this.#startOf(log);
     // A log start without evidence may be the result of damage, and must not remove records from the backup.
-    const startOffset = retainedFrom ?? Math.max(deletedBelow, confirmedStartOffset);
+    const startOffset = isTiered ? retained : Math.max(retained, confirmedStartOffset);
     return {
       topicId: log.topicId,
       partition: log.partition,
@@ -201,7 +202,7 @@ export class Participant {
       cut: isLagging ? { ...cut, endOffset: log.logEndOffset, lastEpoch: -1 } : cut,
       parent,
       terms: { round: state.round, timeMs, objectBytes: state.objectBytes },
-      isTiered: this.#stateOf(cut)?.retainedFrom !== undefined,
+      isTiered: this.#startOf(cut).isTiered,
       logger,
       step: async (direction, bytes = 0) => {
         if (direction !== undefined) await rates[direction].take(bytes, signal);

@@ -10,12 +10,12 @@ import { partitionKey } from './core/manifest.ts';
 import { type Pair, pairsOf } from './core/pairs.ts';
 import type { Point, SavedPartition } from './core/point.ts';
 import { askEach, type Cut, type CutPartition } from './cut.ts';
+import { stalledOffset } from './participant.ts';
 import { confirmElsewhere } from './probe.ts';
 import { callTimeoutMs, renewalMs, roundMsMin, stallMs } from './timing.ts';
 
 /** A broker gets no more jobs in a round after this many in a row have not reached it, or its store. */
 const outagesMax = 3;
-const beyondAllOffsets = 2 ** 52;
 
 type Job = Omit<backupRound.SavePartitionRequest, 'round' | 'job' | 'budgetMs' | 'timeMs'>;
 
@@ -132,10 +132,9 @@ export class Transfers {
     const steps = new Map<number, number>();
     let progressedMs = clock.monotonicMs();
     const renew = (): void => {
-      // Clients wait for deletions, so a stall ends their delay. Nobody waits for compaction.
       const isStalled = clock.monotonicMs() - progressedMs >= stallMs;
       const kept = [...this.#pending.values()].map(({ topicId, partition, startOffset }) => {
-        return { topicId, partition, fromOffset: isStalled ? beyondAllOffsets : startOffset };
+        return { topicId, partition, fromOffset: isStalled ? stalledOffset : startOffset };
       });
       const request = { round: this.#state.round, keepsAll: false, kept };
       void askEach(this.#cut.brokerIds, async (id) => {

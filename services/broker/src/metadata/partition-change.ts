@@ -1,5 +1,6 @@
 import { assert } from '@naru/runtime';
-import { type EpochRange, noLeader, type PartitionState, retainedStart } from './partition-state.ts';
+import { assertStartAdvances, logStartOf } from './log-start.ts';
+import { type EpochRange, noLeader, type PartitionState } from './partition-state.ts';
 
 // Every state of a partition is the result of one of these changes. A change keeps each field that it does not name.
 
@@ -92,7 +93,7 @@ export function recordOffload(
   deletedBelow: number,
   tieredEnd: PartitionState['tieredEnd'],
 ): PartitionState {
-  return derive(before, { retainedFrom: retainedStart(before) ?? 0, deletedBelow, tieredEnd });
+  return derive(before, { retainedFrom: logStartOf(before).retained, deletedBelow, tieredEnd });
 }
 
 /** Gives up the records that only the object store has. */
@@ -112,5 +113,6 @@ function derive(before: PartitionState, changes: Partial<PartitionState>): Parti
   assert(after.leaderEpoch >= before.leaderEpoch, 'R5: leader epochs do not decrease');
   assert(after.leader === noLeader || isInSync(after.leader), 'R9: the leader is in the ISR');
   assert(!after.elr.some(({ brokerId }) => isInSync(brokerId)), 'R9: the ISR and the ELR are disjoint');
+  assertStartAdvances(before, after);
   return after;
 }

@@ -44,7 +44,7 @@ export interface PartitionState {
   readonly firstEpoch?: number | undefined;
   /**
    * Replicas may delete the records below this offset, and no others (row 78). Undefined while deletions may be
-   * unrecorded: after an upgrade or a restore.
+   * unrecorded: after an upgrade or a restore. `logStartOf` interprets this field and the next two.
    */
   readonly deletedBelow?: number | undefined;
   /**

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { SpaceBudget } from '../log/directories/space-budget.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { HighWatermarkHold } from './high-watermark-hold.ts';
-import { RemovalDelay } from './removal/removal-delay.ts';
+import { type Need, RemovalDelay } from './removal/removal-delay.ts';
 import { ReplicaWorld } from './testing/replica-world.ts';
 
 test.each(['release', 'expiry', 'another hold'])('a high watermark is held until %s', async (cause) => {
@@ -24,31 +24,36 @@ test.each(['release', 'expiry', 'another hold'])('a high watermark is held until
   expect([hold.release(), partition.highWatermark]).toEqual([cause === 'release', 1]);
 });
 
-test.each(['end', 'stall', 'next round', 'short disk', 'upload'])('a removal waits for the %s', async (cause) => {
-  const world = new ReplicaWorld(1);
-  await world.start();
-  const { runtime } = world.node;
-  const budget = new SpaceBudget({ isInternalTopic: () => false });
-  const disk: object = { budgetAt: () => budget };
-  const log = { state: { kind: 'open' }, logStartOffset: 0, disk } as PartitionLog;
-  const removals = new RemovalDelay(runtime);
-  let savedEnd = 10;
-  const terms = { stallMs: 1_000, neededFrom: () => savedEnd };
-  const delay = removals.begin(terms);
-  expect(removals.wait(log, 10)).toBeUndefined();
-  let isWaiting = true;
-  void removals.wait(log, 11)?.then(() => {
-    isWaiting = false;
-  });
-  for (let step = 0; step < 3; step++) {
-    await world.complete(sleep(runtime.timers, 700));
-    delay.progressed();
-  }
-  expect(isWaiting).toBe(true);
-  if (cause === 'end') delay.end();
-  if (cause === 'next round') removals.begin(terms);
-  if (cause === 'short disk') budget.measured(1e7, 1e9);
-  if (cause === 'upload') savedEnd = 11;
-  await world.complete(sleep(runtime.timers, cause === 'stall' ? 1_200 : 200));
-  expect([isWaiting, delay.hasKept(log)]).toEqual([false, cause === 'upload']);
-});
+test.each(['end', 'stall', 'lost lease', 'next round', 'short disk', 'upload'])(
+  'a removal waits for the %s',
+  async (cause) => {
+    const world = new ReplicaWorld(1);
+    await world.start();
+    const { runtime } = world.node;
+    const budget = new SpaceBudget({ isInternalTopic: () => false });
+    const disk: object = { budgetAt: () => budget };
+    const log = { state: { kind: 'open' }, logStartOffset: 0, disk } as PartitionLog;
+    const removals = new RemovalDelay(runtime);
+    let need: Need = 10;
+    let isRunning = true;
+    const terms = { isRunning: () => isRunning, needOf: () => need };
+    const delay = removals.begin(terms);
+    expect(removals.wait(log, 10)).toBeUndefined();
+    let isWaiting = true;
+    void removals.wait(log, 11)?.then(() => {
+      isWaiting = false;
+    });
+    await world.complete(sleep(runtime.timers, 2_100));
+    expect(isWaiting).toBe(true);
+    if (cause === 'end') delay.end();
+    if (cause === 'next round') removals.begin(terms);
+    if (cause === 'short disk') budget.measured(1e7, 1e9);
+    if (cause === 'upload') need = 11;
+    if (cause === 'stall') need = 'stalled';
+    if (cause === 'lost lease') isRunning = false;
+    await world.complete(sleep(runtime.timers, 200));
+    const keeps = cause === 'upload' || cause === 'stall';
+    expect([isWaiting, delay.hasKept(log)]).toEqual([false, keeps]);
+    expect(removals.wait(log, 'compaction') !== undefined).toBe(keeps || cause === 'next round');
+  },
+);

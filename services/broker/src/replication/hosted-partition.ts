@@ -3,6 +3,7 @@ import { type Timer, type Timers, unreachable } from '@naru/runtime';
 import type { LogConfig } from '../log/log-config.ts';
 import { StorageError } from '../log/log-errors.ts';
 import type { LogDamage } from '../log/log-types.ts';
+import { logStartOf } from '../metadata/log-start.ts';
 import { type LogStatus, logStatusOf } from '../metadata/log-status.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
 import { orderOf, steps, type Target } from './core/replica-lifecycle.ts';
@@ -196,7 +197,7 @@ export class HostedPartition {
       void this.#options.gate.comparison.afterRestart(partition.log, state.leaderEpoch);
       const isStillWanted = (): boolean =>
         this.#target.kind === 'leader' && this.#target.self === self && this.status === 'intact';
-      if (state.retainedFrom !== undefined) await this.#continueRemoteRecords(partition, state);
+      if (logStartOf(state).isTiered) await this.#continueRemoteRecords(partition, state);
       await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
       if (!partition.isLeader) return;
       this.#retry = undefined;

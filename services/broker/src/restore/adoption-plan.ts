@@ -1,8 +1,9 @@
 import { groupBy } from '@naru/runtime';
 import { compareLogEnds } from '../metadata/log-ends.ts';
+import { logStartOf } from '../metadata/log-start.ts';
 import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
 import * as change from '../metadata/partition-change.ts';
-import { type Member, type PartitionState, retainedStart } from '../metadata/partition-state.ts';
+import type { Member, PartitionState } from '../metadata/partition-state.ts';
 import { isTiered } from '../metadata/tiered-topics.ts';
 import { type Catalog, type CatalogTopic, catalogOf } from './catalog.ts';
 import type { LogReport, ReportedLog } from './log-report.ts';
@@ -95,7 +96,8 @@ function adoptTopic(
   const config = known?.config ?? cautiousConfig(name, logs);
   const retainedFromOf = (partition: number): number | undefined => {
     const state = restored?.id === topicId ? restored.partitions[partition]?.state : undefined;
-    return isTiered(config) ? (retainedStart(state) ?? 0) : state?.retainedFrom;
+    const start = logStartOf(state);
+    return isTiered(config) || start.isTiered ? start.retained : undefined;
   };
   return {
     name,

@@ -1,3 +1,4 @@
+import type { LogStart } from '../../metadata/log-start.ts';
 import type { Member } from '../../metadata/partition-state.ts';
 import { includesMember, noLeader, type PartitionState } from '../../metadata/partition-state.ts';
 
@@ -12,8 +13,8 @@ export function mayRecordDeletion({ leader, isr, elr }: PartitionState, self: Me
 }
 
 /** The log start advances to what a replica wants, but not beyond the recorded deletion. */
-export function permittedStart(wanted: number, deletedBelow: number | undefined): number {
-  return Math.min(wanted, deletedBelow ?? 0);
+export function permittedStart(wanted: number, dispensableEnd: number): number {
+  return Math.min(wanted, dispensableEnd);
 }
 
 /**
@@ -27,8 +28,8 @@ export function agreedStart(leaderStart: number, followerStarts: readonly number
 }
 
 /** Whether a log lacks records that no recorded deletion covers and that another replica still has. */
-export function hasLostStart(ownStart: number, otherStart: number, deletedBelow: number | undefined): boolean {
-  return deletedBelow !== undefined && ownStart > Math.max(otherStart, deletedBelow);
+export function hasLostStart(ownStart: number, otherStart: number, start: LogStart): boolean {
+  return start.isLocalRecorded && ownStart > Math.max(otherStart, start.localMax);
 }
 
 export interface UnassignedLog {

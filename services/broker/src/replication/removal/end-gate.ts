@@ -55,8 +55,8 @@ export class EndGate {
   async restart(log: PartitionLog, followed: FollowedLeader, request: TruncationRequest): Promise<boolean> {
     if (!(await this.#permits(log, followed, request))) return false;
     const end = Math.min(request.to, log.logEndOffset);
-    const needsStore = log.logStartOffset < end && this.#context.partitionOf(log)?.state?.retainedFrom !== undefined;
-    const dispensable = needsStore ? await this.#tier.dispensableEnd(log) : this.#context.deletedBelow(log);
+    const { isTiered, retained } = this.#context.acceptedStart(log);
+    const dispensable = isTiered && log.logStartOffset < end ? await this.#tier.dispensableEnd(log) : retained;
     const recorded = Math.max(log.logStartOffset, permittedStart(end, dispensable));
     if (recorded < end) await this.#quarantine(log, recorded, followed);
     const reason = `the log of the leader starts at ${request.to}`;

@@ -5,6 +5,7 @@ import type { LogConfig } from '../../log/log-config.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { supports } from '../../metadata/features.ts';
 import { hostsOf } from '../../metadata/hosts.ts';
+import { visibleStart } from '../../metadata/log-start.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
 import { expiredRemoteEnd } from '../tiering/tiering-rules.ts';
@@ -50,7 +51,7 @@ export class Expiry {
 
   /** The first offset that retention has not deleted. */
   startOf(log: PartitionLog): number {
-    return Math.min(log.logStartOffset, this.#context.partitionOf(log)?.state?.retainedFrom ?? log.logStartOffset);
+    return visibleStart(this.#context.recordedStart(log), log.logStartOffset);
   }
 
   /** Remote records expire first, and only according to `manifest`. */
@@ -117,7 +118,7 @@ export class Expiry {
     const asked = elsewhere.length > 0 && !this.#options.witnesses.isOneHost ? elsewhere : others;
     const request = { topicId: log.topicId, partition: log.partition, nowMs: Math.floor(nowMs), retentionMs };
     // An earlier release cannot be asked, but it records the deletion when its own files are old enough.
-    const recordedEnd = this.#context.deletedBelow(log) ?? 0;
+    const recordedEnd = this.#context.acceptedStart(log).retained;
     const ends = asked
       .filter((id) => supports(brokers.get(id)?.features, 'file_ages'))
       .map((id) => peers.call(id, peerMethods.describeExpired, request, witnessTimeoutMs).catch(() => undefined));

@@ -5,6 +5,7 @@ import type { LogName } from '../../log/log-manager-options.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { RemovalPermit } from '../../log/removal-permit.ts';
 import { brokersWithout } from '../../metadata/features.ts';
+import { type LogStart, logStartOf } from '../../metadata/log-start.ts';
 import { type MetadataImage, type PartitionImage, topicById } from '../../metadata/metadata-image.ts';
 import type { Member, PartitionState } from '../../metadata/partition-state.ts';
 import type { IsrWriter } from '../../metadata/partition-state-writer.ts';
@@ -38,6 +39,8 @@ export interface WithheldRemoval {
   readonly retry?: () => void;
 }
 
+const unlimited = logStartOf({ deletedBelow: Number.POSITIVE_INFINITY });
+
 /** What the parts of the gate share: the evidence in the metadata, and the account of their decisions. */
 export class GateContext {
   readonly options: GateOptions;
@@ -58,21 +61,24 @@ export class GateContext {
     return brokersWithout(this.options.image().brokers, 'recorded_removals').length === 0;
   }
 
-  /**
-   * The recorded deletion, which excludes the records that the object store retains. It has no limit while a broker
-   * deletes without recording it.
-   */
-  deletedBelow(log: LogName): number | undefined {
-    const retainedFrom = this.partitionOf(log)?.state?.retainedFrom;
-    if (retainedFrom !== undefined) return retainedFrom;
-    return this.areRemovalsRecorded ? this.partitionOf(log)?.state?.deletedBelow : Number.POSITIVE_INFINITY;
+  recordedStart(log: LogName): LogStart {
+    return logStartOf(this.partitionOf(log)?.state);
   }
 
-  /** A log that starts above this offset has lost records. */
-  localStartMax(log: LogName): number | undefined {
-    const { retainedFrom, deletedBelow, tieredEnd } = this.partitionOf(log)?.state ?? {};
-    if (retainedFrom === undefined) return this.deletedBelow(log);
-    return Math.max(deletedBelow ?? Number.POSITIVE_INFINITY, tieredEnd?.offset ?? 0);
+  /** The start that a replica accepts from others. It has no limit while a broker deletes without recording it. */
+  acceptedStart(log: LogName): LogStart {
+    const start = this.recordedStart(log);
+    return start.isTiered || this.areRemovalsRecorded ? start : unlimited;
+  }
+
+  /** @deprecated Use `acceptedStart(log).retained`. */
+  deletedBelow(log: LogName): number {
+    return this.acceptedStart(log).retained;
+  }
+
+  /** @deprecated Use `acceptedStart(log).localMax`. */
+  localStartMax(log: LogName): number {
+    return this.acceptedStart(log).localMax;
   }
 
   /** Tries once to record a removal in the current partition state, if this replica may do so. */

@@ -2,22 +2,27 @@ import type { Runtime } from '@naru/runtime';
 import { budgetOf } from '../../log/directories/space-budget.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 
+/**
+ * The first offset that a round still has to read. A round that is `stalled` delays only compaction, because clients
+ * wait for deletions.
+ */
+export type Need = number | 'stalled';
+/** The offset below which records are deleted, or compaction, which can remove any record. */
+type Removal = number | 'compaction';
+
 export interface DelayTerms {
-  /** The delay ends after this time without progress. */
-  readonly stallMs: number;
-  /** The first offset that the round still has to read, or `Infinity` if it does not need the log. */
-  readonly neededFrom: (log: PartitionLog) => number;
+  readonly isRunning: () => boolean;
+  /** Undefined if the round does not need the log. */
+  readonly needOf: (log: PartitionLog) => Need | undefined;
 }
 
 export interface Delay {
-  progressed(): void;
   /** False if the delay has ended, or if a lack of disk space has let a removal from this log pass. */
   hasKept(log: PartitionLog): boolean;
   end(): void;
 }
 
 interface Round extends DelayTerms {
-  progressedMs: number;
   readonly abandoned: WeakSet<PartitionLog>;
 }
 
@@ -28,26 +33,22 @@ const recheckMs = 100;
  * round at most, so rounds that follow each other closely cannot starve it.
  */
 export class RemovalDelay {
-  readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
+  readonly #runtime: Pick<Runtime, 'timers'>;
   /** Each function lets one removal continue if it may. */
   readonly #waiting = new Set<() => void>();
   #round: Round | undefined;
   #isRecheckDue = false;
 
-  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
+  constructor(runtime: Pick<Runtime, 'timers'>) {
     this.#runtime = runtime;
   }
 
   /** Replaces the delay of an earlier round. */
   begin(terms: DelayTerms): Delay {
-    const { clock } = this.#runtime;
-    const round: Round = { ...terms, progressedMs: clock.monotonicMs(), abandoned: new WeakSet() };
+    const round: Round = { ...terms, abandoned: new WeakSet() };
     this.#round = round;
     this.#recheck();
     return {
-      progressed: () => {
-        if (this.#isActive(round)) round.progressedMs = clock.monotonicMs();
-      },
       hasKept: (log) => this.#isActive(round) && !round.abandoned.has(log),
       end: () => {
         if (this.#round === round) this.#round = undefined;
@@ -56,13 +57,13 @@ export class RemovalDelay {
     };
   }
 
-  /** Resolves when records below `end` may be removed, or after `signal`. Undefined if there is no need to wait. */
-  wait(log: PartitionLog, end: number, signal?: AbortSignal): Promise<void> | undefined {
+  /** Resolves when the removal may continue, or after `signal`. Undefined if there is no need to wait. */
+  wait(log: PartitionLog, removal: Removal, signal?: AbortSignal): Promise<void> | undefined {
     const round = this.#round;
-    if (round === undefined || !this.#keeps(round, log, end)) return undefined;
+    if (round === undefined || !this.#keeps(round, log, removal)) return undefined;
     return new Promise((resolve) => {
       const check = (): void => {
-        if (!signal?.aborted && this.#keeps(round, log, end)) return;
+        if (!signal?.aborted && this.#keeps(round, log, removal)) return;
         this.#waiting.delete(check);
         resolve();
       };
@@ -72,12 +73,14 @@ export class RemovalDelay {
   }
 
   #isActive(round: Round): boolean {
-    return this.#round === round && this.#runtime.clock.monotonicMs() - round.progressedMs < round.stallMs;
+    return this.#round === round && round.isRunning();
   }
 
-  #keeps(round: Round, log: PartitionLog, end: number): boolean {
+  #keeps(round: Round, log: PartitionLog, removal: Removal): boolean {
     if (!this.#isActive(round) || log.state.kind !== 'open') return false;
-    if (end <= Math.max(log.logStartOffset, round.neededFrom(log))) return false;
+    const need = round.needOf(log);
+    if (need === undefined) return false;
+    if (removal !== 'compaction' && (need === 'stalled' || removal <= Math.max(log.logStartOffset, need))) return false;
     if (budgetOf(log.disk, log.directory)?.isShort) round.abandoned.add(log);
     return !round.abandoned.has(log);
   }

@@ -1,5 +1,5 @@
 import { peerMethods, type replication } from '@naru/rpc';
-import { sleep } from '@naru/runtime';
+import { Slots, sleep } from '@naru/runtime';
 import { keyOf } from '../../log/log-registry.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { type BatchDigest, digestOf } from '../../log/scrub/batch-digest.ts';
@@ -19,7 +19,7 @@ import type { GateContext, GateOptions } from './gate-context.ts';
 const tailBytes = 65_536;
 const epochsMax = 32;
 /** The number of restarted logs that are compared at a time. */
-const lanesCount = 16;
+const comparisonsMax = 16;
 const timeoutMs = 2_000;
 const firstRetryMs = 50;
 /** The longest pause in a dispute, and the time for which a broker that has not responded is not asked. */
@@ -50,7 +50,7 @@ export class ReplicaComparison {
   readonly #options: GateOptions;
   /** The replicas (`keyOf`) that had records at startup, until another replica has taken part in a comparison. */
   readonly #restarted = new Map<string, { running?: Promise<void> | undefined; triedInEpoch?: number }>();
-  readonly #lanes = Array.from({ length: lanesCount }, (): Promise<unknown> => Promise.resolve());
+  readonly #slots = new Slots(comparisonsMax);
   readonly #disputes = new Map<PartitionLog, Dispute>();
   /** Keyed by broker epoch, so that a broker is asked as soon as it has restarted. */
   readonly #silentUntilMs = new Map<number, number>();
@@ -106,12 +106,10 @@ export class ReplicaComparison {
 
   async #compareEnd(log: PartitionLog): Promise<boolean> {
     if (this.#peersOf(log).length === 0) return false;
-    const turn = (this.#lanes.shift() as Promise<unknown>).then(async () => {
+    const first = await this.#slots.run(async () => {
       const sample = await this.#endOf(log);
       return sample && { sample, dispute: await this.#vote(sample) };
     });
-    this.#lanes.push(turn);
-    const first = await turn;
     if (first === undefined) return true;
     const deadlineMs = this.#nowMs + thirdReplicaWaitMs;
     // Without a third replica, the log that consumers have read prevails.

@@ -1,3 +1,4 @@
+import { within } from '@naru/runtime';
 import type { Manifest } from '../../backup/core/manifest.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { StorageError } from '../../log/log-errors.ts';
@@ -5,7 +6,6 @@ import type { CleanupGate, LogName } from '../../log/log-manager-options.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { isAlive } from '../../metadata/metadata-image.ts';
 import { recordDeletion } from '../../metadata/partition-change.ts';
-import { retainedStart } from '../../metadata/partition-state.ts';
 import { agreedStart, hasLostStart, permittedStart } from '../core/removal-rules.ts';
 import type { FollowerLogStarts } from '../follower-log-starts.ts';
 import { unlessUnreachable } from '../tiering/saved-logs.ts';
@@ -20,27 +20,33 @@ const recordAttempts = 3;
 const rememberedMs = 600_000;
 const surveyMsMax = 2_000;
 
+/** The work in progress on the start of one log. Its parts can overlap. */
+interface LogState {
+  /** Retention waits for the object store. */
+  isLoading?: boolean;
+  /** Retention waits until its deletion is recorded and performed. */
+  isExpiring?: boolean;
+  /** `#completeRecord` waits for the coordinators. */
+  isCompleting?: boolean;
+  /** `follow` waits for a round of the backup. */
+  isPostponed?: boolean;
+  /** Repeats the latest call of `follow`. Every response of the leader repeats its log start. */
+  followAgain?: () => void;
+  deletion?: { readonly offset: number; readonly done: Promise<void> } | undefined;
+  deleted?: DeletedRecords | undefined;
+  /** What the followers have reported, if this broker has led the log. */
+  followerStarts?: FollowerLogStarts;
+}
+
 /** Removes old records: by retention, on request, after the leader, and by compaction. */
 export class StartGate implements CleanupGate {
   readonly delay: RemovalDelay;
   readonly #context: GateContext;
   readonly #options: GateOptions;
   readonly #expiry: Expiry;
-  /** The logs whose retention waits for the coordinators. */
-  readonly #recording = new Set<PartitionLog>();
-  /** The offset of each deletion in progress. */
-  readonly #deleting = new Map<PartitionLog, { readonly offset: number; readonly done: Promise<void> }>();
-  /** What the followers have reported, for the logs that this broker has led. */
-  readonly #followerStarts = new WeakMap<PartitionLog, FollowerLogStarts>();
-  /** The logs for which `#completeRecord` waits for the coordinators. */
-  readonly #completing = new Set<PartitionLog>();
-  /** The latest call of `follow` for each log that waits for a round of the backup. */
-  readonly #delayed = new Map<PartitionLog, () => void>();
-  /** The same for tiered logs that start before the leader, whose start stays when remote records are deleted. */
-  readonly #trailing = new Map<PartitionLog, () => void>();
-  /** The logs whose retention waits for the object store. */
-  readonly #loading = new Set<PartitionLog>();
-  readonly #deleted = new WeakMap<PartitionLog, DeletedRecords>();
+  readonly #states = new WeakMap<PartitionLog, LogState>();
+  /** Tiered logs that start before the leader, whose start stays when remote records are deleted. */
+  readonly #trailing = new Set<LogState>();
 
   constructor(context: GateContext) {
     this.#context = context;
@@ -54,44 +60,54 @@ export class StartGate implements CleanupGate {
   }
 
   metadataChanged(): void {
-    for (const retry of [...this.#trailing.values()]) retry();
+    for (const state of [...this.#trailing]) state.followAgain?.();
   }
 
   compactionOf(log: PartitionLog): CompactionPermit | undefined {
     if (this.#isTiered(log)) return undefined;
     const permit = this.#expiry.compactionOf(log);
-    return permit && { ...permit, beforeSwap: (signal) => this.delay.wait(log, Number.MAX_SAFE_INTEGER, signal) };
+    return permit && { ...permit, beforeSwap: (signal) => this.delay.wait(log, 'compaction', signal) };
   }
 
   deletionsOf(log: PartitionLog): DeletedRecords {
-    const deleted = this.#deleted.get(log) ?? new DeletedRecords();
-    this.#deleted.set(log, deleted);
-    return deleted;
+    const state = this.#stateOf(log);
+    state.deleted ??= new DeletedRecords();
+    return state.deleted;
   }
 
   async applyRetention(log: PartitionLog): Promise<void> {
     if (this.#expiry.startOf(log) === log.logStartOffset) return this.#expire(log);
-    if (this.#loading.has(log)) return;
-    this.#loading.add(log);
+    const state = this.#stateOf(log);
+    if (state.isLoading) return;
+    state.isLoading = true;
     // Not awaited, so that the other logs do not wait for the store.
     const expiry = this.#options.saved
       .manifestOf(log)
       .then((manifest) => this.#expire(log, manifest), unlessUnreachable);
-    void this.#logFailure(log, expiry).then(() => this.#loading.delete(log));
+    void this.#logFailure(log, expiry).then(() => {
+      state.isLoading = false;
+    });
+  }
+
+  #stateOf(log: PartitionLog): LogState {
+    const state = this.#states.get(log) ?? {};
+    this.#states.set(log, state);
+    return state;
   }
 
   #isTiered(log: PartitionLog): boolean {
-    return log.config['remote.storage.enable'] || this.#context.partitionOf(log)?.state?.retainedFrom !== undefined;
+    return log.config['remote.storage.enable'] || this.#context.recordedStart(log).isTiered;
   }
 
   async #expire(log: PartitionLog, manifest?: Manifest): Promise<void> {
-    const surveyedMs = this.#deleted.get(log)?.surveyedMs ?? 0;
-    if (this.#options.runtime.clock.monotonicMs() - surveyedMs > rememberedMs) this.#deleted.delete(log);
+    const state = this.#stateOf(log);
+    const surveyedMs = state.deleted?.surveyedMs ?? 0;
+    if (this.#options.runtime.clock.monotonicMs() - surveyedMs > rememberedMs) state.deleted = undefined;
     const { withheld } = this.#context;
     const highWatermark = this.#options.highWatermarkOf(log);
     if (highWatermark === undefined) return;
-    if (this.#recording.has(log)) {
-      if ((this.#context.partitionOf(log)?.state?.deletedBelow ?? 0) <= log.logStartOffset)
+    if (state.isExpiring) {
+      if (this.#context.recordedStart(log).local <= log.logStartOffset)
         withheld.set(log, { reason: 'retention waits for the coordinators, which must record the deletion' });
       return;
     }
@@ -99,9 +115,11 @@ export class StartGate implements CleanupGate {
     if (dispute !== undefined) withheld.set(log, { reason: dispute });
     else if (withheld.get(log)?.retry === undefined) withheld.delete(log);
     if (end <= this.#expiry.startOf(log)) return this.#completeRecord(log);
-    this.#recording.add(log);
+    state.isExpiring = true;
     // Not awaited, so that the deletions of many logs share a write.
-    void this.#logFailure(log, this.deleteBefore(log, end, 'retention')).then(() => this.#recording.delete(log));
+    void this.#logFailure(log, this.deleteBefore(log, end, 'retention')).then(() => {
+      state.isExpiring = false;
+    });
   }
 
   /**
@@ -120,11 +138,7 @@ export class StartGate implements CleanupGate {
     const delay = this.delay.wait(log, offset);
     if (delay !== undefined) await delay;
     if (log.truncationsCount !== truncationsCount || log.lifecycle.isTruncating) return false;
-    await this.#delete(
-      log,
-      isRecorded ? offset : permittedStart(offset, retainedStart(context.partitionOf(log)?.state)),
-      reason,
-    );
+    await this.#delete(log, isRecorded ? offset : permittedStart(offset, context.recordedStart(log).retained), reason);
     return isRecorded;
   }
 
@@ -132,37 +146,37 @@ export class StartGate implements CleanupGate {
   follow(log: PartitionLog, leaderStart: number, isWanted: () => boolean, onAdvanced: () => void): void {
     const { withheld } = this.#context;
     if (withheld.get(log)?.retry !== undefined) withheld.delete(log);
-    this.#trailing.delete(log);
+    const state = this.#stateOf(log);
+    this.#trailing.delete(state);
     if (!isWanted()) return;
     const retry = (): void => this.follow(log, leaderStart, isWanted, onAdvanced);
-    const permitted = permittedStart(leaderStart, this.#context.deletedBelow(log));
-    if ((this.#context.localStartMax(log) ?? 0) < leaderStart) {
+    state.followAgain = retry;
+    const { retained, localMax } = this.#context.acceptedStart(log);
+    // Only `TierGate` removes retained records, because that needs evidence from the store.
+    const permitted = permittedStart(leaderStart, retained);
+    if (localMax < leaderStart) {
       const reason = `the log of the leader starts at offset ${leaderStart}, but no such deletion is recorded`;
       withheld.set(log, { reason, retry });
-    } else if (Math.max(permitted, log.logStartOffset) < leaderStart) this.#trailing.set(log, retry);
-    if (this.#postpones(log, permitted, retry)) return;
+    } else if (Math.max(permitted, log.logStartOffset) < leaderStart) this.#trailing.add(state);
+    if (state.isPostponed || this.#postpones(log, permitted)) return;
     void this.#logFailure(log, this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced));
   }
 
-  /** Every response of the leader repeats its log start, so only the latest `retry` is kept. */
-  #postpones(log: PartitionLog, offset: number, retry: () => void): boolean {
-    if (!this.#delayed.has(log)) {
-      const delay = this.delay.wait(log, offset);
-      if (delay === undefined) return false;
-      void delay.then(() => {
-        const latest = this.#delayed.get(log);
-        this.#delayed.delete(log);
-        latest?.();
-      });
-    }
-    this.#delayed.set(log, retry);
-    return true;
+  #postpones(log: PartitionLog, offset: number): boolean {
+    const state = this.#stateOf(log);
+    const delay = this.delay.wait(log, offset);
+    state.isPostponed = delay !== undefined;
+    void delay?.then(() => {
+      state.isPostponed = false;
+      state.followAgain?.();
+    });
+    return state.isPostponed;
   }
 
   /** Called on a leader after each fetch of a follower. */
   followerFetched(log: PartitionLog, starts: FollowerLogStarts): void {
-    if (log.logStartOffset === 0 || this.#context.partitionOf(log)?.state?.deletedBelow !== undefined) return;
-    this.#followerStarts.set(log, starts);
+    if (log.logStartOffset === 0 || this.#context.recordedStart(log).isLocalRecorded) return;
+    this.#stateOf(log).followerStarts = starts;
     this.#completeRecord(log);
   }
 
@@ -173,7 +187,7 @@ export class StartGate implements CleanupGate {
   confirmedStart(log: PartitionLog, starts: FollowerLogStarts): number {
     const { logStartOffset } = log;
     if (logStartOffset === 0 || this.#context.partitionOf(log)?.replicas.length === 1) return logStartOffset;
-    const recorded = permittedStart(logStartOffset, this.#context.deletedBelow(log));
+    const recorded = permittedStart(logStartOffset, this.#context.acceptedStart(log).retained);
     const others = recorded < logStartOffset ? this.#startsInSync(log, starts) : [];
     return others.length === 0 ? recorded : Math.max(recorded, Math.min(logStartOffset, ...others));
   }
@@ -189,7 +203,7 @@ export class StartGate implements CleanupGate {
   /** Called when the log of another replica starts earlier. Records that were lost instead of deleted are repaired. */
   compare(log: PartitionLog, otherId: number, otherStart: number): void {
     const { logStartOffset: offset, directory: file } = log;
-    if (!hasLostStart(offset, otherStart, this.#context.localStartMax(log))) return;
+    if (!hasLostStart(offset, otherStart, this.#context.acceptedStart(log))) return;
     const other = this.#context.partitionOf(log)?.state?.isr.find(({ brokerId }) => brokerId === otherId);
     if (other === undefined || !isAlive(this.#options.image(), other)) return;
     const reason = `the log starts at ${offset} without a recorded deletion, and that of broker ${otherId} at ${otherStart}`;
@@ -198,24 +212,28 @@ export class StartGate implements CleanupGate {
 
   /** Starts the record after an upgrade or a restore, and keeps it current for the later replicas of a single one. */
   #completeRecord(log: PartitionLog): void {
-    const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
-    if (state?.leader !== this.#options.brokerId || this.#completing.has(log)) return;
+    const partition = this.#context.partitionOf(log);
+    const state = this.#stateOf(log);
+    if (partition?.state?.leader !== this.#options.brokerId || state.isCompleting) return;
+    const { isTiered, isLocalRecorded, local } = this.#context.recordedStart(log);
     // The local start of a tiered log is no deletion. `TierGate` records it.
-    if (state.retainedFrom !== undefined) return;
+    if (isTiered) return;
     let start: number | undefined;
-    if (log.logStartOffset === 0 || replicas.length === 1) start = log.logStartOffset;
-    else if (state.deletedBelow === undefined)
-      start = agreedStart(log.logStartOffset, this.#startsInSync(log, this.#followerStarts.get(log)));
-    if (start === undefined || start <= (state.deletedBelow ?? -1)) return;
-    this.#completing.add(log);
-    void this.#record(log, start).then(() => this.#completing.delete(log));
+    if (log.logStartOffset === 0 || partition.replicas.length === 1) start = log.logStartOffset;
+    else if (!isLocalRecorded) start = agreedStart(log.logStartOffset, this.#startsInSync(log, state.followerStarts));
+    if (start === undefined || (isLocalRecorded && start <= local)) return;
+    state.isCompleting = true;
+    void this.#record(log, start).then(() => {
+      state.isCompleting = false;
+    });
   }
 
   async #record(log: PartitionLog, offset: number): Promise<boolean> {
     for (let attempt = 0; attempt < recordAttempts; attempt++) {
-      const recorded = retainedStart(this.#context.partitionOf(log)?.state);
-      if ((recorded ?? -1) >= offset) return true;
-      if (!this.#context.areRemovalsRecorded && recorded === undefined) break;
+      const { isTiered, isLocalRecorded, retained } = this.#context.recordedStart(log);
+      const hasRecord = isTiered || isLocalRecorded;
+      if (hasRecord && retained >= offset) return true;
+      if (!hasRecord && !this.#context.areRemovalsRecorded) break;
       if (await this.#context.changeState(log, (before) => recordDeletion(before, offset))) return true;
     }
     return false;
@@ -225,25 +243,22 @@ export class StartGate implements CleanupGate {
   #survey(log: PartitionLog, offset: number): Promise<void> {
     const { runtime, logger } = this.#options;
     const { topic, partition } = log;
-    return new Promise((resolve) => {
-      const timer = runtime.timers.after(surveyMsMax, resolve);
-      void this.deletionsOf(log)
-        .survey(log, offset, runtime.clock.monotonicMs())
-        .catch((err: unknown) => logger.debug({ topic, partition, err }, 'could not count the records of a deletion'))
-        .then(() => {
-          timer.cancel();
-          resolve();
-        });
-    });
+    const survey = this.deletionsOf(log).survey(log, offset, runtime.clock.monotonicMs());
+    return within({ runtime }, surveyMsMax, survey).catch((err: unknown) =>
+      logger.debug({ topic, partition, err }, 'could not count the records of a deletion'),
+    );
   }
 
   /** Every response of the leader repeats its log start, so calls share a deletion in progress. */
   async #delete(log: PartitionLog, offset: number, reason: string): Promise<void> {
-    const running = this.#deleting.get(log);
+    const state = this.#stateOf(log);
+    const running = state.deletion;
     if (offset <= (running?.offset ?? log.logStartOffset)) return running?.done;
     const permit = this.#context.announce(log, log.logStartOffset, offset, reason);
-    const done = log.lifecycle.deleteRecordsBefore(permit, offset).finally(() => this.#deleting.delete(log));
-    this.#deleting.set(log, { offset, done });
+    const done = log.lifecycle.deleteRecordsBefore(permit, offset).finally(() => {
+      state.deletion = undefined;
+    });
+    state.deletion = { offset, done };
     return done;
   }
 
