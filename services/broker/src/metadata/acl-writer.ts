@@ -1,5 +1,5 @@
 import type { CoordinatorSession, WriteOperation, Zxid } from '@naru/coordinator-client';
-import { type Clock, sleep, type Timers } from '@naru/runtime';
+import { type Clock, type Timers, within } from '@naru/runtime';
 import { type AclEntry, patternKey, type ResourceAcls, type ResourcePattern } from './acl.ts';
 import { encodeAcls } from './acl-codec.ts';
 import { isCoordinatorError } from './coordinator-errors.ts';
@@ -90,20 +90,11 @@ export class AclWriter {
 
   /** Without a connection to the coordinators, a write would wait beyond the client's deadline. */
   async #within<Result>(deadlineMs: number, start: () => Promise<Result>): Promise<Result> {
-    const { timers, clock } = this.#options;
-    const patience = new AbortController();
-    const late = sleep(timers, Math.max(0, deadlineMs - clock.monotonicMs()), patience.signal);
-    try {
-      return await Promise.race([
-        start(),
-        late.then(
-          () => Promise.reject(lateError()),
-          () => new Promise<never>(() => {}),
-        ),
-      ]);
-    } finally {
-      patience.abort();
-    }
+    const remainingMs = Math.max(0, deadlineMs - this.#options.clock.monotonicMs());
+    const work = start().then((result) => ({ result }));
+    const done = await within({ runtime: this.#options }, remainingMs, work);
+    if (done === undefined) throw lateError();
+    return done.result;
   }
 }
 

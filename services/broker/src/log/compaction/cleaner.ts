@@ -1,6 +1,14 @@
 import type { Logger } from '@naru/observability';
 import { RecordError } from '@naru/record';
-import { isDiskError, isDiskShortage, type Runtime, sleep, WorkerError, type Workers, workersOf } from '@naru/runtime';
+import {
+  isDiskError,
+  isDiskShortage,
+  RateLimit,
+  type Runtime,
+  WorkerError,
+  type Workers,
+  workersOf,
+} from '@naru/runtime';
 import { isCompacted } from '../log-config.ts';
 import { StorageError } from '../log-errors.ts';
 import type { PartitionLog } from '../partition-log.ts';
@@ -13,9 +21,6 @@ export interface CompactionPermit extends RemovalPermit, Pick<PassOptions, 'befo
   /** Whether tombstones and transaction markers may be removed. */
   readonly isFullyReplicated: boolean;
 }
-
-/** The window over which the I/O limit is enforced, in milliseconds. */
-const throttleWindowMs = 1_000;
 
 export interface CleanerSettings {
   /** `log.cleaner.backoff.ms`: the delay after a round that left nothing to clean. */
@@ -80,11 +85,11 @@ export class LogCleaner {
   #isStopped = false;
   #round: Promise<void> | undefined;
   readonly #stopping = new AbortController();
-  #windowBytes = 0;
-  #windowStartMs = 0;
+  readonly #rate: RateLimit;
 
   constructor(options: LogCleanerOptions) {
     this.#options = options;
+    this.#rate = new RateLimit(options.runtime, () => options.settings.ioBytesPerSecondMax);
     this.#workers = workersOf(options.runtime);
   }
 
@@ -218,16 +223,6 @@ export class LogCleaner {
   /** Waits when more bytes were read than the I/O limit allows. */
   async #throttle(bytes: number): Promise<void> {
     if (this.#isStopped) throw new Stopped();
-    const { runtime, settings } = this.#options;
-    const nowMs = runtime.clock.monotonicMs();
-    const elapsedMs = nowMs - this.#windowStartMs;
-    const allowedMs = (this.#windowBytes / settings.ioBytesPerSecondMax) * 1000;
-    if (elapsedMs > throttleWindowMs && allowedMs <= elapsedMs) {
-      this.#windowStartMs = nowMs;
-      this.#windowBytes = 0;
-    }
-    this.#windowBytes += bytes;
-    const dueMs = this.#windowStartMs + (this.#windowBytes / settings.ioBytesPerSecondMax) * 1000;
-    if (dueMs - nowMs >= 1) await sleep(runtime.timers, dueMs - nowMs, this.#stopping.signal);
+    await this.#rate.take(bytes, this.#stopping.signal);
   }
 }

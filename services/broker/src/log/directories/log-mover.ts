@@ -1,4 +1,4 @@
-import { isDiskError, sleep } from '@naru/runtime';
+import { isDiskError, RateLimit } from '@naru/runtime';
 import { type PartitionName, partitionDirectoryName } from '../files/partition-directory.ts';
 import type { LogDirectory } from '../log-directory.ts';
 import { StorageError } from '../log-errors.ts';
@@ -16,7 +16,7 @@ const reserveBytes = 16 * mebibyte;
 const passesPerTurn = 8;
 /** The data that may be copied while syncs pause grows by 1 MiB with each pass, up to this limit. */
 const pausedBytesMax = 32 * mebibyte;
-/** The time of one throttled chunk, and the largest delay that the throttle makes up for. */
+/** The time of one throttled chunk. */
 const chunkMs = 100;
 
 /** Runs `work` after all earlier changes of the same partition. */
@@ -34,10 +34,11 @@ export class LogMover {
   #copying: { readonly move: LogMove; readonly ended: Promise<unknown> } | undefined;
   #isRunning = false;
   #isStopped = false;
-  #dueMs = Number.NEGATIVE_INFINITY;
+  readonly #rate: RateLimit;
 
   constructor(options: LogManagerOptions, registry: LogRegistry, directories: DataDirectories, serialize: Serialize) {
     this.#options = options;
+    this.#rate = new RateLimit(options.runtime, () => this.#bytesPerSecond);
     this.#registry = registry;
     this.#directories = directories;
     this.#serialize = serialize;
@@ -206,19 +207,20 @@ export class LogMover {
     if (move.log.state.kind !== 'open') throw new StorageError('closed', `the log is ${move.log.state.kind}`);
   }
 
+  get #bytesPerSecond(): number {
+    return Math.max(1, this.#options.several?.moveBytesPerSecond() ?? Number.POSITIVE_INFINITY);
+  }
+
   #paceOf(move: LogMove): CopyPace {
-    const { runtime, several } = this.#options;
-    const bytesPerMs = (): number => Math.max(1, several?.moveBytesPerSecond() ?? Number.POSITIVE_INFINITY) / 1_000;
+    const bytesPerMs = (): number => this.#bytesPerSecond / 1_000;
     return {
       get chunkBytes() {
         return Math.min(mebibyte, Math.ceil(bytesPerMs() * chunkMs));
       },
       copied: async (bytes) => {
-        const nowMs = runtime.clock.monotonicMs();
         this.counts.copiedBytes += bytes;
         // The rate may have been lowered since the size of this chunk was chosen.
-        this.#dueMs = Math.max(this.#dueMs, nowMs - chunkMs) + Math.min(bytes / bytesPerMs(), 1_000);
-        if (this.#dueMs - nowMs >= 1) await sleep(runtime.timers, this.#dueMs - nowMs);
+        await this.#rate.take(Math.min(bytes, this.#bytesPerSecond));
         this.#assertWanted(move);
       },
     };

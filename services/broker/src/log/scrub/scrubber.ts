@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { isDiskError, type Runtime, sleep } from '@naru/runtime';
+import { isDiskError, RateLimit, type Runtime, sleep } from '@naru/runtime';
 import type { LogDamage } from '../log-types.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { ReadBuffer } from '../segment/read-buffer.ts';
@@ -80,14 +80,14 @@ export class Scrubber {
   readonly #findings = new Map<PartitionLog, Finding>();
   readonly #stopping = new AbortController();
   readonly #running: Promise<void>;
-  /** The bytes processed since the throttle last delayed the scrubber. */
-  #unpaidBytes = 0;
+  readonly #rate: RateLimit;
   #savedAtMs = 0;
   #attendedAtMs = 0;
 
   /** Starts scrubbing. */
   constructor(options: ScrubberOptions) {
     this.#options = options;
+    this.#rate = new RateLimit(options.runtime, () => options.settings.ioBytesPerSecondMax);
     this.#position = new ScrubPosition(options.runtime.disk, options.directory, options.logger);
     this.#running = this.#run().catch((error: unknown) => {
       if (!this.#stopping.signal.aborted) throw error;
@@ -202,14 +202,8 @@ export class Scrubber {
     const { settings } = this.#options;
     this.#stopping.signal.throwIfAborted();
     if (!settings.isEnabled) await this.#waitUntil(() => true);
-    this.#unpaidBytes += costBytes;
-    for (;;) {
-      const bytesPerMs = settings.ioBytesPerSecondMax / 1_000;
-      const pauseMs = Math.min(tickMs, Math.floor(this.#unpaidBytes / bytesPerMs));
-      if (pauseMs < pauseMsMin) return;
-      this.#unpaidBytes -= pauseMs * bytesPerMs;
-      await this.#sleep(pauseMs);
-    }
+    for (let owedMs = this.#rate.charge(costBytes); owedMs >= pauseMsMin; owedMs = this.#rate.charge(0))
+      await this.#sleep(Math.min(tickMs, owedMs));
   }
 
   /** Sleeps at least once, and for as long as scrubbing is disabled. */

@@ -2,7 +2,7 @@ import type { Setting, Settings } from '@naru/config';
 import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import type { broker } from '@naru/rpc';
-import type { Clock, Deadlines, Random } from '@naru/runtime';
+import type { Clock, Deadlines, Random, Runtime } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
 import type { TopicDone } from '../../controller/controller-term.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
@@ -169,6 +169,7 @@ export interface AclDependencies {
 
 export interface DeleteRecordsDependencies {
   readonly replicas: ReplicaManager;
+  readonly runtime: Pick<Runtime, 'timers'>;
   readonly deadlines: Deadlines;
   readonly publisher: MetadataPublisher;
 }

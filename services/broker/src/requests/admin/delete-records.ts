@@ -1,6 +1,6 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
-import type { Deadlines, Expiring } from '@naru/runtime';
+import { type Expiring, within } from '@naru/runtime';
 import { isInternalTopic } from '../../controller/core/topic-name.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import { isAlive, type MetadataImage, memberOf } from '../../metadata/metadata-image.ts';
@@ -109,11 +109,7 @@ async function deleteFrom(
     return refused(requested, codeOf['out-of-range'], `The partition ends at offset ${partition.highWatermark}.`);
   }
   try {
-    const isRecorded = await within(
-      deps.deadlines,
-      Math.max(timeoutMs, recordMsMin),
-      partition.deleteRecordsBefore(offset),
-    );
+    const isRecorded = await within(deps, Math.max(timeoutMs, recordMsMin), partition.deleteRecordsBefore(offset));
     if (!isRecorded) return refused(requested, codeOf[isRecorded === undefined ? 'timed-out' : 'not-leader']);
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
@@ -125,15 +121,6 @@ async function deleteFrom(
   const outcome = await new LowWatermarkWait(deps, partition, offset).within(timeoutMs);
   if (outcome !== 'reached') return refused(requested, codeOf[outcome]);
   return { ...refused(requested, errorCodes.NONE), lowWatermark: lowWatermarkOf(partition, deps.publisher.image) };
-}
-
-/** Resolves with undefined after the timeout. */
-function within<Result>(deadlines: Deadlines, timeoutMs: number, work: Promise<Result>): Promise<Result | undefined> {
-  return new Promise((resolve, reject) => {
-    const waiter: Expiring = { expired: () => resolve(undefined) };
-    const slot = deadlines.set(waiter, timeoutMs);
-    void work.then(resolve, reject).then(() => deadlines.clear(waiter, slot));
-  });
 }
 
 /** The lowest log start offset of all live replicas, or -1 while a replica has not reported its offset. */
