@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect } from 'vitest';
-import { type ListedObject, type ObjectStore, objectStoreOf } from '../object-store/object-store.ts';
+import { checkObject, type ListedObject, type ObjectStore, objectStoreOf } from '../object-store/object-store.ts';
 import { inWorld } from './in-world.ts';
 import type { MakeWorld, World } from './world.ts';
 
@@ -34,9 +34,23 @@ const cases: Record<string, (store: ObjectStore) => Promise<void>> = {
     const keys = ['B', 'a/1/x', 'a/10/x', 'a/2', 'ab', 'b/1'];
     for (const key of keys.toReversed()) await store.put(key, Buffer.from(key));
     for (const prefix of ['', 'a', 'a/', 'a/1', 'a/1/', 'a/2', 'c/']) {
-      const expected = keys.filter((key) => key.startsWith(prefix)).map((key) => ({ key, size: key.length }));
+      const expected = keys
+        .filter((key) => key.startsWith(prefix))
+        .map((key) => ({ key, size: key.length, isArchived: false }));
       expect(await listAll(store, prefix)).toEqual(expected);
     }
+  },
+
+  async 'a check finds a missing object and every wrong size'(store) {
+    const sizes = [0, 1, 2, 5];
+    for (const size of sizes) {
+      expect(await checkObject(store, `${size}`, size)).toBe('not-found');
+      await store.put(`${size}`, randomBytes(size));
+      for (const expected of sizes)
+        expect(await checkObject(store, `${size}`, expected)).toBe(expected === size ? 'readable' : 'wrong-size');
+    }
+    store.close();
+    await expect(checkObject(store, '1', 1)).rejects.toMatchObject({ code: 'unavailable' });
   },
 
   async 'a key cannot lead out of the store'(store) {

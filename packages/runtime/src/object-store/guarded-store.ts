@@ -63,7 +63,10 @@ export class GuardedStore implements ObjectStore {
   }
 
   delete(key: string): Promise<void> {
-    return this.#request(`delete ${key}`, (signal) => this.#backend.delete(validKey(key), signal));
+    return this.#request(`delete ${key}`, (signal) => this.#backend.delete(validKey(key), signal)).catch((error) => {
+      // Google's store responds to a repeated deletion in this way.
+      if (error.code !== 'not-found') throw error;
+    });
   }
 
   close(): void {

@@ -34,11 +34,15 @@ export interface ByteRange {
 export interface ListedObject {
   readonly key: string;
   readonly size: number;
+  /** Its storage class is an archive. Only a read shows the archive tiers of S3's Intelligent-Tiering. */
+  readonly isArchived: boolean;
 }
 
 export type ObjectStoreErrorCode =
   /** The store has responded that it does not have the object. */
   | 'not-found'
+  /** The object exists, but cannot be read until an operator has retrieved it from an archive. */
+  | 'archived'
   /** The bucket does not exist, or the directory is not a store. */
   | 'no-store'
   /** The credentials are missing or wrong, or do not permit the request. */
@@ -60,6 +64,22 @@ export class ObjectStoreError extends Error {
 
 export function isObjectStoreError(error: unknown, code?: ObjectStoreErrorCode): error is ObjectStoreError {
   return error instanceof ObjectStoreError && (code === undefined || error.code === code);
+}
+
+export type ObjectStatus = 'readable' | 'not-found' | 'archived' | 'wrong-size';
+
+/**
+ * Checks an object, but not its content, by reading across its expected end. That is one request for a byte or two, and
+ * unlike the response to HEAD, its errors have a reason. Throws `ObjectStoreError` if the store gives no evidence.
+ */
+export async function checkObject(store: Pick<ObjectStore, 'get'>, key: string, size: number): Promise<ObjectStatus> {
+  const start = Math.max(0, size - 1);
+  try {
+    return start + (await store.get(key, { start, length: 2 })).length === size ? 'readable' : 'wrong-size';
+  } catch (error) {
+    if (isObjectStoreError(error) && (error.code === 'not-found' || error.code === 'archived')) return error.code;
+    throw error;
+  }
 }
 
 export interface ObjectStoreAccess {

@@ -31,6 +31,8 @@ export class SimulatedBucket {
   faults: BucketFaults = {};
   /** Overrides `faults` for the node of that name. */
   readonly faultsOf = new Map<string, BucketFaults>();
+  /** The keys of the objects that cannot be read. A write replaces such an object with a readable one. */
+  readonly archived = new Set<string>();
   readonly #loop: EventLoop;
   readonly #random: SeededRandom;
 
@@ -43,6 +45,16 @@ export class SimulatedBucket {
   heal(): void {
     this.faults = {};
     this.faultsOf.clear();
+  }
+
+  lose(key: string): void {
+    assert(this.objects.has(key), `${key} does not exist`);
+    this.#replace(key, undefined);
+  }
+
+  archive(key: string): void {
+    assert(this.objects.has(key), `${key} does not exist`);
+    this.archived.add(key);
   }
 
   /** Flips a bit in the byte at `position`. */
@@ -58,21 +70,30 @@ export class SimulatedBucket {
     return {
       put: (key, bytes) => {
         const copy = Buffer.from(bytes);
-        return this.#request(process, 'write', () => void this.objects.set(key, copy));
+        return this.#request(process, 'write', () => this.#replace(key, copy));
       },
       get: async (key, range) => {
         const bytes = await this.#request(process, 'read', () => this.objects.get(key));
         if (!bytes) throw new ObjectStoreError('not-found', 'the object does not exist');
+        if (this.archived.has(key)) throw new ObjectStoreError('archived', 'the object is archived');
         return Buffer.from(range ? bytes.subarray(range.start, range.start + range.length) : bytes);
       },
       list: (prefix, token) => this.#request(process, 'read', () => this.#page(prefix, token ?? '')),
-      delete: (key) => this.#request(process, 'write', () => void this.objects.delete(key)),
+      delete: (key) => this.#request(process, 'write', () => this.#replace(key, undefined)),
     };
+  }
+
+  #replace(key: string, bytes: Buffer | undefined): void {
+    this.archived.delete(key);
+    if (bytes === undefined) this.objects.delete(key);
+    else this.objects.set(key, bytes);
   }
 
   #page(prefix: string, afterKey: string): ListingPage {
     const keys = [...this.objects.keys()].filter((key) => key.startsWith(prefix) && key > afterKey).sort();
-    const objects = keys.slice(0, pageSize).map((key) => ({ key, size: this.objects.get(key)?.length ?? 0 }));
+    const objects = keys
+      .slice(0, pageSize)
+      .map((key) => ({ key, size: this.objects.get(key)?.length ?? 0, isArchived: this.archived.has(key) }));
     return { objects, next: keys[pageSize - 1] };
   }
 

@@ -3,6 +3,7 @@ import { mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/p
 import { dirname, join } from 'node:path';
 import type { ListingPage, StoreBackend } from '../../object-store/guarded-store.ts';
 import { type ByteRange, type ListedObject, ObjectStoreError } from '../../object-store/object-store.ts';
+import { spaceOf } from '../reserve-file.ts';
 
 /** Distinguishes a store from the empty mount point that remains without its file system. `cp DIR/*` copies it. */
 const markerName = '@naru-store';
@@ -42,11 +43,13 @@ export class DirectoryBackend implements StoreBackend {
     return request(signal, async () => {
       await this.#requireMarker();
       await this.#requireSpace(bytes.length);
-      const upload = join(await this.#uploadsDirectory(), randomUUID());
+      const upload = join(this.#root, uploadsName, randomUUID());
+      await mkdir(dirname(upload), { recursive: true });
       const path = join(this.#root, key);
       const publish = (): Promise<void> => mkdir(dirname(path), { recursive: true }).then(() => rename(upload, path));
       try {
         await writeDurably(upload, bytes);
+        if (!this.#hasRemovedAbandoned) await this.#removeAbandoned(upload);
         // A concurrent deletion removes the directory if it finds it empty.
         await publish().catch(publish);
       } catch (error) {
@@ -104,7 +107,7 @@ export class DirectoryBackend implements StoreBackend {
         if (key > afterKey || afterKey.startsWith(key)) yield* this.#walk(key, afterKey);
       } else if (key > afterKey) {
         const found = await stat(join(this.#root, key)).catch(ignoreMissing);
-        if (found) yield { key, size: found.size };
+        if (found) yield { key, size: found.size, isArchived: false };
       }
     }
   }
@@ -116,23 +119,21 @@ export class DirectoryBackend implements StoreBackend {
   }
 
   async #requireSpace(bytes: number): Promise<void> {
-    const { bavail, blocks, bsize } = await statfs(this.#root);
+    const { freeBytes, totalBytes } = spaceOf(await statfs(this.#root));
     // Some network file systems report no size.
-    if (blocks === 0 || bavail * bsize - bytes >= Math.min(reserve.bytes, blocks * bsize * reserve.share)) return;
-    throw new Error(`the file system is nearly full, with ${Math.floor((bavail * bsize) / 2 ** 20)} MiB left`);
+    if (totalBytes === 0 || freeBytes - bytes >= Math.min(reserve.bytes, totalBytes * reserve.share)) return;
+    throw new Error(`the file system is nearly full, with ${Math.floor(freeBytes / 2 ** 20)} MiB left`);
   }
 
-  /** The first call also removes the incomplete files of processes that were killed. */
-  async #uploadsDirectory(): Promise<string> {
-    const directory = join(this.#root, uploadsName);
-    await mkdir(directory, { recursive: true });
-    if (this.#hasRemovedAbandoned) return directory;
+  /** Removes the uploads of killed processes. A new file tells the time, because a file server has its own clock. */
+  async #removeAbandoned(newUpload: string): Promise<void> {
     this.#hasRemovedAbandoned = true;
+    const directory = dirname(newUpload);
+    const nowMs = (await stat(newUpload)).mtimeMs;
     for (const name of await readdir(directory)) {
       const found = await stat(join(directory, name)).catch(ignoreMissing);
-      if (found && Date.now() - found.mtimeMs > abandonedAfterMs) await rm(join(directory, name), { force: true });
+      if (found && nowMs - found.mtimeMs > abandonedAfterMs) await rm(join(directory, name), { force: true });
     }
-    return directory;
   }
 }
 

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdirSync, mkdtempDisposableSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { GuardedStore } from '../../object-store/guarded-store.ts';
 import { parseStoreUrl } from '../../object-store/location.ts';
-import type { ObjectStore } from '../../object-store/object-store.ts';
+import { checkObject, type ObjectStore } from '../../object-store/object-store.ts';
 import { nodeTimers } from '../timers.ts';
 import { openObjectStore } from './open.ts';
 import { S3Backend } from './s3.ts';
@@ -100,4 +100,62 @@ test('a web server is neither an empty store nor evidence of a missing object', 
   });
   await expect(Array.fromAsync(store.list(''))).rejects.toMatchObject({ code: 'misconfigured' });
   await expect(store.get('a')).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+const errorOf = (code: string): string => `<Error><Code>${code}</Code><Message>refused</Message></Error>`;
+
+test('no request fails when the file of credentials has a new key and the old one is revoked', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'naru-keys-'));
+  const file = join(directory.path, 'credentials');
+  let valid = '';
+  const store = await storeBehind(({ headers }, response) => {
+    if (headers.authorization?.includes(`Credential=${valid}/`)) response.end(valid);
+    else response.writeHead(403).end(errorOf('InvalidAccessKeyId'));
+  });
+  vi.stubEnv('AWS_ACCESS_KEY_ID', undefined).stubEnv('AWS_SECRET_ACCESS_KEY', undefined);
+  vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', file).stubEnv('AWS_CONFIG_FILE', join(directory.path, 'config'));
+  const install = (): void => writeFileSync(file, `[default]\naws_access_key_id=${valid}\naws_secret_access_key=s\n`);
+  for (valid of ['first', 'second']) {
+    install();
+    expect((await Promise.all([store.get('a'), store.get('b')])).map(String)).toEqual([valid, valid]);
+  }
+  // The revocation comes first this time.
+  valid = 'third';
+  await expect(store.get('a')).rejects.toMatchObject({ code: 'denied' });
+  install();
+  await expect.poll(() => store.get('a').then(String), { interval: 250 }).toBe('third');
+});
+
+test('reads and listings report an archived object', async () => {
+  const entries = ['DEEP_ARCHIVE', 'GLACIER', 'GLACIER_IR', 'STANDARD'].map(
+    (name) => `<Contents><Key>${name}</Key><Size>1</Size><StorageClass>${name}</StorageClass></Contents>`,
+  );
+  const store = await storeBehind(({ url }, response) => {
+    if (!url?.includes('list-type')) response.writeHead(403).end(errorOf('InvalidObjectState'));
+    else response.end(`<ListBucketResult><IsTruncated>false</IsTruncated>${entries.join('')}</ListBucketResult>`);
+  });
+  expect(await Array.fromAsync(store.list(''), ({ isArchived }) => isArchived)).toEqual([true, true, false, false]);
+  await expect(store.get('GLACIER')).rejects.toThrow('is archived; retrieve it');
+  expect(await checkObject(store, 'GLACIER', 1)).toBe('archived');
+});
+
+test('a deletion ignores a missing object, but not a missing bucket', async () => {
+  const codes = ['NoSuchKey', 'NoSuchBucket'];
+  const store = await storeBehind((_, response) => response.writeHead(404).end(errorOf(codes.shift() ?? '')));
+  await store.delete('a');
+  await expect(store.delete('a')).rejects.toMatchObject({ code: 'no-store' });
+});
+
+test.each([-30, 30])('a clock that is off by %i days removes exactly the abandoned uploads', async (days) => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'naru-store-'));
+  const uploads = join(directory.path, '.uploads');
+  mkdirSync(uploads);
+  for (const name of ['abandoned', 'running']) writeFileSync(join(uploads, name), '');
+  utimesSync(join(uploads, 'abandoned'), 0, new Date(Date.now() - 2 * 86_400_000));
+  const wrongMs = Date.now() + days * 86_400_000;
+  using _ = vi.spyOn(Date, 'now').mockReturnValue(wrongMs);
+  const store = openObjectStore(`file://${directory.path}`);
+  await store.prepare();
+  await store.put('a', Buffer.from('1'));
+  expect(readdirSync(uploads)).toEqual(['running']);
 });

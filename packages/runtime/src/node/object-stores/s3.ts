@@ -10,12 +10,17 @@ import { importPeer } from '../import-peer.ts';
 
 /** Hashing this much occupies the event loop for less than a millisecond. */
 const hashSliceBytes = 128 * 1024;
+/** Resolving credentials can take requests of its own, which a lack of permissions must not multiply. */
+const renewalMsMin = 1_000;
+const archiveClasses = ['GLACIER', 'DEEP_ARCHIVE'];
 
 /** A bucket of Amazon S3 or a compatible server. AWS's library finds the credentials in the environment. */
 export class S3Backend implements StoreBackend {
   readonly #location: StoreLocation;
   readonly #prefix: string;
+  #library: typeof Aws | undefined;
   #client: Aws.S3 | undefined;
+  #renewedMs = Number.NEGATIVE_INFINITY;
 
   constructor(location: StoreLocation) {
     this.#location = location;
@@ -55,7 +60,11 @@ export class S3Backend implements StoreBackend {
       throw new ObjectStoreError('misconfigured', 'the response is not a listing of S3; check the endpoint');
     }
     return {
-      objects: Contents.map(({ Key = '', Size = 0 }) => ({ key: Key.slice(this.#prefix.length), size: Size })),
+      objects: Contents.map(({ Key = '', Size = 0, StorageClass = '' }) => ({
+        key: Key.slice(this.#prefix.length),
+        size: Size,
+        isArchived: archiveClasses.includes(StorageClass),
+      })),
       next: IsTruncated ? NextContinuationToken : undefined,
     };
   }
@@ -73,19 +82,29 @@ export class S3Backend implements StoreBackend {
   }
 
   async #call<Result>(permission: string, call: (client: Aws.S3) => Promise<Result>): Promise<Result> {
-    if (!this.#client) {
-      const library = await importPeer<typeof Aws>('@aws-sdk/client-s3', {
-        missing: (message) => new ObjectStoreError('misconfigured', message),
-      });
-      this.#client ??= createClient(library, this.#location);
-    }
-    return call(this.#client).catch((error) => {
-      throw toStoreError(error, permission);
+    this.#library ??= await importPeer<typeof Aws>('@aws-sdk/client-s3', {
+      missing: (message) => new ObjectStoreError('misconfigured', message),
     });
+    this.#client ??= createClient(this.#library, this.#location);
+    for (let isRetry = false; ; isRetry = true) {
+      const client: Aws.S3 = this.#client;
+      try {
+        return await call(client);
+      } catch (cause) {
+        const error = toStoreError(cause as Error, permission);
+        if (error.code !== 'denied' || isRetry) throw error;
+        // The keys may have been rotated. A client keeps its first ones.
+        if (this.#client !== client) continue;
+        if (performance.now() - this.#renewedMs < renewalMsMin) throw error;
+        this.#renewedMs = performance.now();
+        this.#client = createClient(this.#library, this.#location, client);
+      }
+    }
   }
 }
 
-function createClient({ S3 }: typeof Aws, location: StoreLocation): Aws.S3 {
+/** The client shares the connections of `previous`, whose requests may still be running. */
+function createClient({ S3 }: typeof Aws, location: StoreLocation, previous?: Aws.S3): Aws.S3 {
   const { env } = process;
   const endpoint = location.endpoint || env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL;
   const client = new S3({
@@ -95,6 +114,8 @@ function createClient({ S3 }: typeof Aws, location: StoreLocation): Aws.S3 {
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     ...(endpoint ? { endpoint, forcePathStyle: true } : {}),
+    // Without `ignoreCache`, the library reads a file of credentials once per process.
+    ...(previous && { requestHandler: previous.config.requestHandler, ignoreCache: true }),
   });
   // The signature covers Content-MD5. The library would hash the body again, and block the event loop meanwhile.
   client.middlewareStack.add(
@@ -135,11 +156,15 @@ function toStoreError(error: NodeJS.ErrnoException, permission: string): ObjectS
   // A status of 404 alone may come from a proxy, and is no evidence that the object is missing.
   if (name === 'NoSuchKey') return new ObjectStoreError('not-found', 'the object does not exist');
   if (name === 'NoSuchBucket') return new ObjectStoreError('no-store', 'the bucket does not exist; check its name');
+  if (name === 'InvalidObjectState') {
+    const advice = 'retrieve it, copy it to the standard storage class, and remove the rule that archives objects';
+    return new ObjectStoreError('archived', `the object is archived; ${advice}`);
+  }
   if (name === 'CredentialsProviderError') {
     const advice = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the host a role';
     return new ObjectStoreError('denied', `no credentials were found; ${advice}`);
   }
-  if (statusOf(error) === 401 || statusOf(error) === 403 || name === 'ExpiredToken') {
+  if (statusOf(error) === 401 || statusOf(error) === 403 || name === 'ExpiredToken' || name === 'InvalidToken') {
     return new ObjectStoreError('denied', `${name}; check that the credentials are valid and permit ${permission}`);
   }
   return new ObjectStoreError('unavailable', `${code}: ${message.split('\n')[0]}`);
