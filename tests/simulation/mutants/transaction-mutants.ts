@@ -62,8 +62,8 @@ export const transactionMutants: readonly Mutant[] = [
   {
     name: 'commit-the-offsets-of-an-aborted-transaction',
     file: 'services/broker/src/groups/coordinator/committed-state.ts',
-    line: "if (outcome === 'commit') this.apply(record, { offset, producerId: undefined });",
-    wrong: 'this.apply(record, { offset, producerId: undefined });',
+    line: "if (outcome === 'commit') this.apply(record, { offset, producerId: undefined }, true);",
+    wrong: 'this.apply(record, { offset, producerId: undefined }, true);',
     guard: 'row 49: T7',
     needsTransactions: true,
     known: { seed: 10, taken: 1 },

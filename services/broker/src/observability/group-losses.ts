@@ -1,14 +1,12 @@
-import type { GroupProblem } from '@naru/observability';
-import { groupBy } from '@naru/runtime';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
-import type { Loss } from '../groups/losses/shard-losses.ts';
+import type { RecentLoss } from '../groups/losses/loss-ranking.ts';
 import type { BrokerContext } from '../start/broker-context.ts';
 import { shown } from './conditions/condition-text.ts';
 import { groupSeriesMax } from './metrics/group-metrics.ts';
 import { sharePositions } from './share-positions.ts';
 
-/** A condition that nobody clears ends after this time without a further loss. */
-const reportedMs = 24 * 60 * 60 * 1_000;
+/** A report of conditions names no more groups than this. */
+const namedMax = 200;
 
 const kinds = [
   {
@@ -29,19 +27,26 @@ const kinds = [
   },
 ] as const;
 
-interface TopicLoss extends GroupProblem {
-  readonly count: number;
-}
+type Row = Omit<RecentLoss, 'losses'>;
 
 /** The conditions and the metrics of the alerts come from one list, so they begin and end together. */
-export function reportLosses({ health, metrics, runtime }: BrokerContext, coordinator: GroupCoordinator): void {
+export function reportLosses({ health, metrics }: BrokerContext, coordinator: GroupCoordinator): void {
+  const { ranking } = coordinator.losses;
   for (const kind of kinds) {
-    const recent = (): TopicLoss[] => lossesSince(coordinator.losses.all, kind, runtime.clock.wallMs() - reportedMs);
+    const recent = (): RecentLoss[] => ranking.largest(kind.field);
     health.conditions.inspect(kind.condition, {
-      groups: recent,
+      groups: () =>
+        recent()
+          .slice(0, namedMax)
+          .map(({ group, topic, count, losses }) => {
+            const partitions = shown(losses.partitions(kind.field).map((partition) => `${topic}-${partition}`));
+            return { group, topic, text: `group ${group} ${kind.text(count, partitions)}` };
+          }),
       trouble: () => {
-        const [largest] = recent();
-        return largest && `a group ${kind.text(largest.count, largest.topic)}`;
+        const [largest, ...others] = recent();
+        const count = others.length + ranking.omitted[kind.field];
+        const rest = count < namedMax ? '' : `, and \`naru losses\` lists ${count} more such losses`;
+        return largest && `a group ${kind.text(largest.count, largest.topic)}${rest}`;
       },
     });
     metrics.table({
@@ -55,29 +60,20 @@ export function reportLosses({ health, metrics, runtime }: BrokerContext, coordi
 }
 
 /** A group without a loss has the value 0, which differs from a missing metric. At the limit, losses come first. */
-function withZeros(losses: readonly TopicLoss[], coordinator: GroupCoordinator): Omit<TopicLoss, 'text'>[] {
-  const reported = new Set(losses.map(({ group, topic }) => `${topic}/${group}`));
-  const ofConsumers = coordinator.shards.flatMap(({ committed }) =>
-    [...committed.groupsWithOffsets].flatMap((group) =>
-      Array.from(committed.offsetsOf(group).keys(), (topic) => ({ group, topic })),
-    ),
-  );
-  const zeros = [...ofConsumers, ...sharePositions(coordinator, coordinator.publisher.image)]
-    .filter(({ group, topic }) => !reported.has(`${topic}/${group}`))
-    .map(({ group, topic }) => ({ group, topic, count: 0 }));
-  return [...losses, ...zeros].slice(0, groupSeriesMax);
+function withZeros(losses: readonly Row[], coordinator: GroupCoordinator): Row[] {
+  const rows = new Map(losses.map((row) => [`${row.topic}/${row.group}`, row]));
+  for (const { group, topic } of positionsOf(coordinator)) {
+    if (rows.size >= groupSeriesMax) break;
+    if (!rows.has(`${topic}/${group}`)) rows.set(`${topic}/${group}`, { group, topic, count: 0 });
+  }
+  return [...rows.values()];
 }
 
-/** The sums by group and topic, the largest first. */
-function lossesSince(all: readonly Loss[], { field, text }: (typeof kinds)[number], sinceMs: number): TopicLoss[] {
-  const own = all.filter((loss) => loss[field] > 0).sort((a, b) => a.partition - b.partition);
-  return [...groupBy(own, ({ group, topic }) => `${topic}/${group}`).values()]
-    .filter((losses) => losses.some((loss) => loss[`${field}Ms`] > sinceMs))
-    .map((losses) => {
-      const { group, topic } = losses[0] as Loss;
-      const count = losses.reduce((sum, loss) => sum + loss[field], 0);
-      const partitions = shown(losses.map(({ partition }) => `${topic}-${partition}`));
-      return { group, topic, count, text: `group ${group} ${text(count, partitions)}` };
-    })
-    .sort((a, b) => b.count - a.count);
+function* positionsOf(coordinator: GroupCoordinator): Iterable<Omit<Row, 'count'>> {
+  for (const { committed } of coordinator.shards) {
+    for (const group of committed.groupsWithOffsets) {
+      for (const topic of committed.offsetsOf(group).keys()) yield { group, topic };
+    }
+  }
+  yield* sharePositions(coordinator, coordinator.publisher.image);
 }

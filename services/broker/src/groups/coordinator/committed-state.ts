@@ -35,6 +35,8 @@ export class CommittedState {
   /** Offsets of open transactions. */
   readonly undecided = new PendingTransactionalOffsets();
   readonly losses = new LossTable();
+  /** Called before a record takes effect. */
+  onApplying: ((record: GroupRecord, isOfTransaction: boolean) => void) | undefined;
   /** Called after a record has taken effect. */
   onApplied: ((record: GroupRecord) => void) | undefined;
 
@@ -95,11 +97,11 @@ export class CommittedState {
   /** Applies the offsets of a committed transaction, and drops those of an aborted one. */
   applyMarker({ producerId, outcome }: Marker): void {
     for (const { record, offset } of this.undecided.take(producerId)) {
-      if (outcome === 'commit') this.apply(record, { offset, producerId: undefined });
+      if (outcome === 'commit') this.apply(record, { offset, producerId: undefined }, true);
     }
   }
 
-  apply(record: GroupRecord, { offset, producerId }: Origin = ofNoTransaction): void {
+  apply(record: GroupRecord, { offset, producerId }: Origin = ofNoTransaction, isOfTransaction = false): void {
     if (record.kind === 'offset') {
       if (producerId !== undefined) {
         this.undecided.add(producerId, record, offset);
@@ -107,6 +109,7 @@ export class CommittedState {
       }
       this.undecided.overwritten(record, offset);
     }
+    this.onApplying?.(record, isOfTransaction);
     this.#store(record);
     this.onApplied?.(record);
   }

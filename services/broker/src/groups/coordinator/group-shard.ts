@@ -1,6 +1,6 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
-import type { Clock, Deadlines, TurnEnd } from '@naru/runtime';
+import type { Clock, Deadlines, Steps, TurnEnd } from '@naru/runtime';
 import type { Partition } from '../../replication/partition.ts';
 import { StateLog } from '../../state-topics/state-log.ts';
 import type { Marker, TransactionOfWrite } from '../../state-topics/transactional-writes.ts';
@@ -107,6 +107,11 @@ export class GroupShard {
 
   load(): Promise<void> {
     return this.#log.load();
+  }
+
+  /** Abandons `work` at the end of the leader epoch. */
+  *whileActive(work: Steps): Steps {
+    while (this.isActive && !work.next().done) yield;
   }
 
   #activate(): void {

@@ -39,7 +39,10 @@ export class PendingTransactionalOffsets {
   }
 
   has(group: string): boolean {
-    return this.of(group).length > 0;
+    for (const records of this.#byProducer.values()) {
+      for (const { record } of records.values()) if (record.group === group) return true;
+    }
+    return false;
   }
 
   hasPartition(group: string, topic: string, partition: number): boolean {

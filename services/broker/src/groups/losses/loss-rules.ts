@@ -21,7 +21,7 @@ export interface OvertakenSpan {
   from: number;
   /** Exclusive. */
   to: number;
-  /** The monotonic time of the deletion, or of the last commit within the span. */
+  /** The monotonic time at which the span was noted, or of the last commit within the span. */
   sinceMs: number;
   /**
    * What the group was doing at that time. A `reading` group may hold the records in memory. A group that was `reset`
@@ -47,6 +47,11 @@ export function lostIn(
   // The commit alone does not show whether the member has processed the records or has reset its position.
   if (committedOffset >= endOffset) return missed;
   return missed === records || !isReading || nowMs - span.sinceMs >= commitWaitMs ? records : undefined;
+}
+
+/** Without a survey, a single offset is most likely the marker after the last transaction that the group has read. */
+export function estimatedRecords(offsets: number): number {
+  return offsets === 1 ? 0 : offsets;
 }
 
 /** Adds the changes in the counts of a share group's head. Returns `before` itself if there are none. */

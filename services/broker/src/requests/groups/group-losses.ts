@@ -39,9 +39,7 @@ function handlerOf(action: 'list' | 'clear'): Handler<Request, Response, never> 
     if (!found.ok) return { ...wireError(found.error), losses: [] };
     const access = new Access(authorizer, caller);
     const ofShard = coordinator.losses.of(found.shard);
-    const own = ofShard.all.filter(
-      ({ group, topic }) => group === groupId && access.allows('describe', 'topic', topic),
-    );
+    const own = ofShard.ofGroup(groupId).filter(({ topic }) => access.allows('describe', 'topic', topic));
     const outcome = action === 'clear' ? await ofShard.clear(own) : 'committed';
     if (outcome !== 'committed') return { ...wireError(errorOf[outcome]), losses: [] };
     const losses = own.map(({ topic, partition, lost, lostMs, discarded, discardedMs }) => {
