@@ -90,3 +90,23 @@ test('a single server is restored with its own settings', async () => {
   await using _ = await start(`server ${settings}`);
   expect(await naru(`console-consumer ${cluster} --topic orders --from-beginning --max-messages 1`)).toBe('a\n');
 }, 120_000);
+
+test('the copy of a tiered topic is tiered if the cluster permits it', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'naru-backup-'));
+  const { naru, start } = terminal(directory.path);
+  const address = `127.0.0.1:${await freePort()}`;
+  const cluster = `--bootstrap-server ${address}`;
+  await using _ = await start(`server --override listeners=PLAINTEXT://${address}`);
+  await naru(`backup enable store --exclude excluded ${cluster}`);
+  const tiering = ['remote.storage.enable=true', 'local.retention.ms=5000'];
+  await naru(`topics ${cluster} --create --topic events --config ${tiering.join(' --config ')}`);
+  await naru(`console-producer ${cluster} --topic events`, 'a\n');
+  await naru(`backup now ${cluster}`);
+  for (const to of ['copy', 'excluded']) {
+    for (const flag of ['', ' --resume'])
+      expect(await naru(`backup extract --topic events --to ${to} ${cluster}${flag}`)).toContain('Extracted 1 record');
+    const described = await naru(`topics ${cluster} --describe --topic ${to}`);
+    expect(tiering.filter((setting) => described.includes(setting))).toEqual(to === 'copy' ? tiering : []);
+  }
+  expect(await naru('backup list store')).toMatch(/HISTORY\n.* latest\n/);
+}, 180_000);

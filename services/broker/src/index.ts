@@ -3,11 +3,13 @@ export { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './
 export { readBrokerConfig } from './config/process-config.ts';
 export { parseServerConfig, type ServerHost } from './config/server-defaults.ts';
 export { assignReplicas } from './controller/core/assignment.ts';
+export { isTiered } from './metadata/tiered-topics.ts';
 export { Extraction } from './restore/points/extraction.ts';
 export { planRestore, type RestorePlan } from './restore/points/restore-plan.ts';
 export {
   describePoint,
   findBackups,
+  historyEndsOf,
   type PointCriteria,
   RestoreError,
   type SelectedPoint,

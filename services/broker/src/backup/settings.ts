@@ -25,7 +25,10 @@ export class BackupRefusal extends Error {
   }
 }
 
-export type BackupSettings = Pick<BackupState, 'url' | 'intervalMs' | 'retainedPoints' | 'objectBytes' | 'excluded'>;
+export type BackupSettings = Pick<
+  BackupState,
+  'url' | 'intervalMs' | 'retainedPoints' | 'coveredMs' | 'objectBytes' | 'excluded'
+>;
 
 /** The settings after a request. Throws `BackupRefusal`. */
 export function settingsAfter(
@@ -42,9 +45,11 @@ export function settingsAfter(
     100,
     weekMs,
   );
+  const coveredBeforeMs = current ? (current.coveredMs ?? current.retainedPoints * current.intervalMs) : weekMs;
+  const coveredMs = request.retainedPoints * intervalMs || coveredBeforeMs;
   // A shorter interval alone must not expire the history earlier, and a longer one must not expire any point.
-  const coveredMs = current === undefined ? weekMs : current.retainedPoints * Math.max(current.intervalMs, intervalMs);
-  const points = request.retainedPoints || Math.min(retainedPointsMax, Math.ceil(coveredMs / intervalMs));
+  const covering = Math.min(retainedPointsMax, Math.ceil(coveredMs / intervalMs));
+  const points = request.retainedPoints || Math.max(current?.retainedPoints ?? 0, covering);
   const objectBytes = request.objectBytes || (current?.objectBytes ?? defaultObjectBytes);
   const keepsExclusions = request.excludedTopics.length === 0 && !request.replacesExclusions;
   const excluded = keepsExclusions ? (current?.excluded ?? []) : request.excludedTopics;
@@ -53,6 +58,7 @@ export function settingsAfter(
     url,
     intervalMs,
     retainedPoints: inRange('number of retained points', points, 1, retainedPointsMax),
+    coveredMs,
     objectBytes: inRange('object size in bytes', objectBytes, 256, 8 * defaultObjectBytes),
     excluded,
   };

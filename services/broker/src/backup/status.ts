@@ -8,6 +8,8 @@ import { parsePointName } from './core/keys.ts';
 export const restoredCluster = 'the cluster or its metadata was restored';
 /** With a very short interval, a single election would otherwise make the backup overdue. */
 const overdueMsMin = 10_000;
+/** The wait after a round without a complete point doubles from here up to the interval. */
+const retryMsMin = 500;
 
 export function statusOf(image: MetadataImage, nowMs: number, state = image.backup): backup.BackupStatus | undefined {
   if (state === undefined) return undefined;
@@ -47,8 +49,20 @@ export function runnerOf({ brokers }: MetadataImage, fromId: number): number {
   return ids.find((id) => id >= fromId) ?? ids[0] ?? fromId;
 }
 
-export function ageOf({ complete, enabledMs }: BackupState, nowMs: number): number {
-  return Math.max(0, Math.floor(nowMs) - (complete?.timeMs ?? enabledMs));
+export function ageOf(state: BackupState, nowMs: number): number {
+  return elapsedMs(state, state.complete?.timeMs ?? state.enabledMs, nowMs);
+}
+
+/** A time in the future is from a clock that was ahead. The waits between the failed rounds then measure the time. */
+function elapsedMs({ failures, intervalMs }: BackupState, sinceMs: number, nowMs: number): number {
+  if (sinceMs <= nowMs) return Math.floor(nowMs) - sinceMs;
+  let waitedMs = 0;
+  for (let failure = 1; failure < failures; failure++) {
+    const waitMs = retryMsMin * 2 ** failure;
+    if (waitMs >= intervalMs) return waitedMs + (failures - failure) * intervalMs;
+    waitedMs += waitMs;
+  }
+  return waitedMs;
 }
 
 /** The text of the condition `backup-overdue`. It omits the cause, which can name topics. */
@@ -56,7 +70,8 @@ export function overdueText(image: MetadataImage, nowMs: () => number): string |
   const state = image.backup;
   if (!state?.isEnabled || activityOf(image, state).state === 'suspended') return undefined;
   const ageMs = ageOf(state, nowMs());
-  if (Math.min(ageMs, nowMs() - state.enabledMs) <= Math.max(2 * state.intervalMs, overdueMsMin)) return undefined;
+  const enabledForMs = elapsedMs(state, state.enabledMs, nowMs());
+  if (Math.min(ageMs, enabledForMs) <= Math.max(2 * state.intervalMs, overdueMsMin)) return undefined;
   return `the backup has had no complete restore point for ${durationText(ageMs)}; 'naru backup status' shows the cause`;
 }
 

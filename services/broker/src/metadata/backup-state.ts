@@ -13,6 +13,8 @@ export interface BackupState {
   readonly intervalMs: number;
   /** The number of complete, scheduled points that are kept. */
   readonly retainedPoints: number;
+  /** The time that they covered when their number was chosen. Release 0.5.0 drops this field. */
+  readonly coveredMs?: number | undefined;
   /** The size at which a data object is full. */
   readonly objectBytes: number;
   /** Topic names. A final `*` matches any suffix. */
@@ -72,6 +74,7 @@ export function encodeBackupState(state: BackupState): Uint8Array {
     id: state.id,
     interval_ms: state.intervalMs,
     retained_points: state.retainedPoints,
+    covered_ms: state.coveredMs,
     object_bytes: state.objectBytes,
     excluded: state.excluded,
     cluster_id: state.clusterId,
@@ -106,6 +109,7 @@ export function decodeBackupState(path: string, data: Uint8Array): BackupState {
     id: fields.text('id'),
     intervalMs: fields.integer('interval_ms', 1),
     retainedPoints: fields.integer('retained_points', 1),
+    coveredMs: fields.has('covered_ms') ? long('covered_ms') : undefined,
     objectBytes: fields.integer('object_bytes', 1),
     excluded: fields.texts('excluded'),
     clusterId: fields.text('cluster_id'),

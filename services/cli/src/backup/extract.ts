@@ -1,5 +1,12 @@
-import { describePoint, Extraction, type SelectedPoint, selectPoint } from '@naru/broker';
-import { type Admin, type Client, type Producer, TopicExistsError, type TopicPartition } from '@naru/client';
+import { describePoint, Extraction, isTiered, type SelectedPoint, selectPoint } from '@naru/broker';
+import {
+  type Admin,
+  type Client,
+  InvalidConfigError,
+  type Producer,
+  TopicExistsError,
+  type TopicPartition,
+} from '@naru/client';
 import type { DecodedRecord } from '@naru/record';
 import { CommandError } from '../command.ts';
 import { describeTopics, withClient } from '../connection.ts';
@@ -11,6 +18,7 @@ import { criteriaOf, withStore } from './store.ts';
 /** The source may have accepted a record only because it was compressed, or under a larger limit. */
 const recordBytesMax = 64 * 1024 * 1024;
 const readTimeoutMs = 15_000;
+const tieringKeys = ['remote.storage.enable', 'local.retention.ms', 'local.retention.bytes'];
 
 /** Produces the committed records of a topic in a point to a new topic. */
 export function extract(values: Values, url: string | undefined): Promise<void> {
@@ -20,7 +28,7 @@ export function extract(values: Values, url: string | undefined): Promise<void> 
   return withClient(values, {}, async (client) => {
     const own = url === undefined ? await client.admin().describeBackup() : undefined;
     await withStore(url ?? own?.url, async (store) => {
-      const selected = await selectPoint(store, { ...criteria, backupId: values.backup ?? own?.backupId });
+      const selected = await selectPoint(store, { ...criteria, backupId: values.backup ?? own?.backupId }, remark);
       await copyTopic(client, selected, topic, values);
     });
   });
@@ -43,6 +51,7 @@ async function copyTopic(client: Client, selected: SelectedPoint, topic: string,
     partitions: partitions.length,
     replicas: known?.partitions[0]?.replicas.length ?? 3,
     isCompacted: known?.config.get('cleanup.policy')?.includes('compact') ?? false,
+    tiering: known && isTiered(known.config) ? [...known.config].filter(([key]) => tieringKeys.includes(key)) : [],
   };
   await prepareTarget(admin, target, shape, values.resume);
   print(
@@ -70,12 +79,15 @@ async function copyTopic(client: Client, selected: SelectedPoint, topic: string,
   print(`Extracted ${total} records into '${target}', which keeps them until you set its retention.`);
 }
 
-async function prepareTarget(
-  admin: Admin,
-  name: string,
-  shape: { readonly partitions: number; readonly replicas: number; readonly isCompacted: boolean },
-  isResumed: boolean,
-): Promise<void> {
+interface Shape {
+  readonly partitions: number;
+  readonly replicas: number;
+  readonly isCompacted: boolean;
+  /** The settings of a tiered original, whose records may not fit on the disks. */
+  readonly tiering: readonly (readonly [key: string, value: string])[];
+}
+
+async function prepareTarget(admin: Admin, name: string, shape: Shape, isResumed: boolean): Promise<void> {
   const { partitions } = shape;
   const replicationFactor = Math.min(shape.replicas, (await admin.describeCluster()).brokers.length);
   // The records keep their timestamps, so the usual settings could reject them or delete them at once.
@@ -89,8 +101,15 @@ async function prepareTarget(
     'message.timestamp.after.max.ms': Number.MAX_SAFE_INTEGER,
   };
   try {
-    await admin.createTopics([{ name, partitions, replicationFactor, configs }]).orThrow();
+    const tiering = Object.fromEntries(shape.tiering);
+    await admin.createTopics([{ name, partitions, replicationFactor, configs: { ...configs, ...tiering } }]).orThrow();
   } catch (error) {
+    if (error instanceof InvalidConfigError && shape.tiering.length > 0) {
+      remark(
+        `'${name}' cannot be tiered like the original, so all its records must fit on the disks: ${error.message}`,
+      );
+      return prepareTarget(admin, name, { ...shape, tiering: [] }, isResumed);
+    }
     if (!(error instanceof TopicExistsError)) throw error;
     if (!isResumed) {
       throw new CommandError(

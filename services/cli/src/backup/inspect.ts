@@ -1,7 +1,8 @@
 /** The actions that read a store without a cluster. */
-import { describePoint, findBackups, selectPoint, verifyPoint } from '@naru/broker';
+import { describePoint, findBackups, historyEndsOf, selectPoint, verifyPoint } from '@naru/broker';
 import { groupBy } from '@naru/runtime';
 import { CommandError } from '../command.ts';
+import { remark } from '../flags.ts';
 import { bytesText } from '../reassign/rebalance-text.ts';
 import { tableLines } from '../table.ts';
 import type { Values } from './flags.ts';
@@ -13,14 +14,16 @@ export function list(values: Values, url: string | undefined): Promise<void> {
   const criteria = criteriaOf(values);
   return withStore(url, async (store) => {
     if (criteria.round === undefined && criteria.atMs === undefined) {
-      const rows = (await findBackups(store, values.backup)).flatMap(({ id, points }) =>
-        points.map(({ round, timeMs, kind }) => ({
+      const rows = (await findBackups(store, values.backup)).flatMap(({ id, points }) => {
+        const ends = historyEndsOf(points);
+        return points.map(({ round, timeMs, kind, hash }) => ({
           backup: id,
           point: round,
           time: new Date(timeMs).toISOString(),
           kind,
-        })),
-      );
+          history: ends.get(hash) === points.at(-1) ? 'latest' : `until-${ends.get(hash)?.round}`,
+        }));
+      });
       return printRows(values, rows);
     }
     const { point } = await selectPoint(store, criteria);
@@ -45,7 +48,7 @@ function printRows({ json }: Values, rows: readonly Record<string, string | numb
 
 export function verify(values: Values, url: string | undefined): Promise<void> {
   return withStore(url, async (store) => {
-    const selected = await selectPoint(store, criteriaOf(values));
+    const selected = await selectPoint(store, criteriaOf(values), remark);
     const { point } = selected;
     const total = bytesText(point.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
     const progress = progressLines();

@@ -69,7 +69,7 @@ function install(
   const request = JSON.stringify({ url: storeUrlOf(url), backup, at, point, partial, brokers, excluded, directory });
   const plan = (): Promise<RestorePlan> =>
     withStore(url, async (store) => {
-      const selected = await selectPoint(store, criteria);
+      const selected = await selectPoint(store, criteria, remark);
       const planned = await planRestore(selected, { random: client.runtime.random, brokers, excluded });
       const strays = selected.point.partitions.filter(({ topicId }) => !selected.image.topicNames.has(topicId));
       for (const topic of new Set(strays.map((saved) => saved.topic))) {
