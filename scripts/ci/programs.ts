@@ -28,6 +28,7 @@ const debianPackages: Readonly<Record<string, string>> = {
   kubectl: 'kubernetes-client',
   mariadbd: 'mariadb-server',
   'mkfs.ext4': 'e2fsprogs',
+  'mkfs.xfs': 'xfsprogs',
   mvn: 'maven',
   pg_ctlcluster: 'postgresql',
   pgrep: 'procps',
@@ -41,7 +42,7 @@ const debianPackages: Readonly<Record<string, string>> = {
 
 export const arm64: readonly string[] = ['qemu-aarch64', arm64Library];
 export const java: readonly string[] = ['javac', 'mvn'];
-export const faults: readonly string[] = ['cc', 'ip', 'mkfs.ext4'];
+export const faults: readonly string[] = ['cc', 'ip', 'mkfs.ext4', 'mkfs.xfs'];
 export const connectServers: readonly string[] = ['pg_ctlcluster', 'mariadbd', 'redis-server', 'openssl', ...java];
 export const deployChecks: readonly string[] = [
   'ansible-playbook',

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -7,14 +7,14 @@ import { expect, test, vi } from 'vitest';
 import { NodeProcess, type Settings } from '../harness/node-process.ts';
 import { freePort } from '../harness/ports.ts';
 import { launcher, runTool } from '../harness/processes.ts';
-import { Ext4Image } from './cluster/ext4-image.ts';
+import { DiskImage, fileSystems } from './cluster/disk-image.ts';
 
 const mebibyte = 1_048_576;
 const timeout = 280_000;
 const patiently = { timeout: 60_000, interval: 200 };
 
 /** The playbook's layout and settings: each disk has a coordinator and two brokers, with their log files. */
-async function createNodes(directory: string, disks: readonly Ext4Image[]) {
+async function createNodes(directory: string, disks: readonly DiskImage[]) {
   const node = (kind: string, id: number, settingsAt: (home: string) => Settings): NodeProcess => {
     const host = (id - 1) % disks.length;
     const settings = { ...settingsAt(join(disks[host]?.path as string, `${kind}-${id}`)), 'host.id': `host-${host}` };
@@ -38,8 +38,8 @@ async function createNodes(directory: string, disks: readonly Ext4Image[]) {
       'log.dirs': home,
       listeners: `PLAINTEXT://${address}`,
       'coordinator.connect': quorum.map(({ client }) => `127.0.0.1:${client}`).join(),
-      'default.replication.factor': 3,
-      'min.insync.replicas': 2,
+      'default.replication.factor': disks.length,
+      'min.insync.replicas': Math.min(2, disks.length),
     })),
   );
   return { coordinators, brokers, nodes: [...coordinators, ...brokers], servers: servers.join() };
@@ -78,15 +78,18 @@ async function expectOrders(client: Client, count: number): Promise<void> {
   }, patiently);
 }
 
-test.skipIf(!Ext4Image.isAvailable)(
-  'a producer fills the disks three times while nodes restart, and the cluster recovers whenever records expire',
+test.for(fileSystems)(
+  'a producer fills %s disks three times while nodes restart, and the cluster recovers whenever records expire',
   { timeout },
-  async ({ annotate }) => {
+  async (fileSystem, { annotate, skip }) => {
+    skip(!DiskImage.isAvailable(fileSystem));
     await using stack = new AsyncDisposableStack();
     const directory = stack.adopt(mkdtempSync(join(tmpdir(), 'naru-full-')), (path) =>
       rmSync(path, { recursive: true }),
     );
-    const disks = [1, 2, 3].map(() => stack.use(new Ext4Image(64 * mebibyte)));
+    const disks = [1, 2, 3].map(() => stack.use(new DiskImage(64 * mebibyte, fileSystem)));
+    // The default of log.dir.min.free.bytes follows the size of the file system, and the smallest XFS is larger.
+    const minFreeBytes = (fileSystem === 'xfs' ? 8 : 4) * mebibyte;
     const { coordinators, brokers, nodes, servers } = await createNodes(directory, disks);
     for (const node of nodes) stack.defer(() => node.kill());
     await Promise.all(nodes.map((node) => node.start()));
@@ -105,7 +108,7 @@ test.skipIf(!Ext4Image.isAvailable)(
         const { acked } = state;
         await delay(3_000);
         expect(state.acked).toBe(acked);
-        expect(Math.min(...disks.map(({ freeBytes }) => freeBytes))).toBeLessThan(4 * mebibyte);
+        expect(Math.min(...disks.map(({ freeBytes }) => freeBytes))).toBeLessThan(minFreeBytes);
       }, patiently);
       if (round === 0) {
         const { stdout } = await runTool('naru', ['doctor', '--bootstrap-server', servers]);
@@ -120,7 +123,7 @@ test.skipIf(!Ext4Image.isAvailable)(
 
       const [{ acked }, expiredMs] = [state, performance.now()];
       await retain(3_000);
-      await vi.waitUntil(() => disks.every(({ freeBytes }) => freeBytes > 8 * mebibyte), patiently);
+      await vi.waitUntil(() => disks.every(({ freeBytes }) => freeBytes > 2 * minFreeBytes), patiently);
       await orders.send({ topic: 'orders', value: `order ${round + 1}` });
       await vi.waitUntil(() => state.acked > acked, patiently);
       await annotate(`writes resumed ${Math.round(performance.now() - expiredMs)} ms after the records had expired`);
@@ -134,5 +137,39 @@ test.skipIf(!Ext4Image.isAvailable)(
       expect(nodes.filter(({ isUp }) => !isUp).map(({ name, reason }) => `${name} ${reason}`)).toEqual([]);
     }
     await expectOrders(client, 4);
+  },
+);
+
+test.for(fileSystems)(
+  'the nodes of a host restart on %s that is filled again before every start, and can then delete a topic',
+  { timeout },
+  async (fileSystem, { skip }) => {
+    skip(!DiskImage.isAvailable(fileSystem));
+    await using stack = new AsyncDisposableStack();
+    const directory = stack.adopt(mkdtempSync(join(tmpdir(), 'naru-full-')), (path) =>
+      rmSync(path, { recursive: true }),
+    );
+    const disk = stack.use(new DiskImage(128 * mebibyte, fileSystem));
+    const { nodes, servers } = await createNodes(directory, [disk]);
+    for (const node of nodes) stack.defer(() => node.kill());
+    await Promise.all(nodes.map((node) => node.start()));
+    const client = stack.use(new Client({ 'bootstrap.servers': servers }));
+    const [admin, producer, partitions] = [client.admin(), client.producer(), 40];
+    await admin.createTopics([{ name: 'clicks', partitions }, { name: 'orders' }]).orThrow();
+    await producer.send({ topic: 'orders', value: 'order 0' });
+    for (let partition = 0; partition < partitions; partition++)
+      await producer.send({ topic: 'clicks', partition, value: new Uint8Array(700_000) });
+    const hasReserve = ({ name }: NodeProcess) => statSync(join(disk.path, name, '.lock/reserve')).size > mebibyte;
+    await vi.waitUntil(() => nodes.every(hasReserve), patiently);
+
+    for (const end of ['kill', 'stop', 'kill', 'kill', 'stop', 'kill'] as const) {
+      for (const node of nodes.toReversed()) await node[end]();
+      disk.fill();
+      await Promise.all(nodes.map((node) => node.start()));
+      await expectOrders(client, 1);
+    }
+    await admin.deleteTopics(['clicks']).orThrow();
+    await producer.send({ topic: 'orders', value: 'order 1' });
+    await expectOrders(client, 2);
   },
 );

@@ -1,5 +1,5 @@
 import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
-import type { Ext4Image } from '../cluster/ext4-image.ts';
+import type { DiskImage } from '../cluster/disk-image.ts';
 import type { Layout } from '../cluster/layouts.ts';
 import type { Dice } from '../cluster/power-loss.ts';
 import type { ShimControl } from '../cluster/preload-shim.ts';
@@ -8,9 +8,9 @@ import type { GroupMembers } from '../workload/groups/members.ts';
 
 /**
  * A host capability that a fault requires. `delay` delays messages, `shim` intercepts syncs and clocks, `mount`
- * provides ext4 images, and `prlimit` limits open files.
+ * provides ext4 images, `xfs` replaces them with XFS, and `prlimit` limits open files.
  */
-export type Capability = 'delay' | 'shim' | 'mount' | 'prlimit';
+export type Capability = 'delay' | 'shim' | 'mount' | 'xfs' | 'prlimit';
 
 /** The nodes from which a fault chooses its victims. */
 export interface Targets {
@@ -38,7 +38,7 @@ export interface FaultContext extends Targets {
   /** The broker that coordinates the group; undefined if there is none. */
   groupCoordinator(): Endpoint | undefined;
   /** The file system of a node's data. Only for faults that need `mount`. */
-  diskOf(name: Endpoint): Ext4Image;
+  diskOf(name: Endpoint): DiskImage;
   /** Waits for new acknowledgements, and for new commits if the workload has transactions or a group. */
   awaitProgress(): Promise<void>;
   /** Adds a line to the report. */

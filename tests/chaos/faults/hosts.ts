@@ -11,7 +11,7 @@ async function cutPower(context: FaultContext, victims: readonly Endpoint[]): Pr
 function totalPowerCut(layout: Layout): Fault {
   return {
     name: `${layout.name}-power-cut-all`,
-    doc: 'all hosts lose power twice, and ext4 loses its unsynced pages',
+    doc: 'all hosts lose power twice, and their file systems lose the unsynced pages',
     layout,
     needs: ['mount'],
     isSurvivable: false,
@@ -76,10 +76,15 @@ function faultsOf(layout: Layout): Fault[] {
   ];
 }
 
+function onXfs(fault: Fault): Fault {
+  return { ...fault, name: `xfs-${fault.name}`, doc: `on XFS, ${fault.doc}`, needs: [...fault.needs, 'xfs'] };
+}
+
 /** Faults of whole hosts, in the layouts that we deploy. */
 export const hostFaults: readonly Fault[] = [
   ...faultsOf(playbookLayout),
   ...faultsOf(serversLayout),
   totalPowerCut({ ...playbookLayout, name: 'two-replicas', replicas: 2 }),
   totalPowerCut({ ...serversLayout, name: 'one-replica', replicas: 1 }),
+  ...faultsOf(playbookLayout).map(onXfs),
 ];

@@ -197,7 +197,8 @@ export class CellRun {
   async #start(): Promise<ChaosCluster> {
     const { cell, network, directory, shim, seed, streams } = this.#options;
     const { layout } = cell.fault;
-    if (cell.fault.needs.includes('mount')) this.#disks.mount(layout ? nodesOf(layout) : brokerNames);
+    const fileSystem = cell.fault.needs.includes('xfs') ? 'xfs' : 'ext4';
+    if (cell.fault.needs.includes('mount')) this.#disks.mount(layout ? nodesOf(layout) : brokerNames, fileSystem);
     if (shim !== undefined && cell.fault.needs.includes('shim')) {
       for (const name of nodeNames) {
         mkdirSync(join(directory, name), { recursive: true });

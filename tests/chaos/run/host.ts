@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { UsageError } from '../../harness/command-line.ts';
 import type { Cell } from '../cells.ts';
 import { allEndpoints, allProxiedPorts } from '../cluster/chaos-cluster.ts';
-import { Ext4Image } from '../cluster/ext4-image.ts';
+import { DiskImage } from '../cluster/disk-image.ts';
 import { compileShim } from '../cluster/preload-shim.ts';
 import { NamespaceNetwork } from '../network/namespaces.ts';
 import type { ChaosNetwork, NetworkKind } from '../network/network.ts';
@@ -51,7 +51,7 @@ export function probeHost(wanted: NetworkKind | undefined): Host {
     namespacesUnavailable,
     shim: shim.library,
     shimUnavailable: shim.refused,
-    canMount: Ext4Image.isAvailable,
+    canMount: DiskImage.isAvailable('ext4'),
     canLimitFiles: spawnSync('prlimit', ['--nofile=64', 'true']).status === 0,
     close,
   };
@@ -75,6 +75,7 @@ export function missing(cell: Cell, host: Host): string | undefined {
   if (cell.fault.needs.includes('shim') && host.shim === undefined)
     return `no preloaded shim (${host.shimUnavailable})`;
   if (cell.fault.needs.includes('mount') && !host.canMount) return 'ext4 images cannot be mounted';
+  if (cell.fault.needs.includes('xfs') && !DiskImage.isAvailable('xfs')) return 'XFS images cannot be mounted';
   if (cell.fault.needs.includes('prlimit') && !host.canLimitFiles) return 'prlimit is not available';
   return undefined;
 }

@@ -1,10 +1,14 @@
-import { mkdir, readdir, rm } from 'node:fs/promises';
+import { mkdir, readdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DiskError, type DiskLock, lockName } from '../disk.ts';
+import { SpaceReserve } from '../space-reserve.ts';
+import { StoreError } from '../store.ts';
 import { toDiskError } from './disk-error.ts';
 import { NodeReserveFile } from './reserve-file.ts';
+import { toStoreError } from './store-error.ts';
 
 const reserveName = 'reserve';
+const xfsType = 0x58465342;
 
 /**
  * Uses LevelDB's lock, an `fcntl` lock on `.lock/LOCK`, because Node has no file locks. A file with a process ID could
@@ -15,13 +19,15 @@ export async function lockDirectory(directory: string): Promise<DiskLock> {
   const path = join(directory, lockName);
   try {
     await mkdir(path).catch(ignoreExisting);
-    const reserve = new NodeReserveFile(join(path, reserveName));
+    const reservePath = join(path, reserveName);
+    const reserve = new NodeReserveFile(reservePath, await lockBytesAt(path));
     const { sizeBytes } = reserve;
-    const lock = await openStore(path).catch(async (error) => {
+    const lock = await openStore(path).catch((error) => {
       if (isLocked(error)) throw error;
-      await emptyStore(path);
-      reserve.releaseForLock();
-      return openStore(path);
+      return new SpaceReserve(new NodeReserveFile(reservePath, 0)).lend(async () => {
+        await emptyStore(path);
+        return openStore(path);
+      });
     });
     reserve.resize(sizeBytes);
     // The writes of data report a disk that cannot sync.
@@ -33,11 +39,20 @@ export async function lockDirectory(directory: string): Promise<DiskLock> {
   }
 }
 
+/**
+ * LevelDB creates a few small files when it takes the lock. This part of the reserve's file is never lent to another
+ * write. XFS creates a file only if it has space for the worst case, in which all its trees split.
+ */
+async function lockBytesAt(path: string): Promise<number> {
+  const found = await statfs(path).catch(() => undefined);
+  return found?.type === xfsType ? 524_288 : 65_536;
+}
+
 async function openStore(path: string): Promise<DiskLock> {
   // Imported only when a directory is locked: see `nodeStores`.
   const { Level } = await import('level');
   const store = new Level(path, { writeBufferSize: 65_536, cacheSize: 0 });
-  await store.open();
+  await store.open().catch((error: Error) => Promise.reject(toStoreError(error.cause ?? error, 'open', path)));
   return { release: () => store.close() };
 }
 
@@ -53,8 +68,7 @@ async function emptyStore(path: string): Promise<void> {
 }
 
 function isLocked(error: unknown): boolean {
-  const cause = (error as Error).cause as { readonly code?: string } | undefined;
-  return cause?.code === 'LEVEL_LOCKED';
+  return error instanceof StoreError && error.code === 'locked';
 }
 
 function ignoreExisting(error: NodeJS.ErrnoException): void {

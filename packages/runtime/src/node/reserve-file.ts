@@ -4,8 +4,7 @@ import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ReserveFile } from '../disk.ts';
 
-/** LevelDB writes a few small files when it takes the lock. This part of the file is never lent to another write. */
-const lockBytes = 65_536;
+const blockBytes = 4_096;
 
 /** Block counts are in units of `frsize`, which is smaller than `bsize` in the shared folders of Docker Desktop. */
 export function spaceOf(found: Pick<StatsFs, 'bsize' | 'bavail' | 'blocks'> & { readonly frsize?: number }): {
@@ -18,29 +17,42 @@ export function spaceOf(found: Pick<StatsFs, 'bsize' | 'bavail' | 'blocks'> & { 
 
 export class NodeReserveFile implements ReserveFile {
   readonly #path: string;
+  readonly #keptBytes: number;
   #fileBytes: number;
 
-  constructor(path: string) {
+  /** The first `keptBytes` of the file are not part of the reserve. */
+  constructor(path: string, keptBytes: number) {
     this.#path = path;
+    this.#keptBytes = keptBytes;
     this.#fileBytes = this.#measure();
   }
 
   get sizeBytes(): number {
-    return Math.max(0, this.#fileBytes - lockBytes);
+    return Math.max(0, this.#fileBytes - this.#keptBytes);
   }
 
   resize(bytes: number): void {
-    this.#resizeFile(bytes + lockBytes);
+    const wantedBytes = bytes + this.#keptBytes;
+    this.#fileBytes = this.#measure();
+    let stepBytes = wantedBytes - this.#fileBytes;
+    // XFS refuses the whole of a write that does not fit, so smaller writes take what remains.
+    while (stepBytes !== 0) {
+      try {
+        if (stepBytes < 0) truncateSync(this.#path, wantedBytes);
+        // Random bytes, because a compressing file system needs no space for zeros.
+        else appendFileSync(this.#path, randomBytes(stepBytes));
+      } catch {
+        // The writes of data report every fault of the disk.
+      }
+      this.#fileBytes = this.#measure();
+      const halfBytes = blockBytes * Math.ceil(stepBytes / 2 / blockBytes);
+      stepBytes = stepBytes > blockBytes ? Math.min(halfBytes, wantedBytes - this.#fileBytes) : 0;
+    }
   }
 
   async sync(): Promise<void> {
     const file = await open(this.#path, 'r+');
     await file.sync().finally(() => file.close());
-  }
-
-  /** Frees the space that taking the lock needs. */
-  releaseForLock(): void {
-    this.#resizeFile(this.sizeBytes);
   }
 
   freeBytesNow(): number | undefined {
@@ -49,18 +61,6 @@ export class NodeReserveFile implements ReserveFile {
     } catch {
       return undefined;
     }
-  }
-
-  #resizeFile(bytes: number): void {
-    const missingBytes = bytes - this.#measure();
-    try {
-      if (missingBytes < 0) truncateSync(this.#path, bytes);
-      // Random bytes, because a compressing file system needs no space for zeros.
-      else if (missingBytes > 0) appendFileSync(this.#path, randomBytes(missingBytes));
-    } catch {
-      // On a full disk, the file has taken what remained. The writes of data report every other fault of the disk.
-    }
-    this.#fileBytes = this.#measure();
   }
 
   #measure(): number {

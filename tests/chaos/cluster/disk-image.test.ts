@@ -2,13 +2,15 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Ext4Image } from './ext4-image.ts';
+import { DiskImage, fileSystems } from './disk-image.ts';
 
 const bytes = 16 * 1_048_576;
 
-describe.skipIf(!Ext4Image.isAvailable)('an ext4 image', () => {
-  test('keeps only synced data in a power cut', () => {
-    using image = new Ext4Image(bytes);
+describe.each(fileSystems)('an image with %s', (fileSystem) => {
+  const skip = !DiskImage.isAvailable(fileSystem);
+
+  test('keeps only synced data in a power cut', { skip }, () => {
+    using image = new DiskImage(bytes, fileSystem);
     const file = join(image.path, 'file');
     writeFileSync(file, 'synced', { flush: true });
     appendFileSync(file, ' and cached');
@@ -16,8 +18,8 @@ describe.skipIf(!Ext4Image.isAvailable)('an ext4 image', () => {
     expect(readFileSync(file, 'utf8')).toBe('synced');
   });
 
-  test('neither cuts nor fills another file system at its mount point', () => {
-    using image = new Ext4Image(bytes);
+  test('neither cuts nor fills another file system at its mount point', { skip }, () => {
+    using image = new DiskImage(bytes, fileSystem);
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'naru-chaos', image.path]);
     try {
       writeFileSync(join(image.path, 'foreign'), 'data');

@@ -17,34 +17,49 @@ import { join } from 'node:path';
 const fillerName = 'filler';
 const copyAttempts = 20;
 
+const formats = {
+  // Rare commits of ext4's own journal keep unsynced data unsynced.
+  ext4: { bytesMin: 0, mkfs: ['-b', '4096', '-E', 'lazy_itable_init=0'], mount: 'loop,commit=600' },
+  // A mount namespace of another test can keep the image from before a power cut mounted, with the same UUID.
+  xfs: { bytesMin: 320 * 1_048_576, mkfs: [], mount: 'loop,nouuid' },
+} as const;
+
+export type FileSystem = keyof typeof formats;
+export const fileSystems = Object.keys(formats) as readonly FileSystem[];
+
 function execute(program: string, ...argv: string[]): string {
   return execFileSync(program, argv, { encoding: 'utf8', stdio: 'pipe' }).trim();
 }
 
-/** A new ext4 file system in a temporary file. It cannot be pointed at an existing file system. */
-export class Ext4Image implements Disposable {
-  readonly #directory = realpathSync(mkdtempSync(join(tmpdir(), 'naru-ext4-')));
+/** A new file system in a temporary file. It cannot be pointed at an existing file system. */
+export class DiskImage implements Disposable {
+  readonly #directory = realpathSync(mkdtempSync(join(tmpdir(), 'naru-disk-')));
   readonly #file = join(this.#directory, 'image');
+  readonly #fileSystem: FileSystem;
   /** The mount point. */
   readonly path = join(this.#directory, 'mount');
 
-  /** Throws if the host has no `mkfs.ext4`, no loop device or no permission to mount. */
-  constructor(bytes: number) {
+  /** Throws if the host has no `mkfs` for it, no loop device or no permission to mount. */
+  constructor(bytes: number, fileSystem: FileSystem) {
+    this.#fileSystem = fileSystem;
+    const { bytesMin, mkfs } = formats[fileSystem];
     try {
       mkdirSync(this.path);
       writeFileSync(this.#file, '');
-      truncateSync(this.#file, bytes);
-      execute('mkfs.ext4', '-q', '-b', '4096', '-E', 'lazy_itable_init=0', this.#file);
+      truncateSync(this.#file, Math.max(bytes, bytesMin));
+      execute(`mkfs.${fileSystem}`, '-q', ...mkfs, this.#file);
       this.#mount();
+      const surplusBytes = this.freeBytes - bytes;
+      if (surplusBytes > 0) execute('fallocate', '-l', String(surplusBytes), join(this.path, 'surplus'));
     } catch (error) {
       this[Symbol.dispose]();
       throw error;
     }
   }
 
-  static get isAvailable(): boolean {
+  static isAvailable(fileSystem: FileSystem): boolean {
     try {
-      new Ext4Image(8 * 1_048_576)[Symbol.dispose]();
+      new DiskImage(8 * 1_048_576, fileSystem)[Symbol.dispose]();
       return true;
     } catch {
       return false;
@@ -75,7 +90,7 @@ export class Ext4Image implements Disposable {
   }
 
   /**
-   * Discards every page that ext4 has not written to its device. No process may use the file system. The image file has
+   * Discards every page that has not been written to the device. No process may use the file system. The image file has
    * exactly what the device has received, so a copy from before the unmount replaces it. Unlike a shutdown of the file
    * system, none of these steps can harm another one.
    */
@@ -101,9 +116,8 @@ export class Ext4Image implements Disposable {
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
-  /** Rare commits of ext4's own journal keep unsynced data unsynced. */
   #mount(): void {
-    execute('mount', '-t', 'ext4', '-o', 'loop,commit=600', this.#file, this.path);
+    execute('mount', '-t', this.#fileSystem, '-o', formats[this.#fileSystem].mount, this.#file, this.path);
   }
 
   /** The directory in sysfs of the device at the mount point, if it is a loop device on this image. */
