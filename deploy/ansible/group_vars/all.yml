@@ -8,14 +8,16 @@
 # data_dirs: [/data/naru]                # mount points or directories, assigned to brokers in turn
 # brokers_per_host: 4                    # default: limited by cores, memory and data_dirs, and at most 4
 # replication_factor: 3
-# broker_heap_mb: 400
-# coordinator_heap_mb: 400
+# broker_heap_mb: 2048                   # default: follows the memory of the host
+# coordinator_heap_mb: 1024
 
 # broker_settings:                       # docs/reference/broker-settings.md
 #   log.retention.hours: 72
 # coordinator_settings: {}               # docs/reference/coordinator-settings.md
 
 # backup_url: s3://my-bucket/naru?region=ap-northeast-2
+# naru_uid: 990                          # the same ids on all hosts, for a backup on NFS
+# naru_gid: 990
 # alert_webhook_url: https://alerts.example.com/naru
 
 # For aws-up.yml; see docs/operations/aws.md.

@@ -1,6 +1,6 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
@@ -13,7 +13,7 @@ mkdirSync(join(cwd, 'dist/cli'), { recursive: true });
 writeFileSync(
   join(cwd, 'dist/cli/main.js'),
   `const { NODE_OPTIONS, NODE_COMPILE_CACHE, NARU_HEAP_OPTION } = process.env;
-  const limit = NARU_HEAP_OPTION && require('node:v8').getHeapStatistics().heap_size_limit;
+  const limit = (NARU_HEAP_OPTION || process.env.NARU_HEAP_PERCENT) && require('node:v8').getHeapStatistics().heap_size_limit;
   process.on('SIGTERM', () => process.exit(7));
   console.log(process.argv.slice(1), NODE_OPTIONS, NODE_COMPILE_CACHE, NARU_HEAP_OPTION, limit);
   if (process.argv.includes('wait')) setTimeout(() => {}, 100_000);`,
@@ -53,4 +53,39 @@ describe.each([
 
 test("a shell can also run npm's command", () => {
   expect(String(execFileSync('sh', ['services/cli/bin/kafka-topics.mjs', '--list'], { cwd }))).toContain('--list');
+});
+
+describe('the heap of a systemd unit', () => {
+  /** Runs the script with the variables of a unit, on a Node that sees the given memory in MiB. */
+  function start(unit: string, host: number, limit: number, variables: object) {
+    const text = readFileSync(join(import.meta.dirname, `../../../deploy/systemd/naru-${unit}.service`), 'utf8');
+    const memory = `require('os').totalmem = () => ${host} * 2 ** 20; process.constrainedMemory = () => ${limit} * 2 ** 20`;
+    mkdirSync(join(cwd, 'host'), { recursive: true });
+    writeFileSync(join(cwd, 'host/memory.cjs'), memory);
+    writeFileSync(join(cwd, 'host/node'), `#!/bin/sh\nexec '${process.execPath}' -r ./host/memory.cjs "$@"`, {
+      mode: 0o755,
+    });
+    const ofUnit = Object.fromEntries([...text.matchAll(/^Environment=(\w+)=(.*)/gm)].map((line) => line.slice(1)));
+    const env = { ...ofUnit, NODE_COMPILE_CACHE: '', PATH: `${cwd}/host:${process.env.PATH}`, ...variables };
+    return spawnSync('bin/naru', { cwd, env, encoding: 'utf8' });
+  }
+
+  test.each([
+    ['broker@', 16_000, 12_800, {}, 1_600],
+    ['coordinator', 16_000, 0, {}, 800],
+    ['broker@', 16_000, 2_000, {}, 1_000],
+    ['coordinator', 16_000, 768, {}, 400],
+    ['broker@', 900, 720, {}, 400],
+    ['broker@', 256_000, 2 ** 44, {}, 4_096],
+    ['broker@', 16_000, 0, { NODE_OPTIONS: '--max-old-space-size=300' }, 300],
+    ['broker@', 16_000, 0, { KAFKA_HEAP_OPTS: '-Xmx6g' }, 6_144],
+  ])('%s on a host of %i MiB, limited to %i, with %j, has %i MiB', (unit, host, limit, variables, heap) => {
+    const youngMebibytes = 24;
+    expect(start(unit, host, limit, variables).stdout).toContain(` ${(heap + youngMebibytes) * 2 ** 20}\n`);
+  });
+
+  test('an invalid share is refused', () => {
+    const stderr = 'naru: NARU_HEAP_PERCENT must be a number from 1 to 50\n';
+    expect(start('broker@', 16_000, 0, { NARU_HEAP_PERCENT: '10%' })).toMatchObject({ status: 1, stderr });
+  });
 });

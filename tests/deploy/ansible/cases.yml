@@ -35,3 +35,16 @@
       ansible.builtin.debug:
         msg: "{{ inventory_hostname }}: {{ broker_dirs | map('dirname') | join(',') }}"
       vars: {node_id: 1, broker_number: 1, data_dirs: [/a, /b, /c]}
+
+- name: Check the ids of the user naru on each host
+  hosts: accounts
+  gather_facts: false
+  tasks:
+    - name: Check the ids
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-ids
+
+    - name: Print the result
+      ansible.builtin.debug:
+        msg: "{{ inventory_hostname }}: accepted"

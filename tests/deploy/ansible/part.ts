@@ -36,6 +36,14 @@ const layouts = [
   { what: 'an earlier release gets one directory', brokers: 1, known: [], version: '0.2.0', result: '/a' },
 ];
 
+/** The user naru exists with the id 990, and its group does not exist. */
+const getent = '#!/bin/sh\n[ "$1" = passwd ] || exit 2\necho naru:x:990:100::/:\n';
+const accounts = [
+  { what: 'a user keeps its id by default', variables: '', result: /accepted/ },
+  { what: 'the present id and a new one are accepted', variables: 'naru_uid=990 naru_gid=7', result: /accepted/ },
+  { what: 'another id is refused', variables: 'naru_uid=991', result: /naru_uid is 991, but .* 990/ },
+];
+
 export const part: Part = {
   name: 'ansible',
   async run(results, form) {
@@ -108,7 +116,9 @@ async function checkCases(ansible: Ansible, folder: string, results: Results): P
     ({ brokers, known, version }, index) =>
       `layout-${index} brokers_per_host=${brokers} naru_version=${version} broker_known_dirs='${JSON.stringify(known)}'`,
   );
+  hosts.push('[accounts]', ...accounts.map(({ variables }, index) => `account-${index} ${variables}`));
   const inventory = [kafkaInventoryOfManual, writeDisks(join(folder, 'disks')), '[layouts]', ...hosts].join('\n');
+  writeFileSync(join(folder, 'disks/getent'), getent, { mode: 0o755 });
   const { output, warnings } = await play(ansible, folder, inventory, [join(import.meta.dirname, 'cases.yml')]);
   const check = (what: string, host: string, result: RegExp): void => {
     const message = output.split('\n').find((line) => line.includes('"msg"') && line.includes(host)) ?? output;
@@ -118,6 +128,7 @@ async function checkCases(ansible: Ansible, folder: string, results: Results): P
   check('[zkhosts] are coordinators', 'zk-2.', new RegExp(`: coordinators 2 naru ${version}"`));
   check('[kafkahosts] are brokers', 'kafka-3.', new RegExp(`: brokers 3 naru ${version}"`));
   for (const [index, { what, result }] of diskCases.entries()) check(what, `disk-${index}`, result);
+  for (const [index, { what, result }] of accounts.entries()) check(what, `account-${index}`, result);
   for (const [index, { what, result }] of layouts.entries()) check(what, `layout-${index}`, new RegExp(`: ${result}"`));
   results.check(`${ansible.version}: the cases cause no warning`, warnings.length === 0, warnings.join(' '));
 }

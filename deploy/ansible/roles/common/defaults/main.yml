@@ -9,6 +9,10 @@ coordinator_hosts: "{{ groups.coordinators | sort if 'naru_aws' in groups else g
 # Name or address at which clients and other nodes reach this host.
 advertised_host: "{{ inventory_hostname }}"
 
+# Numeric ids of the user and the group naru, by which NFS grants access. By default, each host chooses its own.
+naru_uid: ""
+naru_gid: ""
+
 # Mount points or directories for data. They are assigned to the brokers in turn, and the coordinator uses the first.
 data_dirs: [/data/naru]
 # Empty devices to format and mount: [{device: /dev/disk/by-id/…, mount: /data/naru/disk1}]. No other device is

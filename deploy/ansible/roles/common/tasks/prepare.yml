@@ -1,14 +1,20 @@
 ---
 # Creates the user, directories and system settings that the nodes of a host share.
 
+# With another id, the nodes of an installed host could no longer open their files.
+- name: Check that an existing user and group have the requested ids
+  ansible.builtin.import_tasks: check-ids.yml
+
 - name: Create the group naru
   ansible.builtin.group:
     name: naru
+    gid: "{{ naru_gid | default(omit, true) }}"
     system: true
 
 - name: Create the user naru
   ansible.builtin.user:
     name: naru
+    uid: "{{ naru_uid | default(omit, true) }}"
     group: naru
     system: true
     home: /var/cache/naru

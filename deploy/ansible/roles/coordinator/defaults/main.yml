@@ -2,8 +2,8 @@
 # Overrides the settings of the template. See docs/reference/coordinator-settings.md.
 coordinator_settings: {}
 coordinator_dir: "{{ data_dirs | first }}/coordinator"
-# Limits for the JavaScript heap, and for all memory including the page cache.
-coordinator_heap_mb: 400
-coordinator_memory_max: 768M
+# Limits for the JavaScript heap, and for all memory including the page cache. An `auto` heap follows the host.
+coordinator_heap_mb: "{{ 'auto' if naru_version is version('0.6.0', '>=') else 400 }}"
+coordinator_memory_max: "{{ [768, ansible_facts.memtotal_mb | int // 10] | max }}M"
 # Starts coordinators with empty directories even if others have data. Use it only for a cluster that was never used.
 coordinators_are_new: false
