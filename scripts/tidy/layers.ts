@@ -41,7 +41,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   // The edge of a node: signals, exit status, standard streams, files that its settings refer to.
   'packages/service-process': {
     packages: ['runtime', 'config', 'observability'],
-    node: ['node:process', 'node:perf_hooks', 'node:fs', 'node:v8'],
+    node: ['node:process', 'node:perf_hooks', 'node:fs', 'node:v8', 'node:worker_threads', 'node:inspector'],
   },
   // `isIP` of net and the compression of zlib are pure. The token file exists only with a real HTTP port.
   'packages/http': {
@@ -339,6 +339,8 @@ export const ambientCalls =
 /** The edges. */
 export const ambientAllowed = [
   'packages/runtime/',
+  // Its thread has no runtime, and must keep time while the main thread cannot.
+  'packages/service-process/src/freeze-watch.ts',
   // The timeout of a real socket. The simulation has no HTTP.
   'packages/http/src/optional-tls.ts',
   'packages/rpc/src/http2/',

@@ -12,6 +12,12 @@ export const processSettings = {
     min: 128,
     doc: 'The number of file descriptors that this node may use for files and connections. The default and the maximum are the process limit (ulimit -n).',
   },
+  'process.freeze.timeout.ms': {
+    type: 'int',
+    default: 60_000,
+    min: 0,
+    doc: 'The CPU time that the main thread may use without a turn of the event loop. The node then logs a stack trace and ends, so that it can be restarted. 0 disables the limit. It applies on Linux once the node is ready, and not to a node that is embedded in another program.',
+  },
 } as const satisfies Settings;
 
 export const metricsTokenSettings = {

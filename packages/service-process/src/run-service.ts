@@ -14,9 +14,10 @@ import {
   withLines,
 } from '@naru/config';
 import { createLogger, type Logger, type LogLevel, type LogThreshold, Metrics, type Notice } from '@naru/observability';
-import { type Address, formatAddress, NetworkError, type Runtime, type Timer } from '@naru/runtime';
+import { type Address, formatAddress, NetworkError, type Runtime, type Timer, within } from '@naru/runtime';
 import { createNodeRuntime, ignoreNodeDirectory, sharedPortWarning } from '@naru/runtime/node';
 import { parseArguments, type ServiceArguments } from './arguments.ts';
+import { watchForFreeze } from './freeze-watch.ts';
 import { limitHeapGrowth } from './heap-growth.ts';
 import { LogOutput } from './log-output.ts';
 import { budgetOpenFiles } from './open-files.ts';
@@ -71,6 +72,8 @@ export interface NodeIdentity {
   readonly logFile?: string | undefined;
   /** The value of `max.open.files`. */
   readonly openFilesMax?: number | undefined;
+  /** The value of `process.freeze.timeout.ms`. A service that runs the code of users has no such limit. */
+  readonly freezeTimeoutMs?: number;
 }
 
 export interface RunningNode {
@@ -160,11 +163,14 @@ async function runProcess<Config>(
     'Lines of the log, standard output and standard error that could not be written',
     () => output.lostCount + streams.lostCount,
   );
-  process.once('uncaughtException', (error) => {
+  const reportUnexpected = (error: Error): void => {
     logger.error({ err: error }, 'unexpected error');
     const log = logFile === '-' ? 'the log above' : logFile;
     reportFailure(service.name, options, [`unexpected error: ${oneLine(error)}; see ${log} for details`]);
     output.close();
+  };
+  process.once('uncaughtException', (error) => {
+    reportUnexpected(error);
     process.exit(1);
   });
   process.on('warning', ({ code, message }: NodeJS.ErrnoException) => {
@@ -179,9 +185,18 @@ async function runProcess<Config>(
   const { runtime, stop } = budgetOpenFiles(machine, openFilesMax, { logger, metrics });
   const onNotice = noticeReporter(name, options);
   const edges = { logger, logThreshold: logger.threshold, metrics, load, onNotice };
+  let freezeWatch: Timer | undefined;
+  // The start is not watched, because a restart would only repeat a long recovery.
+  const onStarted = async (): Promise<void> => {
+    freezeWatch = await watchForFreeze(machine.timers, node.freezeTimeoutMs ?? 0, {
+      onFreeze: reportUnexpected,
+      onFailure: (err) => logger.warn({ err }, 'process.freeze.timeout.ms has no effect in this process'),
+    });
+  };
   try {
-    return await runNode(service, runtime, config, { edges, streams, shutdown });
+    return await runNode(service, runtime, config, { edges, streams, shutdown, onStarted });
   } finally {
+    freezeWatch?.cancel();
     stop();
     output.close();
   }
@@ -192,13 +207,14 @@ interface NodeRun {
   readonly streams: StandardStreams;
   /** Resolves with the reason for a shutdown. */
   readonly shutdown: Promise<string>;
+  readonly onStarted: () => Promise<void>;
 }
 
 async function runNode<Config>(
   service: Service<Config>,
   runtime: Runtime,
   config: Config,
-  { edges, streams, shutdown }: NodeRun,
+  { edges, streams, shutdown, onStarted }: NodeRun,
 ): Promise<number> {
   const { logger } = edges;
   const { id, directory } = service.nodeOf(config);
@@ -211,6 +227,7 @@ async function runNode<Config>(
   // Shutdown was requested before the node was ready. No requests were served, so nothing needs a clean shutdown.
   if (typeof node === 'string') return 0;
   const failed = new Promise<Error>((resolve) => node.onFailure(resolve));
+  await onStarted();
   await pidFile?.write();
   streams.out(
     `ready ${node.name ?? service.name}${id === undefined ? '' : ` ${id}`} on ${formatAddress(node.clientAddress)}`,
@@ -223,7 +240,9 @@ async function runNode<Config>(
   logger.info({ reason }, 'shutting down');
   const { closeTimeoutMs } = service;
   const limitMs = typeof closeTimeoutMs === 'number' ? closeTimeoutMs : closeTimeoutMs(config);
-  await withTimeout(runtime, limitMs, node.close({ withCluster: reason === clusterStop }));
+  const closing = node.close({ withCluster: reason === clusterStop }).then(() => true);
+  const isClosed = await within({ runtime, signal: new AbortController().signal }, limitMs, closing);
+  if (!isClosed) throw new Error(`shutdown did not finish within ${limitMs} ms`);
   await pidFile?.remove();
   return 0;
 }
@@ -264,18 +283,6 @@ function shutdownRequest(supervised: boolean): Promise<string> {
     process.stdin.on('data', (text) => String(text).trim() === clusterStop && resolve(clusterStop));
     process.stdin.unref?.();
   });
-}
-
-async function withTimeout(runtime: Runtime, limitMs: number, closing: Promise<void>): Promise<void> {
-  let timer: Timer | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = runtime.timers.after(limitMs, () => reject(new Error(`shutdown did not finish within ${limitMs} ms`)));
-  });
-  try {
-    await Promise.race([closing, late]);
-  } finally {
-    timer?.cancel();
-  }
 }
 
 async function readFileSettings(runtime: Runtime, { config }: ServiceArguments): Promise<Properties> {

@@ -25,6 +25,7 @@ export const service: Service<BrokerConfig> = {
     logLevel: config['log.level'],
     logFile: config['log.file'],
     openFilesMax: config['max.open.files'],
+    freezeTimeoutMs: config['process.freeze.timeout.ms'],
   }),
   remarksOn: (config) => [...(config.advice ?? []), ...config.remarks],
   start: async (runtime, config, edges) => {

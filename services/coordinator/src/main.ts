@@ -15,6 +15,7 @@ const service: Service<CoordinatorConfig> = {
     logLevel: config['log.level'],
     logFile: config['log.file'],
     openFilesMax: config['max.open.files'],
+    freezeTimeoutMs: config['process.freeze.timeout.ms'],
   }),
   start: async (runtime, config, edges) => {
     try {

@@ -81,7 +81,7 @@ export class NodeProcess {
         const wasRunning = this.#state === 'running';
         this.#state = 'down';
         this.#conditions = [];
-        this.#reason = describeEnd(code, signal, failure ?? lastLine);
+        this.#reason = describeEnd(code, signal, failure ?? (signal === null ? lastLine : ''));
         if (wasRunning && !this.#stopping) this.#start.onDeath({ ...this.status, pid: child.pid });
         resolve();
       });
@@ -134,9 +134,8 @@ export class NodeProcess {
 }
 
 function describeEnd(code: number | null, signal: NodeJS.Signals | null, lastLine: string): string {
-  if (signal !== null) return `killed by ${signal}`;
   const detail = code !== 0 && lastLine !== '' ? `: ${lastLine}` : '';
-  return `exited with status ${code}${detail}`;
+  return signal !== null ? `killed by ${signal}${detail}` : `exited with status ${code}${detail}`;
 }
 
 /**
