@@ -10,6 +10,7 @@ import { release } from './kafka/apache-cluster.ts';
 import { limitFigures, type MachineLimits, measureMachine } from './limits/machine.ts';
 import { aimsOf, type Figure, formatTable, type Run } from './report.ts';
 import { benchAccess } from './workloads/access.ts';
+import { benchAged } from './workloads/aged.ts';
 import { benchAuthentication } from './workloads/authentication.ts';
 import { benchCapture } from './workloads/capture.ts';
 import { benchCaptureMemory } from './workloads/capture-memory.ts';
@@ -64,6 +65,9 @@ const options = {
   'without-kafka': { type: 'boolean' },
   'without-consumers': { type: 'boolean' },
   scale: { type: 'string', default: '1' },
+  cases: { type: 'string' },
+  keep: { type: 'string' },
+  profiles: { type: 'string' },
   minutes: { type: 'string', default: '1' },
 } satisfies ParseArgsOptionsConfig;
 
@@ -116,6 +120,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   groups: benchGroups,
   kafka: withLimits(benchKafka),
   partitions: () => benchManyPartitions(scale, !values['without-kafka']),
+  aged: () => benchAged(scale, values),
   metrics: benchMetrics,
   scrub: benchScrub,
   'worker-threads': benchWorkerThreads,
