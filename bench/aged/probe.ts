@@ -101,7 +101,7 @@ const commands = {
     await sleep(2 * tickMs);
     const net = blocks.map((block) => ({ ...block, cpuMs: block.cpuMs * (1 - shareOfCollections(block)) }));
     const [longest] = net.sort((a, b) => b.cpuMs - a.cpuMs);
-    const value = longest?.cpuMs ?? tickMs;
+    const value = Math.max(tickMs, longest?.cpuMs ?? 0);
     if (session === undefined) return { value };
     const { profile } = await session.post('Profiler.stop');
     session.disconnect();

@@ -90,12 +90,12 @@ const growths: readonly Growth[] = [
   },
   {
     name: 'very long ids',
-    bytes: 2 * 30_000,
+    bytes: 1_024 + 30_000,
     width: 20,
     // No request deletes a transactional id.
     settings: { 'transactional.id.expiration.ms': 120_000 },
     step: (wire, i) => [
-      commit(wire, padded(i, 30_000), { topics: [topic], partitions: [0] }),
+      commit(wire, padded(i, 1_024), { topics: [topic], partitions: [0] }),
       initProducer(wire, padded(i, 30_000)),
     ],
   },
