@@ -1,3 +1,4 @@
+import { clipped } from './clipped.ts';
 import type { ConditionsOptions } from './conditions.ts';
 import type { Logger } from './logger.ts';
 
@@ -40,7 +41,6 @@ const minuteMs = 60_000;
 const waitingCharactersMax = 1_048_576;
 /** The maximum number of distinct denials that are counted separately. Further denials share one counter. */
 const countersMax = 1_000;
-const textLengthMax = 1_000;
 
 /**
  * Records denied requests and changes, with their callers, as JSON lines. Identical denials are aggregated: the first
@@ -65,12 +65,12 @@ export class AuditLog {
 
   /** Records that the client of a connection failed to authenticate. */
   connectionRefused(client: { readonly host: string; readonly listener: string; readonly reason: string }): void {
-    this.#count({ event: 'connection-refused', ...client });
+    this.#count({ event: 'connection-refused', ...client, reason: clipped(client.reason) });
   }
 
   /** `needs` describes the missing permission, such as "Read on Topic 'orders'". */
   denied(caller: Caller, needs: string): void {
-    this.#count({ event: 'denied', ...whoOf(caller), needs });
+    this.#count({ event: 'denied', ...whoOf(caller), needs: clipped(needs) });
   }
 
   /** Repeated reads are aggregated like denials. They use at most half of the counters, and are never left unnamed. */
@@ -169,8 +169,6 @@ function whoOf({ principal, host, listener }: Caller): Fields {
 const unsafe = /[\x7f-\x9f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 function lineOf(fields: Fields): string {
-  const text = JSON.stringify(fields, (_, value: unknown) =>
-    typeof value === 'string' && value.length > textLengthMax ? `${value.slice(0, textLengthMax)}…` : value,
-  );
+  const text = JSON.stringify(fields, (_, value: unknown) => (typeof value === 'string' ? clipped(value) : value));
   return `${text.replace(unsafe, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`)}\n`;
 }

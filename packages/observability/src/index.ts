@@ -1,4 +1,5 @@
 export * from './audit-log.ts';
+export { clipped } from './clipped.ts';
 export * from './condition-catalog.ts';
 export * from './condition-probes.ts';
 export * from './conditions.ts';

@@ -35,3 +35,9 @@ test('many hosts with many reasons cost little memory and few log messages', () 
   log.close();
   expect(lines.slice(1_000)).toMatchObject([{ reason: 'other reasons, or other hosts', times: 49_000 }]);
 });
+
+test('a reason that quotes a long user name is shortened', () => {
+  const { lines, add } = start();
+  for (const end of ['a', 'b']) add('c1', 'x'.repeat(500_000) + end);
+  expect(lines.map(({ reason }) => String(reason).length)).toEqual([1_001]);
+});

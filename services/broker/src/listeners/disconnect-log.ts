@@ -1,4 +1,4 @@
-import type { Logger } from '@naru/observability';
+import { clipped, type Logger } from '@naru/observability';
 import { type Address, formatAddress, type Timer, type Timers } from '@naru/runtime';
 
 /** Interval at which repeated disconnections are logged. */
@@ -35,7 +35,8 @@ export class DisconnectLog {
     this.#timers = timers;
   }
 
-  add({ remote, listener, reason }: Disconnect): void {
+  add({ remote, listener, reason: whole }: Disconnect): void {
+    const reason = clipped(whole);
     const key = `${listener} ${remote.host} ${reason}`;
     const known = this.#counted.get(key);
     if (known !== undefined) known.times++;

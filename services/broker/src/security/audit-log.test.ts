@@ -72,3 +72,14 @@ test('a full disk delays lines, and later loses and counts them', async () => {
   expect(written[0]).toMatchObject({ topic: 't0' });
   expect(written.at(-1)).toEqual({ event: 'lines-lost', times: 20_000 - (written.length - 1) });
 });
+
+test('only the logged part of a long text is kept for counting', async () => {
+  const { audit, lines, pass } = setUp();
+  for (const end of ['a', 'b']) {
+    const reason = 'x'.repeat(500_000) + end;
+    audit.connectionRefused({ host: 'c1', listener: 'CLIENTS', reason });
+    audit.denied(alice, reason);
+  }
+  await pass(1_000);
+  expect(lines().map(({ event }) => event)).toEqual(['connection-refused', 'denied']);
+});

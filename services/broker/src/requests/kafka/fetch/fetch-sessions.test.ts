@@ -104,3 +104,12 @@ describe("fetch sessions of Kafka's protocol (KIP-227)", () => {
     expect(plan(0, 0, many).session).toBeUndefined();
   });
 });
+
+test('a name that is too long for a topic is served without a session', () => {
+  const { sessions, request } = setUp();
+  const topics = request(0, 0, [0]).topics.map((one) => ({ ...one, topic: 'x'.repeat(250) }));
+  const { session } = sessions.plan(request(0, 0, [0]), false) as FetchPlan;
+  expect(sessions.plan({ ...request(session?.id ?? 0, 1), topics }, false)).toEqual({ kind: 'refused', errorCode: 70 });
+  expect(sessions.plan({ ...request(0, 0), topics }, false)).toMatchObject({ kind: 'fetch', partitions: [{}] });
+  expect(sessions.count).toBe(0);
+});

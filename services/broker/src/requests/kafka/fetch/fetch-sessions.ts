@@ -1,4 +1,5 @@
 import { errorCodes } from '@naru/kafka-protocol';
+import { topicNameLengthMax } from '../../../controller/core/topic-name.ts';
 
 /** Kafka's max.incremental.fetch.session.cache.slots and min.incremental.fetch.session.eviction.ms. */
 const sessionsMax = 1_000;
@@ -143,10 +144,13 @@ export class KafkaFetchSessions {
     usesTopicIds: boolean,
   ): FetchPlan | { readonly kind: 'refused'; readonly errorCode: number } {
     const { sessionId, sessionEpoch } = request;
+    // No topic has such a name, and a session would keep a copy of it for each partition.
+    const mayKeep = request.topics.every(({ topic }) => topic.length <= topicNameLengthMax);
+    if (!mayKeep) this.#remove(sessionId);
     if (sessionEpoch === finalEpoch || sessionEpoch === initialEpoch) {
       this.#remove(sessionId);
       const partitions = partitionsOf(request.topics);
-      const session = sessionEpoch === initialEpoch ? this.#open(partitions, usesTopicIds) : undefined;
+      const session = sessionEpoch === initialEpoch && mayKeep ? this.#open(partitions, usesTopicIds) : undefined;
       return { kind: 'fetch', partitions, changed: [], forgotten: [], session, isIncremental: false };
     }
     const session = this.#sessions.get(sessionId);
