@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { TurnScheduler } from './turn-scheduler.ts';
+import { longWorkOf, TurnScheduler } from './turn-scheduler.ts';
 
 /** A scheduler whose clock and turns the test controls. */
 function setUp() {
@@ -83,4 +83,25 @@ test('a walk that fails in a later turn rejects its promise, and the others cont
   const walks = Promise.allSettled([scheduler.each(['{'], JSON.parse), scheduler.each(['{}'], JSON.parse)]);
   turn();
   expect((await walks).map(({ status }) => status)).toEqual(['rejected', 'fulfilled']);
+});
+
+test.each([
+  [0, 1],
+  [19, 5],
+  [500, 10],
+])('beside %d ms of other work in each turn, long work gets %d ms', (otherMs, ownMs) => {
+  let nowMs = 0;
+  const due: (() => void)[] = [];
+  const nextTurn = (callback: () => void) => {
+    due.push(callback);
+    return { cancel: () => {} };
+  };
+  void longWorkOf({ clock: { monotonicMs: () => nowMs }, timers: { nextTurn } }).each(Array(1_000), () => nowMs++);
+  const turnsMs = Array.from({ length: 6 }, () => {
+    nowMs += otherMs;
+    const startMs = nowMs;
+    due.shift()?.();
+    return nowMs - startMs;
+  });
+  expect(turnsMs.at(-1)).toBe(ownMs);
 });

@@ -11,6 +11,8 @@ interface Time {
 const requestTurnMs = 10;
 /** A replicated write takes several turns on each broker, and long work delays every one of them by this time. */
 const longWorkTurnMs = 1;
+/** In a busy process, work gets this share of a turn if that is more. Otherwise a scrape would time out under load. */
+const busyShare = 0.2;
 /** The number of list entries that take a few milliseconds to process. */
 const sliceItems = 1_000;
 
@@ -31,7 +33,8 @@ export function longWorkOf(time: Time): TurnScheduler {
 export class TurnScheduler {
   readonly #clock: Time['clock'];
   readonly #timers: Time['timers'];
-  readonly #turnMs: number;
+  readonly #turnMsMin: number;
+  #turnMs: number;
   readonly #waiting: (() => void)[] = [];
   #spentMs = 0;
   #isScheduled = false;
@@ -40,6 +43,7 @@ export class TurnScheduler {
   #isYielding = false;
 
   constructor({ clock, timers }: Time, turnMs = requestTurnMs) {
+    this.#turnMsMin = turnMs;
     this.#turnMs = turnMs;
     this.#clock = clock;
     this.#timers = timers;
@@ -175,11 +179,21 @@ export class TurnScheduler {
     // A long step that was started by the network is followed by this callback before the network is read again. The
     // next turn is therefore left to other work, but never two turns in a row, so that the waiting steps progress.
     this.#isYielding = !this.#isYielding && this.#spentMs >= 2 * this.#turnMs;
+    const lastTurnMs = this.#resumedMs === undefined ? 0 : this.#clock.monotonicMs() - this.#resumedMs;
+    this.#turnMs = Math.max(this.#turnMsMin, Math.min(requestTurnMs, busyShare * lastTurnMs));
     this.#spentMs = this.#isYielding ? this.#turnMs : 0;
     this.#resumedMs = this.#waiting.length > 0 ? this.#clock.monotonicMs() : undefined;
     if (this.#isYielding || this.#waiting.length > 0) this.#schedule();
     for (let left = this.#waiting.length; left > 0 && !this.isSpent; left--) this.#waiting.shift()?.();
   };
+}
+
+/** Runs all steps without yielding, for a caller that serves no clients. */
+export function runAtOnce<Result>(work: Iterator<void, Result>): Result {
+  for (;;) {
+    const step = work.next();
+    if (step.done) return step.value;
+  }
 }
 
 function* visits<Item>(items: Iterable<Item>, visit: (item: Item) => void): Steps {
