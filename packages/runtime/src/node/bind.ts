@@ -9,7 +9,7 @@ import { toNetworkError } from './network-error.ts';
 export const sharedPortWarning = 'NARU_SHARED_PORT';
 
 /** The number of connections that the kernel queues until this process accepts them. */
-const backlog = 1_024;
+const backlog = 4_096;
 
 /** The sockets that accept connections for a server on the further addresses of `localhost`, by their addresses. */
 const companions = new Map<string, { readonly owner: Server; readonly socket: Server }>();

@@ -1,13 +1,17 @@
 import { type Admit, brokerMethods, RpcError } from '@naru/rpc';
-import type { Clock, Connection, Timers } from '@naru/runtime';
+import { type Clock, type Connection, HandshakeQueue, longWorkOf, type Timers } from '@naru/runtime';
 import type { ClientSession } from '../security/caller.ts';
 import { type AuthenticationRules, Authenticator } from '../security/sasl/authenticator.ts';
 import { checkGrpcSession } from './reauthentication.ts';
 
-/** Time within which a client must authenticate after its connection is accepted. */
+/** Time within which a client must authenticate after its connection is accepted, without the time in queues. */
 const authenticationMsMax = 10_000;
 /** Time for a client to read the error after its authentication has failed. */
 const failureLingerMs = 1_000;
+/** This many messages of a login take about a millisecond. */
+const stepsPerTurn = 4;
+
+const queues = new WeakMap<object, HandshakeQueue>();
 
 export interface AuthenticationOptions {
   readonly rules: AuthenticationRules;
@@ -38,12 +42,35 @@ export function requireAuthentication(
       if (reason !== undefined) onRefused(reason);
       connection.destroy();
     });
-  const leftMs = Math.max(0, acceptedMs + authenticationMsMax - clock.monotonicMs());
-  let timer = closeAfter(leftMs, `did not authenticate within ${authenticationMsMax} ms`);
+  let deadlineMs = acceptedMs + authenticationMsMax;
+  const closeAtDeadline = () =>
+    closeAfter(Math.max(0, deadlineMs - clock.monotonicMs()), `did not authenticate within ${authenticationMsMax} ms`);
+  let timer = closeAtDeadline();
+  let isClosed = false;
+  let leaveQueue: (() => void) | undefined;
   session.login = new Authenticator({
     rules,
     clock,
     timers,
+    inTurn: (kind, step) =>
+      new Promise((resolve, reject) => {
+        if (isClosed) return resolve(undefined);
+        const queue = queues.get(kind) ?? new HandshakeQueue(longWorkOf({ clock, timers }), stepsPerTurn);
+        queues.set(kind, queue);
+        const queuedMs = clock.monotonicMs();
+        const start = (): Promise<void> => {
+          leaveQueue = undefined;
+          deadlineMs += clock.monotonicMs() - queuedMs;
+          timer = closeAtDeadline();
+          return Promise.resolve().then(step).then(resolve, reject);
+        };
+        leaveQueue = () => {
+          queue.remove(start);
+          resolve(undefined);
+        };
+        timer.cancel();
+        queue.add(start);
+      }),
     onAuthenticated: (principal, validMs) => {
       timer.cancel();
       if (closesExpired && validMs > 0)
@@ -56,7 +83,11 @@ export function requireAuthentication(
       timer = closeAfter(failureLingerMs);
     },
   });
-  return () => timer.cancel();
+  return () => {
+    isClosed = true;
+    timer.cancel();
+    leaveQueue?.();
+  };
 }
 
 /** Rejects all gRPC calls except Authenticate while the client has yet to authenticate. */

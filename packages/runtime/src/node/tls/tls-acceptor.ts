@@ -1,9 +1,12 @@
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { Address, HandshakeEnd, OnHandshake } from '../../network.ts';
+import { HandshakeQueue, longWorkOf } from '../../scheduling/index.ts';
 import { handshakeTimeoutMs, type TlsSettings, type TlsSource } from '../../tls.ts';
 import { toTlsError } from '../../tls-error.ts';
+import { nodeClock } from '../clock.ts';
 import { NodeConnection, remoteOf } from '../connection.ts';
+import { nodeTimers } from '../timers.ts';
 import { routeByProtocol } from './protocol-detection.ts';
 import { allowPartialTrustChain, contextOptions } from './tls-context.ts';
 
@@ -29,6 +32,8 @@ export class TlsAcceptor {
   readonly #inProgress = new Map<string, Handshake>();
   /** Sockets whose handshakes have not started. */
   readonly #waiting = new Set<Socket>();
+  /** A socket enters the queue with its first bytes, and its handshake timeout starts when it leaves the queue. */
+  readonly #queue = new HandshakeQueue(longWorkOf({ clock: nodeClock, timers: nodeTimers }), 1);
   #settings: TlsSettings;
   #server: Server;
 
@@ -65,14 +70,16 @@ export class TlsAcceptor {
     const key = keyOf(raw);
     const handshake = { raw, remote, end };
     this.#inProgress.set(key, handshake);
+    const shakeHands = (): void => this.#shakeHands(key, raw);
     raw.once('close', () => {
+      this.#queue.remove(shakeHands);
       if (this.#inProgress.get(key) !== handshake) return;
       const isRequired = this.#settings.clientCertificate === 'required';
       this.#fail(key, { code: isRequired ? 'CLOSED_OR_REFUSED' : 'ECONNRESET' });
     });
     routeByProtocol(
       raw,
-      () => this.#shakeHands(key, raw),
+      () => this.#queue.add(shakeHands),
       (_, head) => {
         this.#fail(key, { code: 'ERR_SSL_WRONG_VERSION_NUMBER' });
         rejectPlaintext(raw, head);
@@ -81,6 +88,7 @@ export class TlsAcceptor {
   }
 
   #shakeHands(key: string, raw: Socket): void {
+    if (raw.destroyed) return;
     try {
       this.#currentServer().emit('connection', raw);
     } catch (error) {
@@ -118,7 +126,11 @@ export class TlsAcceptor {
     });
     if (settings.authorities !== undefined) allowPartialTrustChain(server);
     server.on('secureConnection', (socket) => this.#secured(socket));
-    server.on('tlsClientError', (error, socket) => this.#fail(keyOf(socket), error));
+    server.on('tlsClientError', (error, socket) => {
+      this.#fail(keyOf(socket), error);
+      // Node leaves the socket open after a timeout, and it no longer counts towards any limit.
+      socket.destroy();
+    });
     return server;
   }
 

@@ -1,6 +1,6 @@
 import { type CallContext, type Codec, encodeInSteps, RpcError, type StreamContext } from '@naru/rpc';
 import type { ResponseReader, ResponseShare } from '../../requests/limits/response-memory.ts';
-import { type ClientLimits, isHeartbeat } from '../limits/client-limits.ts';
+import { type ClientLimits, isHeartbeat, isJoin } from '../limits/client-limits.ts';
 
 const readers = new WeakMap<object, ResponseReader>();
 
@@ -29,6 +29,7 @@ export class LimitedCall {
   readonly #api: string;
   readonly #context: CallContext;
   readonly #reader: ResponseReader;
+  #isJoin = false;
 
   constructor(limits: ClientLimits, api: string, context: CallContext) {
     this.#limits = limits;
@@ -39,6 +40,7 @@ export class LimitedCall {
 
   /** Throws `RpcError` if the request exceeds the limits. */
   check(request: object): void {
+    this.#isJoin = isJoin(this.#api, request);
     const problem = this.#limits.scheduler.measure(() => this.#limits.check(this.#api, request, 'refuse'));
     if (problem !== undefined) throw new RpcError('invalid-argument', problem);
   }
@@ -71,7 +73,7 @@ export class LimitedCall {
 
   get #mustWait(): boolean {
     const { scheduler, responses } = this.#limits;
-    return (scheduler.isSpent || responses.isBehind(this.#reader)) && !isHeartbeat(this.#api);
+    return (scheduler.isSpent || responses.isBehind(this.#reader)) && (this.#isJoin || !isHeartbeat(this.#api));
   }
 
   #whenDue<Result>(place: 'first' | 'later', step: () => Result | Promise<Result>): Promise<Result> {

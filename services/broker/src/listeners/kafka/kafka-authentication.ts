@@ -81,19 +81,27 @@ export class KafkaAuthentication implements ConnectionHandler {
   #read(): void {
     if (this.#isReading) return;
     this.#isReading = true;
-    try {
+    const { login } = this.#options;
+    this.#orClose(() => {
       while (!this.#isBusy && !this.#isClosed) {
         const frame = this.#frames.next();
         if (frame === undefined) return;
         this.#isBusy = true;
         if (this.#areTokensBare) this.#respondBare(frame).catch(() => this.close('authentication failed unexpectedly'));
-        else this.#serve(frame);
+        // The messages of an exchange wait for their turn in the authenticator.
+        else if (login.isUnderWay) this.#serve(frame);
+        else void login.inTurn(() => this.#orClose(() => this.#serve(frame)));
       }
+    });
+    this.#isReading = false;
+  }
+
+  #orClose(step: () => void): void {
+    try {
+      step();
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.close(error.message);
-    } finally {
-      this.#isReading = false;
     }
   }
 

@@ -23,7 +23,7 @@ import type { KafkaApi, KafkaCaller, KafkaResult } from '../../requests/kafka/ka
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
 import type { ResponseReader, ResponseShare } from '../../requests/limits/response-memory.ts';
 import type { ClientSession } from '../../security/caller.ts';
-import { type ClientLimits, isHeartbeat } from '../limits/client-limits.ts';
+import { type ClientLimits, isHeartbeat, isJoin } from '../limits/client-limits.ts';
 import type { QuotaEnforcer } from '../limits/quota-enforcer.ts';
 import type { Pausable, RequestBudget } from '../limits/request-budget.ts';
 import { checkKafkaSession } from '../reauthentication.ts';
@@ -331,7 +331,8 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   #decodeAndServe(api: KafkaApi, start: RequestStart, reader: Reader, frame: Uint8Array): void {
     const earlier = this.#nextDecoded;
     const decoded = earlier ?? this.#decode(api, start, reader);
-    if (earlier === undefined && reader.elementsCount > oneTurnElementsMax) {
+    const mustWait = isJoin(api.api.name, decoded.request) && this.#options.scheduler.isSpent;
+    if (earlier === undefined && (mustWait || reader.elementsCount > oneTurnElementsMax)) {
       this.#nextDecoded = { ...decoded, decodeMs: this.#options.nowMs() - this.#lastActiveMs };
       this.#options.scheduler.spend(this.#nextDecoded.decodeMs);
       this.#defer(frame, 'turn');

@@ -1,6 +1,6 @@
 import { apis, encodeResponse, encodeResponseInSteps } from '@naru/kafka-protocol';
 import { silentLogger } from '@naru/observability';
-import { brokerMethods, createRpc, encodeInSteps, groupMethods, type RpcHost } from '@naru/rpc';
+import { brokerMethods, createRpc, encodeInSteps, groupMethods, type RpcHost, shareMethods } from '@naru/rpc';
 import type { Address, Connection } from '@naru/runtime';
 import { TurnScheduler } from '@naru/runtime';
 import { createSimulation } from '@naru/runtime/simulated';
@@ -60,12 +60,25 @@ class World {
     };
     const describe = handler('metadata', 6, metadata);
     const beat = handler('heartbeat', 0, { errorCode: 0, errorMessage: '' });
+    const joined = handler('consumer', 0, { errorCode: 0, errorMessage: '', memberEpoch: 1, heartbeatIntervalMs: 1 });
     const options = { versions: [0, 4], needs: nothing, onError: () => undefined } as const;
-    const served = [simpleApi(apis.metadata, options, describe), simpleApi(apis.heartbeat, options, beat)];
+    const served = [
+      simpleApi(apis.metadata, options, describe),
+      simpleApi(apis.heartbeat, options, beat),
+      simpleApi(apis.consumerGroupHeartbeat, { ...options, versions: [0, 1] }, joined),
+    ];
     const registry = new Map(served.map((one) => [one.api.key, one]));
     const limits = { idleMsMax: 1e9, frameBytesMax: 1e5, receivedBytesMax: 1e6 };
     this.#listen(kafkaAddress, new KafkaListener({ registry, ...shared, limits, clock, timers, logger: silentLogger }));
-    const entries = [entry(brokerMethods.metadata, describe, 1), entry(groupMethods.heartbeat, beat, 1)];
+    const entries = [
+      entry(brokerMethods.metadata, describe, 1),
+      entry(groupMethods.heartbeat, beat, 1),
+      entry(
+        shareMethods.shareGroupHeartbeat,
+        () => ({ ...shareMethods.shareGroupHeartbeat.response.decode(new Uint8Array()), ...joined() }),
+        1,
+      ),
+    ];
     this.#listen(grpcAddress, createRpc(this.#server).host(unaryServices(entries, shared)));
   }
 
@@ -94,6 +107,8 @@ const protocols = {
     return {
       describe: () => void busy.send(apis.metadata, 4, { topics: null }),
       beat: () => void other.send(apis.heartbeat, 0, member),
+      beatAt: (memberEpoch: number) =>
+        void other.send(apis.consumerGroupHeartbeat, 0, { groupId: 'g', memberId: 'm', memberEpoch }),
       responses: () => busy.frames.length,
     };
   },
@@ -104,6 +119,11 @@ const protocols = {
       describe: () =>
         void channel.call(brokerMethods.metadata, { topics: [], allTopics: true }).then(() => responses++),
       beat: () => void channel.call(groupMethods.heartbeat, { ...member, maxWaitMs: 0 }),
+      beatAt: (memberEpoch: number) =>
+        void channel.call(shareMethods.shareGroupHeartbeat, {
+          ...shareMethods.shareGroupHeartbeat.request.decode(new Uint8Array()),
+          memberEpoch,
+        }),
       responses: () => responses,
     };
   },
@@ -128,6 +148,19 @@ test.each(['Kafka', 'gRPC'] as const)(
     expect(client.responses()).toBe(10);
   },
 );
+
+test.each(['Kafka', 'gRPC'] as const)('%s: a heartbeat waits for its turn only if it joins', async (name) => {
+  const world = new World();
+  await world.sim.runFor(50);
+  const client = await protocols[name](world);
+  for (const send of [client.describe, client.describe, () => client.beatAt(1), () => client.beatAt(0)]) {
+    send();
+    await world.sim.runFor(50);
+  }
+  expect(world.served).toEqual(['metadata', 'metadata', 'consumer']);
+  await world.turn();
+  expect(world.served.slice(3)).toEqual(['consumer']);
+});
 
 function completed<Result>(work: Iterator<void, Result>): { readonly result: Result; readonly steps: number } {
   for (let steps = 1; ; steps++) {

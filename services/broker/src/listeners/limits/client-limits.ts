@@ -52,3 +52,8 @@ export class ClientLimits {
 export function isHeartbeat(api: string): boolean {
   return api.endsWith('Heartbeat');
 }
+
+/** The heartbeat with which a member joins is expensive and has no session to lose, so it waits like other requests. */
+export function isJoin(api: string, request: object): boolean {
+  return isHeartbeat(api) && 'memberEpoch' in request && request.memberEpoch === 0;
+}

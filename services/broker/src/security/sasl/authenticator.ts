@@ -33,6 +33,11 @@ export interface AuthenticatorOptions {
   readonly rules: AuthenticationRules;
   readonly clock: Clock;
   readonly timers: Timers;
+  /**
+   * Runs a step of the first authentication when its turn has come. Steps with the same `kind` share a queue. Resolves
+   * with undefined if the connection has closed. Without this option, no step waits.
+   */
+  readonly inTurn?: <Result>(kind: object, step: () => Result | Promise<Result>) => Promise<Result | undefined>;
   /** Called after every successful authentication and re-authentication. */
   readonly onAuthenticated: (principal: Principal, validMs: number) => void;
   /** Called once. The connection cannot be used afterwards. */
@@ -96,6 +101,13 @@ export class Authenticator {
     this.#session = this.#extended;
   }
 
+  /** Each mechanism has its own queue, so that an unreachable token issuer does not delay logins with passwords. */
+  inTurn<Result>(step: () => Result | Promise<Result>, mechanism = ''): Result | Promise<Result | undefined> {
+    const { inTurn, rules } = this.#options;
+    if (inTurn === undefined || this.#session !== undefined || this.#isRefused) return step();
+    return inTurn(rules.mechanisms.get(mechanism) ?? rules, step);
+  }
+
   /** Returns false if the mechanism is not enabled on the listener. */
   begin(name: string): boolean {
     const mechanism = this.rules.mechanisms.get(name);
@@ -110,7 +122,8 @@ export class Authenticator {
     const { mechanism, running } = this.#exchange;
     if (this.#isRefused || this.#isBusy) return { kind: 'refused' };
     this.#isBusy = true;
-    const proposed = await running.respond(token);
+    const proposed = await this.inTurn(() => running.respond(token), mechanism);
+    if (proposed === undefined) return { kind: 'refused' };
     const step = checkReauthentication(this.#session, mechanism, proposed);
     this.#isBusy = false;
     if (step.kind === 'challenge') return step;
