@@ -1,6 +1,7 @@
 import { promisify } from 'node:util';
 import { constants, gzip } from 'node:zlib';
 import { type Metrics, type Spelling, spellings } from '@naru/observability';
+import { Slots } from '@naru/runtime';
 import { HttpError } from './http-error.ts';
 import type { Route } from './route-table.ts';
 
@@ -9,12 +10,20 @@ const contentType = 'text/plain; version=0.0.4; charset=utf-8';
 /** Lists the harmless labels, so that a new label is confidential until it is added here. */
 const publicLabels =
   'address area condition current_state directory error id listener name quantile request result version';
-const confidentialSeries = new RegExp(
-  String.raw`^\w+\{(?!(?:(?:${publicLabels.replaceAll(' ', '|')})="[^"\\]*",?)*\} )`,
-);
+const onlyPublic = new RegExp(String.raw`^(?:(?:${publicLabels.replaceAll(' ', '|')})="[^"\\]*",?)*$`);
+const namesOmitted = Buffer.from('# The series that name topics, groups, users or connectors need a token.\n');
+/** Each chunk of output costs a turn of the event loop. */
+const compression = { level: constants.Z_BEST_SPEED, chunkSize: 262_144 };
+
+interface Variant {
+  readonly spelling: Spelling | undefined;
+  readonly isComplete: boolean;
+  readonly isCompressed: boolean;
+}
 
 /** The `/metrics` route. `?names=` selects an alternative naming scheme. */
 export function metricsRoute(metrics: Metrics): Route {
+  const bodyOf = sharedScrapes(metrics);
   return {
     method: 'GET',
     path: '/metrics',
@@ -25,19 +34,33 @@ export function metricsRoute(metrics: Metrics): Route {
         const problem = "the token differs from that in 'metrics.token.file', or that file cannot be read";
         throw new HttpError(401, problem, { 'www-authenticate': 'Bearer' });
       }
-      const whole = await metrics.scrape(spellingOf(query.get('names')));
-      const page = isComplete ? whole : withoutNames(whole);
-      if (!/\bgzip\b/.test(String(headers['accept-encoding'] ?? '')))
-        return { headers: { 'content-type': contentType }, body: page };
-      const body = await compress(page, { level: constants.Z_BEST_SPEED });
-      return { headers: { 'content-type': contentType, 'content-encoding': 'gzip' }, body };
+      const isCompressed = /\bgzip\b/.test(String(headers['accept-encoding'] ?? ''));
+      const body = await bodyOf({ spelling: spellingOf(query.get('names')), isComplete, isCompressed });
+      return { headers: { 'content-type': contentType, ...(isCompressed && { 'content-encoding': 'gzip' }) }, body };
     },
   };
 }
 
-function withoutNames(page: string): string {
-  const lines = page.split('\n').filter((line) => !confidentialSeries.test(line));
-  return `# The series that name topics, groups, users or connectors need a token.\n${lines.join('\n')}`;
+/** Runs one scrape at a time. The requests that arrive meanwhile share the next one, so none receives older values. */
+function sharedScrapes(metrics: Metrics): (variant: Variant) => Promise<Uint8Array> {
+  const slots = new Slots(1);
+  const waiting = new Map<string, Promise<Uint8Array>>();
+  return (variant) => {
+    const key = JSON.stringify(variant);
+    const start = (): Promise<Uint8Array> => {
+      waiting.delete(key);
+      return scrape(metrics, variant);
+    };
+    const body = waiting.get(key) ?? Promise.resolve().then(() => slots.run(start));
+    waiting.set(key, body);
+    return body;
+  };
+}
+
+async function scrape(metrics: Metrics, { spelling, isComplete, isCompressed }: Variant): Promise<Uint8Array> {
+  const chunks = await metrics.scrape({ spelling, includes: (labels) => isComplete || onlyPublic.test(labels) });
+  const page = Buffer.concat(isComplete ? chunks : [namesOmitted, ...chunks]);
+  return isCompressed ? compress(page, compression) : page;
 }
 
 function spellingOf(names: string | null): Spelling | undefined {

@@ -124,7 +124,7 @@ describe('MirrorSource', { timeout: 180_000 }, () => {
     const read = async (client: Client) => (await readTopic(client, 'exact', 2)).map(content);
     await soon(() => read(cluster.client)).toHaveLength(2);
     expect(await read(cluster.client)).toEqual(await read(origin));
-    await soon(async () => Buffer.from(await worker.metrics.scrape()).toString()).toMatch(
+    await soon(async () => Buffer.concat(await worker.metrics.scrape()).toString()).toMatch(
       /mirror_lag_records\{.*\} 0\n/,
     );
   });

@@ -1,4 +1,5 @@
 import { Client } from '@naru/client';
+import { runAtOnce } from '@naru/runtime';
 import { expect, test } from 'vitest';
 import { lagsOf } from '../../../services/broker/src/observability/history/cluster-history.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
@@ -16,10 +17,11 @@ test('a share group is reported while it is at its limit of locks, and while its
   const addJobs = async (rounds: number): Promise<void> => {
     for (let i = 0; i < rounds; i++) {
       await sim.complete(producer.sendMany(Array.from({ length: 120 }, () => ({ topic: 'jobs', value: 'x' }))));
-      await sim.runFor(10_000);
+      await sim.runFor(9_400);
       // Only a broker with a console collects the history.
-      const { positions } = sampler.sample({ positionsVersion: '' });
-      history.record(cluster.client.runtime.clock.wallMs(), new Map(), lagsOf(positions ? [positions] : []));
+      const { positions } = await sim.complete(sampler.sample({ positionsVersion: '' }));
+      history.record(cluster.client.runtime.clock.wallMs(), new Map(), runAtOnce(lagsOf(positions ? [positions] : [])));
+      await sim.runFor(600);
     }
   };
   const hanging = Promise.withResolvers<void>();

@@ -1,6 +1,7 @@
+import type { Steps } from '@naru/runtime';
 import { Distribution } from './distribution.ts';
 import { Meter } from './meter.ts';
-import { labelText, type Metric, type Page, type Reading, type SeriesWriter } from './page.ts';
+import { labelText, type Metric, type Page, type Reading } from './page.ts';
 
 /** The value of the first label in the series that aggregates all rows beyond the limit. */
 export const others = '(others)';
@@ -14,7 +15,8 @@ export interface Column<Row> extends Metric {
 
 /**
  * Metrics that share the same labels, with one row per described object and one column per metric. The rows are listed
- * at every scrape, so the series of a deleted object disappear automatically.
+ * at every scrape, so the series of a deleted object disappear automatically. Other work runs between the rows, so a
+ * large table should list them lazily.
  */
 export interface MetricTable<Row> {
   readonly labelNames: readonly string[];
@@ -27,55 +29,67 @@ export interface MetricTable<Row> {
    * is the first label, with the value `(others)`.
    */
   readonly rowsMax?: number;
+  /** The number of objects in a row beyond `rowsMax`, for a table that aggregates them itself. Default 1. */
+  readonly countOf?: (row: Row) => number;
 }
 
 /** Writes all series of a table. Returns the number of aggregated rows. */
-export function writeTable<Row>(page: Page, table: MetricTable<Row>): number {
-  const { labelNames, labelsOf, columns, rowsMax = Number.POSITIVE_INFINITY } = table;
-  const rows = [...table.rows()];
-  const own = rows.length > rowsMax ? rows.slice(0, rowsMax) : rows;
-  const rest = rows.slice(own.length);
-  const labels = own.map((row) => labelText(labelNames, labelsOf(row)));
-  for (const column of columns) {
+export function* writeTable<Row>(page: Page, table: MetricTable<Row>): Steps<number> {
+  const { labelNames, labelsOf, rowsMax = Number.POSITIVE_INFINITY } = table;
+  const outputs = table.columns.flatMap((column) => {
     const write = page.writerOf(column);
-    if (write === undefined) continue;
-    for (const [i, row] of own.entries()) {
-      const reading = column.read(row);
-      if (reading !== undefined) write(labels[i] as string, reading);
+    return write === undefined ? [] : { column, write, sum: new Sum() };
+  });
+  const summable = outputs.filter(({ column }) => column.isSummable !== false);
+  const written = new Set<string>();
+  let [listedCount, summedCount] = [0, 0];
+  for (const row of table.rows()) {
+    if (++listedCount > rowsMax) {
+      for (const { column, sum } of summable) sum.add(column.read(row));
+      summedCount += table.countOf?.(row) ?? 1;
+      yield;
+      continue;
     }
-    if (rest.length > 0 && column.isSummable !== false) writeSum(write, labelText(labelNames, [others]), column, rest);
+    const labels = labelText(labelNames, labelsOf(row));
+    // An object that is deleted and created again during the walk is listed twice, but a series must be unique.
+    for (const { column, write } of written.has(labels) || !page.includes(labels) ? [] : outputs) {
+      const reading = column.read(row);
+      if (reading !== undefined) write(labels, reading);
+    }
+    written.add(labels);
+    yield;
   }
-  return rest.length;
+  const labels = labelText(labelNames, [others]);
+  if (summedCount > 0 && page.includes(labels)) for (const { write, sum } of summable) write(labels, sum.reading);
+  return summedCount;
 }
 
-function writeSum<Row>(write: SeriesWriter, labels: string, column: Column<Row>, rows: readonly Row[]): void {
-  let value = 0;
-  let perSecond: number | undefined;
-  for (const row of rows) {
-    const reading = column.read(row);
-    if (reading instanceof Distribution || reading === undefined) continue;
-    if (typeof reading === 'number') value += reading;
-    else {
-      value += reading.value;
-      perSecond = (perSecond ?? 0) + reading.perSecond;
+class Sum {
+  #value = 0;
+  #perSecond: number | undefined;
+
+  get reading(): Reading {
+    return this.#perSecond === undefined ? this.#value : { value: this.#value, perSecond: this.#perSecond };
+  }
+
+  add(reading: Reading | undefined): void {
+    if (typeof reading === 'number') this.#value += reading;
+    else if (reading !== undefined && !(reading instanceof Distribution)) {
+      this.#value += reading.value;
+      this.#perSecond = (this.#perSecond ?? 0) + reading.perSecond;
     }
   }
-  write(labels, perSecond === undefined ? value : { value, perSecond });
 }
 
-/** Columns of numbers have nothing to update, and reading one can be a pass over all partitions. */
-const numericColumns = new WeakSet<object>();
-
-/** Updates the rates and percentiles of a table's readings. */
-export function tickTable<Row>({ rows, columns }: MetricTable<Row>, nowMs: number, intervalMs: number): void {
-  if (columns.every((column) => numericColumns.has(column))) return;
-  const listed = [...rows()];
-  for (const column of columns) {
-    for (const row of listed) {
-      if (numericColumns.has(column)) break;
+/** Updates the rates of a table's counters and the percentiles of its summaries. */
+export function* tickTable<Row>({ rows, columns }: MetricTable<Row>, nowMs: number, intervalMs: number): Steps {
+  const ticked = columns.filter(({ kind }) => kind === 'counter' || kind === 'summary');
+  if (ticked.length === 0) return;
+  for (const row of rows()) {
+    for (const column of ticked) {
       const reading = column.read(row);
-      if (typeof reading === 'number') numericColumns.add(column);
       if (reading instanceof Meter || reading instanceof Distribution) reading.tick(nowMs, intervalMs);
     }
+    yield;
   }
 }

@@ -132,7 +132,7 @@ test('a scrape waits for values that take time', async () => {
     lag = await Promise.resolve(5);
   });
   metrics.gauge('lag', '', () => lag);
-  expect(await metrics.scrape()).toContain('\nlag 5\n');
+  expect((await metrics.scrape()).join('')).toContain('\nlag 5\n');
 });
 
 test('a series is registered once', () => {

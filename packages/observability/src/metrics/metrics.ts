@@ -1,8 +1,9 @@
+import { runAtOnce, type Steps, type TurnScheduler } from '@naru/runtime';
 import { Distribution } from './distribution.ts';
 import { Meter } from './meter.ts';
 import type { MetricKind, MetricName, Spelling } from './metric-name.ts';
 import { type MetricTable, tickTable, writeTable } from './metric-table.ts';
-import { labelText, type Metric, Page, type Reading } from './page.ts';
+import { labelText, type Metric, Page, type PageOptions, type Reading } from './page.ts';
 
 /** Label names and values of one time series. */
 export type Labels = Readonly<Record<string, string>>;
@@ -17,10 +18,13 @@ export const tickMs = 5_000;
 
 /** The metrics of one process. */
 export class Metrics {
+  /** A process with large tables sets this, so that scrapes and ticks share the event loop with its clients. */
+  scheduler: Pick<TurnScheduler, 'run'> = { run: async (work) => runAtOnce(work) };
   readonly #tables: MetricTable<never>[] = [];
   readonly #series = new Set<string>();
   readonly #preparations: (() => Promise<void>)[] = [];
   #tickedMs: number | undefined;
+  #isTicking = false;
   #summedUpCount = 0;
 
   constructor() {
@@ -65,25 +69,22 @@ export class Metrics {
     this.#preparations.push(prepare);
   }
 
-  async scrape(spelling?: Spelling): Promise<string> {
+  /** Returns the chunks of a page in the Prometheus text format. */
+  async scrape(options: PageOptions = {}): Promise<Buffer[]> {
     await Promise.all(this.#preparations.map((prepare) => prepare()));
-    return this.format(spelling);
+    return this.scheduler.run(this.#write(new Page(options)));
   }
 
   /** Formats all metrics in the Prometheus text format, without running the `beforeScrape` callbacks. */
-  format(spelling: Spelling = 'prometheus'): string {
-    const page = new Page(spelling);
-    let summedUp = 0;
-    for (const table of this.#tables) summedUp += writeTable(page, table);
-    this.#summedUpCount = summedUp;
-    return page.text;
+  format(spelling?: Spelling): string {
+    return runAtOnce(this.#write(new Page({ spelling }))).join('');
   }
 
   /** Updates rates and percentiles. Must be called every `tickMs`. */
   tick(nowMs: number): void {
-    const intervalMs = this.#tickedMs === undefined ? tickMs : nowMs - this.#tickedMs;
-    this.#tickedMs = nowMs;
-    for (const table of this.#tables) tickTable(table, nowMs, intervalMs);
+    if (this.#isTicking) return;
+    this.#isTicking = true;
+    void this.scheduler.run(this.#tick(nowMs));
   }
 
   /** Returns a function that sums the series of a gauge or a counter, so that a condition agrees with its alert. */
@@ -105,6 +106,20 @@ export class Metrics {
 
   get definitions(): readonly Definition[] {
     return this.#tables.flatMap(({ columns, labelNames }) => columns.map((column) => ({ ...column, labelNames })));
+  }
+
+  *#write(page: Page): Steps<Buffer[]> {
+    let summedUp = 0;
+    for (const table of this.#tables) summedUp += yield* writeTable(page, table);
+    this.#summedUpCount = summedUp;
+    return page.chunks;
+  }
+
+  *#tick(nowMs: number): Steps {
+    const intervalMs = this.#tickedMs === undefined ? tickMs : nowMs - this.#tickedMs;
+    this.#tickedMs = nowMs;
+    for (const table of this.#tables) yield* tickTable(table, nowMs, intervalMs);
+    this.#isTicking = false;
   }
 
   #single(metric: Metric & { readonly kind: MetricKind }, labels: Labels, read: () => Reading | undefined): void {

@@ -31,20 +31,42 @@ const percentileAttributes = ['50th', '75th', '95th', '98th', '99th', '999th'].m
 /** Writes one series. `labels` does not include the braces. */
 export type SeriesWriter = (labels: string, reading: Reading) => void;
 
+/** Concatenated lines occupy several times their length in the heap, so they are encoded in chunks of this length. */
+const chunkLength = 16_384;
+
+/** The lines of one metric. */
+interface Lines {
+  readonly head: string;
+  readonly chunks: Buffer[];
+  rest: string;
+}
+
+export interface PageOptions {
+  readonly spelling?: Spelling | undefined;
+  /** Selects series by their labels. */
+  readonly includes?: ((labels: string) => boolean) | undefined;
+}
+
 /** A page in the Prometheus text format (version 0.0.4), in one of the naming schemes. */
 export class Page {
   readonly #spelling: Spelling;
+  readonly #includes: PageOptions['includes'];
   /** The lines of each metric. The format requires them to be contiguous. */
-  readonly #metrics = new Map<string, { readonly head: string; body: string }>();
+  readonly #metrics = new Map<string, Lines>();
 
-  constructor(spelling: Spelling) {
+  constructor({ spelling = 'prometheus', includes }: PageOptions) {
     this.#spelling = spelling;
+    this.#includes = includes;
   }
 
-  get text(): string {
-    let text = '';
-    for (const { head, body } of this.#metrics.values()) if (body !== '') text += head + body;
-    return text;
+  get chunks(): Buffer[] {
+    return [...this.#metrics.values()].flatMap(({ head, chunks, rest }) =>
+      chunks.length === 0 && rest === '' ? [] : [Buffer.from(head), ...chunks, Buffer.from(rest)],
+    );
+  }
+
+  includes(labels: string): boolean {
+    return this.#includes?.(labels) ?? true;
   }
 
   /** Returns undefined if the naming scheme does not include the metric. */
@@ -60,14 +82,14 @@ export class Page {
   #plainWriter({ kind, help, divisor = 1 }: Metric, name: string): SeriesWriter {
     const lines = this.#metric(name, kind, help);
     return (labels, reading) => {
-      if (typeof reading === 'number') lines.body += line(name, labels, reading);
-      else if ('perSecond' in reading) lines.body += line(name, labels, reading.value);
+      if (typeof reading === 'number') append(lines, name, labels, reading);
+      else if ('perSecond' in reading) append(lines, name, labels, reading.value);
       else {
         const separator = labels === '' ? '' : ',';
         for (const [i, value] of reading.quantiles(quantiles).entries())
-          lines.body += line(name, `${labels}${separator}quantile="${quantileLabels[i]}"`, rounded(value / divisor));
-        lines.body += line(`${name}_sum`, labels, reading.sum / divisor);
-        lines.body += line(`${name}_count`, labels, reading.count);
+          append(lines, name, `${labels}${separator}quantile="${quantileLabels[i]}"`, rounded(value / divisor));
+        append(lines, `${name}_sum`, labels, reading.sum / divisor);
+        append(lines, `${name}_count`, labels, reading.count);
       }
     };
   }
@@ -78,7 +100,7 @@ export class Page {
       const name = jmxName(bean, attribute);
       const help = `${attribute} of the MBeans ${bean.domain}:type=${bean.type}`;
       const separator = labels === '' || nameLabel === '' ? '' : ',';
-      this.#metric(name, 'untyped', help).body += line(name, nameLabel + separator + labels, value);
+      append(this.#metric(name, 'untyped', help), name, nameLabel + separator + labels, value);
     };
     return (labels, reading) => {
       if (typeof reading === 'number') add(bean.attribute ?? (kind === 'counter' ? 'Count' : 'Value'), labels, reading);
@@ -94,18 +116,21 @@ export class Page {
     };
   }
 
-  #metric(name: string, kind: MetricKind, help: string): { body: string } {
+  #metric(name: string, kind: MetricKind, help: string): Lines {
     const known = this.#metrics.get(name);
     if (known !== undefined) return known;
     const text = help.replace(/\\/g, '\\\\').replace(/\n/g, '\\n');
-    const metric = { head: `# HELP ${name} ${text}\n# TYPE ${name} ${kind}\n`, body: '' };
+    const metric = { head: `# HELP ${name} ${text}\n# TYPE ${name} ${kind}\n`, chunks: [], rest: '' };
     this.#metrics.set(name, metric);
     return metric;
   }
 }
 
-function line(name: string, labels: string, value: number): string {
-  return labels === '' ? `${name} ${valueText(value)}\n` : `${name}{${labels}} ${valueText(value)}\n`;
+function append(lines: Lines, name: string, labels: string, value: number): void {
+  lines.rest += labels === '' ? `${name} ${valueText(value)}\n` : `${name}{${labels}} ${valueText(value)}\n`;
+  if (lines.rest.length < chunkLength) return;
+  lines.chunks.push(Buffer.from(lines.rest));
+  lines.rest = '';
 }
 
 /** Rounds to the precision of the percentiles. */

@@ -1,5 +1,6 @@
 import type { activity } from '@naru/rpc';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
+import type { StoredPartition } from '../groups/share/group-state.ts';
 import { requeuedCountOf } from '../groups/share/progress.ts';
 import { type MetadataImage, topicById } from '../metadata/metadata-image.ts';
 
@@ -11,20 +12,22 @@ export function* sharePositions(
   { shards }: GroupCoordinator,
   image: MetadataImage,
 ): Generator<activity.TopicPositions> {
-  const groups = shards.flatMap((shard) => [...shard.committed.shareGroups].filter(([id]) => shard.isShareGroup(id)));
-  for (const [group, { topics }] of groups) {
-    for (const [topicId, byPartition] of topics) {
-      const topic = topicById(image, topicId)?.name;
-      const stored = [...byPartition.values()].filter(({ head }) => head !== null);
-      const offsets = stored.map((each) =>
-        [...each.slots.values()]
-          .flat()
-          .reduce(
-            (at, one) => at - (one.lastOffset - one.firstOffset + 1),
-            (each.head?.nextOffset ?? 0) - requeuedCountOf(each),
-          ),
-      );
-      if (topic !== undefined) yield { group, topic, partitions: stored.map(({ partition }) => partition), offsets };
+  for (const shard of shards) {
+    for (const [group, { topics }] of shard.committed.shareGroups) {
+      for (const [topicId, byPartition] of shard.isShareGroup(group) ? topics : []) {
+        const topic = topicById(image, topicId)?.name;
+        if (topic === undefined) continue;
+        const stored = [...byPartition.values()].filter(({ head }) => head !== null);
+        yield { group, topic, partitions: stored.map(({ partition }) => partition), offsets: stored.map(positionOf) };
+      }
     }
   }
+}
+
+function positionOf(stored: StoredPartition): number {
+  let position = (stored.head?.nextOffset ?? 0) - requeuedCountOf(stored);
+  for (const ranges of stored.slots.values()) {
+    for (const { firstOffset, lastOffset } of ranges) position -= lastOffset - firstOffset + 1;
+  }
+  return position;
 }

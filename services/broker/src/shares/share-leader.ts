@@ -43,7 +43,9 @@ export class ShareLeader {
 
   /** Includes the share partitions that are still loading their state. */
   get partitions(): SharePartition[] {
-    return [...this.#byGroup.keys()].flatMap((groupId) => this.ofGroup(groupId));
+    const all: SharePartition[] = [];
+    for (const ofGroup of this.#byGroup.values()) for (const one of ofGroup.values()) all.push(one);
+    return all;
   }
 
   ofGroup(groupId: string): SharePartition[] {

@@ -1,5 +1,5 @@
 import { type access, activityMethods, consoleMethods, peerMethods, RpcError } from '@naru/rpc';
-import type { Clock } from '@naru/runtime';
+import { type Clock, longWorkOf } from '@naru/runtime';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import { countDeleted } from '../groups/losses/loss-monitor.ts';
 import { CoordinatorSurvey } from '../observability/conditions/coordinator-survey.ts';
@@ -30,13 +30,14 @@ export interface Activity {
 
 /** Every broker provides samples, because the console of another broker may need them. */
 export function prepareActivity(
-  { runtime: { clock }, coordinatorRuntime, config, audit, requests, health: { conditions } }: BrokerContext,
+  { runtime: { clock, timers }, coordinatorRuntime, config, audit, requests, health: { conditions } }: BrokerContext,
   { publisher, coordinators: link }: Cluster,
   { replicas }: Replication,
   groups: GroupCoordinator,
 ): Activity {
   const intervalMs = config['console.history.interval.ms'];
-  const sampler = new ActivitySampler({ clock, intervalMs, publisher, replicas, groups, requests, conditions });
+  const sources = { clock, intervalMs, publisher, replicas, groups, requests, conditions };
+  const sampler = new ActivitySampler({ ...sources, scheduler: longWorkOf({ clock, timers }) });
   const changes = new UserChanges(() => clock.wallMs());
   if (audit !== undefined) audit.onChange = changes.audited;
   const coordinators = new CoordinatorSurvey(coordinatorRuntime, () => link.addresses);

@@ -1,7 +1,8 @@
 import type { GroupProblem, Inspection } from '@naru/observability';
-import { groupBy } from '@naru/runtime';
+import { groupBy, type Steps, type TurnScheduler } from '@naru/runtime';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { hasMembers } from '../committed-topics.ts';
 import type { ClusterHistory } from '../history/cluster-history.ts';
 import { sharePositions } from '../share-positions.ts';
 import { shown } from './condition-text.ts';
@@ -15,43 +16,60 @@ interface LaggingGroup extends GroupProblem {
   readonly kind: 'consumer' | 'share';
 }
 
+/** The groups are judged once after each sample of the history, so that a report costs nothing. */
 export function inspectLag(
   coordinator: GroupCoordinator,
   history: ClusterHistory,
   metadata: { readonly image: MetadataImage },
+  scheduler: TurnScheduler,
 ): Inspection {
-  const groups = (): LaggingGroup[] => laggingGroups(coordinator, history, metadata.image);
+  let groups: LaggingGroup[] = [];
+  let judgedMs = 0;
+  let isJudging = false;
+  const judge = async (): Promise<void> => {
+    if (isJudging || judgedMs === history.lastMs) return;
+    [isJudging, judgedMs] = [true, history.lastMs];
+    groups = await scheduler.run(laggingGroups(coordinator, history, metadata.image));
+    isJudging = false;
+  };
   const textOf = ([kind, lagging]: [string, LaggingGroup[]]): string =>
     `a ${kind} group does not keep up with ${shown([...new Set(lagging.map(({ topic }) => topic))])}`;
-  return { groups, trouble: () => [...groupBy(groups(), ({ kind }) => kind)].map(textOf).join('; ') || undefined };
+  return {
+    sample: () => void judge(),
+    groups: () => groups,
+    trouble: () => [...groupBy(groups, ({ kind }) => kind)].map(textOf).join('; ') || undefined,
+  };
 }
 
-function laggingGroups(coordinator: GroupCoordinator, history: ClusterHistory, image: MetadataImage): LaggingGroup[] {
+function* laggingGroups(
+  coordinator: GroupCoordinator,
+  history: ClusterHistory,
+  image: MetadataImage,
+): Steps<LaggingGroup[]> {
   const lagging: LaggingGroup[] = [];
   const check = (kind: LaggingGroup['kind'], group: string, topic: string, consumption: Consumption): void => {
-    const lags = history.lagOf(group, topic);
+    const lags = history.lagOf(group, topic, windows.stuck);
     if (!fallsBehind(lags, consumption)) return;
     const text = `${kind} group ${group} does not keep up with ${topic}, and has a lag of ${lags.at(-1)}`;
     lagging.push({ kind, group, topic, text });
   };
-  for (const { committed, classicGroups, serverAssignedGroups, streamsGroups } of coordinator.shards) {
-    for (const group of committed.groupsWithOffsets) {
-      const hasMembers = [classicGroups, serverAssignedGroups, streamsGroups].some(
-        (kind) => kind.get(group)?.membersCount,
-      );
-      for (const [topic, { size }] of committed.offsetsOf(group)) {
-        const isWritten = (): boolean =>
-          history
-            .ofTopic(topic, 'recordsIn')
-            .slice(-windows.stuck)
-            .some((rate) => rate > 0);
-        check('consumer', group, topic, { hasMembers, partitions: size, isWritten });
-      }
-    }
+  for (const { group, topic } of history.lagging()) {
+    yield;
+    const found = coordinator.shardFor(group);
+    if (!found.ok) continue;
+    const partitions = found.shard.committed.offsetsOf(group).get(topic)?.size;
+    const isWritten = (): boolean =>
+      history
+        .ofTopic(topic, 'recordsIn')
+        .slice(-windows.stuck)
+        .some((rate) => rate > 0);
+    if (partitions)
+      check('consumer', group, topic, { hasMembers: hasMembers(found.shard, group), partitions, isWritten });
   }
   for (const { group, topic, partitions } of sharePositions(coordinator, image)) {
     // Long jobs and delayed retries keep a small lag for hours, so only a large and rising lag counts.
     check('share', group, topic, { hasMembers: false, partitions: partitions.length, isWritten: () => true });
+    yield;
   }
   return lagging;
 }

@@ -1,4 +1,5 @@
 import { lasting, recentIncrease, slowSyncs } from '@naru/observability';
+import { longWorkOf } from '@naru/runtime';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { BrokerContext } from '../../start/broker-context.ts';
 import type { Activity } from '../../start/history.ts';
@@ -31,7 +32,8 @@ export function inspectBroker(context: BrokerContext, parts: MeasuredParts & { r
     conditions.inspect(name, { trouble: () => control.controller.term && cached(cluster.publisher.image) });
   }
   conditions.inspect('coordinator-silent', activity.coordinators);
-  conditions.inspect('consumers-lagging', inspectLag(groups.coordinator, activity.history, cluster.publisher));
+  const lag = inspectLag(groups.coordinator, activity.history, cluster.publisher, longWorkOf(context.runtime));
+  conditions.inspect('consumers-lagging', lag);
   reportLosses(context, groups.coordinator);
   conditions.inspect('disk-slow', slowSyncs(disk.syncMs, context.runtime.clock));
   inspectListeners(context, parts);

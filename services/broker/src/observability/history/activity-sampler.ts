@@ -1,15 +1,19 @@
 import type { ReportedCondition } from '@naru/observability';
 import type { activity } from '@naru/rpc';
-import { type Clock, groupBy } from '@naru/runtime';
+import type { Clock, Steps, TurnScheduler } from '@naru/runtime';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import { type CommittedTopic, committedTopics, hasMembers } from '../committed-topics.ts';
 import { sharePositions } from '../share-positions.ts';
 import type { RequestMetrics } from '../traffic/request-metrics.ts';
 import type { TopicTraffic } from '../traffic/topic-traffic.ts';
+import { lagSeriesMax } from './cluster-history.ts';
+import { Newest } from './newest.ts';
 
 export interface ActivitySources {
   readonly clock: Clock;
+  readonly scheduler: TurnScheduler;
   readonly intervalMs: number;
   readonly publisher: MetadataPublisher;
   readonly replicas: ReplicaManager;
@@ -25,21 +29,30 @@ export class ActivitySampler {
   readonly #counted = new WeakMap<object, readonly number[]>();
   #sampledMs: number;
   #state = '';
-  #last: { readonly interval: number; readonly sample: activity.SampleActivityResponse } | undefined;
+  #last: { readonly interval: number; readonly sample: Promise<activity.SampleActivityResponse> } | undefined;
+  #isMeasuring = false;
+  #known: activity.ActivityPositions | undefined;
 
   constructor(sources: ActivitySources) {
     this.#sources = sources;
     this.#sampledMs = sources.clock.monotonicMs();
   }
 
-  sample({ positionsVersion }: activity.SampleActivityRequest): activity.SampleActivityResponse {
-    const interval = Math.round(this.#sources.clock.wallMs() / this.#sources.intervalMs);
-    if (this.#last?.interval !== interval) this.#last = { interval, sample: this.#measure() };
-    const { sample } = this.#last;
+  async sample({ positionsVersion }: activity.SampleActivityRequest): Promise<activity.SampleActivityResponse> {
+    const { clock, intervalMs, scheduler } = this.#sources;
+    const interval = Math.round(clock.wallMs() / intervalMs);
+    if (this.#last === undefined || (this.#last.interval !== interval && !this.#isMeasuring)) {
+      this.#isMeasuring = true;
+      const sample = scheduler.run(this.#measure()).finally(() => {
+        this.#isMeasuring = false;
+      });
+      this.#last = { interval, sample };
+    }
+    const sample = await this.#last.sample;
     return sample.positions?.version === positionsVersion ? { ...sample, positions: undefined } : sample;
   }
 
-  #measure(): activity.SampleActivityResponse {
+  *#measure(): Steps<activity.SampleActivityResponse> {
     const { clock, publisher, replicas, groups, requests } = this.#sources;
     const seconds = Math.max(1, clock.monotonicMs() - this.#sampledMs) / 1_000;
     this.#sampledMs = clock.monotonicMs();
@@ -53,8 +66,16 @@ export class ActivitySampler {
     const produce = [...requests.all].find(({ request }) => request === 'Produce')?.total;
     const [count = 0, durationMs = 0] = produce === undefined ? [] : ratesOf(produce, [produce.count, produce.sum]);
     const p99Ms = count === 0 ? 0 : (produce?.quantiles([0.99])[0] ?? 0);
+    const traffic = trafficOf(replicas.traffic.all);
+    const topics: activity.SampleActivityResponse['topics'] = [];
+    for (const of of replicas.traffic.topics) {
+      const rates = trafficOf(of);
+      if (rates.some((rate) => rate > 0)) topics.push({ topic: of.topic, rates });
+      yield;
+    }
     let [diskBytes, leaders, offsetSum] = [0, 0, 0];
     for (const { partition } of replicas.hosted) {
+      yield;
       diskBytes += partition?.log.sizeBytes ?? 0;
       if (!partition?.isLeader) continue;
       leaders++;
@@ -65,38 +86,64 @@ export class ActivitySampler {
     const state = [publisher.image.zxid, groups.shards.length, leaders, offsetSum].join();
     const version = `${this.#state} ${state}`;
     this.#state = state;
-    const known = this.#last?.sample.positions;
-    const topics = Array.from(replicas.traffic.topics, (of) => ({ topic: of.topic, rates: trafficOf(of) }));
+    if (this.#known?.version !== version) this.#known = yield* this.#positions(version);
     return {
-      totals: [...trafficOf(replicas.traffic.all), count, durationMs, p99Ms, diskBytes],
+      totals: [...traffic, count, durationMs, p99Ms, diskBytes],
       conditions: this.#sources.conditions.report().map((condition) => ({ groups: [], ...condition })),
-      topics: topics.filter(({ rates }) => rates.some((rate) => rate > 0)),
-      positions: known?.version === version ? known : this.#positions(version),
+      topics,
+      positions: this.#known,
     };
   }
 
-  #positions(version: string): activity.ActivityPositions {
-    const led = this.#sources.replicas.hosted.flatMap(({ partition }) => (partition?.isLeader ? partition : []));
-    const offsetsOf = (some: typeof led, bound: 'logStartOffset' | 'highWatermark'): activity.TopicPositions[] =>
-      [...groupBy(some, ({ topic }) => topic)].map(([topic, own]) => {
-        return { group: '', topic, partitions: own.map(({ index }) => index), offsets: own.map((one) => one[bound]) };
-      });
-    const shortened = led.filter(({ logStartOffset }) => logStartOffset > 0);
-    const [starts, ends] = [offsetsOf(shortened, 'logStartOffset'), offsetsOf(led, 'highWatermark')];
-    return { version, starts, ends, committed: this.#committed() };
+  *#positions(version: string): Steps<activity.ActivityPositions> {
+    const { committed, isPartial } = yield* this.#committed();
+    const [starts, ends] = [new Map<string, activity.TopicPositions>(), new Map<string, activity.TopicPositions>()];
+    for (const { partition } of this.#sources.replicas.hosted) {
+      yield;
+      if (!partition?.isLeader) continue;
+      const { topic, index, logStartOffset, highWatermark } = partition;
+      if (logStartOffset > 0) addPosition(starts, topic, index, logStartOffset);
+      addPosition(ends, topic, index, highWatermark);
+    }
+    return { version, starts: [...starts.values()], ends: [...ends.values()], committed, isPartial };
   }
 
-  #committed(): activity.TopicPositions[] {
+  /** Of the consumer groups without members, only as many are included as the history can hold. */
+  *#committed(): Steps<Pick<activity.ActivityPositions, 'committed' | 'isPartial'>> {
     const { groups, publisher } = this.#sources;
-    const ofConsumers = groups.shards.flatMap(({ committed }) =>
-      [...committed.groupsWithOffsets].flatMap((group) =>
-        Array.from(committed.offsetsOf(group), ([topic, values]) => {
-          const offsets = Array.from(values.values(), ({ offset }) => offset);
-          return { group, topic, partitions: [...values.keys()], offsets };
-        }),
-      ),
-    );
-    const ofShares = Array.from(sharePositions(groups, publisher.image), (each) => ({ ...each, isShare: true }));
-    return [...ofConsumers, ...ofShares];
+    const committed: activity.TopicPositions[] = [];
+    const empty = new Newest<CommittedTopic>(lagSeriesMax);
+    for (const one of committedTopics(groups)) {
+      if (hasMembers(one.shard, one.group)) committed.push(positionsOf(one));
+      else empty.add(lastCommitMs(one), one);
+      yield;
+    }
+    for (const { timeMs, item } of empty.entries) {
+      committed.push({ ...positionsOf(item), committedMs: timeMs });
+      yield;
+    }
+    for (const each of sharePositions(groups, publisher.image)) {
+      committed.push({ ...each, isShare: true });
+      yield;
+    }
+    return { committed, isPartial: empty.hasDropped };
   }
+}
+
+function addPosition(all: Map<string, activity.TopicPositions>, topic: string, index: number, offset: number): void {
+  const positions = all.get(topic) ?? { group: '', topic, partitions: [], offsets: [] };
+  all.set(topic, positions);
+  positions.partitions.push(index);
+  positions.offsets.push(offset);
+}
+
+function positionsOf({ group, topic, offsets }: CommittedTopic): activity.TopicPositions {
+  return { group, topic, partitions: [...offsets.keys()], offsets: [...offsets.values()].map(({ offset }) => offset) };
+}
+
+function lastCommitMs({ offsets }: CommittedTopic): number {
+  let lastMs = 0;
+  for (const { commitTimestampMs } of offsets.values()) lastMs = Math.max(lastMs, commitTimestampMs);
+  // Old clients choose the timestamp, and the sample could not be encoded with a larger one.
+  return Math.min(lastMs, Number.MAX_SAFE_INTEGER);
 }

@@ -1,3 +1,4 @@
+import { runAtOnce } from '@naru/runtime';
 import { expect, test } from 'vitest';
 import { ClusterHistory, lagsOf } from './cluster-history.ts';
 import { SeriesTable, samplesMax } from './series-table.ts';
@@ -56,8 +57,23 @@ test('an idle row makes room for an active one', () => {
 test('the lag is unknown while a leader has not reported', () => {
   const at = (partitions: number[], offsets: number[]) => [{ group: 'g', topic: 't', partitions, offsets }];
   const first = { version: '', starts: [], ends: at([0], [10]), committed: at([0, 1], [4, 9]) };
-  expect([...lagsOf([first]).values()]).toEqual([[unknown]]);
-  expect([...lagsOf([first, { version: '', starts: [], ends: at([1, 2], [8, 50]), committed: [] }]).values()]).toEqual([
-    [6],
-  ]);
+  expect([...runAtOnce(lagsOf([first])).values()]).toEqual([[unknown]]);
+  expect([
+    ...runAtOnce(lagsOf([first, { version: '', starts: [], ends: at([1, 2], [8, 50]), committed: [] }])).values(),
+  ]).toEqual([[6]]);
+});
+
+test('abandoned groups make room for a running group, and their lag becomes unknown rather than zero', () => {
+  const at = (group: string, offset: number) => ({ group, topic: 't', partitions: [0], offsets: [offset] });
+  const abandoned = Array.from({ length: 2_100 }, (_, i) => ({ ...at(`old/${i}`, 1), committedMs: i }));
+  const lagsWith = (committed: ReturnType<typeof at>[]) =>
+    runAtOnce(lagsOf([{ version: '', starts: [], ends: [at('', 10)], committed }]));
+  const history = new ClusterHistory(10);
+  history.record(10, samples(), lagsWith(abandoned));
+  const lags = lagsWith([...abandoned, at('running', 3)]);
+  for (let i = 2; i < 34; i++) history.record(10 * i, samples(), lags);
+  const groups = ['running', 'old/2099', 'old/101', 'old/100', 'old/0'];
+  expect(groups.flatMap((group) => history.lagOf(group, 't', 1))).toEqual([7, 9, 9, unknown, unknown]);
+  history.forgetTopics(new Set(['t']));
+  expect([...history.lagging()]).toEqual([]);
 });

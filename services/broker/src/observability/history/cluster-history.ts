@@ -1,5 +1,7 @@
 import { lagOf } from '@naru/kafka-protocol';
 import type { activity } from '@naru/rpc';
+import type { Steps } from '@naru/runtime';
+import { Newest } from './newest.ts';
 import { SeriesTable, samplesMax } from './series-table.ts';
 
 /** The order of the values in a sample. A topic has the first four. */
@@ -15,8 +17,11 @@ const columns = [
 ] as const;
 type Column = (typeof columns)[number];
 
-/** The lag of each group in each topic, by `lagKey`. */
-export type Lags = ReadonlyMap<string, readonly [number]>;
+/** The lag of each group in each topic, by `lagKey`. If it is partial, the lag of other groups is unknown, not zero. */
+export type Lags = ReadonlyMap<string, readonly [number]> & { readonly isPartial?: boolean };
+
+/** The maximum number of pairs of a group and a topic with a history of their lag. */
+export const lagSeriesMax = 2_000;
 
 /** The recent activity of the whole cluster. Its values occupy at most 10 MB. NaN stands for an unknown value. */
 export class ClusterHistory {
@@ -25,12 +30,17 @@ export class ClusterHistory {
   conditions: readonly (activity.ActivityCondition & { readonly brokerId: number })[] = [];
   readonly #brokers = new SeriesTable(columns.length, 100);
   readonly #topics = new SeriesTable(4, 1_000);
-  readonly #lags = new SeriesTable(1, 2_000);
+  readonly #lags = new SeriesTable(1, lagSeriesMax);
   #lastMs = 0;
   #samples = 0;
 
   constructor(intervalMs: number) {
     this.intervalMs = intervalMs;
+  }
+
+  /** The time of the newest sample. */
+  get lastMs(): number {
+    return this.#lastMs;
   }
 
   get timesMs(): number[] {
@@ -50,8 +60,16 @@ export class ClusterHistory {
     return this.#topics.read(topic, columns.indexOf(column), this.#samples);
   }
 
-  lagOf(group: string, topic: string): number[] {
-    return this.#lags.read(lagKey(group, topic), 0, this.#samples);
+  lagOf(group: string, topic: string, samples = samplesMax): number[] {
+    return this.#lags.read(lagKey(group, topic), 0, Math.min(samples, this.#samples));
+  }
+
+  /** The groups that have had a lag, with the topic. */
+  *lagging(): Generator<{ readonly group: string; readonly topic: string }> {
+    for (const name of this.#lags.names) {
+      const at = name.indexOf('/');
+      yield { topic: name.slice(0, at), group: name.slice(at + 1) };
+    }
   }
 
   /** Adds the samples of the brokers that responded. If the clock was set back, the earlier samples move with it. */
@@ -73,7 +91,7 @@ export class ClusterHistory {
       isPartial,
     );
     this.#topics.append(topics, 0, isPartial);
-    this.#lags.append(lags, Number.NaN, isPartial);
+    this.#lags.append(lags, Number.NaN, isPartial || lags.isPartial);
     this.conditions = [...samples].flatMap(([brokerId, sample]) =>
       sample.conditions.map((one) => ({ ...one, brokerId })),
     );
@@ -82,9 +100,9 @@ export class ClusterHistory {
   }
 
   /** A new topic with the same name must not inherit the history. */
-  forgetTopic(topic: string): void {
-    this.#topics.delete(topic);
-    for (const name of this.#lags.names) if (name.startsWith(lagKey('', topic))) this.#lags.delete(name);
+  forgetTopics(topics: ReadonlySet<string>): void {
+    for (const topic of topics) this.#topics.delete(topic);
+    for (const { group, topic } of this.lagging()) if (topics.has(topic)) this.#lags.delete(lagKey(group, topic));
   }
 
   export(): activity.ReadHistoryResponse {
@@ -104,26 +122,37 @@ export class ClusterHistory {
   }
 }
 
-/** The lag in a topic is unknown if the leader of one of its partitions has not reported. */
-export function lagsOf(positions: readonly activity.ActivityPositions[]): Lags {
-  const starts = byTopic(positions.flatMap((each) => each.starts));
-  const ends = byTopic(positions.flatMap((each) => each.ends));
+/**
+ * The lag in a topic is unknown if the leader of one of its partitions has not reported. If too many groups lag, those
+ * without members are omitted, the oldest commit first, so that abandoned groups do not displace the running ones.
+ */
+export function* lagsOf(positions: readonly activity.ActivityPositions[]): Steps<Lags> {
+  const starts = yield* byTopic(positions.flatMap((each) => each.starts));
+  const ends = yield* byTopic(positions.flatMap((each) => each.ends));
   const lags = new Map<string, [number]>();
-  for (const { group, topic, partitions, offsets, isShare } of positions.flatMap((each) => each.committed)) {
-    const [start, end] = [isShare ? [] : (starts.get(topic) ?? []), ends.get(topic) ?? []];
-    const own = partitions.map((at, i) => lagOf(offsets[i] ?? 0, start[at] ?? 0, end[at] ?? Number.NaN) ?? 0);
-    lags.set(lagKey(group, topic), [own.reduce((sum, lag) => sum + lag, 0)]);
+  const lagging = new Newest<[string, number]>(lagSeriesMax);
+  for (const { committed } of positions) {
+    for (const { group, topic, partitions, offsets, isShare, committedMs } of committed) {
+      const [start, end] = [isShare ? [] : (starts.get(topic) ?? []), ends.get(topic) ?? []];
+      const own = partitions.map((at, i) => lagOf(offsets[i] ?? 0, start[at] ?? 0, end[at] ?? Number.NaN) ?? 0);
+      const lag = own.reduce((sum, each) => sum + each, 0);
+      if (lag === 0) lags.set(lagKey(group, topic), [0]);
+      else lagging.add(committedMs ?? Number.POSITIVE_INFINITY, [lagKey(group, topic), lag]);
+      yield;
+    }
   }
-  return lags;
+  for (const { item } of lagging.entries) lags.set(item[0], [item[1]]);
+  return Object.assign(lags, { isPartial: lagging.hasDropped || positions.some(({ isPartial }) => isPartial) });
 }
 
 /** The offsets of each topic, indexed by partition. */
-function byTopic(positions: readonly activity.TopicPositions[]): Map<string, number[]> {
+function* byTopic(positions: readonly activity.TopicPositions[]): Steps<Map<string, number[]>> {
   const topics = new Map<string, number[]>();
   for (const { topic, partitions, offsets } of positions) {
     const known = topics.get(topic) ?? [];
     topics.set(topic, known);
     for (const [i, partition] of partitions.entries()) known[partition] = offsets[i] as number;
+    yield;
   }
   return topics;
 }

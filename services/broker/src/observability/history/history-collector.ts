@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { type activity, activityMethods, type Rpc, type RpcChannel, RpcError, type UnaryMethod } from '@naru/rpc';
-import type { Runtime, Timer } from '@naru/runtime';
+import { longWorkOf, type Runtime, type Timer } from '@naru/runtime';
 import { addressOf } from '../../metadata/endpoint.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { ActivitySampler } from './activity-sampler.ts';
@@ -33,7 +33,7 @@ export class HistoryCollector {
   constructor(options: HistoryCollectorOptions) {
     this.#options = options;
     options.publisher.subscribe((_image, { topicsDeleted }) => {
-      for (const { name } of topicsDeleted) options.history.forgetTopic(name);
+      if (topicsDeleted.length > 0) options.history.forgetTopics(new Set(topicsDeleted.map(({ name }) => name)));
     });
     void this.#run(this.#restore());
   }
@@ -69,7 +69,9 @@ export class HistoryCollector {
     const requests = Array.from(publisher.image.brokers.keys(), async (id) => {
       const request = { positionsVersion: this.#positions.get(id)?.version ?? '' };
       const isLocal = id === brokerId;
-      const sample = isLocal ? sampler.sample(request) : await this.#call(id, activityMethods.sampleActivity, request);
+      const sample = await (isLocal
+        ? sampler.sample(request)
+        : this.#call(id, activityMethods.sampleActivity, request));
       if (sample !== undefined) samples.set(id, sample);
       if (sample?.positions === undefined) return;
       this.#positions.set(id, sample.positions);
@@ -77,7 +79,7 @@ export class HistoryCollector {
     });
     await Promise.all(requests);
     for (const id of this.#positions.keys()) if (!samples.has(id) && this.#positions.delete(id)) this.#lags = undefined;
-    this.#lags ??= lagsOf([...this.#positions.values()]);
+    this.#lags ??= await longWorkOf(this.#options).run(lagsOf([...this.#positions.values()]));
     history.record(timeMs, samples, this.#lags, samples.size < requests.length);
   }
 

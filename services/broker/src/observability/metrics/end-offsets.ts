@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { brokerMethods, type Rpc } from '@naru/rpc';
-import { groupBy } from '@naru/runtime';
+import type { TurnScheduler } from '@naru/runtime';
 import { addressOf } from '../../metadata/endpoint.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
@@ -15,6 +15,9 @@ interface Bounds {
   readonly highWatermark: number;
 }
 
+/** The lists are indexed by partition. */
+export type BoundsByTopic = Map<string, (Bounds | undefined)[]>;
+
 interface TopicPartition {
   readonly topic: string;
   readonly partition: number;
@@ -24,6 +27,7 @@ export interface EndOffsetsOptions {
   readonly replicas: ReplicaManager;
   readonly publisher: MetadataPublisher;
   readonly rpc: Rpc;
+  readonly scheduler: TurnScheduler;
   readonly interBrokerListener: string;
   readonly logger: Logger;
 }
@@ -33,27 +37,29 @@ export interface EndOffsetsOptions {
  */
 export class EndOffsets {
   readonly #options: EndOffsetsOptions;
-  #answered = new Map<string, Bounds>();
 
   constructor(options: EndOffsetsOptions) {
     this.#options = options;
   }
 
-  /** Queries the other leaders. A leader that does not respond in time is skipped. */
-  async ask(partitions: Iterable<TopicPartition>): Promise<void> {
-    const { replicas } = this.#options;
-    const elsewhere = [...partitions].filter(({ topic, partition }) => !this.#local(topic, partition)?.isLeader);
-    const byLeader = groupBy(elsewhere, ({ topic, partition }) => replicas.leaderOf(topic, partition).leaderId);
-    const answered = new Map<string, Bounds>();
-    const asking = [...byLeader].map(([leaderId, wanted]) => this.#askLeader(leaderId, wanted, answered));
-    await Promise.all(asking);
-    this.#answered = answered;
-  }
-
-  /** If the leader did not respond, this uses the local replica, and returns undefined without one. */
-  of(topic: string, partition: number): Bounds | undefined {
-    const local = this.#local(topic, partition);
-    return local?.isLeader ? local : (this.#answered.get(keyOf({ topic, partition })) ?? local);
+  /** If a leader does not respond in time, the ends are those of the local replica, or undefined without one. */
+  async ask(topics: Iterable<string>): Promise<BoundsByTopic> {
+    const { publisher, scheduler } = this.#options;
+    const bounds: BoundsByTopic = new Map();
+    const byLeader = new Map<number, TopicPartition[]>();
+    await scheduler.each(topics, (topic) => {
+      const known = publisher.image.topics.get(topic)?.partitions.map(({ state }, partition) => {
+        const local = this.#local(topic, partition);
+        if (!local?.isLeader && state !== undefined) {
+          if (!byLeader.has(state.leader)) byLeader.set(state.leader, []);
+          byLeader.get(state.leader)?.push({ topic, partition });
+        }
+        return local && { logStartOffset: local.logStartOffset, highWatermark: local.highWatermark };
+      });
+      bounds.set(topic, known ?? []);
+    });
+    await Promise.all(Array.from(byLeader, ([leaderId, wanted]) => this.#askLeader(leaderId, wanted, bounds)));
+    return bounds;
   }
 
   #local(topic: string, partition: number) {
@@ -61,24 +67,30 @@ export class EndOffsets {
     return found.kind === 'partition' ? found.partition : undefined;
   }
 
-  async #askLeader(leaderId: number, wanted: readonly TopicPartition[], answered: Map<string, Bounds>): Promise<void> {
-    const { publisher, rpc, interBrokerListener, logger } = this.#options;
+  async #askLeader(leaderId: number, wanted: readonly TopicPartition[], bounds: BoundsByTopic): Promise<void> {
+    const { publisher, rpc, scheduler, interBrokerListener, logger } = this.#options;
     const broker = publisher.image.brokers.get(leaderId);
     const address = broker && addressOf(broker, interBrokerListener);
     if (address === undefined) return;
     try {
       const channel = await rpc.connect(address, { timeoutMs });
       try {
-        const distinct = [...new Map(wanted.map((one) => [keyOf(one), one])).values()];
-        const list = async (timestamp: number): Promise<Map<string, number>> => {
-          const partitions = distinct.map((one) => ({ ...one, timestamp, currentLeaderEpoch: -1 }));
+        const list = async (timestamp: number) => {
+          const partitions = wanted.map(({ topic, partition }) => ({
+            topic,
+            partition,
+            timestamp,
+            currentLeaderEpoch: -1,
+          }));
           const request = { isolationLevel: 0, partitions };
-          const { partitions: found } = await channel.call(brokerMethods.listOffsets, request, { timeoutMs });
-          return new Map(found.filter(({ errorCode }) => errorCode === 0).map((one) => [keyOf(one), one.offset]));
+          return (await channel.call(brokerMethods.listOffsets, request, { timeoutMs })).partitions;
         };
         const [starts, ends] = await Promise.all([list(earliest), list(latest)]);
-        for (const [key, highWatermark] of ends)
-          answered.set(key, { logStartOffset: starts.get(key) ?? 0, highWatermark });
+        await scheduler.each(ends.entries(), ([i, { topic, partition, errorCode, offset }]) => {
+          const [known, start] = [bounds.get(topic), starts[i]];
+          if (known === undefined || errorCode !== 0) return;
+          known[partition] = { logStartOffset: start?.errorCode === 0 ? start.offset : 0, highWatermark: offset };
+        });
       } finally {
         await channel.close();
       }
@@ -86,8 +98,4 @@ export class EndOffsets {
       logger.debug({ err: error, leaderId }, 'could not fetch the latest offsets from a leader');
     }
   }
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic}/${partition}`;
 }

@@ -1,23 +1,40 @@
 import { lagOf } from '@naru/kafka-protocol';
 import type { Metrics } from '@naru/observability';
+import type { Steps } from '@naru/runtime';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import { committedTopics } from '../committed-topics.ts';
 import { sharePositions } from '../share-positions.ts';
-import type { EndOffsets } from './end-offsets.ts';
+import type { BoundsByTopic, EndOffsets } from './end-offsets.ts';
 import { partitionSeriesMax } from './partition-metrics.ts';
 
 /** The maximum number of groups with their own series. */
 export const groupSeriesMax = 1_000;
 
-interface CommittedPartition {
-  readonly group: string;
-  readonly topic: string;
-  readonly partition: number;
+/** With more pairs of a group and a topic, reading the ends of all topics is cheaper than listing those in use. */
+const listedTopicsMax = 10_000;
+
+/** The position of a group in a partition, or a sum of positions. */
+class Row {
+  readonly labels: readonly string[];
+  count = 0;
   /** Undefined for a share group, which commits no offset. */
-  readonly offset: number | undefined;
+  offset: number | undefined;
   /** Undefined when the end of the partition is unknown. */
-  readonly lag: number | undefined;
+  lag: number | undefined;
+
+  constructor(labels: readonly string[]) {
+    this.labels = labels;
+  }
+
+  add(offset: number | undefined, lag: number | undefined): void {
+    if (offset !== undefined) this.offset = (this.offset ?? 0) + offset;
+    if (lag !== undefined) this.lag = (this.lag ?? 0) + lag;
+  }
 }
+
+/** Each list ends with one row for everything beyond its limit. */
+type Rows = Readonly<Record<'partitions' | 'sums', Row[]>>;
 
 /** Positions and lag of the groups that this broker coordinates, under the names of kafka_exporter. */
 export function registerGroupMetrics(
@@ -26,14 +43,18 @@ export function registerGroupMetrics(
   ends: EndOffsets,
   publisher: MetadataPublisher,
 ): void {
-  const rows = (): Iterable<CommittedPartition> => committed(coordinator, ends, publisher);
-  metrics.beforeScrape(() => ends.ask(rows()));
+  let rows: Rows = { partitions: [], sums: [] };
+  metrics.beforeScrape(async () => {
+    const bounds = await ends.ask(await metrics.scheduler.run(consumedTopics(coordinator, publisher)));
+    rows = await metrics.scheduler.run(rowsOf(coordinator, bounds, publisher));
+  });
+  const ofRows = { labelsOf: ({ labels }: Row) => labels, countOf: ({ count }: Row) => count };
   const offset = 'The offset that a group has committed';
   const lag = 'Retained records that a group has not committed or finished yet';
   metrics.table({
     labelNames: ['consumergroup', 'topic', 'partition'],
-    rows,
-    labelsOf: ({ group, topic, partition }) => [group, topic, String(partition)],
+    rows: () => rows.partitions,
+    ...ofRows,
     rowsMax: partitionSeriesMax,
     columns: [
       { name: 'kafka_consumergroup_current_offset', kind: 'gauge', help: offset, read: (row) => row.offset },
@@ -42,8 +63,8 @@ export function registerGroupMetrics(
   });
   metrics.table({
     labelNames: ['consumergroup', 'topic'],
-    rows: () => sumsOf(rows()),
-    labelsOf: ({ group, topic }) => [group, topic],
+    rows: () => rows.sums,
+    ...ofRows,
     rowsMax: groupSeriesMax,
     columns: [
       {
@@ -77,43 +98,53 @@ export function registerGroupMetrics(
   });
 }
 
-function* committed(
-  coordinator: GroupCoordinator,
-  ends: EndOffsets,
-  { image }: MetadataPublisher,
-): Generator<CommittedPartition> {
-  for (const { committed: state } of coordinator.shards) {
-    for (const group of state.groupsWithOffsets) {
-      for (const { topic, partition, value } of state.allOffsetsOf(group)) {
-        const log = ends.of(topic, partition);
-        const lag = log && lagOf(value.offset, log.logStartOffset, log.highWatermark);
-        yield { group, topic, partition, offset: value.offset, lag };
-      }
+function* consumedTopics(coordinator: GroupCoordinator, { image }: MetadataPublisher): Steps<Iterable<string>> {
+  const topics = new Set<string>();
+  let count = 0;
+  for (const list of [committedTopics(coordinator), sharePositions(coordinator, image)]) {
+    for (const { topic } of list) {
+      if (++count > listedTopicsMax) return image.topics.keys();
+      topics.add(topic);
+      yield;
     }
   }
-  for (const { group, topic, partitions, offsets } of sharePositions(coordinator, image)) {
-    for (const [i, partition] of partitions.entries()) {
-      const log = ends.of(topic, partition);
-      // The leader removes deleted jobs from the progress, but a running job can outlive its record.
-      const lag = log && lagOf(offsets[i] as number, 0, log.highWatermark);
-      yield { group, topic, partition, offset: undefined, lag };
-    }
-  }
+  return topics;
 }
 
-/** The rows of one group and topic are adjacent. */
-function* sumsOf(partitions: Iterable<CommittedPartition>): Generator<Omit<CommittedPartition, 'partition'>> {
-  let sum: Omit<CommittedPartition, 'partition'> | undefined;
-  for (const { group, topic, offset, lag } of partitions) {
-    if (sum?.group === group && sum.topic === topic) {
-      const lags = lag === undefined ? sum.lag : lag + (sum.lag ?? 0);
-      sum = { group, topic, offset: offset === undefined ? sum.offset : offset + (sum.offset ?? 0), lag: lags };
-    } else {
-      if (sum !== undefined) yield sum;
-      sum = { group, topic, offset, lag };
+function* rowsOf(coordinator: GroupCoordinator, bounds: BoundsByTopic, { image }: MetadataPublisher): Steps<Rows> {
+  const rows: Rows = { partitions: [], sums: [] };
+  const add = (sum: Row, labels: readonly string[], index: number, offset?: number, lag?: number): void => {
+    nextRow(rows.partitions, partitionSeriesMax, labels, index).add(offset, lag);
+    sum.add(offset, lag);
+  };
+  for (const { group, topic, offsets } of committedTopics(coordinator)) {
+    const labels = [group, topic];
+    const logs = bounds.get(topic);
+    const sum = nextRow(rows.sums, groupSeriesMax, labels);
+    for (const [partition, { offset }] of offsets) {
+      const log = logs?.[partition];
+      add(sum, labels, partition, offset, log && lagOf(offset, log.logStartOffset, log.highWatermark));
     }
+    yield;
   }
-  if (sum !== undefined) yield sum;
+  for (const { group, topic, partitions, offsets } of sharePositions(coordinator, image)) {
+    const labels = [group, topic];
+    const sum = nextRow(rows.sums, groupSeriesMax, labels);
+    for (const [i, partition] of partitions.entries()) {
+      const log = bounds.get(topic)?.[partition];
+      // The leader removes deleted jobs from the progress, but a running job can outlive its record.
+      add(sum, labels, partition, undefined, log && lagOf(offsets[i] as number, 0, log.highWatermark));
+    }
+    yield;
+  }
+  return rows;
+}
+
+function nextRow(rows: Row[], rowsMax: number, labels: readonly string[], partition?: number): Row {
+  if (rows.length <= rowsMax) rows.push(new Row(partition === undefined ? labels : [...labels, String(partition)]));
+  const row = rows[rows.length - 1] as Row;
+  row.count++;
+  return row;
 }
 
 function* membersOf({

@@ -1,5 +1,6 @@
 import type { Metrics } from '@naru/observability';
 import type { Rpc } from '@naru/rpc';
+import { longWorkOf } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
 import type { ListenerSet } from '../../listeners/listener-set.ts';
 import type { DataDisks } from '../../log/directories/data-disks.ts';
@@ -64,6 +65,8 @@ export function registerMetrics(context: BrokerContext, parts: MeasuredParts): v
   const { controller } = parts.control;
   const isController = (): boolean => controller.term !== undefined;
   const sources = { replicas, publisher, isController };
+  const scheduler = longWorkOf(context.runtime);
+  metrics.scheduler = scheduler;
   registerReplicaMetrics(metrics, sources);
   registerDiskMetrics(metrics, parts.disk, replicas);
   registerDirectoryMetrics(metrics, parts.disk, parts.logs);
@@ -84,7 +87,7 @@ export function registerMetrics(context: BrokerContext, parts: MeasuredParts): v
   });
   registerClusterMetrics(metrics, publisher, isController);
   const interBrokerListener = config.listening.interBroker;
-  const ends = new EndOffsets({ replicas, publisher, rpc: parts.rpc, interBrokerListener, logger });
+  const ends = new EndOffsets({ replicas, publisher, rpc: parts.rpc, scheduler, interBrokerListener, logger });
   registerGroupMetrics(metrics, parts.groups.coordinator, ends, publisher);
   registerShareMetrics(metrics, parts.shares);
 }

@@ -30,11 +30,12 @@ export function registerShareMetrics(metrics: Metrics, shares: ShareLeader): voi
   }
   metrics.table<messages.ShareProgress & { readonly group: string; readonly partition: Partition }>({
     labelNames: ['consumergroup', 'topic', 'partition'],
-    rows: () =>
-      shares.partitions.flatMap((one) => {
+    *rows() {
+      for (const one of shares.partitions) {
         const progress = one.progress();
-        return progress ? { ...progress, group: one.groupId, partition: one.partition } : [];
-      }),
+        if (progress) yield { ...progress, group: one.groupId, partition: one.partition };
+      }
+    },
     labelsOf: ({ group, partition }) => [group, partition.topic, String(partition.index)],
     rowsMax: partitionSeriesMax,
     columns: states.map(([name, state, help]) => {

@@ -62,6 +62,8 @@ export interface ActivityPositions {
   committed: TopicPositions[];
   /** The log start offsets of the partitions that this broker leads, unless they are 0. */
   starts: TopicPositions[];
+  /** Some groups without members are missing from `committed`, because there are too many. */
+  isPartial?: boolean | undefined;
 }
 
 export interface TopicPositions {
@@ -70,7 +72,11 @@ export interface TopicPositions {
   partitions: number[];
   offsets: number[];
   /** The log start does not limit the lag of a share group, whose running jobs can outlive their records. */
-  isShare?: boolean | undefined;
+  isShare?:
+    | boolean
+    | undefined;
+  /** The time of the last commit in the topic. Only set for a consumer group without members. */
+  committedMs?: number | undefined;
 }
 
 export interface ReadHistoryRequest {
@@ -475,7 +481,7 @@ export const TopicActivity: MessageFns<TopicActivity> = {
 };
 
 function createBaseActivityPositions(): ActivityPositions {
-  return { version: "", ends: [], committed: [], starts: [] };
+  return { version: "", ends: [], committed: [], starts: [], isPartial: undefined };
 }
 
 export const ActivityPositions: MessageFns<ActivityPositions> = {
@@ -491,6 +497,9 @@ export const ActivityPositions: MessageFns<ActivityPositions> = {
     }
     for (const v of message.starts) {
       TopicPositions.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.isPartial !== undefined) {
+      writer.uint32(40).bool(message.isPartial);
     }
     return writer;
   },
@@ -540,6 +549,14 @@ export const ActivityPositions: MessageFns<ActivityPositions> = {
             message.starts.push(TopicPositions.decode(reader, reader.uint32()));
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isPartial = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -554,7 +571,7 @@ export const ActivityPositions: MessageFns<ActivityPositions> = {
 };
 
 function createBaseTopicPositions(): TopicPositions {
-  return { group: "", topic: "", partitions: [], offsets: [], isShare: undefined };
+  return { group: "", topic: "", partitions: [], offsets: [], isShare: undefined, committedMs: undefined };
 }
 
 export const TopicPositions: MessageFns<TopicPositions> = {
@@ -581,6 +598,9 @@ export const TopicPositions: MessageFns<TopicPositions> = {
     }
     if (message.isShare !== undefined) {
       writer.uint32(40).bool(message.isShare);
+    }
+    if (message.committedMs !== undefined) {
+      writer.uint32(48).int64(message.committedMs);
     }
     return writer;
   },
@@ -656,6 +676,14 @@ export const TopicPositions: MessageFns<TopicPositions> = {
             }
 
             message.isShare = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.committedMs = longToNumber(reader.int64());
             continue;
           }
         }
