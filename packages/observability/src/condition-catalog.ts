@@ -368,6 +368,13 @@ const catalog = {
     remedy: 'Repair or add consumers, or delete an unused group.',
     alerts: ['NaruConsumersLag', 'NaruConsumersStuck'],
   },
+  'group-too-large': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'In the last six minutes, a rebalance has failed because the metadata of the group did not fit into one record.',
+    remedy:
+      'Raise `max.message.bytes` of the topic `__consumer_offsets`, or use `group.protocol=consumer`, which stores each member separately.',
+  },
   'records-lost': {
     of: ['broker'],
     severity: 'warning',

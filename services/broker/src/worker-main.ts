@@ -1,8 +1,9 @@
 /** The entry file of the broker's worker threads. Each thread loads its imports anew, so they are kept small. */
 import { serveTasks } from '@naru/runtime/serve-tasks';
 import { digestTask } from './backup/digest-task.ts';
+import { matchTopicsTask } from './groups/coordinator/match-topics-task.ts';
 import { filterBatchesTask, mapKeysTask } from './log/compaction/cleaning-tasks.ts';
 import { checkBatchTask } from './requests/produce/record-check.ts';
 import { copyLettersTask } from './shares/dead-letters/letter-format.ts';
 
-serveTasks([mapKeysTask, filterBatchesTask, checkBatchTask, copyLettersTask, digestTask]);
+serveTasks([mapKeysTask, filterBatchesTask, checkBatchTask, copyLettersTask, digestTask, matchTopicsTask]);

@@ -95,3 +95,63 @@ test('a stopped group has lost its records even if a member skips them before th
   await stage.run(consumer.poll(200));
   expect(await stage.lost('g')).toEqual([8]);
 });
+
+test('a topic that is created again inherits no offsets, and keeps new ones, while the old ones are removed', async () => {
+  const { stage, cluster, admin, shard } = await abandoned(3, 10);
+  const first = { topic, partition: 0 };
+  const offsetsOf = async (id: string) => (await stage.run(admin.listGroupOffsets(id))).map(({ offset }) => offset);
+  const paused = Promise.withResolvers<void>();
+  const work = shard().work.bind(shard());
+  shard().work = (steps) => paused.promise.then(() => work(steps));
+  await stage.run(admin.deleteTopics([topic]).orThrow());
+  await cluster.sim.runFor(1_000);
+  await cluster.createTopic(topic, 10, 1);
+  await stage.run(admin.alterGroupOffsets('g2', [{ ...first, offset: 7n }]).orThrow());
+  expect([await offsetsOf('g1'), await offsetsOf('g2'), shard().committed.has('g0')]).toEqual([[], [7n], true]);
+  paused.resolve();
+  await cluster.sim.runFor(5_000);
+  expect([await offsetsOf('g2'), ...shard().committed.groupsWithOffsets]).toEqual([[7n], 'g2']);
+});
+
+test('the next coordinator completes the removal of offsets in a deleted topic', async () => {
+  const { stage, cluster, admin, shard } = await abandoned(3, 2);
+  shard().work = () => new Promise(() => undefined);
+  await stage.run(admin.deleteTopics([topic]).orThrow());
+  await cluster.sim.runFor(1_000);
+  cluster.crashBroker(1);
+  await cluster.restartBroker(1);
+  await cluster.sim.runFor(5_000);
+  expect([...shard().committed.groupsWithOffsets]).toEqual([]);
+});
+
+test('groups that expire together are removed in portions', async () => {
+  const { cluster, shard } = await abandoned(150, 4);
+  for (const name of ['b1', 'c1']) cluster.node(name).setWallOffset(8 * 24 * 3_600_000);
+  let pendingMax = 0;
+  await cluster.sim.runUntil(() => {
+    pendingMax = Math.max(pendingMax, [...shard().pendingRecords()].filter(({ kind }) => kind === 'offset').length);
+    return !shard().committed.has('g149');
+  }, 1_300_000);
+  expect([pendingMax, ...shard().committed.groupsWithOffsets]).toEqual([200]);
+});
+
+test('requests for many groups have a result for each', async () => {
+  const { stage, admin, ids } = await abandoned(170, 1);
+  expect((await stage.run(admin.listGroups())).map(({ groupId }) => groupId)).toEqual(ids.toSorted());
+  expect(await stage.run(admin.describeGroups(ids))).toMatchObject(ids.map((groupId) => ({ groupId, state: 'Empty' })));
+  await stage.run(admin.deleteGroups(ids).orThrow());
+  expect(await stage.run(admin.listGroups())).toEqual([]);
+});
+
+test('a broker that has lost its session does not report an empty list of groups', async () => {
+  const { stage, cluster, admin } = await abandoned(1, 1);
+  cluster.node('b1').pause();
+  await cluster.sim.runFor(30_000);
+  cluster.node('b1').resume();
+  const lists = [];
+  for (const _ of upTo(300)) {
+    lists.push(admin.listGroups());
+    await cluster.sim.runFor(2);
+  }
+  expect(new Set((await stage.run(Promise.all(lists))).map(({ length }) => length))).toEqual(new Set([1]));
+});

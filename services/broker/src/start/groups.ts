@@ -1,5 +1,6 @@
 import type { Metrics } from '@naru/observability';
 import { peerMethods } from '@naru/rpc';
+import { workersOf } from '@naru/runtime';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { isInternalTopic } from '../controller/core/topic-name.ts';
 import type { GroupCoordinatorSettings } from '../groups/coordinator/coordinator-settings.ts';
@@ -7,6 +8,7 @@ import { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import { offsetsTopic } from '../groups/coordinator/offsets-topic.ts';
 import { countDeleted } from '../groups/losses/loss-monitor.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import { oversizedGroups } from '../observability/conditions/oversized-groups.ts';
 import { serverAssignedGroupTimes, shareSettingsReader, streamsSettingsOf } from '../requests/admin/group-configs.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import type { BrokerContext } from './broker-context.ts';
@@ -48,6 +50,7 @@ export function coordinateGroups(
     timers,
     deadlines,
     turnEnd,
+    workers: workersOf(runtime),
     random,
     logger,
   });
@@ -60,6 +63,7 @@ export function coordinateGroups(
     segmentBytes: config['offsets.topic.segment.bytes'],
   });
   registerGroupMetrics(metrics, coordinator);
+  context.health.conditions.inspect('group-too-large', oversizedGroups(coordinator));
   return { coordinator, lookup, leaders, brokerId: config['broker.id'] };
 }
 

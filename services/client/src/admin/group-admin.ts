@@ -61,8 +61,13 @@ export class GroupAdmin {
     filter: { readonly states?: readonly string[] | undefined; readonly types?: readonly string[] | undefined },
     limit: TimeLimit,
   ): Promise<GroupListing[]> {
-    const brokerIds = await liveBrokerIds(this.#cluster, limit);
     const deadlineMs = limit.deadlineMs();
+    const brokerIds = await retried(this.#cluster, deadlineMs, async () => {
+      const ids = await liveBrokerIds(this.#cluster, limit);
+      // A single broker that has lost its session lists no brokers, which does not mean that there are no groups.
+      if (ids.length === 0) throw errorFromCode(errorCodes.COORDINATOR_NOT_AVAILABLE, 'No broker is registered.', {});
+      return ids;
+    });
     const { states = [], types = [] } = filter;
     const request = { states: [...states], types: [...types] };
     const responses = await Promise.all(

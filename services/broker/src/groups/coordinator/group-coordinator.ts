@@ -1,23 +1,24 @@
 import type { Logger } from '@naru/observability';
 import {
-  Alarm,
   type Clock,
   type Deadlines,
-  groupBy,
+  longWorkOf,
   type Random,
   randomUuid,
+  type Steps,
   type Timer,
   type Timers,
   type TurnEnd,
+  type TurnScheduler,
   unreachable,
 } from '@naru/runtime';
+import type { Workers } from '@naru/runtime/workers';
 import { brokersWithout } from '../../metadata/features.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { Shards } from '../../state-topics/shards.ts';
 import type { Marker } from '../../state-topics/transactional-writes.ts';
-import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { ClassicGroup } from '../classic/classic-group.ts';
 import type {
   Claim,
@@ -31,13 +32,12 @@ import type {
   SyncRequest,
 } from '../classic/group-types.ts';
 import { type DeletionAccess, LossMonitor } from '../losses/loss-monitor.ts';
-import type { GroupRecord } from '../records/group-record.ts';
 import type { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
 import type { GroupCoordinatorSettings } from './coordinator-settings.ts';
 import { isTooLong } from './coordinator-settings.ts';
 import { GroupShard } from './group-shard.ts';
 import { ImageCatalog } from './image-catalog.ts';
-import { expired } from './offset-expiry.ts';
+import { OffsetRemoval } from './offset-removal.ts';
 import { offsetsTopic } from './offsets-topic.ts';
 import { ServerAssignedGroups } from './server-assigned-groups.ts';
 import type { CoordinatorError, Refused, ShardLookup } from './shard-lookup.ts';
@@ -59,6 +59,7 @@ export interface GroupCoordinatorOptions extends ShareLeaderAccess, DeletionAcce
   readonly timers: Timers;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
+  readonly workers: Workers;
   readonly random: Random;
   readonly logger: Logger;
 }
@@ -91,6 +92,8 @@ export class GroupCoordinator {
   readonly shareGroups: ShareGroups;
   readonly shareProgress: ShareProgress;
   readonly losses: LossMonitor;
+  readonly removal: OffsetRemoval;
+  readonly longWork: TurnScheduler;
   readonly #options: GroupCoordinatorOptions;
   readonly #context: GroupContext;
   readonly #shards: Shards<GroupShard>;
@@ -98,7 +101,6 @@ export class GroupCoordinator {
   readonly #syncs = new Map<number, (answer: Synced | Failed) => void>();
   readonly #unsubscribe: () => void;
   #token = 0;
-  readonly #alarm: Alarm;
   readonly #waiting: WaitingHeartbeats;
   #expiryTimer: Timer | undefined;
   #isClosed = false;
@@ -109,6 +111,8 @@ export class GroupCoordinator {
     this.settings = settings;
     this.publisher = publisher;
     this.clock = clock;
+    this.longWork = longWorkOf(options);
+    this.removal = new OffsetRemoval(options);
     this.#context = {
       settings,
       newMemberId: (prefix) => `${prefix.slice(0, memberIdPrefixMax)}-${randomUuid(random)}`,
@@ -121,7 +125,7 @@ export class GroupCoordinator {
     });
     this.serverAssignedGroups = new ServerAssignedGroups({
       shardFor: (groupId) => this.shardForMembers(groupId),
-      activeShards: () => this.shards,
+      workers: options.workers,
       clock,
       timers,
       turnEnd,
@@ -130,7 +134,7 @@ export class GroupCoordinator {
       context: this.#context,
       logger: options.logger,
       onChanged: (groupId) => this.#waiting.changed(groupId),
-      onDowngraded: (group) => this.#alarm.by(group.nextDeadlineMs),
+      onDowngraded: (shard, group) => this.#watch(shard, group),
     });
     const common = {
       ...options,
@@ -144,12 +148,11 @@ export class GroupCoordinator {
       ...common,
       olderBrokers: () => brokersWithout(publisher.image.brokers, 'streams_groups'),
     });
-    this.#waiting = new WaitingHeartbeats(timers, turnEnd);
-    this.#alarm = new Alarm(clock, timers, (nowMs) => this.#tick(nowMs));
+    this.#waiting = new WaitingHeartbeats(options);
     this.#shards = new Shards({ ...options, topic: offsetsTopic, open: (partition) => this.#open(partition) });
     this.#unsubscribe = publisher.subscribe((_, delta) => {
       this.losses.metadataChanged(delta);
-      if (delta.topicsDeleted.length > 0) this.#topicsDeleted(new Set(delta.topicsDeleted.map(({ name }) => name)));
+      if (delta.topicsDeleted.length > 0) this.#topicsDeleted(delta.topicsDeleted.map(({ name }) => name));
     });
     this.#expireLater();
   }
@@ -161,14 +164,23 @@ export class GroupCoordinator {
 
   /** True while some partitions are being loaded, in which case `shards` is incomplete. */
   get isLoading(): boolean {
-    return this.#shards.isLoading;
+    const { brokerId, publisher } = this.#options;
+    const active = new Set(this.shards.map(({ partition }) => partition.index));
+    // A broker that has lost its session has no shards until it is elected again.
+    const isMissing = publisher.image.topics.get(offsetsTopic)?.partitions.some(({ state }, index) => {
+      if (state === undefined || active.has(index)) return false;
+      if (state.leader >= 0) return state.leader === brokerId;
+      return [...state.isr, ...state.elr].some((member) => member.brokerId === brokerId);
+    });
+    return isMissing || this.#shards.isLoading;
   }
 
   #open(partition: Partition): GroupShard {
-    const { clock, deadlines, turnEnd, settings, logger } = this.#options;
+    const { clock, timers, deadlines, turnEnd, settings, logger } = this.#options;
     return new GroupShard({
       partition,
       clock,
+      timers,
       deadlines,
       turnEnd,
       context: this.#context,
@@ -179,14 +191,7 @@ export class GroupCoordinator {
       commitTimeoutMs: settings.offsetsCommitTimeoutMs,
       logger,
       run: (of, group, effects) => this.#run(of, group, effects),
-      onActive: (active) => {
-        for (const group of active.classicGroups.values()) this.#alarm.by(group.nextDeadlineMs);
-        this.serverAssignedGroups.onActive(active);
-        this.streamsGroups.onActive(active);
-        this.shareGroups.onActive(active);
-        this.shareProgress.onActive(active);
-        this.losses.of(active);
-      },
+      onActive: (active) => this.#onActive(active),
       onClosed: (closed) => {
         this.serverAssignedGroups.onClosed(closed);
         this.streamsGroups.onClosed(closed);
@@ -194,6 +199,16 @@ export class GroupCoordinator {
         this.#shards.closed(closed);
       },
     });
+  }
+
+  *#onActive(shard: GroupShard): Steps {
+    this.losses.of(shard);
+    this.shareProgress.onActive(shard);
+    for (const group of shard.classicGroups.values()) yield this.#watch(shard, group);
+    yield* this.serverAssignedGroups.onActive(shard);
+    yield* this.streamsGroups.onActive(shard);
+    yield* this.shareGroups.onActive(shard);
+    yield* this.removal.onActive(shard);
   }
 
   /** The group '' can have offsets but no members. Old clients, for which the group id was optional, commit to it. */
@@ -284,9 +299,10 @@ export class GroupCoordinator {
   #heartbeatNow(groupId: string, claim: Claim): HeartbeatError {
     const found = this.#groupFor(groupId);
     if (!found.ok) return found.error;
-    if (found.kind === 'server-assigned') return this.serverAssignedGroups.heartbeatOfClassic(found.group, claim);
+    if (found.kind === 'server-assigned')
+      return this.serverAssignedGroups.heartbeatOfClassic(found.shard, found.group, claim);
     const error = found.group.heartbeat(claim, this.clock.monotonicMs());
-    this.#alarm.by(found.group.nextDeadlineMs);
+    this.#watch(found.shard, found.group);
     return error;
   }
 
@@ -344,9 +360,6 @@ export class GroupCoordinator {
           break;
         case 'write':
           shard.write([{ kind: 'group', group: group.id, value: effect.value }], (outcome) => {
-            if (outcome === 'too-large') {
-              this.#options.logger.error({ group: group.id }, 'the metadata of a group exceeds max.message.bytes');
-            }
             const written = outcome === 'committed' || outcome === 'too-large' ? outcome : 'unknown';
             this.#run(shard, group, group.written(effect.ticket, written, this.clock.monotonicMs()));
           });
@@ -356,16 +369,14 @@ export class GroupCoordinator {
       }
     }
     if (group.state !== 'Stable') this.#waiting.changed(group.id);
-    this.#alarm.by(group.nextDeadlineMs);
+    this.#watch(shard, group);
   }
 
-  #tick(nowMs: number): void {
-    for (const shard of this.shards) {
-      for (const group of [...shard.classicGroups.values()]) {
-        this.#run(shard, group, group.tick(nowMs));
-        shard.forgetIfBlank(group);
-      }
-    }
+  #watch(shard: GroupShard, group: ClassicGroup): void {
+    shard.watch(group, (nowMs) => {
+      this.#run(shard, group, group.tick(nowMs));
+      shard.forgetIfBlank(group);
+    });
   }
 
   // Expiry.
@@ -373,57 +384,25 @@ export class GroupCoordinator {
   #expireLater(): void {
     if (this.#isClosed) return;
     this.#expiryTimer = this.#options.timers.after(this.settings.offsetsRetentionCheckIntervalMs, () => {
-      for (const shard of this.shards) this.#expire(shard);
-      this.#expireLater();
+      void Promise.all(this.shards.map((shard) => this.#expire(shard))).then(() => this.#expireLater());
     });
   }
 
-  #expire(shard: GroupShard): void {
-    const nowWallMs = this.#options.agreedMs?.() ?? this.clock.wallMs();
-    const groupIds = new Set([...shard.committed.groupIds, ...shard.committed.groupsWithOffsets]);
-    const records: GroupRecord[] = [];
-    const pending = groupBy(shard.pendingOffsets(), ({ group }) => group);
-    for (const groupId of groupIds) {
-      const group = shard.find(groupId);
-      const { committed } = shard;
-      const retentionMs = this.settings.offsetsRetentionMs;
-      const tombstones = expired({ committed, groupId, group, pending: pending.get(groupId), nowWallMs, retentionMs });
-      records.push(...tombstones);
-      if (tombstones.some(({ kind }) => kind !== 'offset')) shard.endGroup(groupId);
-    }
-    this.#writeTombstones(shard, records, 'removed expired offsets');
-    this.shareGroups.expire(shard);
+  async #expire(shard: GroupShard): Promise<void> {
+    await this.removal.expire(shard);
+    await shard.work(this.shareGroups.expire(shard));
   }
 
-  #topicsDeleted(topics: ReadonlySet<string>): void {
+  #topicsDeleted(topics: readonly string[]): void {
     for (const shard of this.shards) {
-      const records: GroupRecord[] = [];
-      for (const group of shard.committed.groupsWithOffsets) {
-        for (const { topic, partition } of shard.committed.allOffsetsOf(group)) {
-          if (topics.has(topic)) records.push({ kind: 'offset', group, topic, partition, value: null });
-        }
-      }
-      for (const pending of shard.pendingOffsets())
-        if (topics.has(pending.topic)) records.push({ ...pending, value: null });
-      this.#writeTombstones(shard, records, 'removed offsets of deleted topics');
-      this.shareGroups.removeDeletedTopics(shard);
+      this.removal.topicsDeleted(shard, topics);
+      void shard.work(this.shareGroups.removeOutdated(shard));
     }
-  }
-
-  #writeTombstones(shard: GroupShard, records: readonly GroupRecord[], message: string): void {
-    if (records.length === 0) return;
-    shard.write(records, (outcome: WriteOutcome) => {
-      this.#options.logger.info({ partition: shard.partition.index, records: records.length, outcome }, message);
-    });
   }
 
   close(): void {
     this.#isClosed = true;
     this.#unsubscribe();
-    this.#alarm.close();
-    this.serverAssignedGroups.close();
-    this.streamsGroups.close();
-    this.shareGroups.close();
     this.shareProgress.close();
     this.losses.close();
     this.catalog.close();

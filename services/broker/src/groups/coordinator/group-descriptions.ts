@@ -33,16 +33,15 @@ export interface MemberDescription {
   readonly report?: string | undefined;
 }
 
-/** The groups that this broker coordinates, including those that have only offsets. */
-export function listGroups(coordinator: GroupCoordinator): readonly GroupListing[] {
-  return coordinator.shards.flatMap((shard) => {
+/** The groups of the shards, including those that have only offsets. The caller may yield between them. */
+export function* listGroups(shards: readonly GroupShard[]): Iterable<GroupListing> {
+  for (const shard of shards) {
+    // A group that changes its type meanwhile must be listed exactly once.
     const ids = new Set([...shard.groups.map(({ id }) => id), ...shard.committed.groupsWithOffsets]);
-    const listed = [...ids].map((groupId) => listing(shard, groupId));
-    for (const [groupId, { name }] of shard.shareGroups) {
-      listed.push({ groupId, protocolType: 'share', state: name, type: 'Share' });
-    }
-    return listed;
-  });
+    for (const groupId of ids) yield listing(shard, groupId);
+    for (const [groupId, { name }] of shard.shareGroups)
+      yield { groupId, protocolType: 'share', state: name, type: 'Share' };
+  }
 }
 
 function listing(shard: GroupShard, groupId: string): GroupListing {

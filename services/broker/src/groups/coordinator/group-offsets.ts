@@ -47,6 +47,8 @@ export async function commitOffsets(
   if (error !== undefined) return all(error);
   const { errors, records } = recordsOf(coordinator, groupId, offsets, retentionMs);
   if (records.length === 0) return errors.map((error) => error ?? 'NONE');
+  // If the log refuses these tombstones, it also refuses the commit.
+  void coordinator.removal.removeNow(found.shard, groupId);
   const code = commitCodeOf[await writeTo(found.shard, records)];
   return errors.map((error) => error ?? code);
 }
@@ -66,6 +68,8 @@ export async function commitOffsetsInTransaction(
   const found = await coordinator.loadedShardFor(groupId);
   if (!found.ok) return all(found.error);
   const { shard } = found;
+  const removal = coordinator.removal.removeNow(shard, groupId);
+  if (removal !== undefined && (await removal) !== 'committed') return all('COORDINATOR_NOT_AVAILABLE');
   const refusal = (): KafkaErrorName | undefined => checkCommitInTransaction(shard, groupId, claim, offsets);
   const error = refusal();
   if (error !== undefined) return all(error);

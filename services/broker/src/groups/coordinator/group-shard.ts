@@ -1,6 +1,6 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
-import type { Clock, Deadlines, Steps, TurnEnd } from '@naru/runtime';
+import { Alarm, type Clock, type Deadlines, longWorkOf, type Steps, type Timers, type TurnEnd } from '@naru/runtime';
 import type { Partition } from '../../replication/partition.ts';
 import { StateLog } from '../../state-topics/state-log.ts';
 import type { Marker, TransactionOfWrite } from '../../state-topics/transactional-writes.ts';
@@ -31,6 +31,7 @@ export const errorOf = {
 export interface GroupShardOptions {
   readonly partition: Partition;
   readonly clock: Clock;
+  readonly timers: Timers;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
   readonly context: GroupContext;
@@ -42,7 +43,7 @@ export interface GroupShardOptions {
   readonly logger: Logger;
   /** Executes effects that result from loading or closing the group rather than from a request. */
   readonly run: (shard: GroupShard, group: ClassicGroup, effects: readonly GroupEffect[]) => void;
-  readonly onActive: (shard: GroupShard) => void;
+  readonly onActive: (shard: GroupShard) => Steps;
   readonly onClosed: (shard: GroupShard) => void;
 }
 
@@ -65,8 +66,13 @@ export class GroupShard {
    * groups then keep their state.
    */
   readonly shareGroups = new Map<string, ShareGroup>();
+  /** The last group with a record that exceeded `max.message.bytes`. */
+  oversized: { readonly group: string; readonly bytesMax: number; readonly atMs: number } | undefined;
   readonly #options: GroupShardOptions;
   readonly #log: StateLog<GroupRecord>;
+  /** Only groups with a deadline have an alarm, so abandoned groups cost no time. */
+  readonly #alarms = new Map<object, Alarm>();
+  #isRestored = false;
 
   constructor(options: GroupShardOptions) {
     const { partition, clock, deadlines, turnEnd, commitTimeoutMs, logger } = options;
@@ -84,9 +90,11 @@ export class GroupShard {
       codec: { encode: encodeRecord, decode: decodeRecord },
       apply: (record, origin) => this.committed.apply(record, origin),
       applyMarker: (marker) => this.committed.applyMarker(marker),
-      onActive: () => this.#activate(),
+      onActive: () => void this.work(this.#activate()),
       onClosing: () => {
-        for (const group of this.classicGroups.values()) options.run(this, group, group.end('NOT_COORDINATOR'));
+        for (const alarm of this.#alarms.values()) alarm.close();
+        for (const group of this.classicGroups.values())
+          if (!group.isEmpty) options.run(this, group, group.end('NOT_COORDINATOR'));
       },
       onClosed: () => options.onClosed(this),
     });
@@ -94,11 +102,11 @@ export class GroupShard {
 
   /** The shard serves requests, and the partition is still in the shard's leader epoch. */
   get isActive(): boolean {
-    return this.#log.isActive;
+    return this.#isRestored && this.#log.isActive;
   }
 
   get isLoading(): boolean {
-    return this.#log.isLoading;
+    return !this.#isRestored && !this.isClosed;
   }
 
   get isClosed(): boolean {
@@ -111,24 +119,57 @@ export class GroupShard {
 
   /** Abandons `work` at the end of the leader epoch. */
   *whileActive(work: Steps): Steps {
-    while (this.isActive && !work.next().done) yield;
+    while (this.#log.isActive && !work.next().done) yield;
   }
 
-  #activate(): void {
+  /** Runs long work, at most until the end of the leader epoch. */
+  work(steps: Steps): Promise<void> {
+    return longWorkOf(this.#options).run(this.whileActive(steps));
+  }
+
+  /** Whether the shard is active, and the group has not been removed or replaced. */
+  holds(group: { readonly id: string }): boolean {
+    return this.isActive && (this.find(group.id) === group || this.shareGroups.get(group.id) === group);
+  }
+
+  /** Calls `tick` at each deadline of the group. Must be called whenever the next deadline may have become earlier. */
+  watch(group: { readonly id: string; readonly nextDeadlineMs: number }, tick: (nowMs: number) => void): void {
+    if (group.nextDeadlineMs === Number.POSITIVE_INFINITY || !this.holds(group)) return;
+    const { clock, timers } = this.#options;
+    const ring = (): void => {
+      this.#alarms.delete(group);
+      void longWorkOf(this.#options).each([group], () => {
+        if (this.holds(group)) tick(clock.monotonicMs());
+        this.watch(group, tick);
+      });
+    };
+    const alarm = this.#alarms.get(group) ?? new Alarm(clock, timers, ring);
+    this.#alarms.set(group, alarm);
+    alarm.by(group.nextDeadlineMs);
+  }
+
+  *#activate(): Steps {
     const { logger, onActive } = this.#options;
-    for (const [id, value] of this.committed.classicGroups) this.restoreGroup(id, value);
+    for (const [id, value] of this.committed.classicGroups) {
+      this.restoreGroup(id, value);
+      yield;
+    }
     for (const [id, state] of this.committed.serverAssignedGroups) {
       this.serverAssignedGroups.set(id, this.newServerAssignedGroup(id, state.records(id)));
+      yield;
     }
     for (const [id, state] of this.committed.streamsGroups) {
       // An earlier release skips these records, and may have created another group with this id. That group takes
       // precedence.
       if (this.find(id) === undefined) this.streamsGroups.set(id, this.newStreamsGroup(id, state.records(id)));
+      yield;
     }
-    for (const [id, state] of this.committed.shareGroups) this.#applyShare(this.newShareGroup(id), state.records(id));
+    for (const [id, state] of this.committed.shareGroups)
+      yield this.#applyShare(this.newShareGroup(id), state.records(id));
     const groups = this.groups.length + this.shareGroups.size;
     logger.info({ partition: this.partition.index, leaderEpoch: this.leaderEpoch, groups }, 'coordinating groups');
-    onActive(this);
+    this.#isRestored = true;
+    yield* onActive(this);
   }
 
   groupOf(id: string): ClassicGroup {
@@ -240,7 +281,18 @@ export class GroupShard {
     onAppended?: (records: readonly GroupRecord[]) => void,
     isAtomic = false,
   ): void {
-    this.#log.write(records, done, onAppended, isAtomic);
+    const onDone = (outcome: WriteOutcome): void => {
+      // The clients of commits and of atomic writes receive an error that names the cause.
+      if (outcome === 'too-large' && !isAtomic && records[0]!.kind !== 'offset') this.#tooLarge(records[0]!.group);
+      done(outcome);
+    };
+    this.#log.write(records, onDone, onAppended, isAtomic);
+  }
+
+  #tooLarge(group: string): void {
+    const { logger, clock } = this.#options;
+    logger.error({ group }, 'the metadata of a group exceeds max.message.bytes');
+    this.oversized = { group, bytesMax: this.partition.log.config['max.message.bytes'], atMs: clock.monotonicMs() };
   }
 
   /** See `StateLog.writeInTransaction`. */

@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
-import type { Clock, Timers, TurnEnd } from '@naru/runtime';
-import { Alarm } from '@naru/runtime';
+import type { Clock, Steps, Timers, TurnEnd } from '@naru/runtime';
+import { WorkerError, type Workers } from '@naru/runtime/workers';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { ClassicGroup } from '../classic/classic-group.ts';
 import type {
@@ -31,15 +31,19 @@ import type {
   ServerAssignedGroupError,
   ServerAssignedGroupSettings,
 } from '../server-assigned/group-types.ts';
+import { timesOf } from '../server-assigned/group-types.ts';
 import type { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
 import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
+import { isCostly } from '../server-assigned/topic-pattern.ts';
+import { CostlyPatterns } from './costly-patterns.ts';
 import { errorOf, type GroupShard } from './group-shard.ts';
 import { type CoordinatorError, type Refused, type ShardLookup, usedByShareGroup } from './shard-lookup.ts';
+import { SharedAssignments } from './shared-assignments.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
 export interface ServerAssignedGroupsOptions {
   readonly shardFor: (groupId: string) => ShardLookup;
-  readonly activeShards: () => readonly GroupShard[];
+  readonly workers: Workers;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly turnEnd: TurnEnd;
@@ -50,7 +54,7 @@ export interface ServerAssignedGroupsOptions {
   /** Called when the group has changed, so that waiting heartbeats of the classic protocol are checked again. */
   readonly onChanged: (groupId: string) => void;
   /** Called when the group has been downgraded to a classic group. */
-  readonly onDowngraded: (group: ClassicGroup) => void;
+  readonly onDowngraded: (shard: GroupShard, group: ClassicGroup) => void;
 }
 
 /** The response to a request of the classic protocol. */
@@ -60,6 +64,9 @@ export type HeartbeatResult =
   | (HeartbeatResponse & { readonly ok: true })
   | Refused<ServerAssignedGroupError | CoordinatorError | 'GROUP_ID_NOT_FOUND' | 'MESSAGE_TOO_LARGE'>;
 
+/** The longest time that a response waits for the assignment of a large group. */
+const assignmentWaitMsMax = 3_000;
+
 /**
  * The server-assigned groups of this broker (KIP-848). Passes events to their state machines, writes the resulting
  * records, and responds when the records are replicated. A response may be delayed until the member's state changes, so
@@ -67,26 +74,89 @@ export type HeartbeatResult =
  */
 export class ServerAssignedGroups {
   readonly #options: ServerAssignedGroupsOptions;
-  readonly #alarm: Alarm;
   readonly #waiting: WaitingHeartbeats;
+  readonly #patterns: CostlyPatterns;
+  readonly #assignments: SharedAssignments<ServerAssignedGroup, readonly ConsumerGroupRecord[]>;
 
   constructor(options: ServerAssignedGroupsOptions) {
     this.#options = options;
-    this.#waiting = new WaitingHeartbeats(options.timers, options.turnEnd);
-    this.#alarm = new Alarm(options.clock, options.timers, (nowMs) => this.#tick(nowMs));
+    this.#waiting = new WaitingHeartbeats(options);
+    this.#patterns = new CostlyPatterns(options.workers);
+    this.#assignments = new SharedAssignments({
+      ...options,
+      prepare: async ({ id, patterns }) => {
+        for (const pattern of patterns.filter((one) => one.isCostly && !one.isCurrent)) {
+          await this.#patterns.update(pattern).catch((err) => this.#workerFailed(id, err));
+        }
+      },
+      write: (shard, group, records) => void this.#write(shard, group, records),
+    });
   }
 
   /** A response that contains no change is delayed by up to `maxWaitMs`. */
   async heartbeat(groupId: string, request: MemberHeartbeat, maxWaitMs: number): Promise<HeartbeatResult> {
+    if (this.#hasNewCostlyPattern(groupId, request)) {
+      const isValid = await this.#patterns
+        .isValid(request.topicPattern!)
+        .catch((err) => this.#workerFailed(groupId, err));
+      if (!isValid)
+        return { ok: false, error: isValid === false ? 'INVALID_REGULAR_EXPRESSION' : 'COORDINATOR_NOT_AVAILABLE' };
+    }
     const found = this.#groupFor(groupId, request.memberEpoch === 0);
     if (!found.ok) return found;
     const { shard, group } = found;
     // A new heartbeat replaces the member's waiting heartbeat.
     this.#waiting.end(groupId, request.memberId);
     const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
-    this.#alarm.by(group.nextDeadlineMs);
+    this.#watch(shard, group);
     if (maxWaitMs > 0 && isUnchanged(decision, request)) return this.#wait(shard, group, request, maxWaitMs);
-    return this.#execute(shard, group, decision);
+    const result = this.#execute(shard, group, decision);
+    const mayWait = decision.ok && (request.memberEpoch === 0 || hasNoNews(decision.answer, request));
+    const assigned = mayWait && group.state.members.has(request.memberId) && this.#assignments.request(shard, group);
+    return assigned ? this.#repeatWhenAssigned(shard, group, request, { result, assigned }) : result;
+  }
+
+  /** Otherwise the member would learn of its partitions a heartbeat interval later. */
+  #repeatWhenAssigned(
+    shard: GroupShard,
+    group: ServerAssignedGroup,
+    request: MemberHeartbeat,
+    first: { readonly result: Promise<HeartbeatResult>; readonly assigned: Promise<void> },
+  ): Promise<HeartbeatResult> {
+    const { settings, clock } = this.#options;
+    const { sessionTimeoutMs, heartbeatIntervalMs } = timesOf(settings, group.id);
+    const waitMs = Math.min(assignmentWaitMsMax, (sessionTimeoutMs - heartbeatIntervalMs) / 4);
+    let isAssigned = false;
+    void first.assigned.then(() => {
+      isAssigned = true;
+      this.#waiting.changed(group.id);
+    });
+    return new Promise((resolve) => {
+      this.#waiting.add(group.id, request.memberId, waitMs, (trigger) => {
+        if (trigger === 'changed' && !isAssigned) return false;
+        if (!shard.isActive) resolve({ ok: false, error: 'NOT_COORDINATOR' });
+        else if (!group.state.members.has(request.memberId)) resolve({ ok: false, error: 'UNKNOWN_MEMBER_ID' });
+        else if (trigger === 'over') resolve(first.result);
+        else resolve(this.#execute(shard, group, group.heartbeat(request, clock.monotonicMs())));
+        return true;
+      });
+    });
+  }
+
+  #hasNewCostlyPattern(groupId: string, request: MemberHeartbeat): boolean {
+    if (!request.topicPattern) return false;
+    const found = this.#options.shardFor(groupId);
+    return (
+      found.ok && !found.shard.serverAssignedGroups.get(groupId)?.hasPattern(request) && isCostly(request.topicPattern)
+    );
+  }
+
+  #workerFailed(group: string, err: unknown): undefined {
+    if (!(err instanceof WorkerError)) throw err;
+    this.#options.logger.warn(
+      { group, err },
+      'could not evaluate the pattern of a subscription; the next heartbeat retries',
+    );
   }
 
   /** A `memberEpoch` of -1 leaves the group. With -2, a static member leaves temporarily. */
@@ -110,9 +180,9 @@ export class ServerAssignedGroups {
     return this.#executeClassic(shard, group, request.memberId, decision);
   }
 
-  heartbeatOfClassic(group: ServerAssignedGroup, claim: Claim): GroupError | undefined {
+  heartbeatOfClassic(shard: GroupShard, group: ServerAssignedGroup, claim: Claim): GroupError | undefined {
     const error = heartbeatClassic(group, claim, this.#options.clock.monotonicMs());
-    this.#alarm.by(group.nextDeadlineMs);
+    this.#watch(shard, group);
     return error;
   }
 
@@ -137,7 +207,7 @@ export class ServerAssignedGroups {
     memberId: string,
     decision: ClassicDecision<Answer>,
   ): Promise<ClassicResponse<Answer>> {
-    this.#alarm.by(group.nextDeadlineMs);
+    this.#watch(shard, group);
     if (!decision.ok) return decision;
     const outcome = await this.#write(shard, group, decision.records);
     // The client's session starts with the response, even if the group has changed its type in the meantime.
@@ -153,19 +223,15 @@ export class ServerAssignedGroups {
     this.#waiting.allChanged();
   }
 
-  onActive(shard: GroupShard): void {
-    for (const group of [...shard.serverAssignedGroups.values()]) {
-      this.#alarm.by(group.nextDeadlineMs);
-      this.#downgradeIfDue(shard, group);
+  *onActive(shard: GroupShard): Steps {
+    for (const group of shard.serverAssignedGroups.values()) {
+      this.#watch(shard, group);
+      yield this.#downgradeIfDue(shard, group);
     }
   }
 
   onClosed(shard: GroupShard): void {
     this.#waiting.endGroups(shard.serverAssignedGroups.keys());
-  }
-
-  close(): void {
-    this.#alarm.close();
   }
 
   /** Finds the group, or creates one that is not in the shard yet. */
@@ -236,7 +302,7 @@ export class ServerAssignedGroups {
           )
             group.apply([record], this.#options.clock.monotonicMs());
         }
-        this.#changed(group);
+        this.#changed(shard, group);
       };
       shard.write(all, resolve, onAppended, !isHere);
       if (records.some(({ kind }) => kind === 'consumer-member')) this.#downgradeIfDue(shard, group);
@@ -247,8 +313,8 @@ export class ServerAssignedGroups {
     this.#options.logger.info({ group, members, epoch: state.epoch }, message);
   }
 
-  #changed(group: ServerAssignedGroup): void {
-    this.#alarm.by(group.nextDeadlineMs);
+  #changed(shard: GroupShard, group: ServerAssignedGroup): void {
+    this.#watch(shard, group);
     this.#waiting.changed(group.id);
     this.#options.onChanged(group.id);
   }
@@ -267,19 +333,18 @@ export class ServerAssignedGroups {
       shard.serverAssignedGroups.delete(group.id);
       this.#waiting.endGroups([group.id]);
       this.#log(group, group.membersCount, 'downgraded a server-assigned group to a classic one');
-      this.#options.onDowngraded(shard.restoreGroup(group.id, value));
+      this.#options.onDowngraded(shard, shard.restoreGroup(group.id, value));
     };
     shard.write(records, () => undefined, onAppended, true);
   }
 
-  #tick(nowMs: number): void {
-    for (const shard of this.#options.activeShards()) {
-      for (const group of [...shard.serverAssignedGroups.values()]) {
-        const records = group.tick(nowMs);
-        if (records.length > 0) void this.#write(shard, group, records);
-        this.#alarm.by(group.nextDeadlineMs);
-      }
-    }
+  /** Schedules what the group needs after an event. */
+  #watch(shard: GroupShard, group: ServerAssignedGroup): void {
+    void this.#assignments.request(shard, group);
+    shard.watch(group, (nowMs) => {
+      const records = group.tick(nowMs);
+      if (records.length > 0) void this.#write(shard, group, records);
+    });
   }
 
   #wait(
@@ -295,6 +360,7 @@ export class ServerAssignedGroups {
           return true;
         }
         const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
+        this.#watch(shard, group);
         if (trigger === 'changed' && isUnchanged(decision, request)) return false;
         void this.#execute(shard, group, decision).then(resolve);
         return true;
@@ -303,9 +369,12 @@ export class ServerAssignedGroups {
   }
 }
 
-function isUnchanged(decision: Decision<HeartbeatResponse>, { memberEpoch }: MemberHeartbeat): boolean {
-  if (!decision.ok || decision.records.length > 0) return false;
-  return decision.answer.assignment === undefined && decision.answer.memberEpoch === memberEpoch;
+function isUnchanged(decision: Decision<HeartbeatResponse>, request: MemberHeartbeat): boolean {
+  return decision.ok && decision.records.length === 0 && hasNoNews(decision.answer, request);
+}
+
+function hasNoNews(answer: HeartbeatResponse, { memberEpoch }: MemberHeartbeat): boolean {
+  return answer.assignment === undefined && answer.memberEpoch === memberEpoch;
 }
 
 /**

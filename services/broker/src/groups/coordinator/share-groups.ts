@@ -1,5 +1,5 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
-import { Alarm, type Clock, type Timers } from '@naru/runtime';
+import type { Clock, Steps, Timers } from '@naru/runtime';
 import { upgradeFor } from '../../metadata/features.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { tombstone } from '../share/group-state.ts';
@@ -27,11 +27,9 @@ const groupsPerShardMax = 10_000;
 /** Creates and removes the share groups of this broker and their members (KIP-932). */
 export class ShareGroups {
   readonly #options: ShareGroupsOptions;
-  readonly #alarm: Alarm;
 
   constructor(options: ShareGroupsOptions) {
     this.#options = options;
-    this.#alarm = new Alarm(options.clock, options.timers, (nowMs) => this.#tick(nowMs));
   }
 
   /** With `creates`, a missing group is returned blank. It joins the shard with its first record. */
@@ -71,7 +69,7 @@ export class ShareGroups {
     const written = shard.writeShare(group, decision.records);
     // After the wait, the state could contain later records that are not replicated.
     const answer = group.answer(request);
-    this.#alarm.by(group.nextDeadlineMs);
+    this.#watch(shard, group);
     const error = await written;
     return error === 'NONE' ? answer : { ok: false, error };
   }
@@ -82,47 +80,37 @@ export class ShareGroups {
     return found.shard.writeShare(found.group, found.group.state.records(groupId).map(tombstone), false);
   }
 
-  /** A topic that is merely missing from the metadata keeps its progress (row 58). */
-  removeDeletedTopics(shard: GroupShard): void {
+  /** Removes the progress in deleted topics. A topic that is merely missing from the metadata keeps it (row 58). */
+  *removeOutdated(shard: GroupShard): Steps {
     const { deletedTopicIds } = this.#options.publisher.image;
     for (const group of shard.shareGroups.values()) {
+      const pages = group.state.outdatedPageTombstones(group.id);
+      if (pages.length > 0) void shard.writeShare(group, pages, false);
       for (const id of group.state.topics.keys()) {
         if (deletedTopicIds.has(id)) void shard.writeShare(group, group.state.topicTombstones(group.id, id), false);
       }
-    }
-  }
-
-  #removeOutdatedPages(shard: GroupShard): void {
-    for (const group of shard.shareGroups.values()) {
-      const records = group.state.outdatedPageTombstones(group.id);
-      if (records.length > 0) void shard.writeShare(group, records, false);
+      yield;
     }
   }
 
   /** Removes the groups that have neither members nor progress. */
-  expire(shard: GroupShard): void {
-    this.#removeOutdatedPages(shard);
-    this.removeDeletedTopics(shard);
-    for (const { id, state } of shard.shareGroups.values()) if (state.topics.size === 0) void this.delete(id);
-  }
-
-  onActive(shard: GroupShard): void {
-    for (const group of shard.shareGroups.values()) this.#alarm.by(group.nextDeadlineMs);
-    this.#removeOutdatedPages(shard);
-    this.removeDeletedTopics(shard);
-  }
-
-  close(): void {
-    this.#alarm.close();
-  }
-
-  #tick(nowMs: number): void {
-    for (const shard of this.#options.activeShards()) {
-      for (const group of shard.shareGroups.values()) {
-        const records = group.tick(nowMs);
-        if (records.length > 0) void shard.writeShare(group, records);
-        this.#alarm.by(group.nextDeadlineMs);
-      }
+  *expire(shard: GroupShard): Steps {
+    yield* this.removeOutdated(shard);
+    for (const { id, state } of shard.shareGroups.values()) {
+      if (state.topics.size === 0) void this.delete(id);
+      yield;
     }
+  }
+
+  *onActive(shard: GroupShard): Steps {
+    for (const group of shard.shareGroups.values()) yield this.#watch(shard, group);
+    yield* this.removeOutdated(shard);
+  }
+
+  #watch(shard: GroupShard, group: ShareGroup): void {
+    shard.watch(group, (nowMs) => {
+      const records = group.tick(nowMs);
+      if (records.length > 0) void shard.writeShare(group, records);
+    });
   }
 }

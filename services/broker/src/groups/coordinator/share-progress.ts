@@ -1,7 +1,7 @@
 import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import type { shareState } from '@naru/rpc';
-import { Alarm, groupBy } from '@naru/runtime';
+import { Alarm, groupBy, longWorkOf, type Steps } from '@naru/runtime';
 import { type TopicImage, topicById } from '../../metadata/metadata-image.ts';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import { awaitsDeadLetter } from '../records/share-group-records.ts';
@@ -40,7 +40,11 @@ export class ShareProgress {
 
   constructor(options: Options) {
     this.#options = options;
-    this.#reminder = new Alarm(options.clock, options.timers, () => this.#remindLeaders());
+    this.#reminder = new Alarm(
+      options.clock,
+      options.timers,
+      () => void longWorkOf(options).run(this.#remindLeaders()),
+    );
   }
 
   async load(request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse> {
@@ -124,7 +128,7 @@ export class ShareProgress {
     const head = storedOf(group.state, key)?.head;
     if (head) return claimProgress(key, head, leaderEpoch);
     // A share session can outlive its member, and must not bring back progress that was deleted.
-    if (resetOffset < 0 || !group.rotations.has(topic.name)) return { ok: false, error: 'GROUP_ID_NOT_FOUND' };
+    if (resetOffset < 0 || !group.isSubscribedTo(topic.name)) return { ok: false, error: 'GROUP_ID_NOT_FOUND' };
     const initialPartitions = initialPartitionsOf(group.state, topic.id, topic.partitions.length);
     const nextOffset = key.partition < initialPartitions ? resetOffset : logStartOffset;
     const stateEpoch = newStateEpoch(shard);
@@ -148,13 +152,17 @@ export class ShareProgress {
   }
 
   /** A new leader loads a share partition for its first member. Without members, it would not write the letters. */
-  #remindLeaders(): void {
-    const groups = this.#options.activeShards().flatMap((shard) => [...shard.shareGroups.values()]);
-    const keys = groups.flatMap(({ id: groupId, state }) =>
-      state.partitions
-        .filter(({ slots }) => [...slots.values()].some((ranges) => ranges.some(awaitsDeadLetter)))
-        .map(({ topicId, partition }) => ({ groupId, topicId, partition })),
-    );
+  *#remindLeaders(): Steps {
+    const keys: Key[] = [];
+    for (const shard of this.#options.activeShards()) {
+      for (const { id: groupId, state } of shard.shareGroups.values()) {
+        for (const { topicId, partition, slots } of state.partitions) {
+          if ([...slots.values()].some((ranges) => ranges.some(awaitsDeadLetter)))
+            keys.push({ groupId, topicId, partition });
+        }
+        yield;
+      }
+    }
     if (keys.length > 0) this.#remindLater();
     void this.askLeaders(keys, true);
   }

@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { Alarm, type Clock, type Timers, type TurnEnd } from '@naru/runtime';
+import type { Clock, Steps, Timers, TurnEnd } from '@naru/runtime';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 import { isOfStreamsGroup, type StreamsGroupRecord } from '../records/streams-group-records.ts';
@@ -9,11 +9,11 @@ import type { StreamsGroup } from '../streams/streams-group.ts';
 import type { InternalTopic } from '../streams/topology.ts';
 import { errorOf, type GroupShard } from './group-shard.ts';
 import { type ShardLookup, usedByShareGroup } from './shard-lookup.ts';
+import { SharedAssignments } from './shared-assignments.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
 export interface StreamsGroupsOptions {
   readonly shardFor: (groupId: string) => ShardLookup;
-  readonly activeShards: () => readonly GroupShard[];
   /** The running brokers whose release does not support streams groups. */
   readonly olderBrokers: () => readonly number[];
   readonly clock: Clock;
@@ -41,14 +41,17 @@ const creationPauseMs = 1_000;
  */
 export class StreamsGroups {
   readonly #options: StreamsGroupsOptions;
-  readonly #alarm: Alarm;
   readonly #waiting: WaitingHeartbeats;
+  readonly #assignments: SharedAssignments<StreamsGroup, readonly StreamsGroupRecord[]>;
   readonly #nextCreationMs = new WeakMap<StreamsGroup, number>();
 
   constructor(options: StreamsGroupsOptions) {
     this.#options = options;
-    this.#waiting = new WaitingHeartbeats(options.timers, options.turnEnd);
-    this.#alarm = new Alarm(options.clock, options.timers, (nowMs) => this.#tick(nowMs));
+    this.#waiting = new WaitingHeartbeats(options);
+    this.#assignments = new SharedAssignments({
+      ...options,
+      write: (shard, group, records) => void this.#write({ shard, group }, records),
+    });
   }
 
   /** A response that contains no change is delayed by up to `maxWaitMs`. */
@@ -64,7 +67,7 @@ export class StreamsGroups {
     // A new heartbeat replaces the member's waiting heartbeat.
     if (!group.isOvertaken(request)) this.#waiting.end(groupId, request.memberId);
     const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
-    this.#alarm.by(group.nextDeadlineMs);
+    this.#watch(found);
     const isDelayed = maxWaitMs > 0 && decision.ok && !decision.answer.hasChanges;
     const result = await (isDelayed ? this.#wait(found, request, maxWaitMs) : this.#execute(found, decision));
     // The response does not wait for the controller, because a slow controller must not cause sessions to expire.
@@ -85,20 +88,17 @@ export class StreamsGroups {
     this.#waiting.allChanged();
   }
 
-  onActive(shard: GroupShard): void {
+  *onActive(shard: GroupShard): Steps {
     for (const [id, state] of shard.committed.streamsGroups) {
       const group = shard.streamsGroups.get(id);
       if (group === undefined) shard.write(tombstonesFor(state.records(id)), () => undefined);
-      else this.#alarm.by(group.nextDeadlineMs);
+      else this.#watch({ shard, group });
+      yield;
     }
   }
 
   onClosed(shard: GroupShard): void {
     this.#waiting.endGroups(shard.streamsGroups.keys());
-  }
-
-  close(): void {
-    this.#alarm.close();
   }
 
   /** Finds the group, or creates a group that is not in the shard yet. */
@@ -141,7 +141,7 @@ export class StreamsGroups {
         shard.streamsGroups.set(group.id, group);
       }
       group.apply(appended.filter(isOfStreamsGroup), this.#options.clock.monotonicMs());
-      this.#alarm.by(group.nextDeadlineMs);
+      this.#watch({ shard, group });
       this.#waiting.changed(group.id);
     };
     const all = isNew ? [...replacedRecords(shard, group.id), ...records] : records;
@@ -157,6 +157,7 @@ export class StreamsGroups {
           return true;
         }
         const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
+        this.#watch(found);
         if (trigger === 'changed' && decision.ok && !decision.answer.hasChanges) return false;
         resolve(this.#execute(found, decision));
         return true;
@@ -179,16 +180,16 @@ export class StreamsGroups {
     this.#waiting.changed(group.id);
   }
 
-  #tick(nowMs: number): void {
-    for (const shard of this.#options.activeShards()) {
-      for (const group of shard.streamsGroups.values()) {
-        // The initial delay ends without a record.
-        if (group.nextDeadlineMs <= nowMs) this.#waiting.changed(group.id);
-        const records = group.tick(nowMs);
-        if (records.length > 0) void this.#write({ shard, group }, records);
-        this.#alarm.by(group.nextDeadlineMs);
-      }
-    }
+  /** Schedules what the group needs after an event. */
+  #watch({ shard, group }: Found): void {
+    void this.#assignments.request(shard, group);
+    shard.watch(group, (nowMs) => {
+      // The delays of the first assignment and of the endpoints end without a record.
+      this.#waiting.changed(group.id);
+      const records = group.tick(nowMs);
+      if (records.length > 0) void this.#write({ shard, group }, records);
+      void this.#assignments.request(shard, group);
+    });
   }
 }
 

@@ -1,4 +1,12 @@
-import type { Timer, Timers, TurnEnd } from '@naru/runtime';
+import {
+  type Clock,
+  longWorkOf,
+  type Steps,
+  type Timer,
+  type Timers,
+  type TurnEnd,
+  type TurnScheduler,
+} from '@naru/runtime';
 
 /**
  * The reason for checking a waiting heartbeat.
@@ -29,8 +37,11 @@ export class WaitingHeartbeats {
   /** By group, then member. */
   readonly #waiters = new Map<string, Map<string, Waiter>>();
   readonly #changed = new Set<string>();
+  readonly #work: TurnScheduler;
+  #isServing = false;
 
-  constructor(timers: Timers, turnEnd: TurnEnd) {
+  constructor({ clock, timers, turnEnd }: { clock: Clock; timers: Timers; turnEnd: TurnEnd }) {
+    this.#work = longWorkOf({ clock, timers });
     this.#timers = timers;
     this.#turnEnd = turnEnd;
   }
@@ -42,7 +53,7 @@ export class WaitingHeartbeats {
     this.#waiters.set(groupId, waiters.set(memberId, { serve, timer }));
   }
 
-  /** Checks the heartbeats of the group once, at the end of the turn, after all its changes. */
+  /** Checks the heartbeats of the group once after all its changes, beginning at the end of the turn. */
   changed(groupId: string): void {
     if (!this.#waiters.has(groupId)) return;
     this.#changed.add(groupId);
@@ -58,17 +69,26 @@ export class WaitingHeartbeats {
   }
 
   endGroups(groupIds: Iterable<string>): void {
-    for (const groupId of groupIds) this.#serveGroup(groupId, 'over');
+    for (const groupId of groupIds) for (const memberId of this.#membersOf(groupId)) this.end(groupId, memberId);
   }
 
   readonly #serveChanged = (): void => {
-    const changed = [...this.#changed];
-    this.#changed.clear();
-    for (const groupId of changed) this.#serveGroup(groupId, 'changed');
+    if (this.#isServing) return;
+    this.#isServing = true;
+    void this.#work.run(this.#serveInSteps());
   };
 
-  #serveGroup(groupId: string, trigger: Trigger): void {
-    for (const memberId of [...(this.#waiters.get(groupId)?.keys() ?? [])]) this.#serve(groupId, memberId, trigger);
+  *#serveInSteps(): Steps {
+    // A group that changes again is added at the end.
+    for (const groupId of this.#changed) {
+      this.#changed.delete(groupId);
+      for (const memberId of this.#membersOf(groupId)) yield this.#serve(groupId, memberId, 'changed');
+    }
+    this.#isServing = false;
+  }
+
+  #membersOf(groupId: string): readonly string[] {
+    return [...(this.#waiters.get(groupId)?.keys() ?? [])];
   }
 
   #serve(groupId: string, memberId: string, trigger: Trigger): void {

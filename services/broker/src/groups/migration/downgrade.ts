@@ -26,9 +26,10 @@ export function downgrade(
   const isAllowed = migrationPolicy === 'bidirectional' || migrationPolicy === 'downgrade';
   const { size } = state.members;
   if (!isAllowed || size === 0 || size > settings.membersMax) return undefined;
+  for (const { metadata } of state.members.values()) if (metadata.classic === null) return undefined;
   const members = [...state.members.values()];
   const classic = members.flatMap(({ metadata }) => metadata.classic ?? []);
-  const protocol = classic.length < size ? undefined : electProtocol(classic);
+  const protocol = electProtocol(classic);
   if (protocol === undefined) return undefined;
   return {
     protocolType: consumerProtocolType,

@@ -170,7 +170,7 @@ export function syncClassic(group: ServerAssignedGroup, request: SyncRequest, no
   group.deadlines.clear('sync', memberId);
   const { current } = member;
   // A member with partitions to revoke must first learn of them from this response.
-  if (group.state.epoch > current.epoch && current.state !== memberStates.unrevoked) {
+  if (group.reachableEpoch > current.epoch && current.state !== memberStates.unrevoked) {
     expectJoin(group, member, nowMs);
     return { ok: false, error: 'REBALANCE_IN_PROGRESS' };
   }
@@ -199,7 +199,7 @@ export function heartbeatClassic(group: ServerAssignedGroup, claim: Claim, nowMs
 }
 
 function hasNextStep(group: ServerAssignedGroup, { current, target }: GroupMember): boolean {
-  if (group.state.epoch > current.epoch || current.state === memberStates.unrevoked || group.isOutdated) return true;
+  if (group.reachableEpoch > current.epoch || current.state === memberStates.unrevoked || group.isOutdated) return true;
   const isFree = (partition: string): boolean => group.state.ownerOf(partition) === undefined;
   return current.state === memberStates.unreleased && [...target].some(isFree);
 }

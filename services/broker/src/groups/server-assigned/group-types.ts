@@ -38,6 +38,8 @@ export interface ServerAssignedGroupSettings extends ServerAssignedGroupTimes {
   readonly timesOf?: (groupId: string) => ServerAssignedGroupTimes;
   /** `group.consumer.max.size`. */
   readonly membersMax: number;
+  /** Replaces `smallGroup.membersMax`, so that tests need few members. */
+  readonly smallGroupMembersMax?: number;
   /** `group.consumer.assignors`: names of the assignors, the default first. */
   readonly assignors: readonly string[];
   readonly migrationPolicy: MigrationPolicy;

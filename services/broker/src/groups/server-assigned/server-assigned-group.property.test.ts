@@ -14,6 +14,7 @@ type Step =
   | { readonly kind: 'subscribe'; readonly member: number; readonly topics: readonly string[] }
   | { readonly kind: 'assignor'; readonly member: number; readonly name: string }
   | { readonly kind: 'topic'; readonly name: string; readonly partitions: number }
+  | { readonly kind: 'assign'; readonly steps: number }
   | { readonly kind: 'advance'; readonly ms: number }
   | { readonly kind: 'commit' | 'refuse' | 'take' | 'arrive' }
   | { readonly kind: 'fail-over'; readonly survivors: number };
@@ -44,6 +45,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
     }),
   },
   { weight: 2, arbitrary: fc.record({ kind: kind('advance'), ms: fc.nat({ max: 15_000 }) }) },
+  { weight: 5, arbitrary: fc.record({ kind: kind('assign'), steps: fc.nat({ max: 40 }) }) },
   { weight: 12, arbitrary: plain('commit') },
   { weight: 1, arbitrary: plain('refuse', 'take', 'arrive') },
   { weight: 1, arbitrary: fc.record({ kind: kind('fail-over'), survivors: fc.nat({ max: 3 }) }) },
@@ -60,6 +62,9 @@ function apply(world: ServerAssignedGroupWorld, one: Step): void {
       return;
     case 'advance':
       world.advance(one.ms);
+      return;
+    case 'assign':
+      world.assign(one.steps);
       return;
     case 'commit':
       world.commitWrite();
@@ -119,17 +124,18 @@ function settle(world: ServerAssignedGroupWorld): void {
       world.adopt(one);
     }
     while (world.writesCount > 0) world.commitWrite();
+    world.assign(1_000);
     world.advance(1_000);
   }
 }
 
-function run(steps: readonly Step[]): ServerAssignedGroupWorld {
-  const world = new ServerAssignedGroupWorld();
+function run([smallGroupMembersMax, steps]: [number, Step[]]): ServerAssignedGroupWorld {
+  const world = new ServerAssignedGroupWorld(smallGroupMembersMax);
   for (const one of steps) apply(world, one);
   return world;
 }
 
-const steps = fc.array(step, { maxLength: 150, size: 'max' });
+const steps = fc.tuple(fc.constantFrom(100, 100, 2, 0), fc.array(step, { maxLength: 150, size: 'max' }));
 
 describe('a server-assigned group with members of both protocols that join, hang and leave, lost responses, and coordinators that die (KIP-848)', () => {
   test('no partition has two owners, and members learn only of durable state (G1, G2, row 52)', () => {

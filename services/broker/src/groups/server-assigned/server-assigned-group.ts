@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import { runAtOnce, type Steps } from '@naru/runtime';
 import type { Claim } from '../classic/group-types.ts';
-import type { ConsumerGroupValue, ConsumerMemberValue } from '../records/consumer-group-values.ts';
+import type { ConsumerMemberValue } from '../records/consumer-group-values.ts';
 import type { ConsumerGroupRecord } from '../records/group-record.ts';
 import {
   awayEpoch,
@@ -33,10 +34,11 @@ import {
   type PartitionSet,
   partitionKey,
 } from './partition-set.ts';
+import type { PatternMatches } from './pattern-matches.ts';
 import { reconcile } from './reconciliation.ts';
-import { outdatedHash, TargetAssignments } from './target-assignment.ts';
+import { outdatedHash, type Resolved, smallGroup, TargetAssignments } from './target-assignment.ts';
 import type { TopicCatalog } from './topic-catalog.ts';
-import { topicPattern } from './topic-pattern.ts';
+import { isCostly, topicPattern } from './topic-pattern.ts';
 
 /**
  * The state of a member before its step, and the previous incarnation of the static member that it replaces (row 52).
@@ -44,6 +46,13 @@ import { topicPattern } from './topic-pattern.ts';
 export interface Caller {
   readonly before: GroupMember;
   readonly former?: GroupMember;
+}
+
+/** The records that precede a member's reconciliation, and what it then converges on. */
+interface Aim {
+  readonly records: readonly ConsumerGroupRecord[];
+  readonly target: PartitionSet;
+  readonly targetEpoch: number;
 }
 
 const unknownMember = { metadata: noMetadata, target: noPartitions, current: nothingAssigned };
@@ -58,6 +67,9 @@ const leaveEpoch = -1;
  * heartbeat of any member computes the target assignment for that epoch. Each member converges on the target
  * independently (`reconcile`), and its member epoch follows. Commits contain the member epoch, so that a removed member
  * is rejected (G4).
+ *
+ * The heartbeats of a large group only mark the target as outdated. The caller then runs `assign`, which starts another
+ * epoch for all changes together.
  *
  * Deadlines are not stored in the log, so all sessions restart when a coordinator loads the group.
  */
@@ -74,6 +86,8 @@ export class ServerAssignedGroup {
   readonly #sequences = new Map<string, number>();
   /** Incremented when a member changes, joins or leaves. */
   #membersVersion = 0;
+  /** The last hash of the stored members, with the versions of the members and topics that it was computed for. */
+  #hashed: { readonly members: number; readonly topics: number; readonly hash: number } | undefined;
 
   constructor(id: string, settings: ServerAssignedGroupSettings, catalog: TopicCatalog) {
     this.id = id;
@@ -114,8 +128,21 @@ export class ServerAssignedGroup {
     return this.#targets.assignorOf([...this.state.members.values()].map(({ metadata }) => metadata)).name;
   }
 
-  get subscribedTopics(): ReadonlySet<string> {
-    return this.#targets.topicsOf(this.state.members.values());
+  /** Undefined while a pattern has not been matched. In a large group, it includes the topics hidden from a pattern. */
+  get subscribedTopics(): ReadonlySet<string> | undefined {
+    const members = this.#membersWithout([]);
+    if (this.#isSmall()) return runAtOnce(this.#targets.resolve(members)).topics;
+    const lists = [
+      ...members.map(({ metadata }) => metadata.subscribedTopicNames),
+      ...this.patterns.map(({ topics }) => topics),
+    ];
+    const topics = new Set<string>();
+    for (const list of lists) for (const topic of list ?? []) topics.add(topic);
+    return lists.includes(undefined) ? undefined : topics;
+  }
+
+  get patterns(): readonly PatternMatches[] {
+    return [...new Set(this.#membersWithout([]).flatMap((one) => this.#targets.subscriptions.patternOf(one) ?? []))];
   }
 
   /** `tick` has nothing to do before this time. */
@@ -183,16 +210,12 @@ export class ServerAssignedGroup {
       records.push(...this.#tombstones(former.id), targetRecord(this.id, member.id, member.target));
     }
     if (isMoved || !isDeepStrictEqual(before.metadata, metadata)) records.push(memberRecord(this.id, member));
-    const members = [...this.#membersWithout([member.id, former?.id]), member];
-    const epoch = this.#nextEpoch(isNew || !isSameSubscription(before.metadata, metadata), members);
-    if (epoch !== undefined) records.push({ kind: 'consumer-group', group: this.id, value: epoch });
-    const targetEpoch = epoch?.epoch ?? this.state.epoch;
-    const targets = targetEpoch === this.state.targetEpoch ? undefined : this.#targets.compute(members);
-    if (targets !== undefined) records.push(...this.#targetRecords(members, targets, targetEpoch));
+    const aim = this.#aimOf(member, former, isNew || !isSameSubscription(before.metadata, metadata));
+    records.push(...aim.records);
     const current = reconcile({
       current: member.current,
-      target: targets?.get(member.id) ?? member.target,
-      targetEpoch,
+      target: aim.target,
+      targetEpoch: aim.targetEpoch,
       owned,
       isFree: (partition) => [undefined, member.id, former?.id].includes(this.state.ownerOf(partition)),
     });
@@ -207,8 +230,9 @@ export class ServerAssignedGroup {
     // The member's next heartbeat has overtaken this one, so its partitions may be outdated.
     if (sequence !== 0 && sequence < (this.#sequences.get(memberId) ?? 0)) return 'STALE_MEMBER_EPOCH';
     if (assignor !== undefined && assignor !== '' && !assignors.includes(assignor)) return 'UNSUPPORTED_ASSIGNOR';
-    const isPattern = pattern === undefined || pattern === '' || topicPattern(pattern) !== undefined;
-    if (!isPattern) return 'INVALID_REGULAR_EXPRESSION';
+    // The caller checks a costly pattern.
+    const isChecked = !pattern || this.hasPattern(request) || isCostly(pattern);
+    if (!isChecked && topicPattern(pattern) === undefined) return 'INVALID_REGULAR_EXPRESSION';
     if (memberEpoch !== 0) return this.#epochError(request);
     const holderId = instanceId === '' ? undefined : this.state.idOfInstance(instanceId);
     const holder = this.state.members.get(holderId ?? '');
@@ -216,6 +240,11 @@ export class ServerAssignedGroup {
     const isHeld = holder !== undefined && holder.metadata.classic === null && holder.current.epoch !== awayEpoch;
     if (isHeld && holderId !== memberId) return 'UNRELEASED_INSTANCE_ID';
     return this.isFullFor(memberId, instanceId) ? 'GROUP_MAX_SIZE_REACHED' : undefined;
+  }
+
+  /** Whether the heartbeat repeats the member's pattern. */
+  hasPattern({ memberId, topicPattern: pattern }: MemberHeartbeat): boolean {
+    return this.state.members.get(memberId)?.metadata.subscribedTopicRegex === pattern;
   }
 
   /** A static member that replaces its previous incarnation does not increase the group size. */
@@ -254,23 +283,100 @@ export class ServerAssignedGroup {
     return { before: { ...former, id: memberId, current }, former };
   }
 
-  /** Undefined when members, subscriptions and topics have not changed since the epoch started. */
-  #nextEpoch(isChanged: boolean, members: readonly GroupMember[]): ConsumerGroupValue | undefined {
-    if (!isChanged && members.some((member) => this.#targets.subscriptions.isUnknown(member))) return undefined;
-    const hash = this.#targets.hash(members, isChanged ? undefined : this.#membersVersion);
-    if (!isChanged && hash === this.state.metadataHash) return undefined;
-    return { epoch: nextGroupEpoch(this.state.epoch), metadataHash: hash };
+  // The target assignment.
+
+  /** Whether the caller must run `assign`. */
+  get needsAssignment(): boolean {
+    return !this.#isCurrent && !this.#isSmall();
   }
 
-  #targetRecords(
-    members: readonly GroupMember[],
-    targets: ReadonlyMap<string, PartitionSet>,
-    assignmentEpoch: number,
-  ): readonly ConsumerGroupRecord[] {
-    const changed = members.flatMap(({ id, target }) => {
-      const share = targets.get(id) ?? noPartitions;
-      return isSameSet(share, target) ? [] : [targetRecord(this.id, id, share)];
-    });
+  /** The latest epoch to which a step can lead a member without starting a new one. */
+  get reachableEpoch(): number {
+    return this.needsAssignment ? this.state.targetEpoch : this.state.epoch;
+  }
+
+  /** The next step of any member would start an epoch, because the subscribed topics have changed. */
+  get isOutdated(): boolean {
+    return !this.#isCurrent && this.#isSmall() && runAtOnce(this.#resolve()).hash !== this.state.metadataHash;
+  }
+
+  /**
+   * Computes the target for the present members. The records must be applied without a further yield. If members have
+   * changed meanwhile, the target is still used, so that it advances while they keep changing.
+   */
+  *assign(): Steps<readonly ConsumerGroupRecord[]> {
+    const { state } = this;
+    const { epoch, targetEpoch, metadataHash } = state;
+    const resolved = yield* this.#resolve();
+    if (epoch === targetEpoch && resolved.hash === metadataHash) return [];
+    const targets = yield* this.#targets.compute(resolved);
+    if (state.targetEpoch !== targetEpoch || state.members.size === 0) return [];
+    const isComplete =
+      state.epoch === epoch && resolved.subscribers.every(({ memberId }) => state.members.has(memberId));
+    const next = nextGroupEpoch(state.epoch);
+    const remaining = [...targets].filter(([id]) => state.members.has(id));
+    return [
+      this.#epochRecord(next, isComplete ? resolved.hash : outdatedHash),
+      ...this.#targetRecords(remaining, next),
+    ];
+  }
+
+  #aimOf(member: GroupMember, former: GroupMember | undefined, isChanged: boolean): Aim {
+    const { epoch, targetEpoch, metadataHash } = this.state;
+    const { target, current } = member;
+    const unchanged = { records: [], target, targetEpoch: Math.max(targetEpoch, current.epoch) };
+    if (!isChanged && this.#isCurrent) return unchanged;
+    const members = () => [...this.#membersWithout([member.id, former?.id]), member];
+    if (!this.#isSmall(members)) {
+      const isJoining = current.epoch <= 0;
+      if (!isChanged && !(isJoining && epoch !== targetEpoch)) return unchanged;
+      // A member that was removed must not return to an epoch in which it held other partitions (G4).
+      const next = nextGroupEpoch(epoch);
+      return {
+        ...unchanged,
+        records: [this.#epochRecord(next, outdatedHash)],
+        ...(isJoining && { targetEpoch: next }),
+      };
+    }
+    const resolved = runAtOnce(isChanged ? this.#targets.resolve(members()) : this.#resolve(members()));
+    const next = isChanged || resolved.hash !== metadataHash ? nextGroupEpoch(epoch) : epoch;
+    if (next === targetEpoch) return unchanged;
+    const targets = runAtOnce(this.#targets.compute(resolved));
+    const started = next === epoch ? [] : [this.#epochRecord(next, resolved.hash)];
+    const records = [...started, ...this.#targetRecords([...targets], next)];
+    return { records, target: targets.get(member.id) ?? target, targetEpoch: next };
+  }
+
+  /** `members` must have the stored subscriptions. While permissions are unknown, the stored hash stays valid. */
+  *#resolve(members = this.#membersWithout([])): Steps<Resolved> {
+    const { metadataHash } = this.state;
+    const versions = { members: this.#membersVersion, topics: this.catalog.version };
+    const isUnknown = members.some((member) => this.#targets.subscriptions.isUnknown(member));
+    const isMatched = this.patterns.every(({ isCostly, isCurrent }) => isCurrent || !isCostly);
+    const resolved = yield* this.#targets.resolve(members);
+    const hash = isUnknown && metadataHash !== outdatedHash ? metadataHash : resolved.hash;
+    if (isMatched) this.#hashed = { ...versions, hash };
+    return { ...resolved, hash };
+  }
+
+  /** The target is known to match the members and the topics. */
+  get #isCurrent(): boolean {
+    const [hashed, { epoch, targetEpoch, metadataHash }] = [this.#hashed, this.state];
+    const isValid = hashed?.members === this.#membersVersion && hashed.topics === this.catalog.version;
+    return isValid && hashed.hash === metadataHash && epoch === targetEpoch;
+  }
+
+  #isSmall(members: () => Iterable<GroupMember> = () => this.state.members.values()): boolean {
+    const { smallGroupMembersMax = smallGroup.membersMax } = this.#settings;
+    return this.membersCount <= smallGroupMembersMax && this.#targets.isCheap(members());
+  }
+
+  #epochRecord(epoch: number, metadataHash: number): ConsumerGroupRecord {
+    return { kind: 'consumer-group', group: this.id, value: { epoch, metadataHash } };
+  }
+
+  #targetRecords(targets: readonly [string, PartitionSet][], assignmentEpoch: number): readonly ConsumerGroupRecord[] {
+    const changed = targets.map(([id, target]) => targetRecord(this.id, id, target));
     return [...changed, { kind: 'target-epoch', group: this.id, value: { assignmentEpoch } }];
   }
 
@@ -357,11 +463,10 @@ export class ServerAssignedGroup {
     // If only members of the classic protocol remain, they keep the epoch, so that the downgrade to a classic group
     // does not fence them (`downgrade`).
     const isClassic = others.length > 0 && others.every(({ metadata }) => metadata.classic !== null);
-    const value = isClassic
-      ? { epoch: this.state.epoch, metadataHash: outdatedHash }
-      : { epoch: this.state.epoch + 1, metadataHash: this.#targets.hash(others) };
+    const isHashed = !isClassic && (others.length === 0 || this.#isSmall(() => others));
+    const hash = isHashed ? runAtOnce(this.#targets.resolve(others)).hash : outdatedHash;
     const records = ids.flatMap((id) => this.#tombstones(id));
-    return [...records, { kind: 'consumer-group', group: this.id, value }];
+    return [...records, this.#epochRecord(this.state.epoch + (isClassic ? 0 : 1), hash)];
   }
 
   #tombstones(member: string): readonly ConsumerGroupRecord[] {
@@ -373,11 +478,6 @@ export class ServerAssignedGroup {
   extendSession(memberId: string, { classic }: ConsumerMemberValue, nowMs: number): void {
     const timeoutMs = classic?.sessionTimeoutMs ?? timesOf(this.#settings, this.id).sessionTimeoutMs;
     this.deadlines.set('session', memberId, nowMs + timeoutMs);
-  }
-
-  /** The subscribed topics or their partitions have changed since the current epoch started. */
-  get isOutdated(): boolean {
-    return this.#nextEpoch(false, [...this.state.members.values()]) !== undefined;
   }
 
   #member(id: string): GroupMember {

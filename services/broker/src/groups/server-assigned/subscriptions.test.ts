@@ -1,9 +1,11 @@
+import type { Workers } from '@naru/runtime/workers';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { CostlyPatterns } from '../coordinator/costly-patterns.ts';
 import type { ConsumerGroupRecord } from '../records/group-record.ts';
 import type { MemberHeartbeat, ServerAssignedGroupSettings } from './group-types.ts';
 import { noPartitions, type PartitionSet } from './partition-set.ts';
+import { PatternMatches } from './pattern-matches.ts';
 import { ServerAssignedGroup } from './server-assigned-group.ts';
-import { Subscriptions } from './subscriptions.ts';
 import { topicPattern } from './topic-pattern.ts';
 
 const settings: ServerAssignedGroupSettings = {
@@ -82,13 +84,21 @@ beforeEach(() => {
 });
 
 describe('a pattern', () => {
-  test('that an earlier release has stored keeps its topics, although it exceeds the limit for requests', () => {
+  test('that an earlier release has stored keeps its topics, although it exceeds the limit for requests', async () => {
     const subscribedTopicRegex = `(?i)[${'a-\ufffd'.repeat(8)}]+`;
     expect(topicPattern(subscribedTopicRegex)).toBeUndefined();
-    members.beat('boss');
-    const member = members.group.state.members.get('boss')!;
-    const stored = { ...member, metadata: { ...member.metadata, subscribedTopicRegex } };
-    expect([...new Subscriptions({ ...catalog, isRestricted: false }).topicsOf(stored)]).toEqual(['orders']);
+    const workers: Workers = { run: async (task, input) => task.run(input, []) };
+    const pattern = new PatternMatches(subscribedTopicRegex, catalog);
+    await new CostlyPatterns(workers).update(pattern);
+    expect(pattern.topics).toEqual(['orders']);
+  });
+
+  test('is tested only against new topics, and loses deleted ones', () => {
+    const own = { ...catalog, names: () => ['a1', 'a2', 'b'] };
+    const pattern = new PatternMatches('a.', own);
+    Array.from(pattern.update());
+    Object.assign(own, { version: own.version + 1, names: () => ['a2', 'b', 'a3'] });
+    expect([Array.from(pattern.update()).length, pattern.topics]).toEqual([1, ['a2', 'a3']]);
   });
 
   test('matches only topics that the member may see', () => {

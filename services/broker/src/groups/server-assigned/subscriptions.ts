@@ -1,27 +1,28 @@
+import type { Steps } from '@naru/runtime';
 import type { GroupMember } from './group-state.ts';
 import { topicPartitions } from './partition-set.ts';
+import { PatternMatches } from './pattern-matches.ts';
 import type { TopicCatalog, TopicView } from './topic-catalog.ts';
-import { topicPattern } from './topic-pattern.ts';
 
-const noTopics: readonly string[] = [];
+interface Subscription {
+  /** Includes the topics that do not exist. */
+  readonly topics: readonly string[];
+  /** The topics that match the member's pattern but that the member is not authorized to describe. */
+  readonly hidden: readonly string[];
+}
 
 /**
  * Resolves subscriptions to existing topics. As in Kafka, a pattern matches only the topics that the member is
- * authorized to describe. Each pattern is evaluated once per catalog version.
+ * authorized to describe.
  */
 export class Subscriptions {
   readonly #catalog: TopicCatalog;
   /** The view of each member that has sent a heartbeat to this coordinator. */
   readonly #views = new Map<string, TopicView>();
-  #version = -1;
-  #matches = new Map<string, readonly string[]>();
+  readonly #patterns = new Map<string, PatternMatches>();
 
   constructor(catalog: TopicCatalog) {
     this.#catalog = catalog;
-  }
-
-  get version(): number {
-    return this.#catalog.version;
   }
 
   /** Returns whether the view has changed. */
@@ -41,62 +42,42 @@ export class Subscriptions {
     return this.#catalog.isRestricted && metadata.subscribedTopicRegex !== null && !this.#views.has(id);
   }
 
-  /** Subscribed topics, including those that do not exist. */
-  topicsOf(member: GroupMember): ReadonlySet<string> {
-    return new Set([...member.metadata.subscribedTopicNames, ...this.#visible(member)]);
+  patternOf({ metadata: { subscribedTopicRegex: source } }: GroupMember): PatternMatches | undefined {
+    if (source === null) return undefined;
+    if (!this.#patterns.has(source)) this.#patterns.set(source, new PatternMatches(source, this.#catalog));
+    return this.#patterns.get(source);
   }
 
-  /** The topics that match the member's pattern but that the member is not authorized to describe. */
-  hiddenFrom(member: GroupMember): readonly string[] {
-    const all = this.#catalog.isRestricted ? this.#matching(member.metadata.subscribedTopicRegex) : noTopics;
-    if (all.length === 0) return noTopics;
-    const visible = new Set(this.#visible(member));
-    return all.filter((topic) => !visible.has(topic));
+  /** Forgets the patterns that none of these members has. */
+  keepPatternsOf(members: readonly GroupMember[]): void {
+    const used = new Set(members.map(({ metadata }) => metadata.subscribedTopicRegex));
+    for (const source of this.#patterns.keys()) if (!used.has(source)) this.#patterns.delete(source);
   }
 
-  /** The partition counts of the existing topics, by topic id. */
-  partitionsOf(topics: Iterable<string>): ReadonlyMap<string, number> {
-    const partitions = new Map<string, number>();
-    for (const name of topics) {
-      const topic = this.#catalog.find(name);
-      if (topic !== undefined) partitions.set(topic.id, topic.partitions);
-    }
-    return partitions;
+  /** Members with the same key have the same subscription. */
+  keyOf(member: GroupMember): string {
+    const pattern = this.patternOf(member);
+    const isOwn = this.isUnknown(member) || (pattern !== undefined && pattern.topics === undefined);
+    const view = pattern && this.#views.get(member.id)?.name;
+    return JSON.stringify(isOwn ? member.id : [member.metadata.subscribedTopicNames, pattern?.source, view]);
   }
 
-  idsOf(topics: Iterable<string>): ReadonlySet<string> {
-    return new Set(this.partitionsOf(topics).keys());
-  }
-
-  #visible(member: GroupMember): readonly string[] {
-    const { subscribedTopicRegex: source } = member.metadata;
+  *of(member: GroupMember): Steps<Subscription> {
+    const [topics, hidden] = [[...member.metadata.subscribedTopicNames], [] as string[]];
+    const pattern = this.patternOf(member);
+    if (pattern === undefined) return { topics, hidden };
+    yield* pattern.update();
+    // The member keeps its current topics and receives no others until its permissions and its matches are known.
+    const assigned = new Set(
+      topicPartitions(member.target).flatMap(({ topicId }) => this.#catalog.nameOf(topicId) ?? []),
+    );
     const view = this.#views.get(member.id);
-    if (source === null || !this.#catalog.isRestricted) return this.#matching(source);
-    if (view !== undefined) return this.#matching(source, view);
-    // The member keeps its current topics and receives no others until its permissions are known.
-    const assigned = new Set(topicPartitions(member.target).map(({ topicId }) => this.#catalog.nameOf(topicId)));
-    return this.#matching(source).filter((topic) => assigned.has(topic));
-  }
-
-  #matching(source: string | null, view?: TopicView): readonly string[] {
-    if (source === null) return noTopics;
-    if (this.#version !== this.#catalog.version) {
-      this.#version = this.#catalog.version;
-      this.#matches = new Map();
+    for (const topic of pattern.topics ?? assigned) {
+      const isVisible = !this.#catalog.isRestricted || (view?.shows(topic) ?? assigned.has(topic));
+      (isVisible ? topics : hidden).push(topic);
+      yield;
     }
-    const key = JSON.stringify([source, view?.name]);
-    let found = this.#matches.get(key);
-    if (found === undefined) {
-      found = view === undefined ? this.#match(source) : this.#matching(source).filter((topic) => view.shows(topic));
-      this.#matches.set(key, found);
-    }
-    return found;
-  }
-
-  #match(source: string): readonly string[] {
-    // The limit applies to requests. A pattern that an earlier release has stored must keep its topics.
-    const matches = topicPattern(source, Number.POSITIVE_INFINITY) ?? (() => false);
-    return [...this.#catalog.names()].filter(matches);
+    return { topics, hidden };
   }
 }
 

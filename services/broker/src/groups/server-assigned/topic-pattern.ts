@@ -22,3 +22,11 @@ export function topicPattern(
     throw error;
   }
 }
+
+/** A pattern of this size compiles, or matches one name, within a few milliseconds. */
+const mainThreadSizeMax = 500;
+
+/** The library cannot yield, so such a pattern is compiled and matched only by `matchTopicsTask`. */
+export function isCostly(source: string): boolean {
+  return source.length > mainThreadSizeMax || patternSize(source) > mainThreadSizeMax;
+}

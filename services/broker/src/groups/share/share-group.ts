@@ -51,7 +51,8 @@ export class ShareGroup {
   readonly #deadlines = new MemberDeadlines();
   /** The epochs that this coordinator has given out. The previous one stays valid, because a response can be lost. */
   readonly #epochs = new Map<string, readonly [current: number, previous: number]>();
-  #rotations: Map<string, string[]> | undefined;
+  /** For each subscribed topic, the number of members, and those that receive its partitions in rotation, by id. */
+  readonly #subscribers = new Map<string, { count: number; readonly rotation: string[] }>();
   /** The version of the catalog that the stored hash is known to match. */
   #hashedVersion = -1;
 
@@ -77,18 +78,8 @@ export class ShareGroup {
     return this.#deadlines.nextMs;
   }
 
-  /** For each subscribed topic, the members that receive its partitions in rotation. */
-  get rotations(): ReadonlyMap<string, readonly string[]> {
-    if (this.#rotations !== undefined) return this.#rotations;
-    this.#rotations = new Map();
-    for (const [id, member] of [...this.state.members].sort(([a], [b]) => (a < b ? -1 : 1))) {
-      for (const topic of member.subscribedTopicNames) {
-        const ids = this.#rotations.get(topic) ?? [];
-        if (!member.takesAllPartitions) ids.push(id);
-        this.#rotations.set(topic, ids);
-      }
-    }
-    return this.#rotations;
+  isSubscribedTo(topic: string): boolean {
+    return this.#subscribers.has(topic);
   }
 
   epochOf(memberId: string): number {
@@ -100,9 +91,9 @@ export class ShareGroup {
     return (this.state.members.get(memberId)?.subscribedTopicNames ?? []).flatMap((topic) => {
       const found = this.#catalog.find(topic);
       if (found === undefined) return [];
-      const rotation = this.rotations.get(topic) ?? [];
-      const position = rotation.indexOf(memberId);
-      const [first, step] = position < 0 ? [0, 1] : [position % found.partitions, rotation.length];
+      const rotation = this.#subscribers.get(topic)?.rotation ?? [];
+      const position = positionIn(rotation, memberId);
+      const [first, step] = rotation[position] !== memberId ? [0, 1] : [position % found.partitions, rotation.length];
       const partitions: number[] = [];
       for (let partition = first; partition < found.partitions; partition += step) partitions.push(partition);
       return { topic, topicId: found.id, partitions };
@@ -110,13 +101,27 @@ export class ShareGroup {
   }
 
   apply(record: ShareGroupRecord, nowMs: number): void {
+    if (record.kind === 'share-member') this.#countSubscriber(record.member, -1);
     this.state.apply(record);
     if (record.kind !== 'share-member') return;
-    this.#rotations = undefined;
+    this.#countSubscriber(record.member, 1);
     if (record.value !== null) this.#extendSession(record.member, nowMs);
     else {
       this.#deadlines.forget(record.member);
       this.#epochs.delete(record.member);
+    }
+  }
+
+  #countSubscriber(id: string, change: 1 | -1): void {
+    const member = this.state.members.get(id);
+    for (const topic of member?.subscribedTopicNames ?? []) {
+      const own = this.#subscribers.get(topic) ?? { count: 0, rotation: [] };
+      own.count += change;
+      if (own.count === 0) this.#subscribers.delete(topic);
+      else this.#subscribers.set(topic, own);
+      if (member?.takesAllPartitions) continue;
+      if (change > 0) own.rotation.splice(positionIn(own.rotation, id), 0, id);
+      else own.rotation.splice(positionIn(own.rotation, id), 1);
     }
   }
 
@@ -176,7 +181,7 @@ export class ShareGroup {
   /** Starts an epoch if subscribed topics were created, deleted or extended. */
   #topicChange(): readonly ShareGroupRecord[] {
     if (this.#hashedVersion === this.#catalog.version) return [];
-    if (this.#hash(this.rotations.keys()) !== this.state.metadata?.metadataHash) return [this.#nextEpoch([])];
+    if (this.#hash(this.#subscribers.keys()) !== this.state.metadata?.metadataHash) return [this.#nextEpoch([])];
     this.#hashedVersion = this.#catalog.version;
     return [];
   }
@@ -184,13 +189,26 @@ export class ShareGroup {
   /** The epoch in which `topics` replace the subscriptions of the `changed` members. */
   #nextEpoch(changed: readonly string[], topics: readonly string[] = []): ShareGroupRecord {
     const all = new Set(topics);
-    for (const [id, { subscribedTopicNames }] of this.state.members) {
-      if (!changed.includes(id)) for (const topic of subscribedTopicNames) all.add(topic);
+    const leaving = new Map<string, number>();
+    for (const topic of changed.flatMap((id) => this.state.members.get(id)?.subscribedTopicNames ?? [])) {
+      leaving.set(topic, (leaving.get(topic) ?? 0) + 1);
     }
+    for (const [topic, { count }] of this.#subscribers) if (count > (leaving.get(topic) ?? 0)) all.add(topic);
     return { kind: 'share-group', group: this.id, value: { epoch: this.epoch + 1, metadataHash: this.#hash(all) } };
   }
 
   #hash(topics: Iterable<string>): number {
     return contentHash([...topics].sort().flatMap((topic) => this.#catalog.find(topic) ?? []));
   }
+}
+
+/** The index that `id` has in a sorted list, or would have. */
+function positionIn(ids: readonly string[], id: string): number {
+  let [low, high] = [0, ids.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (ids[middle]! < id) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

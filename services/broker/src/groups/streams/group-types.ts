@@ -10,6 +10,8 @@ export type StreamsStateName = ServerAssignedStateName | 'NotReady';
 /** `group.streams.*`, or the group's own `streams.*`. They can change while the group has members. */
 export interface StreamsGroupSettings extends ServerAssignedGroupTimes {
   readonly membersMax: number;
+  /** Replaces `smallGroup.membersMax`, so that tests need few members. */
+  readonly smallGroupMembersMax?: number;
   readonly standbyReplicas: number;
   readonly initialRebalanceDelayMs: number;
 }

@@ -1,3 +1,4 @@
+import { runAtOnce } from '@naru/runtime';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Assignee, assignTasks } from './sticky-assignor.ts';
@@ -19,7 +20,7 @@ test('from any earlier assignment, the next is complete, balanced and stable, wi
   fc.assert(
     fc.property(ids, ids, fc.nat(12), fc.nat(12), fc.nat(2), (earlier, now, stateful, stateless, replicas) => {
       const assign = (some: readonly string[], before?: Targets) =>
-        assignTasks(members(some, before), groups(stateful, stateless), replicas);
+        runAtOnce(assignTasks(members(some, before), groups(stateful, stateless), replicas));
       const targets = assign(now, assign(earlier));
       const shares = [...targets.values()].map(active);
       expect([shares.flat().length, new Set(shares.flat()).size]).toEqual([stateful + stateless, stateful + stateless]);
@@ -37,8 +38,8 @@ test('from any earlier assignment, the next is complete, balanced and stable, wi
 });
 
 test('a new member receives its share, and no other task moves', () => {
-  const before = assignTasks(members(['a', 'b', 'c']), groups(12), 0);
-  const after = assignTasks(members(['a', 'b', 'c', 'd'], before), groups(12), 0);
+  const before = runAtOnce(assignTasks(members(['a', 'b', 'c']), groups(12), 0));
+  const after = runAtOnce(assignTasks(members(['a', 'b', 'c', 'd'], before), groups(12), 0));
   const moved = [...after].map(([id, keys]) => active(keys).filter((key) => !before.get(id)?.has(key)).length);
   expect(moved).toEqual([0, 0, 0, 3]);
 });
@@ -49,8 +50,9 @@ test('when a process fails and its tasks divide evenly, all go to processes with
       const left = all.filter((id) => id.charAt(0) !== all[failed % all.length]?.charAt(0));
       const count = factor * all.length * left.length;
       let before: Targets = new Map();
-      for (let i = 1; i <= all.length; i++) before = assignTasks(members(all.slice(0, i), before), groups(count), 1);
-      for (const [id, keys] of assignTasks(members(left, before), groups(count), 1)) {
+      for (let i = 1; i <= all.length; i++)
+        before = runAtOnce(assignTasks(members(all.slice(0, i), before), groups(count), 1));
+      for (const [id, keys] of runAtOnce(assignTasks(members(left, before), groups(count), 1))) {
         const known = left
           .filter((other) => other.charAt(0) === id.charAt(0))
           .flatMap((other) => [...(before.get(other) ?? [])]);

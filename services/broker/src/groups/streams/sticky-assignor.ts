@@ -1,4 +1,4 @@
-import { groupBy } from '@naru/runtime';
+import { groupBy, type Steps } from '@naru/runtime';
 import type { TaskOffset } from './group-types.ts';
 import type { TaskGroup } from './task-plan.ts';
 import { inRole, type TaskSet, taskKey } from './task-set.ts';
@@ -27,16 +27,16 @@ interface Share extends Pick<Assignee, 'id' | 'processId'> {
  * 3. A task stays with its member, or else moves to a process that has its state.
  * 4. The standby tasks of each process are spread evenly over the members of the other processes.
  */
-export function assignTasks(
+export function* assignTasks(
   members: readonly Assignee[],
   taskGroups: readonly TaskGroup[],
   standbyReplicas: number,
-): ReadonlyMap<string, TaskSet> {
+): Steps<ReadonlyMap<string, TaskSet>> {
   const placement = new Placement(members);
   const stateful = taskGroups.filter(({ isStateful }) => isStateful);
-  placement.placeActive(stateful);
-  placement.placeActive(taskGroups.filter(({ isStateful }) => !isStateful));
-  placement.placeStandbys(stateful, standbyReplicas);
+  yield* placement.placeActive(stateful);
+  yield* placement.placeActive(taskGroups.filter(({ isStateful }) => !isStateful));
+  yield* placement.placeStandbys(stateful, standbyReplicas);
   return new Map(placement.shares.map(({ id, tasks }) => [id, tasks]));
 }
 
@@ -66,7 +66,7 @@ class Placement {
     return share;
   }
 
-  placeActive(taskGroups: readonly TaskGroup[]): void {
+  *placeActive(taskGroups: readonly TaskGroup[]): Steps {
     const { shares } = this;
     const tasks = tasksOf(taskGroups);
     const total = this.#owners.size + tasks.length;
@@ -82,31 +82,35 @@ class Placement {
       share.ofProcess.add(key);
     };
     // By partition, so that a member with too many tasks keeps some of each subtopology.
-    for (const { key } of tasks.toSorted((a, b) => a.partition - b.partition)) place(key, this.#formerHolders(key));
+    for (const { key } of tasks.toSorted((a, b) => a.partition - b.partition))
+      yield place(key, this.#formerHolders(key));
     const homeless = tasks.map(({ key }) => key).filter((key) => !this.#owners.has(key));
-    for (const key of homeless) place(key, this.#formerHolders(inRole('standby', key)));
-    for (const key of homeless) for (const process of this.#processesWithState(key)) place(key, process);
-    for (const key of homeless) place(key, shares);
+    for (const key of homeless) yield place(key, this.#formerHolders(inRole('standby', key)));
+    for (const key of homeless) for (const process of this.#processesWithState(key)) yield place(key, process);
+    for (const key of homeless) yield place(key, shares);
   }
 
-  placeStandbys(taskGroups: readonly TaskGroup[], replicas: number): void {
+  *placeStandbys(taskGroups: readonly TaskGroup[], replicas: number): Steps {
     const copies = Math.min(replicas, this.#processes.size - 1);
     if (copies <= 0) return;
     const tasks = tasksOf(taskGroups).map(({ key }) => key);
     const quota = Math.ceil((tasks.length * copies) / this.shares.length);
     const byProcess = groupBy(tasks, (key) => this.#owners.get(key)?.processId);
-    const rounds = [...byProcess].map(([processId, keys]) => {
+    const rounds = [];
+    for (const [processId, keys] of byProcess) {
       const others = this.shares.filter((share) => share.processId !== processId);
-      return { keys, others, place: standbyPlacer(copies, Math.ceil((keys.length * copies) / others.length)) };
-    });
+      rounds.push({ keys, others, place: standbyPlacer(copies, Math.ceil((keys.length * copies) / others.length)) });
+      yield;
+    }
     for (const { keys, place } of rounds) {
       const hasRoom = (share: Share): boolean => share.standbys < quota;
-      for (const key of keys) place(key, this.#formerHolders(inRole('standby', key)).filter(hasRoom));
-      for (const key of keys) for (const process of this.#processesWithState(key)) place(key, process.filter(hasRoom));
+      for (const key of keys) yield place(key, this.#formerHolders(inRole('standby', key)).filter(hasRoom));
+      for (const key of keys)
+        for (const process of this.#processesWithState(key)) yield place(key, process.filter(hasRoom));
     }
     for (const { keys, others, place } of rounds) {
-      for (const key of keys) place(key, others);
-      for (const key of keys) place(key, others, Number.POSITIVE_INFINITY);
+      for (const key of keys) yield place(key, others);
+      for (const key of keys) yield place(key, others, Number.POSITIVE_INFINITY);
     }
   }
 

@@ -11,6 +11,7 @@ const fate = fc.oneof(
 );
 const actions = {
   heartbeat: (world, slot, fate) => world.heartbeat(slot, fate),
+  assign: (world, _, fate, amount) => world.assign(1 + 12 * amount, fate),
   close: (world, slot) => world.closeRevoked(slot),
   repeat: (world, slot, _, amount) => world.repeat(slot, amount),
   leave: (world, slot, fate) => world.leave(slot, fate),
@@ -22,13 +23,15 @@ const actions = {
 const action = fc.oneof(
   { weight: 5, arbitrary: fc.constant('heartbeat' as const) },
   { weight: 2, arbitrary: fc.constant('close' as const) },
+  { weight: 2, arbitrary: fc.constant('assign' as const) },
   { weight: 3, arbitrary: fc.constantFrom(...(Object.keys(actions) as (keyof typeof actions)[])) },
 );
 
 test('through lost responses, late requests and torn writes, a task has one owner, and in the end each has one', () => {
   const steps = fc.array(fc.tuple(action, slot, fate, fc.nat(4)), { maxLength: 150, size: 'max' });
-  const property = fc.property(steps, (all) => {
+  const property = fc.property(steps, fc.constantFrom(100, 100, 2, 0), (all, smallGroupMembersMax) => {
     const world = new GroupWorld();
+    Object.assign(world.settings, { smallGroupMembersMax });
     for (const [name, slot, fate, amount] of all) {
       actions[name](world, slot, fate, amount);
       world.check();
@@ -41,6 +44,7 @@ test('through lost responses, late requests and torn writes, a task has one owne
         world.closeRevoked(slot);
       }
       world.check();
+      world.assign(1_000, 'answered');
       world.pass(200, 'answered');
     }
     const threads = [...world.threads.values()];

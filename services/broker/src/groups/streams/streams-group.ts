@@ -1,11 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KafkaErrorName } from '@naru/kafka-protocol';
+import { runAtOnce, type Steps } from '@naru/runtime';
 import type { Claim } from '../classic/group-types.ts';
 import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import { memberStates } from '../server-assigned/group-state.ts';
 import { nextGroupEpoch } from '../server-assigned/group-types.ts';
 import { MemberDeadlines } from '../server-assigned/member-deadlines.ts';
 import { isSameSet } from '../server-assigned/partition-set.ts';
+import { smallGroup } from '../server-assigned/target-assignment.ts';
 import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
 import { contentHash } from './content-hash.ts';
 import { currentValue, reconcileTasks } from './current-tasks.ts';
@@ -50,6 +52,10 @@ type Catalog = Pick<TopicCatalog, 'version' | 'find'>;
 const leaveEpoch = -1;
 /** The hash of an epoch in which the first assignment is delayed. */
 const delayedHash = -1;
+/** The hash of an epoch that has no target of its own, because `assign` starts the next one. */
+const pendingHash = -2;
+/** The changes of a group with many members reach its list of endpoints together, after this time. */
+const endpointsDelayMs = 250;
 const left: StreamsResponse = {
   memberEpoch: leaveEpoch,
   assignment: undefined,
@@ -81,6 +87,7 @@ export class StreamsGroup {
   #delayEndMs: number | undefined;
   #planned: Planned | undefined;
   #endpoints: Endpoints | undefined;
+  #endpointsDueMs = Number.POSITIVE_INFINITY;
 
   constructor(id: string, settings: () => StreamsGroupSettings, catalog: Catalog) {
     this.id = id;
@@ -114,7 +121,7 @@ export class StreamsGroup {
 
   /** `tick` has nothing to do before this time. */
   get nextDeadlineMs(): number {
-    return Math.min(this.#deadlines.nextMs, this.#delayEndMs ?? Number.POSITIVE_INFINITY);
+    return Math.min(this.#deadlines.nextMs, this.#endpointsDueMs, this.#delayEndMs ?? Number.POSITIVE_INFINITY);
   }
 
   taskOffsetsOf(memberId: string): readonly TaskOffset[] {
@@ -132,7 +139,8 @@ export class StreamsGroup {
   apply(records: readonly StreamsGroupRecord[], nowMs: number): void {
     for (const record of records) this.state.apply(record);
     for (const record of records) if ('member' in record) this.#watch(record.member, nowMs);
-    this.#endpoints = undefined;
+    if (this.#hasManyMembers) this.#endpointsDueMs = Math.min(this.#endpointsDueMs, nowMs + endpointsDelayMs);
+    else this.#endpoints = undefined;
   }
 
   #watch(id: string, nowMs: number): void {
@@ -182,8 +190,13 @@ export class StreamsGroup {
     const before = state.members.get(request.memberId) ?? newMember(request.memberId);
     const member = { ...before, metadata: updated(before.metadata, request) };
     const records: StreamsGroupRecord[] = [];
-    const metadataHash = this.#delayEndMs === undefined ? plan.hash : delayedHash;
-    const isChanged = !state.members.has(member.id) || metadataHash !== state.metadata.metadataHash;
+    const isLarge = this.#isLarge(plan);
+    const isJoining = before.current.epoch === 0;
+    const isChanged = isLarge
+      ? isJoining
+      : !state.members.has(member.id) || this.#hashOf(plan) !== state.metadata.metadataHash;
+    const nextHash = isLarge ? pendingHash : this.#hashOf(plan);
+    const metadataHash = isChanged ? nextHash : state.metadata.metadataHash;
     const epoch = isChanged ? nextGroupEpoch(state.metadata.epoch) : state.metadata.epoch;
     const stoppedBy = this.#stoppedBy(request);
     if (isChanged || stoppedBy !== state.metadata.stoppedBy) {
@@ -193,12 +206,10 @@ export class StreamsGroup {
     if (!isDeepStrictEqual(before.metadata, member.metadata)) {
       records.push({ kind: 'streams-member', group, member: member.id, value: member.metadata });
     }
-    if (epoch !== state.targetEpoch) {
-      for (const [id, target] of this.#changedTargets(member, plan)) {
-        records.push({ kind: 'streams-target', group, member: id, value: taskLists(target) });
-        if (id === member.id) member.target = target;
-      }
-      records.push({ kind: 'streams-target-epoch', group, value: { assignmentEpoch: epoch } });
+    if (!isLarge && epoch !== state.targetEpoch) {
+      const targets = runAtOnce(this.#targets(this.#membersWith(member), plan));
+      records.push(...this.#targetRecords([...targets], epoch));
+      member.target = targets.get(member.id) ?? noTasks;
     }
     // A member that has not learned of its epoch takes no further step. Its heartbeat may be delayed and omit the tasks
     // that were assigned since, and another lost response would leave the member two epochs behind.
@@ -206,7 +217,7 @@ export class StreamsGroup {
     member.current = reconcileTasks({
       current: before.current,
       target: member.target,
-      targetEpoch: epoch,
+      targetEpoch: isLarge && !isJoining ? Math.max(state.targetEpoch, before.current.epoch) : epoch,
       // A join from a known member may also be a delayed request.
       owned: request.memberEpoch === 0 ? undefined : request.owned,
       isFree: (key) => state.isFreeFor(member, key),
@@ -217,12 +228,59 @@ export class StreamsGroup {
     return { records, member };
   }
 
-  #changedTargets(caller: StreamsMember, plan: Planned): readonly (readonly [string, TaskSet])[] {
-    const assignees = this.#membersWith(caller).map(({ id, metadata, target }) => {
+  /** Whether the caller must run `assign`. */
+  get needsAssignment(): boolean {
+    const { metadata, targetEpoch, topology } = this.state;
+    if (this.membersCount === 0) return false;
+    const plan = this.#plan(topology);
+    return (metadata.epoch !== targetEpoch || metadata.metadataHash !== this.#hashOf(plan)) && this.#isLarge(plan);
+  }
+
+  /** See `ServerAssignedGroup.assign`. */
+  *assign(): Steps<readonly StreamsGroupRecord[]> {
+    const { state } = this;
+    const { metadata, targetEpoch, topology } = state;
+    const plan = this.#plan(topology);
+    const hash = this.#hashOf(plan);
+    const targets = yield* this.#targets([...state.members.values()], plan);
+    const isSamePlan = hash === this.#hashOf(this.#plan(state.topology));
+    if (!isSamePlan || state.targetEpoch !== targetEpoch || this.membersCount === 0) return [];
+    const epoch = nextGroupEpoch(state.metadata.epoch);
+    const value = {
+      ...state.metadata,
+      epoch,
+      metadataHash: state.metadata.epoch === metadata.epoch ? hash : pendingHash,
+    };
+    const remaining = [...targets].filter(([id]) => state.members.has(id));
+    return [{ kind: 'streams-group', group: this.id, value }, ...this.#targetRecords(remaining, epoch)];
+  }
+
+  get #hasManyMembers(): boolean {
+    return this.membersCount > (this.#settings().smallGroupMembersMax ?? smallGroup.membersMax);
+  }
+
+  #isLarge({ taskGroups }: Planned): boolean {
+    const tasks = taskGroups.reduce((sum, { count }) => sum + count, 0);
+    return this.#hasManyMembers || tasks * Math.max(1, this.membersCount) > smallGroup.costMax;
+  }
+
+  #hashOf(plan: Planned): number {
+    return this.#delayEndMs === undefined ? plan.hash : delayedHash;
+  }
+
+  #targets(members: readonly StreamsMember[], plan: Planned): Steps<ReadonlyMap<string, TaskSet>> {
+    const assignees = members.map(({ id, metadata, target }) => {
       return { id, processId: metadata.processId, previous: target, taskOffsets: this.taskOffsetsOf(id) };
     });
-    const targets = assignTasks(assignees, this.#delayEndMs === undefined ? plan.taskGroups : [], plan.standbyReplicas);
-    return [...targets].filter(([id, target]) => !isSameSet(target, this.state.members.get(id)?.target ?? noTasks));
+    return assignTasks(assignees, this.#delayEndMs === undefined ? plan.taskGroups : [], plan.standbyReplicas);
+  }
+
+  #targetRecords(targets: readonly [string, TaskSet][], assignmentEpoch: number): readonly StreamsGroupRecord[] {
+    const { id: group, state } = this;
+    const changed = targets
+      .filter(([id, target]) => !isSameSet(target, state.members.get(id)?.target ?? noTasks))
+      .map(([member, target]) => ({ kind: 'streams-target', group, member, value: taskLists(target) }) as const);
+    return [...changed, { kind: 'streams-target-epoch', group, value: { assignmentEpoch } }];
   }
 
   #answer(request: StreamsHeartbeat, member: StreamsMember, plan: Planned, isChanged: boolean): StreamsResponse {
@@ -232,9 +290,10 @@ export class StreamsGroup {
       request.memberEpoch === memberEpoch &&
       isSameSet(assigned, before) &&
       isSameSet(assigned, request.owned ?? assigned);
-    const cached = isChanged ? undefined : this.#endpoints;
-    const endpoints = cached ?? endpointsOf(this.#membersWith(member), plan.topology, plan);
-    if (!isChanged) this.#endpoints = endpoints;
+    const isShared = !isChanged || this.#hasManyMembers;
+    if (isShared) this.#endpoints ??= endpointsOf(this.state.members.values(), plan.topology, plan);
+    const endpoints = (isShared && this.#endpoints) || endpointsOf(this.#membersWith(member), plan.topology, plan);
+    const awaitsTarget = request.memberEpoch === 0 ? this.#isLarge(plan) : assigned.size === 0 && this.needsAssignment;
     const knowsEndpoints = request.memberEpoch !== 0 && request.endpointInformationEpoch === endpoints.epoch;
     const status = this.#status(request, plan);
     const knowsStatus = isDeepStrictEqual(status, this.#sessions.get(member.id)?.status);
@@ -246,7 +305,8 @@ export class StreamsGroup {
       endpointInformationEpoch: endpoints.epoch,
       endpoints: knowsEndpoints ? undefined : endpoints.list,
       hasChanges: isChanged || !knowsTasks || !knowsEndpoints || !knowsStatus,
-      isWaiting: state === memberStates.unreleased || (isPreparing && this.creationProblem === undefined),
+      isWaiting:
+        awaitsTarget || state === memberStates.unreleased || (isPreparing && this.creationProblem === undefined),
     };
   }
 
@@ -306,6 +366,7 @@ export class StreamsGroup {
   /** Ends the initial delay, and removes members whose session or rebalance timeout has expired. */
   tick(nowMs: number): readonly StreamsGroupRecord[] {
     if (this.#delayEndMs !== undefined && this.#delayEndMs <= nowMs) this.#delayEndMs = undefined;
+    if (this.#endpointsDueMs <= nowMs) [this.#endpoints, this.#endpointsDueMs] = [undefined, Number.POSITIVE_INFINITY];
     const due = this.#deadlines.takeDue(nowMs);
     for (const id of due) if (!this.state.members.has(id)) this.#sessions.delete(id);
     const late = due.flatMap((id) => this.state.members.get(id) ?? []);

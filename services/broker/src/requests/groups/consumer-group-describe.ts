@@ -10,6 +10,7 @@ import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { commonFields } from './described-group.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
+import { inSlices, mapGroups } from './in-slices.ts';
 import { memberPartitions } from './member-partitions.ts';
 
 const ofTopics: Need = { ...need('describe', 'topic'), when: 'of its members' };
@@ -61,10 +62,10 @@ export const consumerGroupDescribeApi = defineApi(groupMethods.consumerGroupDesc
   apis.consumerGroupDescribe,
   [0, 1],
   async ({ groupIds, includeAuthorizedOperations }, { call, deps, caller }) => {
-    const described = await call({ groupIds: [...groupIds] });
+    const described = await inSlices(deps.groups, groupIds, async (ids) => (await call({ groupIds: ids })).groups);
     const access = new Access(deps.authorizer, caller);
     return {
-      groups: described.groups.map((group) => ({
+      groups: await mapGroups(deps.groups, described, (group) => ({
         ...group,
         ...commonFields(group, access, includeAuthorizedOperations),
         assignorName: group.assignor,
@@ -83,11 +84,11 @@ export const consumerGroupDescribeApi = defineApi(groupMethods.consumerGroupDesc
 );
 
 /** ConsumerGroupDescribe: describes server-assigned groups. */
-function consumerGroupDescribe(
+async function consumerGroupDescribe(
   deps: GroupDependencies,
   { groupIds }: groups.ConsumerGroupDescribeRequest,
-): groups.ConsumerGroupDescribeResponse {
-  return { groups: groupIds.map((groupId) => describe(deps, groupId)) };
+): Promise<groups.ConsumerGroupDescribeResponse> {
+  return { groups: await mapGroups(deps, groupIds, (groupId) => describe(deps, groupId)) };
 }
 
 function describe({ coordinator, brokerId }: GroupDependencies, groupId: string): groups.DescribedConsumerGroup {

@@ -7,6 +7,7 @@ import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
+import { mapGroups } from './in-slices.ts';
 
 export const deleteGroupsApi = defineApi(groupMethods.deleteGroups, {
   cost: largeCost,
@@ -28,11 +29,11 @@ export const deleteGroupsApi = defineApi(groupMethods.deleteGroups, {
 
 /** DeleteGroups: deletes empty groups with their offsets; each has its own result. */
 async function deleteGroups(
-  { coordinator }: GroupDependencies,
+  deps: GroupDependencies,
   { groupIds }: groups.DeleteGroupsRequest,
 ): Promise<groups.DeleteGroupsResponse> {
   const remove = async (groupId: string): Promise<groups.DeletedGroup> => {
-    return { groupId, ...wireError(await deleteGroup(coordinator, groupId)) };
+    return { groupId, ...wireError(await deleteGroup(deps.coordinator, groupId)) };
   };
-  return { groups: await Promise.all(groupIds.map(remove)) };
+  return { groups: await mapGroups(deps, groupIds, remove) };
 }

@@ -9,6 +9,7 @@ import { authorizedOperations } from '../kafka/authorized-operations.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
+import { inSlices, mapGroups } from './in-slices.ts';
 
 /** Before this version, a nonexistent group is reported in state "Dead" without an error (KIP-1043). */
 const notFoundVersion = 6;
@@ -24,10 +25,10 @@ export const describeGroupsApi = defineApi(groupMethods.describeGroups, {
   handle: ({ groups }, request) => describeGroups(groups, request),
   audit: 'none',
 }).withKafka(apis.describeGroups, [0, 6], async (request, { call, deps, version, caller }) => {
-  const described = await call({ groupIds: [...request.groups] });
+  const described = await inSlices(deps.groups, request.groups, async (ids) => (await call({ groupIds: ids })).groups);
   const access = new Access(deps.authorizer, caller);
   return {
-    groups: described.groups.map((group) => ({
+    groups: await mapGroups(deps.groups, described, (group) => ({
       errorCode: codeFor(group.errorCode, version),
       errorMessage: orNull(group.errorMessage),
       groupId: group.groupId,
@@ -50,11 +51,11 @@ export const describeGroupsApi = defineApi(groupMethods.describeGroups, {
 });
 
 /** DescribeGroups. */
-function describeGroups(
+async function describeGroups(
   deps: GroupDependencies,
   { groupIds }: groups.DescribeGroupsRequest,
-): groups.DescribeGroupsResponse {
-  return { groups: groupIds.map((groupId) => describe(deps, groupId)) };
+): Promise<groups.DescribeGroupsResponse> {
+  return { groups: await mapGroups(deps, groupIds, (groupId) => describe(deps, groupId)) };
 }
 
 function describe({ coordinator, brokerId }: GroupDependencies, groupId: string): groups.DescribedGroup {

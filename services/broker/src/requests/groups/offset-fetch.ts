@@ -8,6 +8,7 @@ import type { KafkaCaller } from '../kafka/kafka-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
+import { mapGroups } from './in-slices.ts';
 import { topicNameOf } from './offset-commit.ts';
 
 const ofPartitions: Rule<groups.OffsetFetchRequest, groups.OffsetFetchResponse> = eachItem(
@@ -47,7 +48,7 @@ export const offsetFetchApi = defineApi(groupMethods.offsetFetch, {
 }).withKafka(apis.offsetFetch, [1, 10], async (request, { deps, version, caller }) => {
   const { requireStable } = request;
   if (version >= fetchesManyVersion) {
-    const found = request.groups.map(async ({ groupId, memberId, memberEpoch, topics }) => {
+    const found = await mapGroups(deps.groups, request.groups, async ({ groupId, memberId, memberEpoch, topics }) => {
       const claim = { memberId: memberId ?? '', generationId: memberEpoch };
       const requested = topics?.map((topic) => ({ ...topic, name: topicNameOf(deps, topic, version) })) ?? null;
       const known =
@@ -60,7 +61,7 @@ export const offsetFetchApi = defineApi(groupMethods.offsetFetch, {
       );
       return { groupId, topics: errorCode === 0 ? [...fetched, ...unknown.map(unknownTopic)] : [], errorCode };
     });
-    return { groups: await Promise.all(found) };
+    return { groups: found };
   }
   const { groupId, topics } = request;
   const found = await fetchOf(deps, { groupId, memberId: '', generationId: none, topics, requireStable }, caller);
@@ -82,6 +83,10 @@ async function offsetFetch(
   const found = coordinator.shardFor(groupId);
   if (found.ok && !(await leaders.confirm(found.shard.partition))) {
     return { ...wireError('NOT_COORDINATOR'), offsets: [] };
+  }
+  const removal = found.ok ? coordinator.removal.removeNow(found.shard, groupId) : undefined;
+  if (removal !== undefined && (await removal) !== 'committed') {
+    return { ...wireError('COORDINATOR_LOAD_IN_PROGRESS'), offsets: [] };
   }
   // Kafka's protocol identifies only the members that have a member epoch.
   const hasEpochs =

@@ -8,18 +8,25 @@ import { largeCost } from '../limits/request-costs.ts';
 import { describeRule, named } from './consumer-group-describe.ts';
 import { commonFields } from './described-group.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
+import { inSlices, mapGroups } from './in-slices.ts';
 
 export const shareGroupDescribeApi = defineApi(shareMethods.shareGroupDescribe, {
   cost: largeCost,
   limitsRepeats: true,
   rule: describeRule(refused, ({ members }) => members.flatMap(({ assignment }) => assignment)),
-  handle: ({ groups }, { groupIds }) => ({ groups: groupIds.map((groupId) => describe(groups, groupId)) }),
+  handle: async ({ groups }, { groupIds }) => ({
+    groups: await mapGroups(groups, groupIds, (groupId) => describe(groups, groupId)),
+  }),
   audit: 'none',
 }).withKafka(apis.shareGroupDescribe, [1, 1], async (request, { call, deps, caller }) => {
-  const described = await call({ groupIds: [...request.groupIds] });
+  const described = await inSlices(
+    deps.groups,
+    request.groupIds,
+    async (ids) => (await call({ groupIds: ids })).groups,
+  );
   const access = new Access(deps.authorizer, caller);
   return {
-    groups: described.groups.map((group) => ({
+    groups: await mapGroups(deps.groups, described, (group) => ({
       ...group,
       ...commonFields(group, access, request.includeAuthorizedOperations),
       assignorName: group.errorCode === 0 ? 'simple' : '',

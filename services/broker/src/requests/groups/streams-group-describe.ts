@@ -10,6 +10,7 @@ import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { commonFields } from './described-group.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
+import { mapGroups } from './in-slices.ts';
 import { topologyNeed, topologyRefusal } from './streams-group-heartbeat.ts';
 
 type Request = groups.StreamsGroupDescribeRequest;
@@ -45,7 +46,7 @@ export const streamsGroupDescribeApi = defineApi(groupMethods.streamsGroupDescri
   const described = await call({ groupIds: [...request.groupIds] });
   const access = new Access(deps.authorizer, caller);
   return {
-    groups: described.groups.map((group) => ({
+    groups: await mapGroups(deps.groups, described.groups, (group) => ({
       ...group,
       ...commonFields(group, access, request.includeAuthorizedOperations),
       topologyDescriptionStatus: request.includeTopologyDescription ? descriptionNotStored : 0,
@@ -63,11 +64,11 @@ export const streamsGroupDescribeApi = defineApi(groupMethods.streamsGroupDescri
 });
 
 /** StreamsGroupDescribe: the topology, the members and the tasks of streams groups. */
-function streamsGroupDescribe(deps: GroupDependencies, { groupIds }: Request): Response {
+async function streamsGroupDescribe(deps: GroupDependencies, { groupIds }: Request): Promise<Response> {
   // A description can be large, so a repeated id is described only once.
   const seen = new Set<string>();
   return {
-    groups: groupIds.map((groupId) => {
+    groups: await mapGroups(deps, groupIds, (groupId) => {
       const isRepeated = seen.has(groupId);
       seen.add(groupId);
       if (!isRepeated) return describe(deps, groupId);

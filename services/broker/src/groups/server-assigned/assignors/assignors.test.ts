@@ -1,3 +1,4 @@
+import { runAtOnce } from '@naru/runtime';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { partitionKey } from '../partition-set.ts';
@@ -23,7 +24,7 @@ describe.each([uniform, range])('$name', (assignor) => {
         const partitions = new Map(counts.map((count, i) => ['abcd'[i] as string, count]));
         const all = members.map((topics, i) => member(`m${i}`, topics.join('')));
         const wanted = new Map([...partitions].filter(([id]) => all.some(({ topicIds }) => topicIds.has(id))));
-        const assignment = assignor.assign(all, wanted);
+        const assignment = runAtOnce(assignor.assign(all, wanted));
         const given = [...assignment.values()].flatMap((share) => [...share]).sort();
         const expected = [...wanted].flatMap(([id, count]) =>
           Array.from({ length: count }, (_, partition) => partitionKey(id, partition)),
@@ -41,7 +42,7 @@ describe.each([uniform, range])('$name', (assignor) => {
 
 test('uniform moves no more partitions than the balance requires', () => {
   const before = [member('m1', 'a', ['a/0', 'a/1', 'a/2']), member('m2', 'a', ['a/3', 'a/4', 'a/5'])];
-  const after = sorted(uniform.assign([...before, member('m3', 'a')], new Map([['a', 6]])));
+  const after = sorted(runAtOnce(uniform.assign([...before, member('m3', 'a')], new Map([['a', 6]]))));
   for (const { memberId, target } of before) {
     expect(after[memberId]).toHaveLength(2);
     for (const partition of after[memberId] ?? []) expect(target).toContain(partition);
@@ -55,7 +56,10 @@ test('range assigns partitions with the same number to the same member, and stat
     ['b', 3],
   ]);
   const members = [member('m1', 'ab'), { ...member('m2', 'ab'), instanceId: 'i' }];
-  expect(sorted(range.assign(members, counts))).toEqual({ m1: ['a/0', 'a/1', 'b/0', 'b/1'], m2: ['a/2', 'b/2'] });
+  expect(sorted(runAtOnce(range.assign(members, counts)))).toEqual({
+    m1: ['a/0', 'a/1', 'b/0', 'b/1'],
+    m2: ['a/2', 'b/2'],
+  });
   const again = [member('m1', 'ab'), { ...member('m0', 'ab'), instanceId: 'i' }];
-  expect(sorted(range.assign(again, counts))).toMatchObject({ m1: ['a/0', 'a/1', 'b/0', 'b/1'] });
+  expect(sorted(runAtOnce(range.assign(again, counts)))).toMatchObject({ m1: ['a/0', 'a/1', 'b/0', 'b/1'] });
 });

@@ -8,7 +8,7 @@ import type { AssignedMember, ServerAssignor } from './server-assignor.ts';
  */
 export const range: ServerAssignor = {
   name: 'range',
-  assign(members, partitions) {
+  *assign(members, partitions) {
     const ordered = [...members].sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
     const assignment = new Map(members.map(({ memberId }) => [memberId, new Set<string>()]));
     for (const [topicId, count] of partitions) {
@@ -20,6 +20,7 @@ export const range: ServerAssignor = {
         const end = first + least + (i < extra ? 1 : 0);
         for (; first < end; first++) assignment.get(memberId)?.add(partitionKey(topicId, first));
       }
+      yield;
     }
     return assignment;
   },

@@ -1,3 +1,4 @@
+import type { Steps } from '@naru/runtime';
 import type { PartitionSet } from '../partition-set.ts';
 
 export interface AssignedMember {
@@ -17,5 +18,5 @@ export interface ServerAssignor {
   assign(
     members: readonly AssignedMember[],
     partitions: ReadonlyMap<string, number>,
-  ): ReadonlyMap<string, PartitionSet>;
+  ): Steps<ReadonlyMap<string, PartitionSet>>;
 }

@@ -1,3 +1,4 @@
+import type { Steps } from '@naru/runtime';
 import { partitionKey } from '../partition-set.ts';
 import type { AssignedMember, ServerAssignor } from './server-assignor.ts';
 
@@ -8,14 +9,17 @@ import type { AssignedMember, ServerAssignor } from './server-assignor.ts';
  */
 export const uniform: ServerAssignor = {
   name: 'uniform',
-  assign(members, partitions) {
+  *assign(members, partitions) {
     const shares = members
       .map((member): Share => ({ member, partitions: new Set() }))
       .sort((a, b) => (a.member.memberId < b.member.memberId ? -1 : 1));
-    const subscribers = subscribersByTopic(shares);
-    const wanted = keep(shares, partitions);
-    for (const [partition, topicId] of wanted) leastOf(subscribers.get(topicId) ?? [])?.partitions.add(partition);
-    while (balanceOnce(shares, subscribers));
+    const subscribers = yield* subscribersByTopic(shares);
+    const wanted = yield* keep(shares, partitions);
+    for (const [partition, topicId] of wanted) {
+      leastOf(subscribers.get(topicId) ?? [])?.partitions.add(partition);
+      yield;
+    }
+    while (yield* balanceOnce(shares, subscribers));
     return new Map(shares.map(({ member, partitions: share }) => [member.memberId, share]));
   },
 };
@@ -25,7 +29,7 @@ interface Share {
   readonly partitions: Set<string>;
 }
 
-function subscribersByTopic(shares: readonly Share[]): ReadonlyMap<string, readonly Share[]> {
+function* subscribersByTopic(shares: readonly Share[]): Steps<ReadonlyMap<string, readonly Share[]>> {
   const subscribers = new Map<string, Share[]>();
   for (const share of shares) {
     for (const topicId of share.member.topicIds) {
@@ -33,6 +37,7 @@ function subscribersByTopic(shares: readonly Share[]): ReadonlyMap<string, reado
       if (all === undefined) subscribers.set(topicId, [share]);
       else all.push(share);
     }
+    yield;
   }
   return subscribers;
 }
@@ -40,10 +45,11 @@ function subscribersByTopic(shares: readonly Share[]): ReadonlyMap<string, reado
 /**
  * Members keep the previous partitions that they still subscribe to. Returns the other partitions, with their topics.
  */
-function keep(shares: readonly Share[], partitions: ReadonlyMap<string, number>): ReadonlyMap<string, string> {
+function* keep(shares: readonly Share[], partitions: ReadonlyMap<string, number>): Steps<ReadonlyMap<string, string>> {
   const open = new Map<string, string>();
   for (const [topicId, count] of partitions) {
     for (let i = 0; i < count; i++) open.set(partitionKey(topicId, i), topicId);
+    yield;
   }
   for (const { member, partitions: share } of shares) {
     for (const partition of member.target) {
@@ -52,6 +58,7 @@ function keep(shares: readonly Share[], partitions: ReadonlyMap<string, number>)
       share.add(partition);
       open.delete(partition);
     }
+    yield;
   }
   return open;
 }
@@ -63,10 +70,11 @@ function leastOf(shares: readonly Share[]): Share | undefined {
 }
 
 /** Terminates, as each move reduces the sum of squares. */
-function balanceOnce(shares: readonly Share[], subscribers: ReadonlyMap<string, readonly Share[]>): boolean {
+function* balanceOnce(shares: readonly Share[], subscribers: ReadonlyMap<string, readonly Share[]>): Steps<boolean> {
   let isMoved = false;
   for (const share of shares) {
     for (const partition of [...share.partitions].reverse()) {
+      yield;
       const to = leastOf(subscribers.get(partition.slice(0, partition.lastIndexOf('/'))) ?? []);
       if (to === undefined || to.partitions.size + 1 >= share.partitions.size) continue;
       share.partitions.delete(partition);

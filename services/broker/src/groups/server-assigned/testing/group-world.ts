@@ -1,5 +1,5 @@
 import { decodeAssignment, encodeSubscription } from '@naru/kafka-protocol';
-import { assert } from '@naru/runtime';
+import { assert, type Steps } from '@naru/runtime';
 import type { GroupContext, Joined, JoinRequest, Synced } from '../../classic/group-types.ts';
 import { CommittedState } from '../../coordinator/committed-state.ts';
 import type { ConsumerGroupRecord } from '../../records/group-record.ts';
@@ -75,8 +75,11 @@ export class ServerAssignedGroupWorld {
   #sequence = 0;
   #delayed: MemberHeartbeat[] = [];
   #topicIds = 0;
+  readonly #settings: ServerAssignedGroupSettings;
+  #assignment: Steps<readonly ConsumerGroupRecord[]> | undefined;
 
-  constructor() {
+  constructor(smallGroupMembersMax = 100) {
+    this.#settings = { ...settings, smallGroupMembersMax };
     this.#catalog = {
       version: 0,
       isRestricted: false,
@@ -94,7 +97,7 @@ export class ServerAssignedGroupWorld {
       newMemberId: (prefix) => `${prefix}#${++this.#ids}`,
       wallMs: () => this.nowMs,
     };
-    this.group = new ServerAssignedGroup(groupId, settings, this.#catalog);
+    this.group = new ServerAssignedGroup(groupId, this.#settings, this.#catalog);
   }
 
   get writesCount(): number {
@@ -229,6 +232,17 @@ export class ServerAssignedGroupWorld {
     if (records.length > 0 && !this.isRefusing) this.#append({ records, member: undefined, answer: undefined });
   }
 
+  /** Continues the assignment of a large group. */
+  assign(steps: number): void {
+    if (this.group.needsAssignment) this.#assignment ??= this.group.assign();
+    for (let left = steps; left > 0 && this.#assignment !== undefined; left--) {
+      const step = this.#assignment.next();
+      if (!step.done) continue;
+      this.#assignment = undefined;
+      if (!this.isRefusing) this.#append({ records: step.value, member: undefined, answer: undefined });
+    }
+  }
+
   commitWrite(): void {
     const write = this.#writes.shift();
     if (write === undefined) return;
@@ -242,6 +256,7 @@ export class ServerAssignedGroupWorld {
     for (const member of this.members) member.waiting = false;
     // The delayed heartbeats were sent to the former coordinator.
     this.#delayed = [];
+    this.#assignment = undefined;
     this.group = this.replayed();
     this.#forgetRemoved();
   }
@@ -251,7 +266,7 @@ export class ServerAssignedGroupWorld {
     const committed = new CommittedState();
     for (const record of this.log) committed.apply(record);
     const records = committed.serverAssignedGroups.get(groupId)?.records(groupId) ?? [];
-    return ServerAssignedGroup.restore(groupId, records, settings, this.#catalog, this.nowMs);
+    return ServerAssignedGroup.restore(groupId, records, this.#settings, this.#catalog, this.nowMs);
   }
 
   #execute(

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { Steps } from '@naru/runtime';
 import { decodeRecord, encodeRecord } from '../../records/group-record.ts';
 import type { StreamsGroupRecord } from '../../records/streams-group-records.ts';
 import type { StreamsHeartbeat } from '../group-types.ts';
@@ -41,6 +42,7 @@ export class GroupWorld {
     heartbeatIntervalMs: 100,
     initialRebalanceDelayMs: 50,
     membersMax: 100,
+    smallGroupMembersMax: 100,
     standbyReplicas: 1,
   };
   readonly #catalog = {
@@ -50,6 +52,7 @@ export class GroupWorld {
   readonly #log = new Map<string, ReturnType<typeof encodeRecord>>();
   #nowMs = 0;
   #started = 0;
+  #assignment: Steps<readonly StreamsGroupRecord[]> | undefined;
   group = this.#loaded();
 
   heartbeat(slot: number, fate: Fate): void {
@@ -96,6 +99,17 @@ export class GroupWorld {
     if (partitions === 0) this.topics.delete(topic);
     else this.topics.set(topic, partitions);
     this.#catalog.version++;
+  }
+
+  /** Continues the assignment of a large group. */
+  assign(steps: number, fate: Fate): void {
+    if (this.group.needsAssignment) this.#assignment ??= this.group.assign();
+    for (let left = steps; left > 0 && this.#assignment !== undefined; left--) {
+      const step = this.#assignment.next();
+      if (!step.done) continue;
+      this.#assignment = undefined;
+      this.#write(step.value, fate);
+    }
   }
 
   pass(ms: number, fate: Fate): void {
@@ -152,6 +166,7 @@ export class GroupWorld {
     assert.deepEqual(next.state.members, this.group.state.members, 'the compacted log has other members');
     assert.deepEqual({ ...next.state }, { ...this.group.state }, 'the compacted log has other epochs');
     this.group = next;
+    this.#assignment = undefined;
     // Requests end with their coordinator.
     for (const { sent } of this.threads.values()) sent.length = 0;
   }
