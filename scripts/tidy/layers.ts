@@ -41,7 +41,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   // The edge of a node: signals, exit status, standard streams, files that its settings refer to.
   'packages/service-process': {
     packages: ['runtime', 'config', 'observability'],
-    node: ['node:process', 'node:perf_hooks', 'node:fs', 'node:v8', 'node:worker_threads', 'node:inspector'],
+    node: ['node:process', 'node:perf_hooks', 'node:fs', 'node:v8', 'node:vm', 'node:worker_threads', 'node:inspector'],
   },
   // `isIP` of net and the compression of zlib are pure. The token file exists only with a real HTTP port.
   'packages/http': {
@@ -77,7 +77,9 @@ export const layers: Readonly<Record<string, Layer>> = {
     node: ['node:process'],
   },
 
+  'services/broker/src/memory': { packages: ['runtime'] },
   'services/broker/src/log': {
+    within: ['memory'],
     packages: ['runtime', 'record', 'config', 'observability', 'kafka-protocol'],
     node: ['node:crypto'],
   },
@@ -122,7 +124,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/broker/src/state-topics': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
-    within: ['replication', 'metadata', 'log'],
+    within: ['memory', 'replication', 'metadata', 'log'],
   },
   'services/broker/src/groups/records': {
     packages: ['kafka-protocol', 'record', 'runtime'],
@@ -147,7 +149,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/broker/src/groups': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
-    within: ['groups', 'state-topics', 'replication', 'metadata', 'log'],
+    within: ['memory', 'groups', 'state-topics', 'replication', 'metadata', 'log'],
   },
   'services/broker/src/transactions/core': { packages: ['kafka-protocol'] },
   'services/broker/src/transactions/records': {
@@ -156,7 +158,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/broker/src/transactions': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
-    within: ['transactions', 'state-topics', 'replication', 'metadata', 'log'],
+    within: ['memory', 'transactions', 'state-topics', 'replication', 'metadata', 'log'],
   },
   'services/broker/src/shares/core': {
     packages: ['runtime', 'rpc', 'kafka-protocol'],
@@ -177,6 +179,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/broker/src/requests': {
     packages: ['runtime', 'rpc', 'record', 'config', 'observability', 'kafka-protocol', 'coordinator-client'],
     within: [
+      'memory',
       'backup',
       'groups',
       'shares',

@@ -146,7 +146,7 @@ groups:
             condition!~"controller-missing|partitions-without-leader|under-min-isr|under-replicated|unclean-election",
             condition!~"racks-not-spread|reassignment-blocked|throttle-too-low|move-behind|consumers-lagging",
             condition!~"disk-filling|broker-busy|requests-waiting|compaction-failed|transactions-hanging",
-            condition!~"backup-overdue|backup-suspended|address-shared",
+            condition!~"backup-overdue|backup-suspended|address-shared|memory-filling|memory-full",
             condition!~"certificate-expiring|certificate-expired|records-lost|jobs-discarded"
           } == 1
         for: 2m
@@ -182,6 +182,29 @@ groups:
             The disk has failed or is not mounted, so its replicas are offline. The broker still serves its other
             directories. Mount or replace the disk, and restart the broker.
           runbook: docs/operations/alerts.md#narulogdirectoryoffline
+
+      - alert: NaruMemoryFillsUp
+        expr: naru_condition{condition="memory-filling"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The memory of {{ $labels.instance }} is filling up"
+          description: >-
+            {{ with printf "topk(1, naru_memory_state_bytes{instance=%q,kind!='other'})" $labels.instance | query -}}
+            Its largest state is {{ . | first | label "kind" }}. {{ end -}}
+            Run naru doctor, which names the client that created the state.
+          runbook: docs/operations/alerts.md#narumemoryfillsup
+
+      - alert: NaruMemoryFull
+        expr: naru_condition{condition="memory-full"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has no memory for new state"
+          description: >-
+            The clients that hold the most cannot create producers, groups, transactional ids or partitions.
+            Run naru doctor, which names them.
+          runbook: docs/operations/alerts.md#narumemoryfull
 
       - alert: NaruDiskFillsUp
         # The second ratio applies to earlier releases, which have no metrics for each directory.

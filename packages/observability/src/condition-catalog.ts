@@ -99,6 +99,24 @@ const catalog = {
     remedy: 'Lower `retention.ms` or `retention.bytes` of large topics, run `naru rebalance`, or enlarge the disk.',
     alerts: ['NaruDiskFillsUp', 'NaruTopicFillsDisk'],
   },
+  'memory-filling': {
+    of: ['broker', 'coordinator'],
+    severity: 'warning',
+    over: 'the memory has room again',
+    why: '60 % of the heap is in use or reserved for a failover. From 75 %, new state is refused.',
+    remedy:
+      'Make the named client reuse its producers, groups and ids, delete unused state, or enlarge the heap. See docs/operations/memory.md.',
+    alerts: ['NaruMemoryFillsUp'],
+  },
+  'memory-full': {
+    of: ['broker', 'coordinator'],
+    severity: 'warning',
+    failsClients: true,
+    over: 'new state is accepted again',
+    why: 'New producers, groups, transactional ids and partitions are refused, first those of the clients that hold the most.',
+    remedy: 'Stop the named client and delete its state, or enlarge the heap. See docs/operations/memory.md.',
+    alerts: ['NaruMemoryFull'],
+  },
   'disk-low': {
     of: ['coordinator'],
     severity: 'warning',

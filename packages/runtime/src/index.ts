@@ -11,6 +11,7 @@ export * from './encrypted-runtime.ts';
 export * from './fifo.ts';
 export * from './frame-buffer.ts';
 export * from './group-by.ts';
+export * from './heap.ts';
 export * from './host-id.ts';
 export * from './lazy-collections.ts';
 export * from './network.ts';

@@ -1,7 +1,8 @@
-import { PerformanceObserver } from 'node:perf_hooks';
+import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from 'node:perf_hooks';
 import process from 'node:process';
 import { Distribution, Meter, type Metrics, tickMs } from '@naru/observability';
-import type { Clock, Runtime } from '@naru/runtime';
+import type { Clock, Heap, Runtime } from '@naru/runtime';
+import { ProcessHeap } from './process-heap.ts';
 
 /**
  * The interval at which event loop delay is sampled. Each sample wakes the process, even if it is idle. The interval is
@@ -12,6 +13,7 @@ const delayIntervalMs = 470;
 export interface ProcessLoad {
   /** Idle share of the event loop in the last minute, from 0 to 1. */
   readonly idleShare: () => number;
+  readonly heap?: Heap;
 }
 
 /** Repeats an action until the process exits. */
@@ -31,14 +33,16 @@ export function measureProcess(metrics: Metrics, runtime: Runtime): ProcessLoad 
     });
     timers.add(timer);
   };
-  registerMemory(metrics);
+  const heap = new ProcessHeap(runtime.clock);
+  registerMemory(metrics, heap);
   registerCpu(metrics, runtime);
   registerSystemCounts(metrics, runtime);
-  const collections = observeCollections(metrics);
+  const collections = observeCollections(metrics, heap);
   const idleShare = registerEventLoop(metrics, runtime.clock, repeat);
   repeat(tickMs, () => metrics.tick(runtime.clock.monotonicMs()));
   return {
     idleShare,
+    heap,
     stop: () => {
       collections.disconnect();
       for (const timer of timers) timer.cancel();
@@ -46,7 +50,7 @@ export function measureProcess(metrics: Metrics, runtime: Runtime): ProcessLoad 
   };
 }
 
-function registerMemory(metrics: Metrics): void {
+function registerMemory(metrics: Metrics, heap: Heap): void {
   const used = 'jvm_memory_used_bytes';
   const help = 'Memory of the process: the heap of V8, and buffers and other memory outside of it';
   let usage: Partial<NodeJS.MemoryUsage> = {};
@@ -61,6 +65,7 @@ function registerMemory(metrics: Metrics): void {
   metrics.gauge('process_resident_memory_bytes', 'Resident memory', () => memory().rss);
   metrics.gauge(used, help, () => memory().heapUsed, { area: 'heap' });
   metrics.gauge(used, help, () => memory().external, { area: 'nonheap' });
+  metrics.gauge('jvm_memory_max_bytes', 'Limit of the heap', () => heap.limitBytes, { area: 'heap' });
   metrics.gauge('java.lang:type=Memory:HeapMemoryUsage_used', help, () => memory().heapUsed);
   metrics.gauge('java.lang:type=Memory:NonHeapMemoryUsage_used', help, () => memory().external);
 }
@@ -100,10 +105,14 @@ function registerSystemCounts(metrics: Metrics, { disk }: Runtime): void {
   metrics.gauge('java.lang:type=Threading:ThreadCount', 'Threads', () => threads);
 }
 
-function observeCollections(metrics: Metrics): PerformanceObserver {
+function observeCollections(metrics: Metrics, heap: ProcessHeap): PerformanceObserver {
   const pauses = metrics.distribution('jvm_gc_collection_seconds', 'Pauses of the garbage collector', 1_000);
   const observer = new PerformanceObserver((list) => {
-    for (const { duration } of list.getEntries()) pauses.observe(duration);
+    for (const entry of list.getEntries()) {
+      pauses.observe(entry.duration);
+      const { detail } = entry as { readonly detail?: NodeGCPerformanceDetail };
+      if (detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR) heap.collected();
+    }
   });
   observer.observe({ entryTypes: ['gc'] });
   return observer;

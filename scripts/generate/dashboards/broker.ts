@@ -102,7 +102,14 @@ const load: readonly Panel[] = [
     queries: {
       '{{instance}} resident': `process_resident_memory_bytes{${here}}`,
       '{{instance}} heap': `jvm_memory_used_bytes{${here},area="heap"}`,
+      '{{instance}} heap limit': `jvm_memory_max_bytes{${here},area="heap"}`,
     },
+  },
+  {
+    kind: 'graph',
+    title: 'State in memory',
+    unit: 'bytes',
+    queries: { '{{instance}} {{kind}}': `naru_memory_state_bytes{${here}}` },
   },
 ];
 

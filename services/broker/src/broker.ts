@@ -41,6 +41,7 @@ import { coordinateGroups } from './start/groups.ts';
 import { prepareActivity } from './start/history.ts';
 import { reportImpairments } from './start/impairments.ts';
 import { bindPorts } from './start/listeners.ts';
+import { openBudget, watchMemory } from './start/memory.ts';
 import { prepareMaintenance, serveRestartCheck } from './start/operations.ts';
 import { limitReplicaWait } from './start/replica-wait.ts';
 import { replicate } from './start/replication.ts';
@@ -115,12 +116,14 @@ export async function createBroker(
   const disk = watchDisks({ runtime: checked, config, health, parts, late });
   const watched = { ...checked, disk: disk.disk };
   health.conditions.watch('clock-wrong', watched.clock);
+  const dynamic = new DynamicConfig(config, logger);
   const context: BrokerContext = {
     runtime: watched,
     audit: openAuditLog({ runtime: watched, config, logger, parts }),
     ...coordinatorAccess,
     config,
-    dynamic: new DynamicConfig(config, logger),
+    dynamic,
+    ...openBudget(watched, config, dynamic, load),
     logger,
     metrics,
     requests: new RequestMetrics(clock),
@@ -167,7 +170,8 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const shares = leadShares(context, parts);
   const activity = prepareActivity(context, cluster, replication, groups.coordinator);
   const backup = prepareBackup(context, cluster, replication);
-  const serving = { ...parts, transactions, shares, backup, activity, logins, gate: links.gate, logThreshold };
+  const counted = { ...parts, transactions, shares, backup, activity, logins, gate: links.gate, logThreshold };
+  const serving = { ...counted, neighbours: watchMemory(context, counted) };
   const handlers = createHandlers(context, serving);
 
   await joinCluster(context, cluster, control);

@@ -62,7 +62,12 @@ export async function startRoles(
     if (error instanceof StorageError && error.code === 'foreign-directory') throw error;
   });
   const host = config['host.id'] === undefined ? {} : { 'host.id': config['host.id'] };
-  const coordinator = await startCoordinator(runtime, { ...config.ownCoordinator.settings, ...host }, edges);
+  const load = config.ownCoordinator.isAlone ? edges.load : { idleShare: edges.load.idleShare };
+  const coordinator = await startCoordinator(
+    runtime,
+    { ...config.ownCoordinator.settings, ...host },
+    { ...edges, load },
+  );
   const hasFreePort = config.ownCoordinator.settings['client.port'] === 0;
   const connected = hasFreePort
     ? { ...config, 'coordinator.connect': [formatAddress(coordinator.clientAddress)] }

@@ -16,8 +16,8 @@ function sharedSettings(config: BrokerConfig): ConfigInput {
 export function main(argv: readonly string[], startCoordinator: CoordinatorStart, host: ServerHost): Promise<number> {
   const parse = (input: ConfigInput, jaas?: JaasFile): BrokerConfig => parseServerConfig(input, jaas, host);
   const start: Service<BrokerConfig>['start'] = async (runtime, config, edges) => {
-    const node = await startRoles(runtime, config, edges, (_, settings) =>
-      startCoordinator(runtime, { ...settings, ...sharedSettings(config) }, edges),
+    const node = await startRoles(runtime, config, edges, (_, settings, ownEdges) =>
+      startCoordinator(runtime, { ...settings, ...sharedSettings(config) }, ownEdges),
     );
     // Testcontainers and scripts wait for these phrases of Kafka's log, regardless of the log level.
     edges.onNotice({ line: 'Transitioning from RECOVERY to RUNNING; Kafka Server started', conditions: [] });

@@ -8,7 +8,7 @@ import {
   slowSyncs,
 } from '@naru/observability';
 import { recoveryQuorum } from '@naru/raft';
-import type { Clock, Disk, StoreFactory } from '@naru/runtime';
+import { type Clock, type Disk, type Heap, heapShares, type StoreFactory } from '@naru/runtime';
 import type { ReplicatedLog, UnreachablePeer } from './quorum/state-machine.ts';
 import type { VoterCheck } from './voter-check.ts';
 
@@ -78,6 +78,19 @@ export class CoordinatorHealth {
         return `the disk of ${directory} does not respond: a sync started ${Math.round(waitedMs / 1_000)} s ago`;
       },
     });
+  }
+
+  /** The tree must be the same on all nodes, so the brokers refuse new metadata when they see `memory-full`. */
+  watchHeap(heap: Heap): void {
+    const trouble = (shareMin: number, shareMax: number) => (): string | undefined => {
+      heap.refresh(heap.liveBytes / heap.limitBytes);
+      const share = heap.liveBytes / heap.limitBytes;
+      if (share < shareMin || share >= shareMax) return undefined;
+      const size = `${Math.round(100 * share)} % of a heap of ${Math.round(heap.limitBytes / 1_048_576)} MiB`;
+      return `the metadata of partitions, ACLs, users and settings fills ${size}`;
+    };
+    this.conditions.watch('memory-filling', { trouble: trouble(heapShares.filling, heapShares.tight) });
+    this.conditions.watch('memory-full', { trouble: trouble(heapShares.tight, Number.POSITIVE_INFINITY) });
   }
 
   /** Wraps the stores to measure how long a sync takes. */

@@ -11,6 +11,7 @@ import {
 import { version } from '@naru/observability/version';
 import { createRpcWith, type RpcServer, type coordinator as wire, withReflection } from '@naru/rpc';
 import { type Address, formatAddress, hostIdOf, type Runtime } from '@naru/runtime';
+import type { ProcessLoad } from '@naru/service-process';
 import { CoordinatorHealth } from './coordinator-conditions.ts';
 import { type CoordinatorConfig, initialMembers, recoveryWaitMsDefault } from './coordinator-config.ts';
 import { registerDiskMetrics, registerMetrics } from './coordinator-metrics.ts';
@@ -67,6 +68,8 @@ export interface CoordinatorOptions {
   /** The level of the logger, if it can be changed at run time. */
   readonly logThreshold?: LogThreshold;
   readonly metrics?: Metrics;
+  /** Has no heap in a process that the coordinator shares with a broker, whose budget includes both. */
+  readonly load?: ProcessLoad;
   /** Called with problems that an operator should see immediately. */
   readonly onNotice?: (notice: Notice) => void;
 }
@@ -78,7 +81,7 @@ export interface CoordinatorOptions {
 export async function createCoordinator(
   machine: Runtime,
   config: CoordinatorConfig,
-  { logger = silentLogger, logThreshold, metrics = new Metrics(), onNotice = () => {} }: CoordinatorOptions = {},
+  { logger = silentLogger, logThreshold, metrics = new Metrics(), load, onNotice = () => {} }: CoordinatorOptions = {},
 ): Promise<Coordinator> {
   const security = openSecurity(machine, config, logger);
   const directory = await openDataDirectory(machine, config['data.dir']);
@@ -93,6 +96,7 @@ export async function createCoordinator(
   try {
     // Started first, so that the conditions show what a slow start is waiting for.
     opened.push(await openHttpPort(security.runtime, config, { logger, logThreshold, metrics, health, late }));
+    if (load?.heap !== undefined) health.watchHeap(load.heap);
     health.watchDisk(runtime.disk, config['data.dir']);
     health.conditions.watch('descriptors-exhausted', { trouble: () => runtime.descriptors?.trouble });
     watchCertificates(health.conditions, () => [security.certificate?.expiry()]);

@@ -149,6 +149,29 @@ tests:
           - { labels: '{alertname="NaruConnectSkipsRecords"}', value: 1 }
           - { labels: '{alertname="NaruSchemaRegistryUnavailable"}', value: 1 }
 
+  - name: A filling heap names its largest state
+    interval: 15s
+    input_series:
+      - { series: 'naru_condition{instance="broker-1",condition="memory-filling"}', values: "1x40" }
+      - { series: 'naru_condition{instance="broker-2",condition="memory-full"}', values: "1x40" }
+      - { series: 'naru_memory_state_bytes{instance="broker-1",kind="groups"}', values: "10x40" }
+      - { series: 'naru_memory_state_bytes{instance="broker-1",kind="producers"}', values: "20x40" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="NaruMemoryFillsUp"}', value: 1 }
+          - { labels: '{alertname="NaruMemoryFull"}', value: 1 }
+    alert_rule_test:
+      - alertname: NaruMemoryFillsUp
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { instance: broker-1, condition: memory-filling, severity: warning }
+            exp_annotations:
+              summary: The memory of broker-1 is filling up
+              description: Its largest state is producers. Run naru doctor, which names the client that created the state.
+              runbook: docs/operations/alerts.md#narumemoryfillsup
+
   - name: Each data directory has its own alerts
     interval: 15s
     input_series:

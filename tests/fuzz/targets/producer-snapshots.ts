@@ -18,6 +18,8 @@ export const target: FuzzTarget = {
         epoch: 0,
         lastSequence: 9,
         lastActiveMs: 1_000,
+        lastTimestampMs: 900,
+        lastOffset: 114,
         runs: [
           { firstSequence: 0, recordsCount: 5, baseOffset: 100 },
           { firstSequence: 5, recordsCount: 5, baseOffset: 110 },
@@ -30,6 +32,8 @@ export const target: FuzzTarget = {
         epoch: 3,
         lastSequence: 7,
         lastActiveMs: 1_000,
+        lastTimestampMs: 900,
+        lastOffset: 114,
         runs: [],
         coordinatorEpoch: -1,
         transactionStart: -1,

@@ -300,9 +300,9 @@ export const stagedMutants: readonly Mutant[] = [
   },
   {
     name: 'expire-a-producer-in-a-transaction',
-    file: `${log}producers/producer-state.ts`,
-    line: 'if (nowMs - producer.lastActiveMs < expirationMs || producer.transactionStart !== none) continue;',
-    wrong: 'if (nowMs - producer.lastActiveMs < expirationMs) continue;',
+    file: `${log}producers/producer-table.ts`,
+    line: 'if (producer.transactionStart === none) yield producer;',
+    wrong: 'yield producer;',
     guard: 'KAFKA-9144: T19',
     test: tests.rules,
   },

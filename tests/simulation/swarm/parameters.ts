@@ -168,7 +168,12 @@ function withLayout(cluster: Parameters): Parameters {
     coordinators: 3,
     brokers: layouts[layout].brokers,
     topics: cluster.topics.map(atMostThree),
-    brokerSettings: { ...cluster.brokerSettings, 'log.retention.check.interval.ms': between(1_000, 3_000, random) },
+    brokerSettings: {
+      ...cluster.brokerSettings,
+      'log.retention.check.interval.ms': between(1_000, 3_000, random),
+      // Producers are then saved in a checkpoint every three seconds.
+      'producer.id.expiration.ms': 72_000,
+    },
     faults: faults.sort((a, b) => a.atMs - b.atMs),
   };
 }

@@ -12,7 +12,7 @@ export interface FollowerAppenderOptions {
   readonly config: () => LogConfig;
   readonly commit: GroupCommit;
   /** Writes validated batches to the active segment, and advances the log end offset to `nextOffset`. */
-  readonly write: (records: Uint8Array, nextOffset: number) => void;
+  readonly write: (records: Uint8Array, nextOffset: number, isReplay: boolean) => void;
   readonly onCheckpointDue?: (() => void) | undefined;
 }
 
@@ -33,11 +33,15 @@ export class FollowerAppender {
    * Validates the leader's batches (row 21) and appends either all of them unchanged, or none. Their epochs are added
    * to `leaderEpochs`. `epochMax` is the leader's own epoch. `fetchOffset` is set if the batches are the response to a
    * fetch from that offset. In that case, a gap before or between the batches means that compaction has removed records
-   * on the leader. Throws `StorageError`.
+   * on the leader. Batches below the leader's `highWatermark` may be of any age. Throws `StorageError`.
    */
   append(
     records: Uint8Array,
-    { fetchOffset, epochMax }: { readonly fetchOffset?: number; readonly epochMax?: number } = {},
+    {
+      fetchOffset,
+      epochMax,
+      highWatermark = 0,
+    }: Partial<Record<'fetchOffset' | 'epochMax' | 'highWatermark', number>> = {},
   ): FollowerAppend {
     const firstOffset = this.#parts.bounds.logEndOffset;
     const mayHaveGaps = fetchOffset === firstOffset;
@@ -57,7 +61,7 @@ export class FollowerAppender {
     }
     assert(found.nextOffset > firstOffset, 'an append has records');
     if (found.hasGaps) this.#raiseCompactionMark('gapsBelow', found.nextOffset);
-    this.#options.write(records, found.nextOffset);
+    this.#options.write(records, found.nextOffset, firstOffset < highWatermark);
     if (found.hasGaps) this.#recordGaps(this.#parts.segments.active);
     for (const header of found.newEpochs)
       this.#parts.leaderEpochs.learn(header.partitionLeaderEpoch, header.baseOffset);

@@ -4,6 +4,7 @@ import type { CleanerSettings, CompactionPermit } from './compaction/cleaner.ts'
 import type { DirectoryGuard } from './directories/directory-guard.ts';
 import type { LogConfig } from './log-config.ts';
 import type { StorageError } from './log-errors.ts';
+import type { LogMemory } from './log-memory.ts';
 import type { LogDamage } from './log-types.ts';
 import type { PartitionLog } from './partition-log.ts';
 
@@ -39,6 +40,7 @@ export interface LogManagerOptions {
    * `producer.id.expiration.ms`: how long the state of an inactive idempotent producer is kept. The default is one day.
    */
   readonly producerIdExpirationMs?: number;
+  readonly memory?: LogMemory;
   /** Settings of the log cleaner. Without them, compacted logs are never cleaned. */
   readonly cleaner?: CleanerSettings;
   /** Returns the high watermark of a log, or undefined if it is unknown. The cleaner stays below it. */

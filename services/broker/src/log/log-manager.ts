@@ -1,4 +1,4 @@
-import { assert, isDiskError, sleep, type Timer } from '@naru/runtime';
+import { assert, isDiskError, longWorkOf, sleep, type Timer } from '@naru/runtime';
 import { type CleanerCounts, LogCleaner } from './compaction/cleaner.ts';
 import { forEachConcurrently } from './concurrently.ts';
 import { DataDirectories } from './directories/data-directories.ts';
@@ -318,8 +318,9 @@ export class LogManager {
     const gate = this.#options.gate();
     if (gate === undefined) return;
     for (const log of [...logs]) {
-      log.producers.expire(gate.agreedMs(), producerIdExpirationMs);
+      await longWorkOf(this.#options.runtime).run(log.producers.expire(gate.agreedMs(), producerIdExpirationMs));
       await this.#report(() => gate.applyRetention(log));
+      await this.#report(() => log.lifecycle.checkpointProducers(producerIdExpirationMs));
     }
   }
 

@@ -9,7 +9,7 @@ import { type LogCheckpoints, PartitionLog } from './partition-log.ts';
 
 type LogRegistryOptions = Pick<
   LogManagerOptions,
-  'runtime' | 'logger' | 'tailBytesMax' | 'onFailure' | 'onDamage' | 'several'
+  'runtime' | 'logger' | 'tailBytesMax' | 'memory' | 'onFailure' | 'onDamage' | 'several'
 >;
 
 /** The open logs of a broker. A log is in all of `#logs`, `#dataDirectoryOf` and `LogDirectory.logs`, or in none. */
@@ -90,6 +90,7 @@ export class LogRegistry {
         committedOffset: dataDirectory.committedOffsetOf(topic, partition),
         wasCleanShutdown: dataDirectory.cleanShutdown !== undefined && !options.files?.includes(incomingMarkFile),
         adoptsFiles: options.adoptsFiles,
+        memory: this.#options.memory,
         tailBudget: this.#tailBudget,
         checkpoints: several === undefined ? dataDirectory : this.#checkpoints,
         journalOf: this.#journalOf,

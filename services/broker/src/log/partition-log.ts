@@ -425,24 +425,26 @@ export class PartitionLog {
   /** Closes the files without a flush. The next start recovers the log as after a crash. */
   async abandon(): Promise<void> {
     this.#health.closed();
+    this.producers.table.release();
     this.#tail.clear();
     await this.#commit.exclusive(() => this.#segments.close());
   }
 
   /** A follower does not cache its batches, so that their buffer can be reused immediately. */
-  #appendAsFollower(records: Uint8Array, nextOffset: number): void {
+  #appendAsFollower(records: Uint8Array, nextOffset: number, isReplay: boolean): void {
     this.#tail.clear();
-    this.#append(records, nextOffset);
+    this.#append(records, nextOffset, isReplay);
   }
 
-  #append(records: Uint8Array, nextOffset: number): void {
+  #append(records: Uint8Array, nextOffset: number, isReplay = false): void {
     assert(!this.lifecycle.isTruncating, 'no append during a truncation');
     this.#health.assertWritable();
     const baseOffset = this.#bounds.logEndOffset;
     try {
       this.leaderEpochs.beforeAppend();
       const nowMs = (): number => this.#options.clock.wallMs();
-      if (mustRoll(this.#segments.active, records, nextOffset, this.#config, nowMs)) this.lifecycle.roll(baseOffset);
+      const config = this.#options.memory?.rollingOf(this.#config, this.#segments.count) ?? this.#config;
+      if (mustRoll(this.#segments.active, records, nextOffset, config, nowMs)) this.lifecycle.roll(baseOffset);
       this.#segments.active.write(records);
       if (this.#segments.active.isEmpty) this.#proveStart(records);
     } catch (error) {
@@ -452,7 +454,7 @@ export class PartitionLog {
     active.addBatches(records);
     assert(active.nextOffset === nextOffset, `the segment ends at ${active.nextOffset}, not ${nextOffset} (L1)`);
     this.#bounds.logEndOffset = nextOffset;
-    this.#aborted.add(this.producers.appended(records, this.#options.clock.wallMs()));
+    this.#aborted.add(this.producers.appended(records, this.#options.clock.wallMs(), isReplay));
     this.#journal.appended(records, this.#config['flush.before.ack']);
   }
 

@@ -17,6 +17,7 @@ import { LeaderEpochs, leaderEpochFile } from './leader-epochs.ts';
 import { isLeftover } from './leftover-files.ts';
 import type { LogConfig } from './log-config.ts';
 import { UnreadableError } from './log-errors.ts';
+import type { LogMemory } from './log-memory.ts';
 import { confirmedMarker, type LogStartSources, logStartOf } from './log-start.ts';
 import { LogStartMark } from './log-start-mark.ts';
 import type { LogDamage } from './log-types.ts';
@@ -35,6 +36,7 @@ export interface RecoveryOptions extends FileProofsOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly memory?: LogMemory | undefined;
   /** Must exist. */
   readonly directory: string;
   readonly config: Pick<LogConfig, 'index.interval.bytes'>;

@@ -13,7 +13,7 @@ import type { RemovalPermit } from './removal-permit.ts';
 import type { Segment } from './segment/segment.ts';
 import type { SegmentList } from './segment/segment-list.ts';
 import type { CleanedSegment } from './segment/segment-swap.ts';
-import { assertFreeSpace, isShortage } from './shortage.ts';
+import { assertFreeSpace, ignoreShortage, isShortage } from './shortage.ts';
 
 export interface SegmentLifecycleOptions {
   readonly disk: Disk;
@@ -173,6 +173,16 @@ export class SegmentLifecycle {
       const hasChanged = this.#bounds.truncations !== truncationsCount || old.some((segment) => segment.isGone);
       if (this.#health.state.kind !== 'open' || hasChanged) return false;
       return this.#cleanup.replace(old, cleaned, removals, this.#options.config()['file.delete.delay.ms']);
+    });
+  }
+
+  /** Saves the state of the producers if enough of it has changed. Throws `StorageError`. */
+  async checkpointProducers(expirationMs: number): Promise<void> {
+    const { producers } = this.#parts;
+    if (!producers.isCheckpointDue(this.#bounds.logEndOffset, this.#options.clock.monotonicMs(), expirationMs)) return;
+    await this.#exclusive(async () => {
+      if (!this.#isUsable) return;
+      await ignoreShortage(producers.checkpoint(this.#bounds.logEndOffset, this.#segments.snapshot()));
     });
   }
 

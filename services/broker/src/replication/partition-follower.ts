@@ -53,6 +53,7 @@ export class PartitionFollower {
         const appended = this.#log.followerAppender.append(records, {
           fetchOffset: this.#log.logEndOffset,
           epochMax: followed.leaderEpoch,
+          highWatermark: response.highWatermark,
         });
         if (appended.kind !== 'appended') {
           const isEmpty = this.#log.logStartOffset === this.#log.logEndOffset;
@@ -71,6 +72,7 @@ export class PartitionFollower {
     } finally {
       if (this.#log.logEndOffset > fetchOffset) this.#replica.appendedAsFollower();
     }
+    if (response.producersExpiredBelow) this.#log.producers.table.expireBelow(response.producersExpiredBelow);
     this.#isBehind = response.highWatermark > this.#log.logEndOffset;
     this.#replica.leaderResponded(response.highWatermark);
     if (response.logStartOffset > this.#log.logStartOffset) this.#deleteBefore(followed, response.logStartOffset);

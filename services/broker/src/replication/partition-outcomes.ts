@@ -52,6 +52,8 @@ export interface LeaderResponse {
   readonly logStartOffset: number;
   /** See `PartitionLog.removedBelow`. */
   readonly removedBelow?: number;
+  /** See `ProducerTable.expiredBelow`. */
+  readonly producersExpiredBelow?: number | undefined;
 }
 
 /** The result of appending a leader's response. `ignored`: the response was for an earlier role or fetch offset. */

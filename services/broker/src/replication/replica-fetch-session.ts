@@ -389,6 +389,8 @@ function responseWith(
   response.highWatermark = highWatermark;
   response.logStartOffset = localStartOffset;
   response.removedBelow = followed.partition.log.removedBelow;
+  const { expiredBelow } = followed.partition.log.producers.table;
+  if (position.fetchOffset < expiredBelow) response.producersExpiredBelow = expiredBelow;
   response.records = records as Uint8Array[];
   return response;
 }

@@ -3,12 +3,13 @@ import type { UnaryMethod } from '@naru/rpc';
 import type { ControllerCall } from '../controller/forwarder.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { Caller } from '../security/caller.ts';
-import { Access } from './authorization/access.ts';
+import { Access, RefusedAccess } from './authorization/access.ts';
 import { type Awaitable, mapAwaitable, type Rule } from './authorization/acl-rule.ts';
 import type { Needs } from './authorization/required-acls.ts';
 import { type ErrorHandler, type KafkaApi, type KafkaCaller, simpleApi } from './kafka/kafka-api.ts';
 import type { KafkaDependencies } from './kafka/kafka-dependencies.ts';
 import { unexpected } from './kafka/unexpected-error.ts';
+import type { Admission } from './limits/growth.ts';
 import type { RequestDependencies } from './request-dependencies.ts';
 
 /** `variant` describes how a request in Kafka's protocol differs from the gRPC request. */
@@ -31,6 +32,8 @@ interface Declaration<Request, Response, Variant> {
   /** Set if the response has the full state of an item each time the request names it. */
   readonly limitsRepeats?: true;
   readonly rule: Rule<Request, Response>;
+  /** Required if the request creates state that outlasts it. Runs after the rule. */
+  readonly admit?: Admission<Request>;
   readonly handle: Handler<Request, Response, Variant>;
   /** The call that the handler forwards to the controller. */
   readonly atController?: ControllerCall<Request, Response>;
@@ -79,12 +82,16 @@ export function defineApi<Request, Response, Variant = never>(
   method: UnaryMethod<Request, Response>,
   { handle, ...declared }: Declaration<NoInfer<Request>, NoInfer<Response>, Variant>,
 ): ClientApi<Request, Response, Variant> {
-  const { rule, audit, cost } = declared;
+  const { rule, admit, audit, cost } = declared;
   const { needs } = rule;
   const name = method.path.slice(method.path.lastIndexOf('/') + 1);
   const call: Handler<Request, Response, Variant> = (deps, request, caller, variant) => {
     const access = new Access(deps.authorizer, caller);
-    const result = rule.apply(access, request, (allowed) => handle(deps, allowed, caller, variant));
+    const serve = (admitted: Request): Awaitable<Response> => handle(deps, admitted, caller, variant);
+    const result = rule.apply(access, request, (allowed) => {
+      const refusal = admit?.(deps, allowed, caller);
+      return refusal ? rule.apply(new RefusedAccess(deps.authorizer, caller, refusal), allowed, serve) : serve(allowed);
+    });
     const log = deps.audit;
     if (audit === 'none' || log === undefined) return result;
     return mapAwaitable(result, (response) => {

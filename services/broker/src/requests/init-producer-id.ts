@@ -4,6 +4,7 @@ import { type ProducerIds, ProducerIdsUnavailableError } from '../metadata/produ
 import { theCluster } from './authorization/access.ts';
 import { type Need, need } from './authorization/required-acls.ts';
 import { defineApi } from './define-api.ts';
+import { admitTransactionalId } from './limits/growth.ts';
 import { smallCost } from './limits/request-costs.ts';
 import { fencedCode } from './transactions/kafka-errors.ts';
 import type { TransactionDependencies } from './transactions/transaction-dependencies.ts';
@@ -32,6 +33,7 @@ export const initProducerIdApi = defineApi(brokerMethods.initProducerId, {
       return refusal === undefined ? handle(request) : refused(errorCodes[refusal.error], refusal.message);
     },
   },
+  admit: admitTransactionalId,
   handle: ({ producerIds, transactions }, request, _, variant?: { acceptsExpired: boolean }) =>
     initProducerId(producerIds, transactions, request, variant),
   audit: 'none',

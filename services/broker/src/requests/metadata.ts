@@ -43,6 +43,7 @@ export const metadataApi = defineApi(brokerMethods.metadata, {
       });
     },
   },
+  admit: ({ memory }, _, caller) => void memory.noteClient(caller),
   handle: ({ admin }, request, { listener }) => metadata(admin, request, listener),
   audit: 'none',
 }).withKafka(

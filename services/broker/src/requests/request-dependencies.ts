@@ -3,6 +3,7 @@ import type { ReportedCondition } from '@naru/observability';
 import type { broker } from '@naru/rpc';
 import type { TurnScheduler } from '@naru/runtime';
 import type { BackupAdministration } from '../backup/administration.ts';
+import type { MemoryBudget } from '../memory/budget.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { Authorizer } from '../security/authorizer.ts';
@@ -27,6 +28,7 @@ export interface RequestDependencies {
   readonly audit: AuditLog | undefined;
   /** Undefined if users cannot sign in. */
   readonly signIn: SignIn | undefined;
+  readonly memory: MemoryBudget;
   readonly quotas: ClientQuotas;
   readonly scheduler: TurnScheduler;
   readonly produce: ProduceHandler;

@@ -33,6 +33,7 @@ export class ShareLeader {
   readonly options: ShareLeaderOptions;
   readonly counters = new ShareCounters();
   sessionsCount = 0;
+  partitionsCount = 0;
   readonly #budget = new CacheBudget();
   readonly #byGroup = new Map<string, Map<Partition, SharePartition>>();
   #isClosed = false;
@@ -76,12 +77,13 @@ export class ShareLeader {
     if (existing !== undefined) return existing;
     const ofGroup = this.#byGroup.get(groupId) ?? new Map<Partition, SharePartition>();
     const onClosed = (): void => {
-      ofGroup.delete(partition);
+      if (ofGroup.delete(partition)) this.partitionsCount--;
       if (ofGroup.size === 0) this.#byGroup.delete(groupId);
     };
     const options = { ...this.options, counters: this.counters, budget: this.#budget, onClosed };
     const opened = new SharePartition(options, groupId, partition, reset);
     this.#byGroup.set(groupId, ofGroup.set(partition, opened));
+    this.partitionsCount++;
     return opened;
   }
 

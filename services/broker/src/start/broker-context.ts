@@ -5,6 +5,8 @@ import type { BackupAdministration } from '../backup/administration.ts';
 import type { BackupStore } from '../backup/core/backup-store.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
+import type { LogMemory } from '../log/log-memory.ts';
+import type { MemoryBudget } from '../memory/budget.ts';
 import type { ClusterMembership } from '../metadata/membership.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { BrokerHealth } from '../observability/broker-conditions.ts';
@@ -30,6 +32,8 @@ export interface BrokerContext extends CoordinatorAccess {
   readonly requests: RequestMetrics;
   /** Undefined for a broker without a process of its own. */
   readonly load: ProcessLoad | undefined;
+  readonly memory: MemoryBudget;
+  readonly logMemory: LogMemory;
   readonly health: BrokerHealth;
   readonly failure: Failure;
   readonly parts: RunningParts;

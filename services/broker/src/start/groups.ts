@@ -43,6 +43,7 @@ export function coordinateGroups(
       brokerId === config['broker.id']
         ? countDeleted(replicas, request)
         : peers.call(brokerId, peerMethods.countDeleted, request, describeTimeoutMs),
+    memory: context.memory,
     isInternalTopic,
     hasAcls: config.access !== undefined,
     clock: runtime.clock,

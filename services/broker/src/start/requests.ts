@@ -1,6 +1,6 @@
 import { coordinatorStatus } from '@naru/coordinator-client';
 import type { LogThreshold } from '@naru/observability';
-import { type Rpc, type RpcHost, withReflection } from '@naru/rpc';
+import { peerMethods, type Rpc, type RpcHost, withReflection } from '@naru/rpc';
 import { TurnScheduler, workersOf } from '@naru/runtime';
 import { brokerConfigDefinition } from '../config/broker-config.ts';
 import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
@@ -14,18 +14,21 @@ import type { ListenerSet } from '../listeners/listener-set.ts';
 import type { SharedResources } from '../listeners/shared-resources.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
+import type { MemoryNeighbours } from '../observability/memory-neighbours.ts';
 import { ReplicaFetchServer } from '../replication/replica-fetch-server.ts';
 import { MetadataPropagation } from '../requests/admin/metadata-propagation.ts';
-import { followerDenial } from '../requests/authorization/inter-broker-acl.ts';
+import { followerDenial, interBrokerEntry } from '../requests/authorization/inter-broker-acl.ts';
 import { onlyFromBrokers } from '../requests/authorization/inter-broker-identity.ts';
 import { withDelegation } from '../requests/delegation.ts';
 import { FetchHandler } from '../requests/fetch/fetch.ts';
 import { ReplicaSelector } from '../requests/fetch/replica-selector.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import { kafkaRegistry } from '../requests/kafka/registry.ts';
+import { smallCost } from '../requests/limits/request-costs.ts';
 import { ResponseMemory } from '../requests/limits/response-memory.ts';
 import { ListOffsetsHandler } from '../requests/list-offsets.ts';
 import { ProduceHandler } from '../requests/produce/produce.ts';
+import type { DecodeLimits } from '../requests/produce/record-validation.ts';
 import type { RequestDependencies } from '../requests/request-dependencies.ts';
 import { controllerTable, peerTable, requestTable, shareProgressTable } from '../requests/request-table.ts';
 import { ShareSessions } from '../requests/shares/share-sessions.ts';
@@ -60,6 +63,7 @@ export interface ServingParts {
   readonly gate: BrokerGate;
   readonly logins: ReadonlyMap<string, AuthenticationRules>;
   readonly activity: Activity;
+  readonly neighbours: MemoryNeighbours;
   readonly logThreshold: LogThreshold | undefined;
 }
 
@@ -82,6 +86,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
   return {
     authorizer,
     audit: context.audit,
+    memory: context.memory,
     scheduler,
     signIn: signInOf(context, publisher, serving.logins),
     acls: aclsOf(context, cluster, serving.rpc, serving.replication.peers),
@@ -100,12 +105,10 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       deadlines,
       clock,
       timers: runtime.timers,
+      memory: context.memory,
       workers: workersOf(runtime),
       scheduler,
-      decodeLimits: {
-        batchBytesMax: config['batch.max.decoded.bytes'],
-        requestBytesMax: config['request.max.decoded.bytes'],
-      },
+      decodeLimits: decodeLimitsOf(context),
       transactions: serving.transactions.links,
     }),
     fetch: new FetchHandler({ authorizer, replicas, leaders, selector, deadlines, turnEnd, responseBytesMax }),
@@ -132,6 +135,10 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       logger: context.logger,
     },
   };
+}
+
+function decodeLimitsOf({ config }: BrokerContext): DecodeLimits {
+  return { batchBytesMax: config['batch.max.decoded.bytes'], requestBytesMax: config['request.max.decoded.bytes'] };
 }
 
 export type ClientResources = SharedResources & { readonly quotas: QuotaEnforcer };
@@ -233,7 +240,7 @@ function kafkaFront(
 
 function grpcHosts(
   { runtime, config, logger, requests }: BrokerContext,
-  { cluster, replication, control, transactions, rpc, gate, activity, backup }: ServingParts,
+  { cluster, replication, control, transactions, rpc, gate, activity, backup, neighbours }: ServingParts,
   handlers: RequestDependencies,
   shared: SharedResources,
 ): (isForBrokers: boolean) => RpcHost {
@@ -259,6 +266,7 @@ function grpcHosts(
       ...controllerTable(control.controller, authorizer),
       ...peerTable(cluster.publisher, transactions.peer, replication, authorizer),
       ...backup.table(authorizer),
+      interBrokerEntry(authorizer, peerMethods.reportMemory, smallCost, (report) => neighbours.receive(report)),
       ...activityTable(activity, authorizer),
       ...shareLeaderTable(handlers.shares.leader, authorizer),
     ],

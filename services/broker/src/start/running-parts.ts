@@ -24,6 +24,7 @@ const startOrder = [
   'transactions',
   'share partitions',
   'backup',
+  'memory budget',
   'leadership',
 ] as const;
 

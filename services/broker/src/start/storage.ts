@@ -83,6 +83,7 @@ export async function openStorage(
       return dynamic.get('producer.id.expiration.ms');
     },
     ...(config['log.cleaner.enable'] && { cleaner: cleanerSettings(dynamic) }),
+    memory: context.logMemory,
     highWatermarkOf,
     gate: () => late.gate?.start,
     onFailure: (_, error) => failStorage(context, error),

@@ -48,6 +48,7 @@ export function coordinateTransactions(
     clock,
     agreedMs: () => witnesses.agreedMs(),
     replicas,
+    memory: context.memory,
     settings: {
       timeoutMsMax: config['transaction.max.timeout.ms'],
       expirationMs: config['transactional.id.expiration.ms'],

@@ -1,9 +1,11 @@
 import type { Logger } from '@naru/observability';
-import { type Clock, sleep, type Timer, type Timers } from '@naru/runtime';
+import { type Clock, heapShares, longWorkOf, Slots, sleep, type Timer, type Timers } from '@naru/runtime';
+import type { MemoryBudget } from '../memory/budget.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { partitionOf } from './key-partition.ts';
+import type { Replay } from './state-log.ts';
 
 /** The coordinator state from one partition of an internal topic, during one leader epoch. */
 export interface Shard {
@@ -12,7 +14,7 @@ export interface Shard {
   readonly isActive: boolean;
   readonly isLoading: boolean;
   readonly isClosed: boolean;
-  load(): Promise<void>;
+  load(replay: Replay): Promise<void>;
   close(): void;
 }
 
@@ -23,6 +25,7 @@ export interface ShardsOptions<OwnShard extends Shard> {
   readonly publisher: MetadataPublisher;
   /** The owner calls `closed` when the shard has ended. */
   readonly open: (partition: Partition) => OwnShard;
+  readonly memory: Pick<MemoryBudget, 'measure'>;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -34,6 +37,8 @@ export type FoundShard<OwnShard> =
 
 const loadPollMs = 20;
 const reloadMs = 1_000;
+/** Until its tombstones are replayed, a log may hold much more than the state that remains. */
+const loadsMax = 3;
 
 /** The shards of an internal topic on this broker: one for each partition that it leads. */
 export class Shards<OwnShard extends Shard> {
@@ -42,6 +47,7 @@ export class Shards<OwnShard extends Shard> {
   /** The last leader epoch that this broker has closed for each partition. The metadata may still name that epoch. */
   readonly #closedEpochs = new Map<number, number>();
   readonly #reloads = new Set<Timer>();
+  readonly #loads = new Slots(loadsMax);
   #isClosed = false;
 
   constructor(options: ShardsOptions<OwnShard>) {
@@ -52,6 +58,11 @@ export class Shards<OwnShard extends Shard> {
   /** The shards that serve requests. */
   get active(): readonly OwnShard[] {
     return [...this.#shards.values()].filter((shard) => shard.isActive);
+  }
+
+  /** Includes the shards that are being loaded. */
+  get all(): Iterable<OwnShard> {
+    return this.#shards.values();
   }
 
   /** True while some partitions are being loaded, in which case `active` is incomplete. */
@@ -68,11 +79,22 @@ export class Shards<OwnShard extends Shard> {
     current?.close();
     const shard = open(partition);
     this.#shards.set(partition.index, shard);
-    shard.load().catch((error: unknown) => {
-      logger.error({ err: error, topic, partition: partition.index }, 'could not load the state of a coordinator');
-      shard.close();
-      this.#reloadLater(shard);
-    });
+    this.#loads
+      .run(() => shard.load(this.#replayOf(shard)))
+      .catch((error: unknown) => {
+        logger.error({ err: error, topic, partition: partition.index }, 'could not load the state of a coordinator');
+        shard.close();
+        this.#reloadLater(shard);
+      });
+  }
+
+  /** With a full heap, the load waits until state is freed or the leadership moves, and other clients continue. */
+  #replayOf(shard: OwnShard): Replay {
+    const { memory, timers } = this.#options;
+    return async (steps) => {
+      while (memory.measure() >= heapShares.full && !shard.isClosed) await sleep(timers, loadPollMs);
+      await longWorkOf(this.#options).run(steps);
+    };
   }
 
   /** A failed read does not end the leadership, so no other broker would take over the groups or transactions. */

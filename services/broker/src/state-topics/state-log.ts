@@ -1,7 +1,7 @@
 import { type KafkaErrorName, ProtocolError } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import { type BatchView, batchesOf, decodeRecords, RecordError, readMarker } from '@naru/record';
-import type { Clock, Deadlines, TurnEnd } from '@naru/runtime';
+import { type Clock, type Deadlines, releaseAll, retainAll, type Steps, type TurnEnd } from '@naru/runtime';
 import type { Partition } from '../replication/partition.ts';
 import type { Watcher } from '../replication/watchers.ts';
 import type { RecordCodec } from './record-codec.ts';
@@ -30,8 +30,12 @@ export interface StateLogOptions<StateRecord> {
   readonly onClosed: () => void;
 }
 
+/** Runs a part of a replay when the broker has the time and the memory for it. */
+export type Replay = (steps: Steps) => Promise<void>;
+
 /** Bytes read from the log at a time while loading. */
 const loadBytes = 1024 * 1024;
+const recordsPerStep = 500;
 
 /**
  * One partition of an internal topic, during one leader epoch of this broker. The state of its coordinator is a
@@ -49,6 +53,7 @@ export class StateLog<StateRecord> implements Watcher {
   readonly #options: StateLogOptions<StateRecord>;
   readonly #writes: WriteQueue<StateRecord>;
   readonly #loadEndOffset: number;
+  #replayedCount = 0;
   #phase: 'loading' | 'replayed' | 'active' | 'closed' = 'loading';
 
   constructor(options: StateLogOptions<StateRecord>) {
@@ -86,16 +91,17 @@ export class StateLog<StateRecord> implements Watcher {
     return this.partition.isLeader && this.partition.leaderEpoch === this.leaderEpoch;
   }
 
-  async load(): Promise<void> {
+  async load(replay: Replay): Promise<void> {
     const { logger, contents, clock } = this.#options;
     const startedMs = clock.monotonicMs();
     let offset = this.partition.log.logStartOffset;
-    while (offset < this.#loadEndOffset) {
+    while (offset < this.#loadEndOffset && !this.isClosed) {
       const result = await this.partition.readForFollower(offset, loadBytes);
       if (!this.#isCurrent) this.close();
       if (this.isClosed) return;
       if (result.kind === 'batches' && result.nextOffset > offset) {
-        for (const records of result.records) this.#replay(records);
+        retainAll(result.records);
+        await replay(this.#replay(result.records)).finally(() => releaseAll(result.records));
         offset = result.nextOffset;
       } else if (result.kind === 'out-of-range' && result.logStartOffset > offset) {
         // Old segments were deleted in the meantime.
@@ -106,16 +112,17 @@ export class StateLog<StateRecord> implements Watcher {
         return;
       }
     }
+    if (this.isClosed) return;
     const tookMs = clock.monotonicMs() - startedMs;
     logger.debug({ ...this.#label, endOffset: this.#loadEndOffset, tookMs }, `replayed the log of the ${contents}`);
     this.#phase = 'replayed';
     this.#advance();
   }
 
-  #replay(records: Uint8Array): void {
-    for (const batch of batchesOf(records)) {
+  *#replay(chunks: readonly Uint8Array[]): Steps {
+    for (const batch of chunks.values().flatMap((records) => batchesOf(records))) {
       try {
-        this.#replayBatch(batch);
+        yield* this.#replayBatch(batch);
       } catch (error) {
         if (!(error instanceof RecordError)) throw error;
         const offset = batch.header.baseOffset;
@@ -124,14 +131,17 @@ export class StateLog<StateRecord> implements Watcher {
     }
   }
 
-  #replayBatch({ header, bytes }: BatchView): void {
+  *#replayBatch({ header, bytes }: BatchView): Steps {
     if (header.isControl) {
       const marker = readMarker(bytes);
       if (marker !== undefined) this.#options.applyMarker?.(marker);
       return;
     }
     const producerId = header.isTransactional ? header.producerId : undefined;
-    for (const { offset, key, value } of decodeRecords(bytes)) this.#replayRecord(key, value, { offset, producerId });
+    for (const { offset, key, value } of decodeRecords(bytes)) {
+      this.#replayRecord(key, value, { offset, producerId });
+      if (++this.#replayedCount % recordsPerStep === 0) yield;
+    }
   }
 
   /**

@@ -17,9 +17,9 @@ export function nodeCommand(
   };
 }
 
-export const startCoordinator: CoordinatorStart = async (runtime, settings, { logger, metrics, onNotice }) => {
+export const startCoordinator: CoordinatorStart = async (runtime, settings, { logger, metrics, load, onNotice }) => {
   const { createCoordinator, parseCoordinatorConfig } = await import('@naru/coordinator');
-  const edges = { logger: logger.child({ part: 'coordinator' }), onNotice };
+  const edges = { logger: logger.child({ part: 'coordinator' }), load, onNotice };
   const coordinator = await createCoordinator(runtime, parseCoordinatorConfig(settings), edges);
   coordinator.publishConditions(metrics);
   return coordinator;

@@ -65,6 +65,17 @@ export const storageSettings = {
     min: 1,
     doc: 'How long a partition retains the state of an inactive idempotent producer, in milliseconds.',
   },
+  'producer.id.eviction.min.idle.ms': {
+    type: 'long',
+    default: 600_000,
+    min: 1,
+    doc: 'How long a producer must have been idle before a broker that lacks memory may remove its state, in milliseconds. Keep it above the `delivery.timeout.ms` of all producers.',
+  },
+  'memory.budget.bytes': {
+    type: 'long',
+    min: -1,
+    doc: 'The memory by which the broker decides when to warn, evict idle producers and refuse new state, in bytes. The default is the limit of its heap. With -1, the broker does none of these, and exits when its heap is full.',
+  },
 } as const satisfies Settings;
 
 export const compactionSettings = {

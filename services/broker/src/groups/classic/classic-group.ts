@@ -100,6 +100,11 @@ export class ClassicGroup {
     return this.#members.size;
   }
 
+  /** Whether the group may have members that its record lacks. */
+  get hasJoiningMembers(): boolean {
+    return this.#pendingIds.size > 0 || !(this.isEmpty || this.state === 'Stable');
+  }
+
   /** The group has no members, no pending member ids and no generation to remember. */
   get isBlank(): boolean {
     return this.#rebalance.state === 'Empty' && this.#rebalance.generation.number === 0 && this.#pendingIds.size === 0;

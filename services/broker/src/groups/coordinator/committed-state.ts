@@ -1,3 +1,4 @@
+import { itemBytes } from '../../memory/sizes.ts';
 import type { Marker, Origin } from '../../state-topics/transactional-writes.ts';
 import { LossTable } from '../losses/loss-table.ts';
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
@@ -8,6 +9,7 @@ import { isOfStreamsGroup } from '../records/streams-group-records.ts';
 import { ServerAssignedGroupState } from '../server-assigned/group-state.ts';
 import { ShareGroupState } from '../share/group-state.ts';
 import { StreamsGroupState } from '../streams/group-state.ts';
+import { Footprint, offsetBytes } from './footprint.ts';
 import { PendingTransactionalOffsets } from './pending-transactional-offsets.ts';
 
 export interface CommittedOffset {
@@ -37,6 +39,7 @@ export class CommittedState {
   readonly losses = new LossTable();
   /** Called before a record takes effect. */
   onApplying: ((record: GroupRecord, isOfTransaction: boolean) => void) | undefined;
+  readonly footprint = new Footprint();
   /** Called after a record has taken effect. */
   onApplied: ((record: GroupRecord) => void) | undefined;
 
@@ -117,9 +120,12 @@ export class CommittedState {
   #store(record: GroupRecord): void {
     switch (record.kind) {
       case 'loss':
+        this.footprint.groupsBytes += itemBytes.loss * ((record.value ? 1 : 0) - (this.losses.get(record) ? 1 : 0));
         this.losses.apply(record);
         return;
       case 'group':
+        this.footprint.countClassic(record.group, this.#classicGroups.get(record.group), -1);
+        this.footprint.countClassic(record.group, record.value, 1);
         if (record.value === null) this.#classicGroups.delete(record.group);
         else this.#classicGroups.set(record.group, record.value);
         return;
@@ -128,6 +134,7 @@ export class CommittedState {
         else this.#setOffset(record.group, record.topic, record.partition, record.value);
         return;
       default:
+        this.footprint.countMerged(record);
         if (isOfShareGroup(record)) applyToGroup(this.#shareGroups, ShareGroupState, record);
         else if (isOfStreamsGroup(record)) applyToGroup(this.#streamsGroups, StreamsGroupState, record);
         else applyToGroup(this.#serverAssignedGroups, ServerAssignedGroupState, record);
@@ -137,15 +144,23 @@ export class CommittedState {
   #setOffset(group: string, topic: string, partition: number, value: OffsetCommitValue): void {
     const topics = this.#offsets.get(group) ?? new Map<string, Map<number, OffsetCommitValue>>();
     const partitions = topics.get(topic) ?? new Map<number, OffsetCommitValue>();
+    if (topics.size === 0) this.footprint.groupsBytes += itemBytes.offsetTable + group.length;
+    if (partitions.size === 0) this.footprint.groupsBytes += itemBytes.offsetTable;
+    this.footprint.groupsBytes += offsetBytes(value) - offsetBytes(partitions.get(partition));
     this.#offsets.set(group, topics.set(topic, partitions.set(partition, value)));
   }
 
   #removeOffset(group: string, topic: string, partition: number): void {
     const topics = this.#offsets.get(group);
     const partitions = topics?.get(topic);
+    this.footprint.groupsBytes -= offsetBytes(partitions?.get(partition));
     partitions?.delete(partition);
-    if (partitions?.size === 0) topics?.delete(topic);
-    if (topics?.size === 0) this.#offsets.delete(group);
+    if (partitions?.size !== 0) return;
+    topics?.delete(topic);
+    this.footprint.groupsBytes -= itemBytes.offsetTable;
+    if (topics?.size !== 0) return;
+    this.#offsets.delete(group);
+    this.footprint.groupsBytes -= itemBytes.offsetTable + group.length;
   }
 }
 

@@ -13,6 +13,7 @@ import {
   unreachable,
 } from '@naru/runtime';
 import type { Workers } from '@naru/runtime/workers';
+import type { MemoryBudget } from '../../memory/budget.ts';
 import { brokersWithout } from '../../metadata/features.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -49,6 +50,7 @@ import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 export interface GroupCoordinatorOptions extends ShareLeaderAccess, DeletionAccess {
   readonly brokerId: number;
   readonly replicas: ReplicaManager;
+  readonly memory: MemoryBudget;
   readonly publisher: MetadataPublisher;
   readonly settings: GroupCoordinatorSettings;
   readonly isInternalTopic: (name: string) => boolean;
@@ -160,6 +162,10 @@ export class GroupCoordinator {
   /** The shards that serve requests. */
   get shards(): readonly GroupShard[] {
     return this.#shards.active;
+  }
+
+  get allShards(): Iterable<GroupShard> {
+    return this.#shards.all;
   }
 
   /** True while some partitions are being loaded, in which case `shards` is incomplete. */

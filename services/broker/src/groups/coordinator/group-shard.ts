@@ -2,7 +2,7 @@ import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import { Alarm, type Clock, type Deadlines, longWorkOf, type Steps, type Timers, type TurnEnd } from '@naru/runtime';
 import type { Partition } from '../../replication/partition.ts';
-import { StateLog } from '../../state-topics/state-log.ts';
+import { type Replay, StateLog } from '../../state-topics/state-log.ts';
 import type { Marker, TransactionOfWrite } from '../../state-topics/transactional-writes.ts';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { ClassicGroup } from '../classic/classic-group.ts';
@@ -113,8 +113,8 @@ export class GroupShard {
     return this.#log.isClosed;
   }
 
-  load(): Promise<void> {
-    return this.#log.load();
+  load(replay: Replay): Promise<void> {
+    return this.#log.load(replay);
   }
 
   /** Abandons `work` at the end of the leader epoch. */

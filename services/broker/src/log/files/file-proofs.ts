@@ -118,6 +118,18 @@ export class FileProofs {
     await this.#options.disk.replaceFile(this.#pathOf(file), content);
   }
 
+  /** Like `write`, for a file whose old content is also correct. A crash leaves one of the two with its proof. */
+  async rewrite(file: string, end: EndOffset, content: Uint8Array): Promise<void> {
+    const { disk, directory } = this.#options;
+    const proof = { epoch: this.#epochBefore(end), checksum: crc32c(content) };
+    this.#proofs.set(file, [...this.#of(file), proof]);
+    this.#unwritten.push(this.#markOf(file, proof));
+    await this.persist();
+    await disk.syncDirectory(directory);
+    await disk.replaceFile(this.#pathOf(file), content);
+    await this.#removeAll(this.#withdraw(file, ({ checksum }) => checksum !== proof.checksum));
+  }
+
   /** Removes a derived file. Durable after a sync of the directory. */
   remove(file: string): Promise<void> {
     return this.#removeAll([file, ...this.#withdraw(file)]);

@@ -10,7 +10,7 @@ import {
 } from '@naru/record';
 import { groupBy } from '@naru/runtime';
 import type { Decided } from '../transactions/last-stable-offset.ts';
-import { type ProducerEntry, runsPerProducerMax, type SequenceRun } from './producer-state.ts';
+import { type ProducerEntry, runsPerProducerMax } from './producer-state.ts';
 
 /**
  * Kafka's producer snapshot, version 1 (ProducerStateManager). Numbers are big endian:
@@ -29,6 +29,9 @@ import { type ProducerEntry, runsPerProducerMax, type SequenceRun } from './prod
  * A transaction whose marker may not be replicated yet still limits the last stable offset (T4). It has an entry before
  * the producer's other entries, with last sequence -1 and the marker's offset as last offset. Readers that do not
  * support such entries find no run in them, and read all other fields from the last entry.
+ *
+ * Those readers also skip the first entry of each producer, which has last sequence -1 and no transaction. It holds the
+ * last offset and the timestamp of the producer's last batch. The other entries have the time of its append.
  */
 const version = 1;
 const crcAt = 2;
@@ -43,28 +46,33 @@ export function encodeProducerSnapshot(
   unreplicated: Iterable<Decided> = [],
 ): Uint8Array {
   const decided = groupBy([...unreplicated], ({ producerId }) => producerId);
-  const rows: (readonly [producer: ProducerEntry, run: SequenceRun | undefined, markerOffset?: number])[] = [];
-  for (const producer of producers) {
-    for (const { firstOffset, markerOffset } of decided.get(producer.producerId) ?? [])
-      rows.push([{ ...producer, lastSequence: noSequence, transactionStart: firstOffset }, undefined, markerOffset]);
-    if (producer.runs.length === 0) rows.push([producer, undefined]);
-    for (const run of producer.runs) rows.push([producer, run]);
-  }
-  const bytes = Buffer.alloc(entriesAt + rows.length * entryBytes);
+  const all = [...producers];
+  let count = 0;
+  for (const { producerId, runs } of all) count += 1 + (decided.get(producerId)?.length ?? 0) + (runs.length || 1);
+  const bytes = Buffer.alloc(entriesAt + count * entryBytes);
   writeInt16(bytes, 0, version);
-  writeInt32(bytes, countAt, rows.length);
-  let at = entriesAt;
-  for (const [producer, run, markerOffset = noOffset] of rows) {
-    const delta = (run?.recordsCount ?? 1) - 1;
+  writeInt32(bytes, countAt, count);
+  let at = entriesAt - entryBytes;
+  const add = (producer: ProducerEntry, lastSequence: number, lastOffset: number, transactionStart: number): void => {
+    at += entryBytes;
     writeInt64(bytes, at, producer.producerId);
     writeInt16(bytes, at + 8, producer.epoch);
-    writeInt32(bytes, at + 10, run === undefined ? producer.lastSequence : sequenceAfter(run.firstSequence, delta));
-    writeInt64(bytes, at + 14, run === undefined ? markerOffset : run.baseOffset + delta);
-    writeInt32(bytes, at + 22, delta);
+    writeInt32(bytes, at + 10, lastSequence);
+    writeInt64(bytes, at + 14, lastOffset);
     writeInt64(bytes, at + 26, Math.floor(producer.lastActiveMs));
     writeInt32(bytes, at + 34, producer.coordinatorEpoch);
-    writeInt64(bytes, at + 38, producer.transactionStart);
-    at += entryBytes;
+    writeInt64(bytes, at + 38, transactionStart);
+  };
+  for (const producer of all) {
+    const { producerId, runs, transactionStart } = producer;
+    add(producer, noSequence, producer.lastOffset, noOffset);
+    writeInt64(bytes, at + 26, producer.lastTimestampMs);
+    for (const each of decided.get(producerId) ?? []) add(producer, noSequence, each.markerOffset, each.firstOffset);
+    if (runs.length === 0) add(producer, producer.lastSequence, noOffset, transactionStart);
+    for (const { firstSequence, recordsCount, baseOffset } of runs) {
+      add(producer, sequenceAfter(firstSequence, recordsCount - 1), baseOffset + recordsCount - 1, transactionStart);
+      writeInt32(bytes, at + 22, recordsCount - 1);
+    }
   }
   writeInt32(bytes, crcAt, crc32c(bytes.subarray(countAt)));
   return bytes;
@@ -76,19 +84,19 @@ export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | und
   if (readInt32(bytes, crcAt) >>> 0 !== crc32c(bytes.subarray(countAt))) return undefined;
   const count = readInt32(bytes, countAt);
   if (count < 0 || bytes.length !== entriesAt + count * entryBytes) return undefined;
-  const producers = new Map<number, ProducerEntry & { readonly runs: SequenceRun[] }>();
+  const producers = new Map<number, Row>();
   for (let at = entriesAt; at < bytes.length; at += entryBytes) {
     const row = readRow(bytes, at);
     if (row === undefined) return undefined;
     const before = producers.get(row.producerId);
     // A newer epoch starts with no runs. Within an epoch, runs are consecutive.
     const runs = before !== undefined && before.epoch === row.epoch ? before.runs : [];
-    if (row.run !== undefined) runs.push(row.run);
     // No writer puts an entry without a run after a run, whose last sequence it would contradict.
-    else if (runs.length > 0) return undefined;
-    if (runs.length > runsPerProducerMax) runs.shift();
-    const { run: _, ...producer } = row;
-    producers.set(row.producerId, { ...producer, runs });
+    if (runs.length > 0 && row.runs.length === 0) return undefined;
+    if (runs.length > 0) row.runs = [...runs, ...row.runs].slice(-runsPerProducerMax);
+    row.lastTimestampMs = (before ?? row).lastTimestampMs;
+    row.lastOffset = Math.max(row.lastOffset, before?.lastOffset ?? noOffset);
+    producers.set(row.producerId, row);
   }
   return [...producers.values()];
 }
@@ -104,10 +112,9 @@ export function unreplicatedIn(bytes: Uint8Array): Decided[] {
   return found;
 }
 
-function readRow(
-  bytes: Uint8Array,
-  at: number,
-): (Omit<ProducerEntry, 'runs'> & { readonly run: SequenceRun | undefined }) | undefined {
+type Row = { -readonly [Field in keyof ProducerEntry]: ProducerEntry[Field] };
+
+function readRow(bytes: Uint8Array, at: number): Row | undefined {
   const producerId = readInt64(bytes, at);
   const epoch = readInt16(bytes, at + 8);
   const lastSequence = readInt32(bytes, at + 10);
@@ -137,6 +144,15 @@ function readRow(
     recordsCount: delta + 1,
     baseOffset: lastOffset - delta,
   };
-  const transaction = { coordinatorEpoch, transactionStart };
-  return { producerId, epoch, lastSequence, lastActiveMs, ...transaction, run: hasRun ? run : undefined };
+  return {
+    producerId,
+    epoch,
+    lastSequence,
+    lastActiveMs,
+    lastTimestampMs: lastActiveMs,
+    lastOffset,
+    coordinatorEpoch,
+    transactionStart,
+    runs: hasRun ? [run] : [],
+  };
 }

@@ -25,7 +25,9 @@ async function opened(seed: string): Promise<{ world: LogWorld; log: PartitionLo
 
 /** The state without the time of the last write, which comes from the clock and not from the log. */
 function comparable(state: ProducerState): unknown {
-  return [...state.entries()].map(({ lastActiveMs: _, ...entry }) => entry).sort((a, b) => a.producerId - b.producerId);
+  return [...state.table.values()]
+    .map(({ lastActiveMs: _, isReplayed: _replayed, hasAllRuns: _all, ...entry }) => entry)
+    .sort((a, b) => a.producerId - b.producerId);
 }
 
 function snapshots(world: LogWorld): string[] {

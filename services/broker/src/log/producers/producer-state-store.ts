@@ -8,19 +8,24 @@ import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
 import { ignoreFullDisk } from '../shortage.ts';
 import { decodeProducerSnapshot, encodeProducerSnapshot, unreplicatedIn } from './producer-snapshot-format.ts';
 import { ProducerState } from './producer-state.ts';
+import type { ProducerAccount } from './producer-table.ts';
 
 export const producerSnapshotSuffix = '.snapshot';
+/** A checkpoint is due after this many changes of producers, or after this part of their expiration time. */
+const checkpointAfter = { changesMin: 32, changedShare: 1 / 8, expirationShare: 1 / 24 };
 
 export interface ProducerStateStoreOptions {
   readonly disk: Disk;
   readonly logger: Logger;
   readonly directory: string;
+  readonly memory?: ProducerAccount | undefined;
 }
 
 /**
  * The producer state of a log and its snapshot files. `<offset>.snapshot` holds the state before the batch at `offset`.
  * A snapshot is taken whenever a segment is rolled and, unless the active segment is very small, at a clean shutdown,
- * so that opening the log reads only the batches after the newest snapshot.
+ * so that opening the log reads only the batches after the newest snapshot. The batches do not say when they were
+ * appended, so checkpoints in between keep a crash from bringing expired producers back.
  *
  * A snapshot must never reflect batches that are not in the log. Otherwise new batches at the same offsets would be
  * rejected or, worse, mistaken for duplicates. A truncation therefore first removes every later snapshot durably, and
@@ -28,7 +33,7 @@ export interface ProducerStateStoreOptions {
  * because the state is rebuilt from the batches.
  */
 export class ProducerStateStore {
-  readonly state = new ProducerState();
+  readonly state: ProducerState;
   readonly #options: ProducerStateStoreOptions;
   readonly #proofs: FileProofs;
   /** Offsets of the snapshot files, ascending. */
@@ -37,8 +42,11 @@ export class ProducerStateStore {
   #position = 0;
   /** Snapshots that were taken but not written yet. */
   #pending: { readonly offset: number; readonly content: Uint8Array }[] = [];
+  /** When a check first found the newest snapshot outdated. */
+  #outdatedMs: number | undefined;
 
   constructor(options: ProducerStateStoreOptions, proofs: FileProofs) {
+    this.state = new ProducerState(options.memory);
     this.#proofs = proofs;
     this.#options = options;
   }
@@ -58,7 +66,7 @@ export class ProducerStateStore {
    */
   observe(header: BatchHeader, batch: Uint8Array, clock: Clock): void {
     if (header.baseOffset !== this.#position) return;
-    this.state.appended(batch, clock.wallMs());
+    this.state.appended(batch, clock.wallMs(), true);
     this.#position = header.lastOffset + 1;
   }
 
@@ -77,8 +85,42 @@ export class ProducerStateStore {
   take(offset: number): void {
     const newest = this.#pending.at(-1)?.offset ?? this.#offsets.at(-1) ?? -1;
     if (offset <= newest) return;
-    const content = encodeProducerSnapshot(this.state.entries(), this.state.transactions.unreplicated);
-    this.#pending.push({ offset, content });
+    this.#pending.push({ offset, content: this.#encode() });
+  }
+
+  #encode(): Uint8Array {
+    this.#outdatedMs = undefined;
+    this.state.table.changesCount = 0;
+    return encodeProducerSnapshot(this.state.entries(), this.state.transactions.unreplicated);
+  }
+
+  isCheckpointDue(logEndOffset: number, nowMs: number, expirationMs: number): boolean {
+    const { size, changesCount } = this.state.table;
+    const { changesMin, changedShare, expirationShare } = checkpointAfter;
+    if (changesCount >= Math.max(changesMin, changedShare * size)) return true;
+    if (size === 0 || this.#offsets.at(-1) === logEndOffset) return false;
+    this.#outdatedMs ??= nowMs;
+    return nowMs - this.#outdatedMs >= expirationShare * expirationMs;
+  }
+
+  /**
+   * Writes a snapshot at the log end, and removes older checkpoints. The previous one stays, because a truncation may
+   * remove the new one. Must not run during a sync or a truncation. Throws `DiskError`.
+   */
+  async checkpoint(logEndOffset: number, segments: readonly Segment[]): Promise<void> {
+    if (this.#offsets.at(-1) === logEndOffset) {
+      return this.#proofs.rewrite(nameOf(logEndOffset), logEndOffset, this.#encode());
+    }
+    // Snapshots would accumulate in memory while the disk is full.
+    if (this.#pending.length === 0) this.take(logEndOffset);
+    await this.persist();
+    const starts = new Set(segments.map(({ baseOffset }) => baseOffset));
+    // The oldest snapshot may be the only one from which the aborted transactions of its segment can be rebuilt.
+    for (const offset of this.#offsets.slice(1, -2)) {
+      if (starts.has(offset) || offset >= logEndOffset) continue;
+      await this.#proofs.remove(nameOf(offset));
+      this.#offsets = this.#offsets.filter((each) => each !== offset);
+    }
   }
 
   /** Writes the snapshots that were taken. Throws `DiskError`. */
@@ -153,7 +195,7 @@ export class ProducerStateStore {
     const from = await this.#loadNewest(this.state);
     for (const segment of segments) {
       const bad = await visitBatches(segment, { from, end: logEndOffset }, (batch) => {
-        this.state.appended(batch, clock.wallMs());
+        this.state.appended(batch, clock.wallMs(), true);
       });
       if (bad !== undefined) return { ...bad, file: segment.path(logSuffix) };
     }
@@ -169,13 +211,19 @@ export class ProducerStateStore {
     segment: Segment,
     segments: readonly Segment[],
   ): Promise<{ readonly aborted: AbortedTransaction[]; readonly damage?: LogDamage }> {
-    const state = new ProducerState();
+    // Only open transactions matter here, and those are never evicted.
+    const state = new ProducerState({
+      producersCount: 0,
+      evictedCount: 0,
+      retryMs: 0,
+      replayedIdleMsMax: () => Number.NEGATIVE_INFINITY,
+    });
     const range = { from: await this.#loadNewest(state, segment.baseOffset), end: segment.nextOffset };
     const before = segments.filter(({ baseOffset }) => baseOffset < segment.baseOffset);
     const aborted: AbortedTransaction[] = [];
     for (const each of [...before, segment]) {
       const bad = await visitBatches(each, range, (batch) => {
-        const found = state.appended(batch, 0);
+        const found = state.appended(batch, 0, true);
         if (each === segment) aborted.push(...found);
       });
       if (bad !== undefined) return { aborted, damage: { ...bad, file: each.path(logSuffix) } };

@@ -3,7 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type ProducerBatchFields, producerBatch, producerBatches } from '../testing/producer-batches.ts';
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot-format.ts';
-import { expiredProducersMax, ProducerState, runsPerProducerMax } from './producer-state.ts';
+import { ProducerState, runsPerProducerMax } from './producer-state.ts';
+import { expiredProducersMax } from './producer-table.ts';
 
 const day = 86_400_000;
 
@@ -121,9 +122,9 @@ describe('KIP-98: how a leader handles a batch of an idempotent producer', () =>
   test('rows 40, 41: a producer whose state expired continues; it expires by time, not with the log', () => {
     const partition = new Partition();
     partition.send(of(0, 4));
-    partition.state.expire(day - 1, day);
+    Array.from(partition.state.expire(day - 1, day));
     expect(partition.send(of(0, 4))).toEqual([0]);
-    partition.state.expire(day, day);
+    Array.from(partition.state.expire(day, day));
     expect(partition.send(of(0, 4)), 'the offset is forgotten, not that it was there').toEqual([-1]);
     expect(partition.send(of(5))).toBe('out-of-order-sequence');
     expect(partition.send(of(4))).toEqual([4]);
@@ -136,7 +137,7 @@ describe('KIP-98: how a leader handles a batch of an idempotent producer', () =>
       partition.nowMs = id;
       partition.send(of(0, 1, 0, id));
     }
-    partition.state.expire(day * 2, day);
+    Array.from(partition.state.expire(day * 2, day));
     expect(partition.state.size).toBe(expiredProducersMax);
     expect(partition.send(of(1, 1, 0, 0))).toBe('unknown-producer-id');
     expect(partition.send(of(1, 1, 0, 1))).toEqual([expiredProducersMax + 1]);

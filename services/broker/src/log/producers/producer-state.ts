@@ -12,9 +12,11 @@ import {
   sequenceDistance,
   type TransactionMarker,
 } from '@naru/record';
+import { LazySet, type Steps } from '@naru/runtime';
 import type { AbortedTransaction } from '../log-types.ts';
 import { type Decided, UndecidedTransactions } from '../transactions/last-stable-offset.ts';
 import { type VerificationGuard, Verifications } from '../transactions/verifications.ts';
+import { lastWriteMs, type Producer, type ProducerAccount, ProducerTable } from './producer-table.ts';
 
 /** The number of runs retained per producer. Kafka retains five batches, and every run has at least one batch. */
 export const runsPerProducerMax = 5;
@@ -23,11 +25,6 @@ export const runsPerProducerMax = 5;
  * newer sequence numbers can be distinguished.
  */
 const runRecordsMax = 2 ** 27;
-/** The maximum number of producers per partition. Above this limit, the least recently active producers are evicted. */
-export const producersMax = 100_000;
-/** The number of expired producers whose epoch and last sequence number are retained (row 40). */
-export const expiredProducersMax = 1_000;
-
 /** Batches of one producer that are contiguous in both sequence numbers and offsets. */
 export interface SequenceRun {
   readonly firstSequence: number;
@@ -45,6 +42,10 @@ export interface ProducerEntry {
    * be arbitrary.
    */
   readonly lastActiveMs: number;
+  /** The highest timestamp in the producer's last batch, which is the same on all replicas. */
+  readonly lastTimestampMs: number;
+  /** The last offset of the producer's last batch or marker, or -1 if an earlier release has not recorded it. */
+  readonly lastOffset: number;
   readonly runs: readonly SequenceRun[];
   /** The highest coordinator epoch in the producer's transaction markers, or -1 if it has none. */
   readonly coordinatorEpoch: number;
@@ -104,20 +105,6 @@ const unknownOffset = -1;
 const none = -1;
 const nothingAborted: readonly AbortedTransaction[] = [];
 
-interface Producer {
-  epoch: number;
-  lastSequence: number;
-  lastActiveMs: number;
-  runs: { firstSequence: number; recordsCount: number; baseOffset: number }[];
-  /**
-   * Whether the runs cover everything that the producer has written to this partition in this epoch. If so, earlier
-   * sequence numbers were never written and must not be treated as duplicates.
-   */
-  hasAllRuns: boolean;
-  coordinatorEpoch: number;
-  transactionStart: number;
-}
-
 /**
  * The sequence numbers that each idempotent producer has written to a partition, with their offsets (KIP-98). This
  * class performs no I/O.
@@ -132,12 +119,19 @@ interface Producer {
  * The open transaction of a producer begins with its first transactional batch and ends with its next marker.
  */
 export class ProducerState {
-  readonly #producers = new Map<number, Producer>();
+  /** Decides which producers are retained. */
+  readonly table: ProducerTable;
   readonly transactions = new UndecidedTransactions();
+  /** The producers with an open transaction. */
+  readonly #open = new LazySet<Producer>();
   readonly #verifications = new Verifications();
 
+  constructor(account?: ProducerAccount) {
+    this.table = new ProducerTable(account);
+  }
+
   get size(): number {
-    return this.#producers.size;
+    return this.table.size;
   }
 
   /**
@@ -160,7 +154,7 @@ export class ProducerState {
     const id = readInt64(records, batchLayout.producerId);
     if (id < 0 || !isTransactional(records)) return undefined;
     const epoch = readInt16(records, batchLayout.producerEpoch);
-    const known = this.#producers.get(id);
+    const known = this.table.get(id);
     if (known !== undefined && (epoch < known.epoch || isOpenFor(known, epoch))) return undefined;
     const verdict = this.#checkSequence(records);
     if (verdict.kind === 'duplicate' && verdict.newFrom === records.length) return undefined;
@@ -170,25 +164,24 @@ export class ProducerState {
 
   /** Whether a producer has an open transaction and has written nothing since this time. */
   hasOpenTransactionBefore(timeMs: number): boolean {
-    if (this.transactions.openCount === 0) return false;
-    for (const { transactionStart, lastActiveMs } of this.#producers.values()) {
-      if (transactionStart !== none && lastActiveMs < timeMs) return true;
+    for (const producer of this.#open) {
+      if (lastWriteMs(producer) < timeMs) return true;
     }
     return false;
   }
 
   knows(producerId: number): boolean {
-    return this.#producers.has(producerId);
+    return this.table.get(producerId) !== undefined;
   }
 
   /** The highest coordinator epoch in the markers of the producer; -1 without one. */
   coordinatorEpochOf(producerId: number): number {
-    return this.#producers.get(producerId)?.coordinatorEpoch ?? none;
+    return this.table.get(producerId)?.coordinatorEpoch ?? none;
   }
 
   /** Returns the next sequence number that is expected from the producer in this epoch. */
   nextSequence(producerId: number, epoch: number): number {
-    const known = this.#producers.get(producerId);
+    const known = this.table.get(producerId);
     return known?.epoch === epoch ? sequenceAfter(known.lastSequence, 1) : 0;
   }
 
@@ -201,7 +194,7 @@ export class ProducerState {
 
   /** Whether the leader can append this marker. */
   checkMarker({ producerId, producerEpoch, coordinatorEpoch, raisesEpoch = false }: MarkerRequest): MarkerVerdict {
-    const known = this.#producers.get(producerId);
+    const known = this.table.get(producerId);
     if (known === undefined) return 'written';
     // Without an open transaction, the same epoch means that the marker is repeated.
     const isLateCopy = raisesEpoch && isOpenFor(known, producerEpoch);
@@ -215,7 +208,7 @@ export class ProducerState {
     const id = readInt64(records, batchLayout.producerId);
     if (id < 0) return undefined;
     const epoch = readInt16(records, batchLayout.producerEpoch);
-    const known = this.#producers.get(id);
+    const known = this.table.get(id);
     if (known !== undefined && known.transactionStart !== none) {
       return isOfTransaction && known.epoch === epoch ? undefined : refused('invalid-transaction-state');
     }
@@ -230,7 +223,7 @@ export class ProducerState {
     const producerId = readInt64(records, batchLayout.producerId);
     if (producerId < 0) return checkWithoutProducerId(records);
     const epoch = readInt16(records, batchLayout.producerEpoch);
-    const known = this.#producers.get(producerId);
+    const known = this.table.get(producerId);
     if (epoch < 0) return refused('invalid-producer-fields');
     if (known !== undefined && epoch < known.epoch) return refused('invalid-producer-epoch');
     const producer = known?.epoch === epoch ? known : undefined;
@@ -273,57 +266,62 @@ export class ProducerState {
    */
   acceptUnknown(records: Uint8Array): void {
     const producerId = readInt64(records, batchLayout.producerId);
-    if (this.#producers.has(producerId)) return;
+    if (this.knows(producerId)) return;
     const epoch = readInt16(records, batchLayout.producerEpoch);
     const lastSequence = sequenceAfter(readInt32(records, batchLayout.baseSequence), -1);
     // The producer's next append sets the time.
-    this.#add(producerId, { ...newProducer(epoch, 0), lastSequence });
+    this.table.add(producerId, epoch).lastSequence = lastSequence;
   }
 
   /**
    * Updates the state with batches that have been appended and have their offsets. The batches are not checked, because
-   * the log is authoritative. Returns the transactions that they abort.
+   * the log is authoritative. Returns the transactions that they abort. `isReplay` means that the leader may have
+   * appended the batches long ago.
    */
-  appended(records: Uint8Array, nowMs: number): readonly AbortedTransaction[] {
+  appended(records: Uint8Array, nowMs: number, isReplay = false): readonly AbortedTransaction[] {
     let aborted = nothingAborted;
     for (let at = 0; at < records.length; at += batchSizeAt(records, at) as number) {
       // Checks the sign bit of the producer id, because most batches have no producer id.
       if ((records[at + batchLayout.producerId] as number) & 0x80) continue;
       if (((records[at + batchLayout.attributes + 1] as number) & attributeBits.control) === 0) {
-        this.#learn(records, at, nowMs);
-        continue;
+        if (!this.#learn(records, at)) continue;
+      } else {
+        const marker = readMarker(records.subarray(at, at + (batchSizeAt(records, at) as number)));
+        if (marker === undefined) continue;
+        const ended = this.#end(marker, readInt64(records, at));
+        if (ended !== undefined) aborted = [...aborted, ended];
       }
-      const marker = readMarker(records.subarray(at, at + (batchSizeAt(records, at) as number)));
-      const ended = marker && this.#end(marker, readInt64(records, at), nowMs);
-      if (ended !== undefined) aborted = [...aborted, ended];
+      this.table.wrote(records, at, nowMs, isReplay);
     }
     return aborted;
   }
 
-  #learn(records: Uint8Array, at: number, nowMs: number): void {
+  /** Returns whether the batch has changed the state. */
+  #learn(records: Uint8Array, at: number): boolean {
     const producerId = readInt64(records, at + batchLayout.producerId);
     const epoch = readInt16(records, at + batchLayout.producerEpoch);
     const baseSequence = readInt32(records, at + batchLayout.baseSequence);
     const baseOffset = readInt64(records, at);
     const recordsCount = readInt32(records, at + batchLayout.lastOffsetDelta) + 1;
-    if (baseSequence < 0) return;
-    const producer = this.#producers.get(producerId) ?? this.#add(producerId, newProducer(epoch, nowMs));
-    if (epoch < producer.epoch) return;
+    if (baseSequence < 0) return false;
+    const producer = this.table.get(producerId) ?? this.table.add(producerId, epoch);
+    if (epoch < producer.epoch) return false;
     const follows = epoch === producer.epoch && baseSequence === sequenceAfter(producer.lastSequence, 1);
     addRun(producer, { firstSequence: baseSequence, recordsCount, baseOffset }, follows);
     producer.epoch = epoch;
     producer.lastSequence = sequenceAfter(baseSequence, recordsCount - 1);
-    producer.lastActiveMs = nowMs;
-    if (producer.transactionStart !== none || !isTransactional(records, at)) return;
+    if (producer.transactionStart !== none || !isTransactional(records, at)) return true;
     producer.transactionStart = baseOffset;
     this.transactions.began(baseOffset);
+    this.#open.add(producer);
     this.#verifications.forget(producerId);
+    return true;
   }
 
   /** Returns the transaction that the marker aborts, if it had records here. */
-  #end(marker: TransactionMarker, markerOffset: number, nowMs: number): AbortedTransaction | undefined {
+  #end(marker: TransactionMarker, markerOffset: number): AbortedTransaction | undefined {
     const { producerId, producerEpoch, coordinatorEpoch, outcome } = marker;
-    const producer = this.#producers.get(producerId) ?? this.#add(producerId, newProducer(producerEpoch, nowMs));
+    const producer = this.table.get(producerId) ?? this.table.add(producerId, producerEpoch);
     // With one epoch per transaction, the next transaction may already be in verification. This marker does not apply
     // to it.
     const isOfEarlierEpoch = producer.transactionStart !== none && producerEpoch > producer.epoch;
@@ -332,81 +330,51 @@ export class ProducerState {
       Object.assign(producer, { epoch: producerEpoch, lastSequence: none, runs: [], hasAllRuns: true });
     }
     producer.coordinatorEpoch = Math.max(producer.coordinatorEpoch, coordinatorEpoch);
-    producer.lastActiveMs = nowMs;
     this.#verifications.forget(producerId, isOfEarlierEpoch ? producerEpoch : undefined);
     const firstOffset = producer.transactionStart;
     if (firstOffset === none) return undefined;
     producer.transactionStart = none;
+    this.#open.delete(producer);
     this.transactions.ended({ producerId, firstOffset, markerOffset });
     const lastStableOffset = this.transactions.firstOpen ?? markerOffset + 1;
     return outcome === 'abort' ? { producerId, firstOffset, markerOffset, lastStableOffset } : undefined;
   }
 
-  /**
-   * Removes the runs of producers that have been inactive for `expirationMs` (`producer.id.expiration.ms`), whether or
-   * not their records were deleted (row 41). The epoch and last sequence number are kept, so that the producer can
-   * continue. A producer with an open transaction does not expire, because its marker may still arrive.
-   */
-  expire(nowMs: number, expirationMs: number): void {
+  /** Expires the producers that have been inactive for `expirationMs`, whatever became of their records (row 41). */
+  expire(nowMs: number, expirationMs: number): Steps {
     this.#verifications.expire(nowMs, expirationMs);
-    const expired: [number, Producer][] = [];
-    for (const entry of this.#producers) {
-      const producer = entry[1];
-      if (nowMs - producer.lastActiveMs < expirationMs || producer.transactionStart !== none) continue;
-      producer.hasAllRuns &&= producer.runs.length === 0;
-      producer.runs = [];
-      expired.push(entry);
-    }
-    if (expired.length <= expiredProducersMax) return;
-    expired.sort(([, a], [, b]) => a.lastActiveMs - b.lastActiveMs);
-    for (const [producerId] of expired.slice(0, expired.length - expiredProducersMax)) {
-      this.#producers.delete(producerId);
-    }
+    return this.table.expire(nowMs, expirationMs);
   }
 
-  /** The complete state, for a snapshot. */
-  *entries(): Generator<ProducerEntry, void, undefined> {
-    for (const [producerId, { hasAllRuns: _, ...entry }] of this.#producers) yield { producerId, ...entry };
+  /** The complete state, beginning with the producer that has been idle for the longest time. */
+  entries(): IterableIterator<ProducerEntry> {
+    return this.table.values();
   }
 
   /** Replaces the state by that of a snapshot. */
   load(entries: Iterable<ProducerEntry>, unreplicated: readonly Decided[] = []): void {
     this.clear();
-    const starts: number[] = [];
-    for (const { producerId, runs, ...entry } of entries) {
+    // The snapshots of earlier releases are in the order of the producers' first batches.
+    for (const entry of [...entries].sort((a, b) => a.lastOffset - b.lastOffset || a.lastActiveMs - b.lastActiveMs)) {
+      const producer = Object.assign(this.table.add(entry.producerId, entry.epoch), entry);
+      producer.runs = entry.runs.map((run) => ({ ...run }));
       // A snapshot does not show whether there were more runs. Runs are dropped only when there are too many.
-      const hasAllRuns = runs.length > 0 && runs.length < runsPerProducerMax;
-      this.#producers.set(producerId, { ...entry, runs: runs.map((run) => ({ ...run })), hasAllRuns });
-      if (entry.transactionStart !== none) starts.push(entry.transactionStart);
+      producer.hasAllRuns = entry.runs.length > 0 && entry.runs.length < runsPerProducerMax;
+      if (entry.transactionStart !== none) this.#open.add(producer);
     }
-    this.transactions.load(starts, unreplicated);
-    if (this.#producers.size > producersMax) this.#removeInactive();
+    this.transactions.load(
+      Array.from(this.#open, ({ transactionStart }) => transactionStart),
+      unreplicated,
+    );
+    this.table.loaded();
   }
 
   clear(): void {
-    this.#producers.clear();
+    this.table.clear();
+    this.#open.clear();
     this.#verifications.clear();
     this.transactions.load([]);
   }
-
-  #add(producerId: number, producer: Producer): Producer {
-    this.#producers.set(producerId, producer);
-    if (this.#producers.size > producersMax) this.#removeInactive();
-    return producer;
-  }
-
-  /** Evicts a tenth of the producers in one step, which amortizes the cost over the next new producers. */
-  #removeInactive(): void {
-    const idle = [...this.#producers].filter(([, { transactionStart }]) => transactionStart === none);
-    const bySilence = idle.sort(([, a], [, b]) => a.lastActiveMs - b.lastActiveMs);
-    const count = this.#producers.size - Math.floor(producersMax * 0.9);
-    for (const [producerId] of bySilence.slice(0, count)) this.#producers.delete(producerId);
-  }
-}
-
-function newProducer(epoch: number, nowMs: number): Producer {
-  const transaction = { coordinatorEpoch: none, transactionStart: none };
-  return { epoch, lastSequence: none, lastActiveMs: nowMs, runs: [], hasAllRuns: true, ...transaction };
 }
 
 function addRun(producer: Producer, run: SequenceRun, follows: boolean): void {
@@ -414,8 +382,10 @@ function addRun(producer: Producer, run: SequenceRun, follows: boolean): void {
   if (!follows) {
     producer.runs = [{ ...run }];
     producer.hasAllRuns = true;
+  } else if (last === undefined) {
+    // A push would reserve room for 17 runs, and most producers never have a second one.
+    producer.runs = [{ ...run }];
   } else if (
-    last !== undefined &&
     last.baseOffset + last.recordsCount === run.baseOffset &&
     last.recordsCount + run.recordsCount <= runRecordsMax
   ) {

@@ -175,9 +175,9 @@ describe('markers', () => {
   test('KAFKA-9144: an open transaction does not expire, and a marker counts as a sign of life', () => {
     const partition = new Partition();
     partition.send();
-    partition.state.expire(day * 2, day);
+    Array.from(partition.state.expire(day * 2, day));
     partition.state.appended(marker(7, 'abort', { coordinatorEpoch: 5 }), day * 2);
-    partition.state.expire(day * 2, day);
+    Array.from(partition.state.expire(day * 2, day));
     expect([...partition.state.entries()]).toMatchObject([{ coordinatorEpoch: 5, runs: [{ baseOffset: 0 }] }]);
   });
 });

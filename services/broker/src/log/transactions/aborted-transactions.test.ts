@@ -321,7 +321,7 @@ describe('row 48: compaction', () => {
       writer.write(-1, [`${i}`.padEnd(90, 'x')]);
     }
     writer.append(marker(5, 'commit'));
-    writer.log.producers.expire(Number.MAX_SAFE_INTEGER, 0);
+    Array.from(writer.log.producers.expire(Number.MAX_SAFE_INTEGER, 0));
     for (let i = 0; i < 11; i++) writer.write(-1, ['a', 'b']);
     for (let pass = 0; pass < 8 && (await controlBatches(writer)) > 0; pass++) await cleanAgain(writer);
     expect(await controlBatches(writer)).toBe(0);

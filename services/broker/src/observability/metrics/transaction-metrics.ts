@@ -1,7 +1,6 @@
 import type { Metrics } from '@naru/observability';
 import type { Clock } from '@naru/runtime';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import { isOpen } from '../../requests/transactions/list-transactions.ts';
 import type { MarkerSender } from '../../transactions/coordinator/marker-sender.ts';
 import type { TransactionCoordinator } from '../../transactions/coordinator/transaction-coordinator.ts';
 
@@ -42,10 +41,6 @@ export function registerTransactionMetrics(
     return coordinator.shards.reduce((sum, { transactions }) => sum + transactions.size, 0);
   });
   metrics.gauge('naru_open_transactions', 'Transactions that this broker coordinates and that have not ended', () => {
-    let total = 0;
-    for (const { transactions } of coordinator.shards) {
-      for (const { status } of transactions.values()) if (isOpen(status)) total++;
-    }
-    return total;
+    return coordinator.shards.reduce((sum, { open }) => sum + open.size, 0);
   });
 }

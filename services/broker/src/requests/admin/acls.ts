@@ -13,6 +13,7 @@ import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { defaultTimeout, orNull, outcomeOf } from '../kafka/wire-values.ts';
+import { admitSettings } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { type AclBinding, AclFilter, parseAcl, toWire } from './acl-values.ts';
 import { type AclDependencies, deadlineOf } from './admin-dependencies.ts';
@@ -49,6 +50,7 @@ export const createAclsApi = defineApi(brokerMethods.createAcls, {
     () => theCluster,
     (refusal, { acls }) => ({ results: acls.map(() => errorFields(refusal)) }),
   ),
+  admit: admitSettings(({ acls }) => acls),
   handle: ({ acls }, request) => createAcls(acls, request),
   audit: ({ acls }, { results }) => acls.map((acl, i) => ({ acl, errorCode: results[i]?.errorCode })),
 }).withKafka(apis.createAcls, [0, 3], async ({ creations }, { call }) => {

@@ -11,6 +11,7 @@ import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
+import { admitSettings } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
@@ -63,6 +64,9 @@ export const alterClientQuotasApi = defineApi(brokerMethods.alterClientQuotas, {
     [need('alter-configs', 'cluster')],
     () => theCluster,
     (refusal, { alterations }) => ({ results: alterations.map(() => errorFields(refusal)) }),
+  ),
+  admit: admitSettings(({ alterations }) =>
+    alterations.filter(({ operations }) => operations.some(({ remove }) => !remove)),
   ),
   handle: ({ admin }, request) => alterClientQuotas(admin, request),
   atController: alterCall,

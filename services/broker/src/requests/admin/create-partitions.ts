@@ -7,6 +7,7 @@ import { eachItem } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
+import { admitPartitions } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
@@ -38,6 +39,7 @@ export const createPartitionsApi = defineApi(brokerMethods.createPartitions, {
     resources: ({ name }) => ({ topic: name }),
     refused: ({ name }, refusal) => topicResult(name, refusal),
   }),
+  admit: admitPartitions,
   handle: withMutationQuota(createPartitions, {
     items: ({ topics }) => topics,
     withItems: (request, topics) => ({ ...request, topics }),

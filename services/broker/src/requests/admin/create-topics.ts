@@ -9,6 +9,7 @@ import { eachItem, mapAwaitable, type Rule } from '../authorization/acl-rule.ts'
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull, wireTopicId } from '../kafka/wire-values.ts';
+import { admitTopics } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
@@ -59,6 +60,7 @@ export const createTopicsApi = defineApi(brokerMethods.createTopics, {
         topics: topics.map((result) => withoutHiddenTopic(result, access)),
       })),
   },
+  admit: admitTopics,
   handle: withMutationQuota(createTopics, {
     items: ({ topics }) => topics,
     withItems: (request, topics) => ({ ...request, topics }),

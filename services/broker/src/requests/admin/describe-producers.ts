@@ -1,6 +1,7 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
 import { topicNameProblem } from '../../controller/core/topic-name.ts';
+import { isExpired, lastWriteMs } from '../../log/producers/producer-table.ts';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { eachItem } from '../authorization/acl-rule.ts';
@@ -20,7 +21,7 @@ export const describeProducersApi = defineApi(brokerMethods.describeProducers, {
     resources: ({ topic }) => ({ topic }),
     refused: ({ topic, partition }, { error }) => ({ topic, partition, errorCode: errorCodes[error], producers: [] }),
   }),
-  handle: ({ logs }, request) => describeProducers(logs.replicas, request),
+  handle: ({ logs }, request, _, isKafka?: boolean) => describeProducers(logs.replicas, request, isKafka),
   audit: 'none',
 }).withKafka(apis.describeProducers, [0, 0], async ({ topics }, { deps, caller }) => ({
   topics: await Promise.all(topics.map((one) => producersOf(deps, one, caller))),
@@ -30,6 +31,7 @@ export const describeProducersApi = defineApi(brokerMethods.describeProducers, {
 async function describeProducers(
   replicas: ReplicaManager,
   request: broker.DescribeProducersRequest,
+  isKafka = false,
 ): Promise<broker.DescribeProducersResponse> {
   // The log of a new partition is opened shortly after its creation.
   await Promise.all(request.partitions.map(({ topic, partition }) => replicas.leadership.settled(topic, partition)));
@@ -37,17 +39,18 @@ async function describeProducers(
     partitions: request.partitions.map(({ topic, partition }) => {
       const found = replicas.find(topic, '', partition);
       if (found.kind !== 'partition') return { topic, partition, errorCode: codeOf[found.kind], producers: [] };
-      const known = [...found.partition.log.producers.entries()];
-      // Expired producers have only a sequence number.
-      const active = known.filter(({ runs, lastSequence }) => runs.length > 0 || lastSequence < 0);
-      const producers = active.map(({ producerId, epoch, lastSequence, lastActiveMs, ...transaction }) => ({
-        producerId,
-        producerEpoch: epoch,
-        lastSequence,
-        lastTimestamp: lastActiveMs,
-        coordinatorEpoch: transaction.coordinatorEpoch,
-        transactionStartOffset: transaction.transactionStart,
-      }));
+      const active = [...found.partition.log.producers.table.values()].filter((producer) => !isExpired(producer));
+      const producers = active
+        .map((producer) => ({
+          producerId: producer.producerId,
+          producerEpoch: producer.epoch,
+          lastSequence: producer.lastSequence,
+          // Kafka reports the timestamp of the records, whereas the SDK promises the time of the write.
+          lastTimestamp: isKafka ? producer.lastTimestampMs : lastWriteMs(producer),
+          coordinatorEpoch: producer.coordinatorEpoch,
+          transactionStartOffset: producer.transactionStart,
+        }))
+        .sort((a, b) => a.producerId - b.producerId);
       return { topic, partition, errorCode: errorCodes.NONE, producers };
     }),
   };
@@ -59,7 +62,7 @@ async function producersOf(
   caller: KafkaCaller,
 ): Promise<ResponseOf<typeof apis.describeProducers>['topics'][number]> {
   const requested = partitionIndexes.map((partition) => ({ topic: name, partition }));
-  const { partitions } = await describeProducersApi.call(deps, { partitions: requested }, caller);
+  const { partitions } = await describeProducersApi.call(deps, { partitions: requested }, caller, true);
   return {
     name,
     partitions: partitions.map(({ partition, errorCode, producers }) => ({

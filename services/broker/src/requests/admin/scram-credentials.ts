@@ -22,6 +22,7 @@ import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
+import { admitSettings } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
@@ -49,6 +50,7 @@ export const alterUserScramCredentialsApi = defineApi(brokerMethods.alterUserScr
     () => theCluster,
     ({ error, message }, request) => ({ users: usersOf(request).map((user) => resultOf(user, error, message)) }),
   ),
+  admit: admitSettings(({ alterations }) => alterations.filter(({ remove }) => !remove)),
   handle: ({ admin }, request) => alterScramCredentials(admin, request),
   atController: alterCall,
   audit: (_, { users }) => users.map(({ user, errorCode }) => ({ user, errorCode })),

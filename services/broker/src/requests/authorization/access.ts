@@ -76,6 +76,20 @@ export class Access {
   }
 }
 
+/** Makes the rule of an API build its response to a request that is refused for another reason than a permission. */
+export class RefusedAccess extends Access {
+  readonly #refusal: Refusal;
+
+  constructor(authorizer: Authorizer, caller: Caller, refusal: Refusal) {
+    super(authorizer, caller);
+    this.#refusal = refusal;
+  }
+
+  override refusal(): Refusal {
+    return this.#refusal;
+  }
+}
+
 /** For requests that concern only the cluster. */
 export function clusterRefusal(
   { authorizer }: { readonly authorizer: Authorizer },

@@ -5,6 +5,7 @@ import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
+import { admitJoin } from '../limits/growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
@@ -23,6 +24,7 @@ export const joinGroupApi = defineApi(groupMethods.joinGroup, {
     ({ groupId }) => ({ group: groupId }),
     ({ error, message }, request) => ({ ...failed(request, error, ''), errorMessage: message }),
   ),
+  admit: admitJoin,
   handle: ({ groups }, request, { host }) => joinGroup(groups, request, `/${host}`),
   audit: 'none',
 }).withKafka(apis.joinGroup, [0, 9], async (request, { call, version, caller }) => {

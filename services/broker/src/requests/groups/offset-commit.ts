@@ -5,6 +5,7 @@ import { eachItem, errorFields, inGroup } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
+import { admitOffsets } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
@@ -28,6 +29,7 @@ export const offsetCommitApi = defineApi(groupMethods.offsetCommit, {
       rest: noError,
     }),
   ),
+  admit: admitOffsets,
   handle: ({ groups }, request, _, ofKafka?: KafkaCommit) => offsetCommit(groups, request, ofKafka),
   audit: 'none',
 }).withKafka(apis.offsetCommit, [2, 10], async ({ topics, ...request }, { call, deps, version }) => {

@@ -9,6 +9,7 @@ import { eachItem, inGroup } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
+import { admitShareOffsets } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, type WireError, wireError } from './group-dependencies.ts';
 import { notCoordinator } from './replaced-coordinator.ts';
@@ -59,6 +60,7 @@ export const alterShareGroupOffsetsApi = defineApi(shareMethods.alterShareGroupO
       rest: noError,
     }),
   ),
+  admit: admitShareOffsets,
   handle: ({ groups }, request) => alterOffsets(groups, request),
   audit: ({ groupId: group, offsets }, { results }) =>
     results.map(({ errorCode }, i) => ({ group, ...offsets[i], errorCode })),

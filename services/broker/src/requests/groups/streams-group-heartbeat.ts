@@ -13,6 +13,7 @@ import { errorFields } from '../authorization/acl-rule.ts';
 import { type Need, need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import type { KafkaCaller } from '../kafka/kafka-api.ts';
+import { admitMember } from '../limits/growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import type { RequestDependencies } from '../request-dependencies.ts';
 import { noError, type WireError, wireError } from './group-dependencies.ts';
@@ -62,11 +63,14 @@ export const streamsGroupHeartbeatApi = defineApi(groupMethods.streamsGroupHeart
       return refusal === undefined ? handle(request) : failed(request, errorFields(refusal));
     },
   },
+  admit: admitMember,
   handle: streamsGroupHeartbeat,
   audit: 'none',
 }).withKafka(apis.streamsGroupHeartbeat, [0, 1], async (request, { deps, caller }): Promise<KafkaResponse> => {
   const { groupId, memberId } = request;
-  const refusal = streamsRefusal(new Access(deps.authorizer, caller), groupId, request.topology ?? undefined);
+  const refusal =
+    streamsRefusal(new Access(deps.authorizer, caller), groupId, request.topology ?? undefined) ??
+    admitMember(deps, request, caller);
   if (refusal !== undefined) return failedInKafka(errorFields(refusal));
   const problem = requestProblem(request);
   if (problem !== undefined) return failedInKafka(wireError('INVALID_REQUEST', problem));

@@ -1,9 +1,11 @@
 import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
-import { type DecodeBudget, isTransactional } from '@naru/record';
+import { batchLayout, type DecodeBudget, isTransactional, readInt64 } from '@naru/record';
 import type { broker } from '@naru/rpc';
 import { type Clock, WorkerError } from '@naru/runtime';
 import { isInternalTopic } from '../../controller/core/topic-name.ts';
 import type { VerificationGuard } from '../../log/transactions/verifications.ts';
+import type { MemoryBudget } from '../../memory/budget.ts';
+import { itemBytes } from '../../memory/sizes.ts';
 import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import { codeOf, type Outcome } from '../../replication/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -29,6 +31,7 @@ export interface ProduceServices {
   readonly authorizer: Authorizer;
   readonly replicas: ReplicaManager;
   readonly clock: Pick<Clock, 'wallMs'>;
+  readonly memory: MemoryBudget;
   readonly leadership: LeadershipQueue;
   readonly validations: ValidationQueue;
   readonly checker: BatchChecker;
@@ -54,7 +57,8 @@ export interface ProduceContext {
  *
  * 1. Authorize the client.
  * 2. Find the partition. If this broker is about to become its leader, wait for that (`LeadershipQueue`).
- * 3. Validate the records, on a worker thread if that is expensive (`ValidationQueue`, `BatchChecker`).
+ * 3. Validate the records, on a worker thread if that is expensive (`ValidationQueue`, `BatchChecker`). A producer
+ *    that is new to the partition also needs room in the budget of memory.
  * 4. If the records begin a transaction in the partition, wait for its coordinator (`TransactionVerifier`).
  * 5. Append the records, together with those of other requests (`AppendBatcher`).
  * 6. Report the result. A batch of an unknown producer first waits for its predecessors (`UnknownProducers`), and
@@ -139,10 +143,21 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
     }
     if (invalid !== undefined) this.#respondRejected(invalid, partition);
     else if (!partition.isLeader) this.#reject('not-leader');
-    else {
+    else if (this.#admitProducer(partition)) {
       this.#validatedFor = partition;
       this.#verifyTransaction(partition, 'batched');
     }
+  }
+
+  #admitProducer(partition: Partition): boolean {
+    const producerId = readInt64(this.records, batchLayout.producerId);
+    if (producerId < 0 || partition.log.producers.knows(producerId)) return true;
+    const growth = { resource: partition.topic, bytes: { producers: itemBytes.producer } };
+    const reason = this.#services.memory.admit(this.#context.caller, growth);
+    // All producers retry after this error, and know that nothing was appended.
+    if (reason)
+      this.#respondRejected(partitionResult(this.#requested, errorCodes.NOT_ENOUGH_REPLICAS, reason), partition);
+    return reason === undefined;
   }
 
   /** Stage 4. */

@@ -1,5 +1,6 @@
 import type { broker } from '@naru/rpc';
 import type { Clock, Deadlines, Timers, TurnScheduler, Workers } from '@naru/runtime';
+import type { MemoryBudget } from '../../memory/budget.ts';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
@@ -29,6 +30,7 @@ export interface ProduceHandlerOptions {
   readonly deadlines: Deadlines;
   readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   readonly timers: Timers;
+  readonly memory: MemoryBudget;
   readonly workers: Workers;
   readonly scheduler: TurnScheduler;
   readonly decodeLimits: DecodeLimits;
@@ -72,6 +74,7 @@ export class ProduceHandler {
       authorizer,
       replicas,
       clock,
+      memory: options.memory,
       leadership: new LeadershipQueue(replicas),
       validations: new ValidationQueue(options.scheduler),
       checker: new BatchChecker(options.workers),

@@ -2,8 +2,7 @@ import { apis } from '@naru/kafka-protocol';
 import { transactionMethods, type transactions } from '@naru/rpc';
 import { topicPattern as linearPattern } from '../../groups/server-assigned/topic-pattern.ts';
 import type { Transaction, TransactionStatus } from '../../transactions/core/transaction.ts';
-import type { Access } from '../authorization/access.ts';
-import { mapAwaitable } from '../authorization/acl-rule.ts';
+import { Access } from '../authorization/access.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
@@ -25,19 +24,10 @@ const needs = [need('describe', 'transactional-id')];
 
 export const listTransactionsApi = defineApi(transactionMethods.listTransactions, {
   cost: largeCost,
-  // Omits the transactions that the client may not describe.
-  rule: {
-    needs,
-    apply: (access: Access, request, handle) =>
-      mapAwaitable(handle(request), (response) => ({
-        ...response,
-        transactions: response.transactions.filter(({ transactionalId }) =>
-          access.meets(needs, { 'transactional-id': transactionalId }),
-        ),
-      })),
-  },
-  handle: ({ admin, transactions }, request, _, isKafka?: boolean) =>
-    listTransactions(transactions, request, admin.clock.wallMs(), isKafka),
+  // The handler omits the transactions that the client may not describe.
+  rule: { needs, apply: (_, request, handle) => handle(request) },
+  handle: ({ admin, authorizer, transactions }, request, caller, isKafka?: boolean) =>
+    listTransactions(transactions, request, new Access(authorizer, caller), admin.clock.wallMs(), isKafka),
   audit: 'none',
 }).withKafka(apis.listTransactions, [0, 2], async (request, { call }) => {
   const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = request;
@@ -51,17 +41,22 @@ export const listTransactionsApi = defineApi(transactionMethods.listTransactions
   return {
     errorCode,
     unknownStateFilters: errorCode === 0 ? unknownStates : [],
-    transactionStates: transactions.map(({ state, ...listed }) => ({ ...listed, transactionState: state })),
+    transactionStates: transactions.map(({ transactionalId, producerId, state }) => ({
+      transactionalId,
+      producerId,
+      transactionState: state,
+    })),
   };
 });
 
 /** ListTransactions: the transactions that this broker coordinates. */
-function listTransactions(
+async function listTransactions(
   { coordinator }: TransactionDependencies,
   { states, producerIds, durationMs, pattern }: transactions.ListTransactionsRequest,
+  access: Access,
   nowMs: number,
   isKafka = false,
-): transactions.ListTransactionsResponse {
+): Promise<transactions.ListTransactionsResponse> {
   const unknownStates = states.filter((state) => !knownStates.has(state));
   if (coordinator.isLoading) return { ...wireError('COORDINATOR_LOAD_IN_PROGRESS'), unknownStates, transactions: [] };
   const isNamed = pattern === '' ? () => true : linearPattern(pattern);
@@ -73,18 +68,13 @@ function listTransactions(
     // The SDK promises only open transactions for a duration, whereas Kafka compares the last start of all.
     return durationMs <= 0 || ((isKafka || isOpen(status)) && nowMs - startedMs >= durationMs);
   };
-  const all = coordinator.list();
-  return {
-    ...noError,
-    unknownStates,
-    transactions: all
-      .filter(([transactionalId, transaction]) => isWanted(transaction) && isNamed(transactionalId))
-      .map(([transactionalId, { producer, status }]) => ({
-        transactionalId,
-        producerId: producer.id,
-        state: stateNames[status],
-      })),
-  };
+  const listed: transactions.ListTransactionsResponse['transactions'] = [];
+  await coordinator.each((transactionalId, transaction) => {
+    if (!isWanted(transaction) || !isNamed(transactionalId)) return;
+    if (!access.meets(needs, { 'transactional-id': transactionalId })) return;
+    listed.push({ transactionalId, producerId: transaction.producer.id, state: stateNames[transaction.status] });
+  });
+  return { ...noError, unknownStates, transactions: listed };
 }
 
 export function isOpen(status: TransactionStatus): boolean {

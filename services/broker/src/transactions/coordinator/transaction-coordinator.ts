@@ -1,6 +1,15 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
-import type { Clock, Deadlines, Timer, Timers, TurnEnd } from '@naru/runtime';
+import {
+  type Clock,
+  type Deadlines,
+  longWorkOf,
+  type Steps,
+  type Timer,
+  type Timers,
+  type TurnEnd,
+} from '@naru/runtime';
+import type { MemoryBudget } from '../../memory/budget.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { ProducerIdsUnavailableError } from '../../metadata/producer-ids.ts';
@@ -41,6 +50,7 @@ export interface PreparedTransaction {
 export interface TransactionCoordinatorOptions {
   readonly brokerId: number;
   readonly replicas: ReplicaManager;
+  readonly memory: MemoryBudget;
   readonly publisher: MetadataPublisher;
   readonly settings: TransactionSettings;
   readonly clock: Clock;
@@ -67,6 +77,8 @@ const writeTimeoutMs = 5_000;
  * within this time, its first record implies the completion, and it need not wait for a separate record.
  */
 const completeDelayMs = 200;
+/** The next expired ids are removed when these are, so that a mass expiry does not delay other writes. */
+const expiriesPerWrite = 200;
 
 const errorOf: Readonly<Record<Exclude<WriteOutcome, 'committed'>, KafkaErrorName>> = {
   'not-available': 'COORDINATOR_NOT_AVAILABLE',
@@ -92,6 +104,7 @@ export class TransactionCoordinator {
   /** Decided transactions whose markers are being written or have been written. */
   readonly #completing = new WeakSet<Transaction>();
   #timer: Timer | undefined;
+  #isExpiring = false;
   #isClosed = false;
 
   constructor(options: TransactionCoordinatorOptions) {
@@ -103,6 +116,10 @@ export class TransactionCoordinator {
 
   get shards(): readonly TransactionShard[] {
     return this.#shards.active;
+  }
+
+  get allShards(): Iterable<TransactionShard> {
+    return this.#shards.all;
   }
 
   get isLoading(): boolean {
@@ -117,7 +134,7 @@ export class TransactionCoordinator {
       writeTimeoutMs,
       onActive: (shard) => {
         this.#closing.set(shard, new AbortController());
-        for (const [id, transaction] of shard.transactions) void this.#resume(shard, id, transaction);
+        for (const id of shard.open) void this.#resume(shard, id, shard.transactions.get(id) as Transaction);
       },
       onChanged: (shard, id, transaction) => {
         if (transaction !== null) this.#continue(shard, id, transaction);
@@ -198,12 +215,16 @@ export class TransactionCoordinator {
     return found.shard.stateOf(transactionalId, this.#nowMs) ?? { error: 'TRANSACTIONAL_ID_NOT_FOUND' };
   }
 
-  /** All transactional ids of this broker, each with the state that `describe` returns. */
-  list(): (readonly [string, Transaction])[] {
+  /** Visits all transactional ids of this broker, each with the state that `describe` returns. */
+  async each(visit: (transactionalId: string, transaction: Transaction) => void): Promise<void> {
     const nowMs = this.#nowMs;
-    return this.shards.flatMap((shard) =>
-      [...shard.transactions].map(([id, stored]) => [id, shard.stateOf(id, nowMs) ?? stored] as const),
-    );
+    for (const shard of this.shards) {
+      // An id that changes moves to the end of its map, where the walk would meet it again.
+      await longWorkOf(this.#options).each([...shard.transactions.keys()], (id) => {
+        const transaction = shard.stateOf(id, nowMs);
+        if (transaction !== undefined) visit(id, transaction);
+      });
+    }
   }
 
   async #decide<Answer>(
@@ -294,25 +315,53 @@ export class TransactionCoordinator {
 
   #scheduleTimeoutCheck(): void {
     if (this.#isClosed) return;
-    this.#timer = this.#options.timers.after(this.#options.settings.timeoutCheckMs, () => {
-      for (const shard of this.shards) this.#checkTimeouts(shard);
+    this.#timer = this.#options.timers.after(this.#options.settings.timeoutCheckMs, async () => {
+      if (!this.#isExpiring) void this.#expireIds();
+      for (const shard of this.shards) {
+        await longWorkOf(this.#options).each([...shard.open], (id) => this.#abortIfLate(shard, id));
+      }
       this.#scheduleTimeoutCheck();
     });
   }
 
-  #checkTimeouts(shard: TransactionShard): void {
-    const { settings, logger, agreedMs } = this.#options;
-    const expirationMs = settings.expirationMs + this.#nowMs - (agreedMs?.() ?? this.#nowMs);
-    for (const transactionalId of shard.transactions.keys()) {
-      const transaction = shard.stateOf(transactionalId, this.#nowMs) as Transaction;
-      const openMs = shard.openMs(transactionalId);
-      const action = checkTimeout(transaction, this.#nowMs, expirationMs, openMs);
-      if (action.kind === 'keep' || shard.isChanging(transactionalId)) continue;
-      const { startedMs, timeoutMs } = transaction;
-      if (action.kind === 'expire') logger.info({ transactionalId }, 'removing an expired transactional id');
-      else logger.warn({ transactionalId, startedMs, timeoutMs }, 'aborting a timed-out transaction');
-      void shard.write(transactionalId, action.kind === 'abort' ? action.next : null);
+  #abortIfLate(shard: TransactionShard, transactionalId: string): void {
+    const transaction = shard.stateOf(transactionalId, this.#nowMs);
+    if (transaction === undefined || !shard.isActive || shard.isChanging(transactionalId)) return;
+    const action = checkTimeout(transaction, this.#nowMs, Number.POSITIVE_INFINITY, shard.openMs(transactionalId));
+    if (action.kind !== 'abort') return;
+    const { startedMs, timeoutMs } = transaction;
+    this.#options.logger.warn({ transactionalId, startedMs, timeoutMs }, 'aborting a timed-out transaction');
+    void shard.write(transactionalId, action.next);
+  }
+
+  async #expireIds(): Promise<void> {
+    this.#isExpiring = true;
+    let count = 0;
+    for (const shard of this.shards) {
+      for (let removed = expiriesPerWrite; removed === expiriesPerWrite; count += removed) {
+        const outcomes = await Promise.all(await longWorkOf(this.#options).run(this.#removeOldest(shard)));
+        removed = outcomes.filter((outcome) => outcome === 'committed').length;
+      }
     }
+    if (count > 0) this.#options.logger.info({ count }, 'removed expired transactional ids');
+    this.#isExpiring = false;
+  }
+
+  *#removeOldest(shard: TransactionShard): Steps<Promise<WriteOutcome>[]> {
+    const { settings, logger, agreedMs } = this.#options;
+    const nowMs = agreedMs?.() ?? this.#nowMs;
+    const writes: Promise<WriteOutcome>[] = [];
+    for (const [transactionalId, transaction] of shard.transactions) {
+      // An id that was stamped by a clock far ahead must not hold back those behind it.
+      const isInFuture = transaction.updatedMs > this.#nowMs + settings.timeoutCheckMs;
+      if (!shard.open.has(transactionalId) && !shard.isChanging(transactionalId) && !isInFuture) {
+        if (checkTimeout(transaction, nowMs, settings.expirationMs).kind !== 'expire') break;
+        logger.debug({ transactionalId }, 'removing an expired transactional id');
+        if (writes.push(shard.write(transactionalId, null)) === expiriesPerWrite) break;
+      }
+      yield;
+    }
+    return writes;
   }
 
   close(): void {

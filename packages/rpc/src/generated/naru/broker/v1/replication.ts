@@ -66,6 +66,17 @@ export interface RelayResponse {
   response: Uint8Array;
 }
 
+export interface ReportMemoryRequest {
+  brokerId: number;
+  /** How much of the sender's budget is in use or reserved. */
+  usedPermille: number;
+  /** The groups and transactional ids that the receiver would take over if the sender failed. */
+  failoverBytes: number;
+}
+
+export interface ReportMemoryResponse {
+}
+
 export interface DescribeCleanupRequest {
 }
 
@@ -269,6 +280,8 @@ export interface ReplicaPartitionFetched {
    * than those removals and ends below this offset must fetch everything again. 0 if nothing was removed.
    */
   removedBelow: number;
+  /** The producers whose last batch is below this offset have expired. Set only while the follower copies such batches. */
+  producersExpiredBelow?: number | undefined;
 }
 
 export interface ControlledShutdownRequest {
@@ -398,6 +411,109 @@ export const RelayResponse: MessageFns<RelayResponse> = {
             message.response = reader.bytes();
             continue;
           }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReportMemoryRequest(): ReportMemoryRequest {
+  return { brokerId: 0, usedPermille: 0, failoverBytes: 0 };
+}
+
+export const ReportMemoryRequest: MessageFns<ReportMemoryRequest> = {
+  encode(message: ReportMemoryRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.brokerId !== 0) {
+      writer.uint32(8).int32(message.brokerId);
+    }
+    if (message.usedPermille !== 0) {
+      writer.uint32(16).int32(message.usedPermille);
+    }
+    if (message.failoverBytes !== 0) {
+      writer.uint32(24).int64(message.failoverBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportMemoryRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportMemoryRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.brokerId = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.usedPermille = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.failoverBytes = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReportMemoryResponse(): ReportMemoryResponse {
+  return {};
+}
+
+export const ReportMemoryResponse: MessageFns<ReportMemoryResponse> = {
+  encode(_: ReportMemoryResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportMemoryResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportMemoryResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1991,6 +2107,7 @@ function createBaseReplicaPartitionFetched(): ReplicaPartitionFetched {
     records: [],
     superseded: false,
     removedBelow: 0,
+    producersExpiredBelow: undefined,
   };
 }
 
@@ -2028,6 +2145,9 @@ export const ReplicaPartitionFetched: MessageFns<ReplicaPartitionFetched> = {
     }
     if (message.removedBelow !== 0) {
       writer.uint32(80).int64(message.removedBelow);
+    }
+    if (message.producersExpiredBelow !== undefined) {
+      writer.uint32(88).int64(message.producersExpiredBelow);
     }
     return writer;
   },
@@ -2131,6 +2251,14 @@ export const ReplicaPartitionFetched: MessageFns<ReplicaPartitionFetched> = {
             }
 
             message.removedBelow = longToNumber(reader.int64());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.producersExpiredBelow = longToNumber(reader.int64());
             continue;
           }
         }
@@ -2521,6 +2649,15 @@ export const PeerDefinition = {
       requestType: DescribeCleanupRequest as typeof DescribeCleanupRequest,
       requestStream: false,
       responseType: DescribeCleanupResponse as typeof DescribeCleanupResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Sent while the sender's memory matters to the receiver. Brokers before release 0.6.0 do not implement it. */
+    reportMemory: {
+      name: "ReportMemory",
+      requestType: ReportMemoryRequest as typeof ReportMemoryRequest,
+      requestStream: false,
+      responseType: ReportMemoryResponse as typeof ReportMemoryResponse,
       responseStream: false,
       options: {},
     },

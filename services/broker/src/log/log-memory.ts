@@ -1,0 +1,77 @@
+import { heapShares, type Steps } from '@naru/runtime';
+import type { MemoryBudget } from '../memory/budget.ts';
+import { itemBytes } from '../memory/sizes.ts';
+import type { LogConfig } from './log-config.ts';
+import type { ProducerState } from './producers/producer-state.ts';
+import type { ProducerAccount } from './producers/producer-table.ts';
+
+/** Eviction frees this share more than necessary, so that the next producers are not refused at once. */
+const marginShare = 0.02;
+/** While memory is tight, a log with more segments than this no longer rolls small ones. */
+const segmentsMax = 16;
+const largeSegments = {
+  'segment.ms': 3_600_000,
+  'max.compaction.lag.ms': 3_600_000,
+  'segment.bytes': 256 * 1_048_576,
+  'segment.index.bytes': 1_048_576,
+};
+
+export interface ProducerTimes {
+  /** `producer.id.expiration.ms`. */
+  expirationMs(): number;
+  /** `producer.id.eviction.min.idle.ms`. */
+  readonly retryMs: number;
+}
+
+/** What the logs of a broker do to stay within its budget of memory. */
+export class LogMemory implements ProducerAccount {
+  producersCount = 0;
+  /** Producers that were removed before they had expired. */
+  evictedCount = 0;
+  readonly #budget: MemoryBudget;
+  readonly #times: ProducerTimes;
+
+  constructor(budget: MemoryBudget, times: ProducerTimes) {
+    this.#budget = budget;
+    this.#times = times;
+    budget.count('producers', () => this.producersCount * itemBytes.producer);
+  }
+
+  get retryMs(): number {
+    return Math.min(this.#times.retryMs, this.#times.expirationMs());
+  }
+
+  replayedIdleMsMax(): number {
+    const share = this.#budget.measure();
+    if (share < heapShares.spare) return Number.POSITIVE_INFINITY;
+    if (share < heapShares.tight) return this.#times.expirationMs();
+    // No broker has admitted this many, and the replay would otherwise end the process at every start.
+    return share < heapShares.full ? this.retryMs : Number.NEGATIVE_INFINITY;
+  }
+
+  /** Drops expired producers and then, while memory is tight, those that have been idle for the longest time. */
+  *evictProducers(logs: () => Iterable<{ readonly producers: ProducerState }>, nowMs: number): Steps {
+    const budget = this.#budget;
+    const reservedShare = budget.neighbours.reservedBytes / budget.limitBytes;
+    const isTight = (): boolean => budget.measure() + reservedShare >= heapShares.tight - marginShare;
+    for (let idleMs = this.#times.expirationMs(); ; idleMs = Math.max(0.8 * idleMs, this.retryMs)) {
+      let oldestMs = nowMs;
+      for (const { producers } of logs()) {
+        if (producers.size > 0) oldestMs = Math.min(oldestMs, yield* producers.table.evict(nowMs, idleMs));
+        yield;
+      }
+      idleMs = Math.min(idleMs, nowMs - oldestMs);
+      if (idleMs <= this.retryMs || !isTight()) return;
+    }
+  }
+
+  /** The settings by which a log rolls its segments. */
+  rollingOf(config: LogConfig, segmentsCount: number): LogConfig {
+    if (segmentsCount <= segmentsMax || this.#budget.share < heapShares.tight) return config;
+    const raised = Object.entries(largeSegments).map(([key, least]) => [
+      key,
+      Math.max(config[key as keyof typeof largeSegments], least),
+    ]);
+    return { ...config, ...Object.fromEntries(raised) };
+  }
+}

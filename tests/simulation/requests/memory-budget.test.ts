@@ -1,0 +1,141 @@
+import { Client } from '@naru/client';
+import { kafkaError } from '@naru/kafka-protocol';
+import { brokerMethods, groupMethods, type UnaryMethod } from '@naru/rpc';
+import { expect, test } from 'vitest';
+import { producerBatch } from '../../../services/broker/src/log/testing/producer-batches.ts';
+import { SimulatedCluster } from '../simulated-cluster.ts';
+
+const topic = 'orders';
+const idOf = (i: number): string => `extra-${i}`;
+const padding = '-'.repeat(4_000);
+
+/** Three brokers with 2 MB each. One of them coordinates all groups, and one all transactions. */
+async function start(settings: object = {}) {
+  const brokerConfig = {
+    'memory.budget.bytes': 2_000_000,
+    'offsets.topic.num.partitions': 1,
+    'transaction.state.log.num.partitions': 1,
+    'log.retention.check.interval.ms': 1_000,
+    ...settings,
+  };
+  const cluster = await SimulatedCluster.start({ seed: 1, coordinators: 1, brokerConfig });
+  await cluster.createTopic(topic, 1, 3);
+  const run = <Result>(work: Promise<Result>): Promise<Result> => cluster.sim.complete(work);
+  const { runtime } = cluster.client;
+  const client = new Client({ bootstrapServers: 'b1:9092,b2:9092,b3:9092', runtime, logger: false });
+  const admin = client.admin();
+  const commit = (group: string) =>
+    run(admin.alterGroupOffsets(group, [{ topic, partition: 0, offset: 0n }]).orThrow());
+  const transact = () =>
+    run(client.producer({ transactionalId: 'billing' }).transaction((one) => one.send({ topic, value: 'x' })));
+  await commit('billing');
+  await transact();
+  /** Returns the name of the error, without a retry. */
+  const call = async <Request>(at: string, method: UnaryMethod<Request, { errorCode: number }>, request: Request) => {
+    const channel = await run(cluster.rpc.connect(cluster.addressOf(await cluster.untilLed(at, 0))));
+    const { errorCode } = await run(channel.call(method, request).finally(() => channel.close()));
+    return kafkaError(errorCode).name;
+  };
+  const newGroup = (i: number) =>
+    call('__consumer_offsets', groupMethods.offsetCommit, {
+      ...{ groupId: idOf(i), generationId: -1, memberId: '', groupInstanceId: '' },
+      offsets: [{ topic, partition: 0, offset: 0, leaderEpoch: -1, metadata: padding }],
+    });
+  const newId = (i: number) =>
+    call('__transaction_state', brokerMethods.initProducerId, {
+      ...{ transactionalId: idOf(i) + padding, transactionTimeoutMs: 60_000, current: undefined },
+    });
+  /** Returns how many were accepted. */
+  const fill = async (create: typeof newId): Promise<number> => {
+    let count = 0;
+    while (count < 400 && (await create(count)) === 'NONE') if (++count % 15 === 0) await cluster.sim.runFor(1_000);
+    return count;
+  };
+  /** Bypasses the admission, like the producers that an earlier release has accepted. */
+  const addProducers = async (count: number): Promise<void> => {
+    const { hosted } = cluster.broker(await cluster.untilLed(topic, 0)).replicas;
+    const leader = hosted.find(({ partition }) => partition?.topic === topic)?.partition;
+    for (let i = 0; i < count; i++)
+      leader?.append(producerBatch({ producerId: i, epoch: 0, sequence: 0, count: 1 }), true);
+    await cluster.sim.runFor(2_000);
+  };
+  const conditions = () => cluster.brokers.flatMap((broker) => broker.conditions.map(({ name }) => name));
+  return { cluster, client, admin, run, commit, transact, newGroup, newId, fill, addProducers, conditions };
+}
+
+test('new groups are refused while existing ones continue, also after a failover, until some are deleted', async () => {
+  const { cluster, admin, run, commit, newGroup, fill, conditions } = await start();
+  const count = await fill(newGroup);
+  expect([await newGroup(count), await newGroup(0)]).toEqual(['COORDINATOR_LOAD_IN_PROGRESS', 'NONE']);
+  const id = await cluster.untilLed('__consumer_offsets', 0);
+  expect(await cluster.untilCondition(id, 'memory-full')).toMatch(/groups and their offsets.*User:ANONYMOUS/);
+  cluster.crashBroker(id);
+  await commit('shipping');
+  await cluster.sim.runFor(1_000);
+  // The next coordinator does not know the client yet.
+  const total = count + (await fill((i) => newGroup(count + i)));
+  expect([total < count + 5, await newGroup(0)]).toEqual([true, 'NONE']);
+  const groups = ['billing', 'shipping', ...Array.from({ length: total }, (_, i) => idOf(i))];
+  await run(admin.deleteGroups(groups).orThrow());
+  await cluster.sim.runFor(15_000);
+  const shards = cluster.brokers.flatMap((broker) => broker.groups.shards);
+  expect([conditions(), shards.map(({ committed }) => committed.footprint.groupsBytes)]).toEqual([[], [0]]);
+  expect(await newGroup(count)).toBe('NONE');
+});
+
+test('brokers keep room for the state of each other, and accept ids again when others have expired', async () => {
+  const { cluster, admin, run, commit, transact, newGroup, newId, fill } = await start({
+    'transactional.id.expiration.ms': 60_000,
+  });
+  const own = await cluster.untilLed('__consumer_offsets', 0);
+  const place = { topic: '__transaction_state', partition: 0 };
+  await run(admin.alterPartitionReassignments([{ ...place, replicas: [(own % 3) + 1, own] }]).orThrow());
+  await cluster.sim.runFor(2_000);
+  await run(admin.electLeaders('preferred', [place]).orThrow());
+  await cluster.sim.runFor(2_000);
+  const count = await fill(async (i) => (i % 2 === 0 ? newGroup(i) : newId(i)));
+  const coordinators = ['__consumer_offsets', '__transaction_state'].map((name) => cluster.leaderOf(name, 0));
+  expect(new Set(coordinators).size).toBe(2);
+  expect((count * 4_500) / 2_000_000).toBeCloseTo(0.75, 1);
+  await commit('billing');
+  await transact();
+  await cluster.sim.runFor(75_000);
+  expect(cluster.brokers.flatMap(({ transactions }) => transactions.shards.map(({ bytes }) => bytes))).toEqual([0]);
+  expect(await newId(1_000)).toBe('NONE');
+});
+
+test('on a full broker, a new producer and a coordinator wait until idle producers can be evicted', async () => {
+  const { cluster, client, run, commit, addProducers } = await start({ 'producer.id.eviction.min.idle.ms': 30_000 });
+  const existing = client.producer();
+  await run(existing.send({ topic, value: 'first' }));
+  await addProducers(6_000);
+  const waiting = client.producer().send({ topic, value: 'last' });
+  await run(cluster.broker(await cluster.untilLed('__consumer_offsets', 0)).close({ controlled: true }));
+  await cluster.sim.runFor(10_000);
+  expect(cluster.brokers.flatMap(({ groups }) => [...groups.allShards].map(({ isLoading }) => isLoading))).toEqual([
+    true,
+  ]);
+  const { offset } = await run(existing.send({ topic, value: 'second' }));
+  expect((await run(waiting)).offset).toBe(offset + 1n);
+  await commit('billing');
+});
+
+test('partitions that do not fit are refused, and a smaller topic is created', async () => {
+  const { admin, run } = await start();
+  const create = (partitions: number) => run(admin.createTopics([{ name: 'wide', partitions }]).orThrow());
+  await expect(create(200)).rejects.toThrow(/no room for more partitions/);
+  await create(2);
+});
+
+test('a replica that copies a log keeps only the producers that its leader has', async () => {
+  const settings = { 'memory.budget.bytes': -1, 'producer.id.expiration.ms': 30_000 };
+  const { cluster, addProducers } = await start(settings);
+  const leader = await cluster.untilLed(topic, 0);
+  const follower = (leader % 3) + 1;
+  cluster.crashBroker(follower);
+  await addProducers(3_000);
+  await cluster.sim.runFor(35_000);
+  await cluster.restartBroker(follower);
+  await cluster.sim.runFor(5_000);
+  expect([leader, follower].map((id) => cluster.logOf(id, topic)?.producers.size)).toEqual([1_000, 1_000]);
+});
