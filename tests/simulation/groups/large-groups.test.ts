@@ -39,6 +39,24 @@ test('joins that arrive together share assignments, and are answered after them'
   expect([...state.members.values()].map(({ target }) => target.size)).toEqual(members.map(() => 1));
 });
 
+test('the simultaneous heartbeats of a large group are spread over turns', async () => {
+  const { stage, send, cluster } = await start();
+  const request = { rackId: undefined, topics: undefined, clientId: '', clientHost: '', takesAllPartitions: false };
+  await send(
+    apis.shareGroupHeartbeat,
+    1,
+    members.map((memberId) => ({ ...join, memberId, subscribedTopicNames: [topic] })),
+  );
+  const { shareGroups } = cluster.broker(1).groups;
+  let answered = 0;
+  const all = Array.from({ length: 200 }, () =>
+    shareGroups.heartbeat(groupId, { ...request, memberId: 'unknown', memberEpoch: 1 }).then(() => answered++),
+  );
+  await cluster.sim.runUntil(() => answered > 0);
+  expect(answered).toBeLessThanOrEqual(40);
+  await stage.run(Promise.all(all));
+});
+
 test('a large streams group receives its tasks and endpoints', async () => {
   const { send, cluster, shard } = await start();
   const tasks = { activeTasks: [], standbyTasks: [], warmupTasks: [] };

@@ -3,11 +3,14 @@ import { assert } from '@naru/runtime';
 import { subscribedTopics } from '../records/subscribed-topics.ts';
 import type { Member } from './member.ts';
 
+/** Shared by all groups without members, because an empty map takes 200 bytes. Nothing is ever added to it. */
+const none = new Map<string, never>();
+
 /** The members of a group in the order in which they joined, and the member id of each static instance. */
 export class Membership implements Iterable<Member> {
-  readonly #members = new Map<string, Member>();
+  #members: Map<string, Member> = none;
   /** Instance id to member id. */
-  readonly #instances = new Map<string, string>();
+  #instances: Map<string, string> = none;
 
   get size(): number {
     return this.#members.size;
@@ -63,6 +66,7 @@ export class Membership implements Iterable<Member> {
   }
 
   add(member: Member): void {
+    if (this.#members === none) [this.#members, this.#instances] = [new Map(), new Map()];
     this.#members.set(member.id, member);
     if (member.instanceId !== '') this.#instances.set(member.instanceId, member.id);
   }
@@ -77,5 +81,6 @@ export class Membership implements Iterable<Member> {
   remove(member: Member): void {
     this.#members.delete(member.id);
     if (this.#instances.get(member.instanceId) === member.id) this.#instances.delete(member.instanceId);
+    if (this.#members.size === 0) [this.#members, this.#instances] = [none, none];
   }
 }

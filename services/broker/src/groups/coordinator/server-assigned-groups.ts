@@ -37,6 +37,7 @@ import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
 import { isCostly } from '../server-assigned/topic-pattern.ts';
 import { CostlyPatterns } from './costly-patterns.ts';
 import { errorOf, type GroupShard } from './group-shard.ts';
+import { HeartbeatPacer } from './heartbeat-pacer.ts';
 import { type CoordinatorError, type Refused, type ShardLookup, usedByShareGroup } from './shard-lookup.ts';
 import { SharedAssignments } from './shared-assignments.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
@@ -74,12 +75,14 @@ const assignmentWaitMsMax = 3_000;
  */
 export class ServerAssignedGroups {
   readonly #options: ServerAssignedGroupsOptions;
+  readonly #pacer: HeartbeatPacer;
   readonly #waiting: WaitingHeartbeats;
   readonly #patterns: CostlyPatterns;
   readonly #assignments: SharedAssignments<ServerAssignedGroup, readonly ConsumerGroupRecord[]>;
 
   constructor(options: ServerAssignedGroupsOptions) {
     this.#options = options;
+    this.#pacer = new HeartbeatPacer(options);
     this.#waiting = new WaitingHeartbeats(options);
     this.#patterns = new CostlyPatterns(options.workers);
     this.#assignments = new SharedAssignments({
@@ -94,7 +97,11 @@ export class ServerAssignedGroups {
   }
 
   /** A response that contains no change is delayed by up to `maxWaitMs`. */
-  async heartbeat(groupId: string, request: MemberHeartbeat, maxWaitMs: number): Promise<HeartbeatResult> {
+  heartbeat(groupId: string, request: MemberHeartbeat, maxWaitMs: number): Promise<HeartbeatResult> {
+    return this.#pacer.run(groupId, request.memberEpoch, () => this.#heartbeat(groupId, request, maxWaitMs));
+  }
+
+  async #heartbeat(groupId: string, request: MemberHeartbeat, maxWaitMs: number): Promise<HeartbeatResult> {
     if (this.#hasNewCostlyPattern(groupId, request)) {
       const isValid = await this.#patterns
         .isValid(request.topicPattern!)

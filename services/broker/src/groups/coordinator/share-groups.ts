@@ -5,6 +5,7 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { tombstone } from '../share/group-state.ts';
 import type { ShareAnswer, ShareGroup, ShareHeartbeat, ShareRefusal } from '../share/share-group.ts';
 import type { GroupShard } from './group-shard.ts';
+import { HeartbeatPacer } from './heartbeat-pacer.ts';
 import type { ShardLookup } from './shard-lookup.ts';
 
 export interface ShareGroupsOptions {
@@ -27,9 +28,11 @@ const groupsPerShardMax = 10_000;
 /** Creates and removes the share groups of this broker and their members (KIP-932). */
 export class ShareGroups {
   readonly #options: ShareGroupsOptions;
+  readonly #pacer: HeartbeatPacer;
 
   constructor(options: ShareGroupsOptions) {
     this.#options = options;
+    this.#pacer = new HeartbeatPacer(options);
   }
 
   /** With `creates`, a missing group is returned blank. It joins the shard with its first record. */
@@ -60,7 +63,11 @@ export class ShareGroups {
   }
 
   /** A member of a group that has been removed receives UNKNOWN_MEMBER_ID, so that it joins again. */
-  async heartbeat(groupId: string, request: ShareHeartbeat): Promise<ShareAnswer | ShareRefusal> {
+  heartbeat(groupId: string, request: ShareHeartbeat): Promise<ShareAnswer | ShareRefusal> {
+    return this.#pacer.run(groupId, request.memberEpoch, () => this.#heartbeat(groupId, request));
+  }
+
+  async #heartbeat(groupId: string, request: ShareHeartbeat): Promise<ShareAnswer | ShareRefusal> {
     const found = this.find(groupId, true);
     if (!found.ok) return found;
     const { shard, group } = found;

@@ -8,6 +8,7 @@ import type { StreamsDecision, StreamsHeartbeat, StreamsRefusal, StreamsResponse
 import type { StreamsGroup } from '../streams/streams-group.ts';
 import type { InternalTopic } from '../streams/topology.ts';
 import { errorOf, type GroupShard } from './group-shard.ts';
+import { HeartbeatPacer } from './heartbeat-pacer.ts';
 import { type ShardLookup, usedByShareGroup } from './shard-lookup.ts';
 import { SharedAssignments } from './shared-assignments.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
@@ -41,12 +42,14 @@ const creationPauseMs = 1_000;
  */
 export class StreamsGroups {
   readonly #options: StreamsGroupsOptions;
+  readonly #pacer: HeartbeatPacer;
   readonly #waiting: WaitingHeartbeats;
   readonly #assignments: SharedAssignments<StreamsGroup, readonly StreamsGroupRecord[]>;
   readonly #nextCreationMs = new WeakMap<StreamsGroup, number>();
 
   constructor(options: StreamsGroupsOptions) {
     this.#options = options;
+    this.#pacer = new HeartbeatPacer(options);
     this.#waiting = new WaitingHeartbeats(options);
     this.#assignments = new SharedAssignments({
       ...options,
@@ -55,7 +58,18 @@ export class StreamsGroups {
   }
 
   /** A response that contains no change is delayed by up to `maxWaitMs`. */
-  async heartbeat(
+  heartbeat(
+    groupId: string,
+    request: StreamsHeartbeat,
+    maxWaitMs: number,
+    createTopics: CreateTopics,
+  ): Promise<StreamsResult> {
+    return this.#pacer.run(groupId, request.memberEpoch, () =>
+      this.#heartbeat(groupId, request, maxWaitMs, createTopics),
+    );
+  }
+
+  async #heartbeat(
     groupId: string,
     request: StreamsHeartbeat,
     maxWaitMs: number,
