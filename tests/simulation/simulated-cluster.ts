@@ -15,6 +15,8 @@ export interface ClusterOptions {
   readonly racks?: readonly string[];
   /** The budget of file descriptors of each broker; default: no budget. */
   readonly openFilesMax?: number;
+  /** Changes the runtime of each broker. */
+  readonly wrap?: (runtime: Runtime) => Runtime;
   readonly logger?: (name: string) => Logger;
 }
 
@@ -254,7 +256,7 @@ export class SimulatedCluster {
     const runtime: Runtime = this.node(`b${id}`).runtime;
     const { openFilesMax } = this.#options;
     const budgeted = openFilesMax === undefined ? runtime : withDescriptorBudget(runtime, openFilesMax);
-    const broker = await createBroker(budgeted, config, {
+    const broker = await createBroker(this.#options.wrap?.(budgeted) ?? budgeted, config, {
       logger: this.#logger(`b${id}`),
       onNotice: ({ line }) => this.notices.push(line),
     });

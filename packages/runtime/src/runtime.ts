@@ -25,4 +25,6 @@ export interface Runtime extends ObjectStoreAccess {
   readonly workers?: Workers;
   /** Set by `withDescriptorBudget`. Without it, files and connections are not limited. */
   readonly descriptors?: DescriptorBudget;
+  /** Set by simulations, so that short runs exceed the caches and pages whose sizes are not settings. */
+  readonly hasTinyLimits?: boolean;
 }

@@ -24,9 +24,13 @@ const backup = (action: string) =>
   execFileSync(launcher('naru'), ['backup', action, '--bootstrap-server', cluster.bootstrapServers]);
 const admin = client.admin();
 await write(client);
-await admin.enableBackup({ url: pathToFileURL(store.path).href, objectBytes: 65_536 });
+await admin.enableBackup({ url: pathToFileURL(store.path).href, objectBytes: 256 });
 backup('now');
 await admin.createTopics([{ name: 'payments', partitions: 1, configs: { 'retention.ms': -1 } }]).orThrow();
+// These aborted batches are enough objects for pages of two levels.
+const filler = await client.producer({ transactionalId: 'filler', lingerMs: 0 }).transaction();
+for (let i = 0; i < 300; i++) await filler.send({ topic: 'payments', value: 'aborted'.repeat(40) });
+await filler.abort();
 for (const value of ['open', 'abort', 'commit'] as const) {
   const transaction = await client.producer({ transactionalId: value }).transaction();
   await transaction.send({ topic: 'payments', value });

@@ -4,10 +4,12 @@ import {
   decodeBackupState,
   decodeFooter,
   decodeManifest,
+  decodePage,
   decodePoint,
   encodeBackupState,
   encodeFooter,
   encodeManifest,
+  encodePage,
   encodePoint,
 } from '../../../services/broker/src/backup/core/index.ts';
 import { ZnodeDecodeError } from '../../../services/broker/src/metadata/znode-fields.ts';
@@ -28,7 +30,13 @@ const seeds = [
     ...range,
     epochs: [{ epoch: 1, startOffset: 0 }],
     open,
-    objects: [{ ...id, ...content, baseOffset: 0, footerBytes: 9, savedMs: 6, abortsFrom: 3 }],
+    entries: [{ ...id, ...content, baseOffset: 0, footerBytes: 9, savedMs: 6, abortsFrom: 3 }],
+  }),
+  encodePage({
+    epochs: [{ epoch: 1, startOffset: 0 }],
+    entries: [
+      { ...id, ...content, baseOffset: 0, savedMs: 6, abortsFrom: 3, level: 1, documentBytes: 9, firstRound: 1 },
+    ],
   }),
   encodePoint({
     round: 2,
@@ -64,17 +72,22 @@ const seeds = [
     problem: 'why',
     listedRound: 1,
     written: ['cd'],
+    held: ['name'],
+    pageEntries: 2,
+    formatRound: 1,
+    sweptKey: 'key',
   }),
 ];
 
 const rewriters: readonly ((bytes: Uint8Array) => Uint8Array)[] = [
   (bytes) => encodeFooter(decodeFooter('key', bytes)),
   (bytes) => encodeManifest(decodeManifest('key', bytes)),
+  (bytes) => encodePage(decodePage('key', bytes)),
   (bytes) => encodePoint(decodePoint('key', bytes)),
   (bytes) => encodeBackupState(decodeBackupState('/backup', bytes)),
 ];
 
-/** Footers, manifests, points and `/backup`. What is accepted is written and read again without a change. */
+/** Footers, manifests, pages, points and `/backup`. What is accepted is written and read again without a change. */
 export const target: FuzzTarget = {
   isLocal: true,
   seeds,

@@ -1,4 +1,4 @@
-import { BackupStore, type Manifest, type Point } from '@naru/broker/backup';
+import { BackupStore, type DataObject, type Manifest, type Point, unpack } from '@naru/broker/backup';
 import { Client } from '@naru/client';
 import { batchesOf, decodeRecords } from '@naru/record';
 import { type backup, backupMethods } from '@naru/rpc';
@@ -44,9 +44,10 @@ export async function backupWorld(topicConfig: Record<string, string> = {}, opti
     round('enableBackup', { url, objectBytes: 1_000, ...settings });
   const store = () => new BackupStore(objectStoreOf(cluster.client.runtime, url), state().id);
   const point = (name = state().point): Promise<Point> => run(store().loadPoint(name ?? ''));
-  const manifest = async (name?: string): Promise<Manifest> => {
+  const manifest = async (name?: string): Promise<Manifest & { objects: DataObject[] }> => {
     const saved = (await point(name)).partitions.find((each) => each.topic === topic);
-    return saved?.manifest ? run(store().loadManifest(saved, saved.manifest)) : expect.unreachable();
+    const stored = saved?.manifest ? await run(store().loadManifest(saved, saved.manifest)) : expect.unreachable();
+    return { ...stored, objects: (await run(unpack(store(), stored))).entries as DataObject[] };
   };
   const values = async (name?: string): Promise<number[]> => {
     const saved = await manifest(name);

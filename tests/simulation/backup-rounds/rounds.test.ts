@@ -172,6 +172,25 @@ test('rounds pause while a broker of an earlier release is registered', async ()
   expect(state().problem).toBeUndefined();
 });
 
+test('pages are written only while all brokers read them, and no record is uploaded again', async () => {
+  const { cluster, sim, run, send, enable, round, manifest } = await backupWorld({}, { brokers: 1 });
+  await send(150);
+  await enable({ objectBytes: 256 });
+  const paged = await manifest();
+  expect(paged.entries.length).toBeLessThan(paged.objects.length);
+  const session = await run(openSession(cluster.client.runtime, { servers: ['c1:2181'] }));
+  const registration = cluster.broker(1).publisher.image.brokers.get(1) ?? expect.unreachable();
+  const data = encodeBroker({ ...registration, features: { ...registration.features, backup: 1 } });
+  await run(session.write([{ kind: 'create', path: '/brokers/ids/9', data, ephemeral: true }]));
+  await sim.runFor(100);
+  await round();
+  expect((await manifest()).entries).toEqual(paged.objects);
+  await run(session.close());
+  await sim.runFor(100);
+  await round();
+  expect(await manifest()).toMatchObject({ objects: paged.objects, entries: { length: paged.entries.length } });
+});
+
 test('a witness whose store hangs delays a deletion only until the round has stalled, and does not delay a stop', async () => {
   const { cluster, sim, run, client, bucket, send, call, enable } = await backupWorld({}, { brokers: 2 });
   await enable();

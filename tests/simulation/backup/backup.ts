@@ -122,7 +122,10 @@ export class Backup {
     await this.#until('B4', waitMsMax, () => {
       const later = checker.points.filter((point) => point.round > round);
       if (later.every(({ kind }) => kind === 'partial')) return 'there is no new complete point';
-      const left = earlierKeys.find((key) => bucket.objects.has(key) && !later.some(({ objects }) => objects.has(key)));
+      const left = earlierKeys.find(
+        (key) =>
+          bucket.objects.has(key) && !checker.heldKeys.has(key) && !later.some(({ objects }) => objects.has(key)),
+      );
       return left && `${left} does not expire`;
     });
     await this.readEverything();

@@ -2,23 +2,28 @@ import { type ObjectStore, objectStoreOf, type Runtime } from '@naru/runtime';
 
 export interface StoreWatcher {
   /** Whether the node now reaches another store at the same URL, as with a wrong endpoint or mount. */
-  isMisdirected(): boolean;
-  onChange?(method: 'put' | 'delete', key: string): void;
+  isMisdirected?(): boolean;
+  onChange?(method: 'put' | 'delete', key: string, sizeBytes?: number): void;
+  onRange?(sizeBytes: number): void;
 }
 
 export const wrongStoreUrl = 's3://elsewhere';
 
+/** The node also gets tiny pages and caches. */
 export function withWatchedStore(runtime: Runtime, watcher: StoreWatcher): Runtime {
   const openObjectStore = (url: string): ObjectStore => {
     const [right, wrong] = [objectStoreOf(runtime, url), objectStoreOf(runtime, wrongStoreUrl)];
-    const current = (): ObjectStore => (watcher.isMisdirected() ? wrong : right);
+    const current = (): ObjectStore => (watcher.isMisdirected?.() ? wrong : right);
     return {
       url: right.url,
       prepare: () => current().prepare(),
-      get: (key, range) => current().get(key, range),
+      get: (key, range) => {
+        if (range !== undefined) watcher.onRange?.(range.length);
+        return current().get(key, range);
+      },
       list: (prefix) => current().list(prefix),
       put: (key, bytes) => {
-        watcher.onChange?.('put', key);
+        watcher.onChange?.('put', key, bytes.length);
         return current().put(key, bytes);
       },
       delete: (key) => {
@@ -31,7 +36,7 @@ export function withWatchedStore(runtime: Runtime, watcher: StoreWatcher): Runti
       },
     };
   };
-  return { ...runtime, openObjectStore };
+  return { ...runtime, openObjectStore, hasTinyLimits: true };
 }
 
 export function replaceObjects(target: Map<string, Buffer>, objects: Iterable<readonly [string, Buffer]>): void {

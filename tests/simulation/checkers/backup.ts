@@ -1,4 +1,5 @@
 import { type BackupState, decodeBackupState, parsePointName } from '@naru/broker/backup';
+import { storedKeysOf } from '../backup/stored-objects.ts';
 import { churnTopic } from '../swarm/churn.ts';
 import { require } from '../swarm/violation.ts';
 import { idOf, type World } from '../swarm/world.ts';
@@ -11,6 +12,8 @@ export class BackupChecker {
   /** The committed points, oldest first. */
   readonly points: CheckedPoint[] = [];
   state: BackupState | undefined;
+  /** The keys that the held points of other histories need. */
+  heldKeys = new Set<string>();
   /** Set while the cluster is a restored one that no operator has resumed. */
   isSuspended = false;
   /** How often a replica has removed records that are still retained. */
@@ -36,7 +39,11 @@ export class BackupChecker {
   get retained(): CheckedPoint[] {
     const scheduled = this.points.filter(({ kind }) => kind === 'scheduled');
     const horizon = scheduled.at(-(this.state?.retainedPoints ?? 0))?.round ?? 0;
-    return this.points.filter(({ round }) => round >= horizon);
+    return this.points.filter(({ round, kind, parentHash }, index) => {
+      const next = this.points[index + 1];
+      const isReplaced = kind === 'partial' && next?.kind === 'partial' && next.parentHash === parentHash;
+      return round >= horizon && !isReplaced;
+    });
   }
 
   /** To be called when a broker sends a request that changes the store. */
@@ -45,6 +52,7 @@ export class BackupChecker {
       require(!this.isSuspended, 'B7', () => `b${brokerId} is suspended, and requests to ${method} ${key}`);
       const point = method === 'delete' ? this.retained.find(({ objects }) => objects.has(key)) : undefined;
       require(point === undefined, 'B2', () => `b${brokerId} deletes ${key}, which ${point?.name} needs`);
+      require(method === 'put' || !this.heldKeys.has(key), 'B2', () => `b${brokerId} deletes ${key} of a held point`);
     });
   }
 
@@ -66,6 +74,8 @@ export class BackupChecker {
   }
 
   #changed(state: BackupState): void {
+    const held = this.isSuspended ? [] : (state.held ?? []);
+    this.heldKeys = new Set(held.flatMap((name) => storedKeysOf(this.#objects, state.id, name)));
     this.state = state;
     if (state.point === undefined || state.point === this.points.at(-1)?.name) return;
     const point = checkPoint(`${state.id}/points/${state.point}`, this.#objects, this.#logs);

@@ -9,6 +9,7 @@ import {
   type Point,
   type SavedPartition,
 } from '@naru/broker/backup';
+import { storedObjectsOf } from '../backup/stored-objects.ts';
 import { churnTopic } from '../swarm/churn.ts';
 import { require } from '../swarm/violation.ts';
 import { type CommittedLog, type CommittedLogs, firstDifference, type KeptBatch, LogScan } from './committed-logs.ts';
@@ -39,11 +40,12 @@ export function checkPoint(key: string, store: ReadonlyMap<string, Buffer>, logs
       `${where} starts at ${saved.startOffset}, but the records from ${log.deletableBelow} on are retained`);
     if (saved.manifest === undefined) continue;
     const manifest = decodeManifest(where, read(objectKey(saved, saved.manifest, 'manifest')));
-    const loaded = manifest.objects.map((each) => decodeDataObject(where, read(objectKey(saved, each, 'data')), each));
+    const entries = storedObjectsOf(manifest, read);
+    const loaded = entries.map((each) => decodeDataObject(where, read(objectKey(saved, each, 'data')), each));
     require(manifest.startOffset <= saved.startOffset && manifest.endOffset === saved.endOffset, 'B2', () =>
       `${where} has other offsets than its manifest`);
     if (compactedTopics.has(log.topic)) checkCompacted(where, saved, loaded, log);
-    else checkWhole(where, manifest, loaded, log);
+    else checkWhole(where, { ...manifest, entries }, loaded, log);
   }
   if (point.kind !== 'partial') checkInstant(point, logs);
   return { ...point, name, objects };
@@ -54,7 +56,7 @@ function isMarkedForDeletion({ tree }: Point, topic: string): boolean {
 }
 
 function checkWhole(where: string, manifest: Manifest, loaded: readonly LoadedObject[], log: CommittedLog): void {
-  for (const [index, { baseOffset, endOffset }] of manifest.objects.entries()) {
+  for (const [index, { baseOffset, endOffset }] of manifest.entries.entries()) {
     const { batches, footer } = loaded[index] as LoadedObject;
     const committed = log.batches.filter((batch) => batch.endOffset > baseOffset && batch.baseOffset < endOffset);
     require(Buffer.concat(committed.map(({ bytes }) => bytes)).equals(batches), 'B2', () =>

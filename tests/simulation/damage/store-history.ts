@@ -1,6 +1,7 @@
-import { decodeManifest, decodePoint, objectKey } from '@naru/broker/backup';
+import { decodeManifest, decodePoint, indexLevel, objectKey } from '@naru/broker/backup';
 import { BackupOperator } from '../backup/operator.ts';
 import { storeUrl } from '../backup/parameters.ts';
+import { storedObjectsOf } from '../backup/stored-objects.ts';
 import { RunLog } from '../swarm/run-log.ts';
 import { transactionalProducer, writeLastChanges, writePast } from './history.ts';
 import type { Ledger } from './ledger.ts';
@@ -77,7 +78,10 @@ function keysOf(objects: ReadonlyMap<string, Buffer>, backupId: string, point: s
       point,
       add(`${saved.topic}/manifest`, objectKey(saved, saved.manifest, 'manifest')),
     );
-    for (const [index, object] of manifest.objects.entries()) {
+    const stored = storedObjectsOf(manifest, (key, { level }) =>
+      add(`${saved.topic}/${level === indexLevel ? 'index' : 'page'}`, key),
+    );
+    for (const [index, object] of stored.entries()) {
       add(`${saved.topic}/${index === 0 ? 'first' : 'last'}/data`, objectKey(saved, object, 'data'));
     }
   }

@@ -10,6 +10,8 @@ test.each([
   { order: 'last', damage: 'disaster', path: 'abandoned-cut' },
   { order: 'last', damage: 'deleted', path: 'point' },
   { order: 'first', damage: 'flipped-start', path: 'archive/first/data' },
+  { order: 'last', damage: 'deleted', path: 'events/index' },
+  { order: 'first', damage: 'cut', path: 'events/page' },
 ] as const)('the restore has every record after $damage $path', { timeout: 300_000 }, async (chosen) => {
   expect((await cases.play({ role: 'store', outage: 'stopped', ...chosen })).failure).toBeUndefined();
 });

@@ -42,8 +42,8 @@ export const backupMutants: readonly Mutant[] = [
   {
     name: 'expire-named-objects',
     file: `${broker}backup/expiry.ts`,
-    line: 'if (!current.isNamed(key)) yield key;',
-    wrong: 'yield key;',
+    line: 'if (isNeeded) this.#sweptAhead++;',
+    wrong: 'if (round >= horizonRound) this.#sweptAhead++;',
     guard: 'row 103: B2',
     known: { seed: backupSeedsBase + 1 },
   },
@@ -65,9 +65,9 @@ export const backupMutants: readonly Mutant[] = [
   },
   {
     name: 'keep-unnamed-objects',
-    file: `${broker}backup/expiry.ts`,
-    line: 'return (key) => keys.has(key);',
-    wrong: 'return () => true;',
+    file: `${broker}backup/core/named-objects.ts`,
+    line: 'return this.#keys.has(key) || (parseObjectKey(key)?.round ?? -1) <= this.#unknownRound;',
+    wrong: 'return true;',
     guard: 'row 103: B4',
     known: { seed: backupSeedsBase + 13 },
   },

@@ -49,16 +49,17 @@ export class Disaster {
     for (const node of this.sim.nodes) if (!node.alive) node.disk.replace();
   }
 
-  install(options: { brokers?: number[]; excluded?: string[] } = {}): Promise<boolean> {
+  install(options: { brokers?: number[]; excluded?: string[]; round?: number } = {}): Promise<boolean> {
     return this.operator.on(1, (client) => {
       const { runtime } = client;
-      const plan = async () => planRestore(await selectPoint(objectStoreOf(runtime, url)), { ...options, ...runtime });
+      const plan = async () =>
+        planRestore(await selectPoint(objectStoreOf(runtime, url), options), { ...options, ...runtime });
       return installBackup(client, { request: JSON.stringify(options), plan });
     });
   }
 
   /** Returns when the brokers have begun to start. */
-  async restore(options: { brokers?: number[]; excluded?: string[] } = {}): Promise<void> {
+  async restore(options: { brokers?: number[]; excluded?: string[]; round?: number } = {}): Promise<void> {
     this.destroy();
     await this.install(options);
     await this.cluster.restartCoordinator(1);

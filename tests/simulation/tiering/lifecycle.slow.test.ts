@@ -126,7 +126,10 @@ test('a topic cannot be tiered without a backup of it', async () => {
 });
 
 test('a sequential reader does not wait for each request to the store', async () => {
-  const { client, sim, run, bucket, enable, offload, read } = await tieredWorld({}, { brokers: 1 });
+  const { client, sim, run, bucket, enable, offload, read } = await tieredWorld(
+    {},
+    { brokers: 1, wrap: (runtime) => runtime },
+  );
   await enable({ objectBytes: 8 * 1_048_576 });
   const producer = client.producer();
   for (const value of numbers(40)) await run(producer.send({ topic, key: Buffer.alloc(600_000), value }));

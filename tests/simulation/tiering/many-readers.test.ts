@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { cachedBytesMax } from '../../../services/broker/src/replication/tiering/download-cache.ts';
+import { cachedBytesMax } from '../../../services/broker/src/replication/tiering/remote-reader.ts';
 import { range } from '../backup-rounds/backup-world.ts';
 import { tieredWorld } from './tiered-world.ts';
 
@@ -10,7 +10,10 @@ const partitions = range(0, Math.ceil((1.25 * cachedBytesMax) / value.length));
 const offsets = range(0, 3);
 
 test('every reader finishes, although there are more read positions than cached chunks', async () => {
-  const { cluster, sim, run, client, bucket, enable, offload, stage } = await tieredWorld({}, { brokers: 1 });
+  const { cluster, sim, run, client, bucket, enable, offload, stage } = await tieredWorld(
+    {},
+    { brokers: 1, wrap: (runtime) => runtime },
+  );
   await enable({ objectBytes: 16_000_000 });
   await cluster.createTopic(topic, partitions.length, 1, {
     'remote.storage.enable': 'true',

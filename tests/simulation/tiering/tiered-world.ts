@@ -19,7 +19,8 @@ export async function tieredWorld(settings: Record<string, string> = {}, options
     ...options.brokerConfig,
   };
   const log = new RunLog(process.env.NARU_TIERING_TRACE ? (line) => process.stdout.write(`${line}\n`) : undefined);
-  const world = await backupWorld({}, { logger: (name) => log.loggerOf(name), ...options, brokerConfig });
+  const wrap: ClusterOptions['wrap'] = (runtime) => ({ ...runtime, hasTinyLimits: true });
+  const world = await backupWorld({}, { logger: (name) => log.loggerOf(name), wrap, ...options, brokerConfig });
   const { cluster, sim, run } = world;
   const { runtime } = cluster.client;
   log.clock = () => sim.nowMs;

@@ -9,6 +9,7 @@ import { BackupStore } from './core/backup-store.ts';
 import { BackupObjectError } from './core/document.ts';
 import { type ListedPoint, parsePointName } from './core/keys.ts';
 import { ancestryOf, foreignPointOf } from './core/lineage.ts';
+import { pointsToHold } from './held-points.ts';
 import { probeEverywhere, withStore } from './probe.ts';
 import { BackupRefusal, type BackupSettings, checkNotTiered, settingsAfter } from './settings.ts';
 import { activityOf, statusOf } from './status.ts';
@@ -46,12 +47,14 @@ export class BackupAdministration {
     const { znode, publisher, runtime, brokerId } = this.#context;
     const owner = await this.#owner();
     const before = await znode.read();
-    const { url } = settingsAfter(request, before, publisher.image);
+    const { url, retainedPoints } = settingsAfter(request, before, publisher.image);
     const continued = before && (before.url === url || (await this.#isAt(url, before))) ? before : undefined;
     const id = continued?.id ?? Buffer.from(runtime.random.nextBytes(8)).toString('hex');
     if (before !== continued) checkNotTiered(publisher.image, 'move to another store');
+    // A full store fails the probe, and fewer points are the remedy.
+    const freesSpace = before?.isEnabled && before.url === url && retainedPoints < before.retainedPoints;
     if (continued === undefined) await this.#probeNew(url, id);
-    else if (mayWrite(continued, owner)) await probeEverywhere(this.#context, { url, id });
+    else if (mayWrite(continued, owner) && !freesSpace) await probeEverywhere(this.#context, { url, id });
     return znode.update((current) => {
       if (current?.id !== before?.id) throw changedMeanwhile();
       const settings = settingsAfter(request, current, publisher.image);
@@ -102,6 +105,10 @@ export class BackupAdministration {
     if (!force && foreign !== undefined && !(isRecovered && foreign === parent)) this.#checkSilence(foreign, before);
     await probeEverywhere(this.#context, before);
     const complete = ancestryOf(points, parent?.name).find(({ kind }) => kind !== 'partial');
+    const isOwn = ({ name, round, hash }: ListedPoint): boolean =>
+      before.clusterId === owner.clusterId &&
+      (name === parent?.name || round <= before.listedRound || before.written.includes(hash));
+    const held = await pointsToHold(store, points, isOwn);
     return znode.update((current) => {
       if (current?.id !== before.id || !current.isEnabled) throw changedMeanwhile();
       const listedRound = Math.max(current.listedRound, points.at(-1)?.round ?? 0);
@@ -113,9 +120,20 @@ export class BackupAdministration {
         ...(current.point === before.point && { point: parent?.name, complete }),
         suspension: undefined,
         listedRound,
+        held: points.map(({ name }) => name).filter((name) => held.includes(name) || current.held?.includes(name)),
         // The only reason to resume a backup that is not suspended is damage.
         check: mayWrite(before, owner) ? 'records' : 'footers',
       };
+    });
+  }
+
+  /** Lets the held points of a round expire like any other. Records that only they have are then lost. */
+  giveUp(round: number): Promise<BackupState> {
+    return this.#context.znode.update((current) => {
+      const held = current?.held?.filter((name) => parsePointName(name)?.round !== round);
+      if (current !== undefined && held?.length !== current.held?.length) return { ...current, held };
+      const rounds = held?.map((name) => parsePointName(name)?.round).join(', ') || 'none';
+      throw new BackupRefusal('INVALID_REQUEST', `The point ${round} is not held. The held points are: ${rounds}.`);
     });
   }
 

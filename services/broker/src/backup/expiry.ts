@@ -1,72 +1,165 @@
 import { forEachConcurrently } from '../log/concurrently.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
 import type { BackupStore } from './core/backup-store.ts';
-import { BackupObjectError } from './core/document.ts';
-import { type ListedPoint, objectKey, parseObjectKey, partitionsFolder, pointsFolder } from './core/keys.ts';
-import { foreignPointOf, horizonOf } from './core/lineage.ts';
-import { partitionKey } from './core/manifest.ts';
-import type { Point, SavedPartition } from './core/point.ts';
+import { unlessUnusable } from './core/document.ts';
+import {
+  entryKey,
+  type ListedPoint,
+  objectKey,
+  parseObjectKey,
+  partitionsFolder,
+  pointsFolder,
+  roundPrefix,
+} from './core/keys.ts';
+import { foreignPointOf, planExpiry } from './core/lineage.ts';
+import { type Entry, isPage, levelOf, type PartitionId, partitionKey } from './core/manifest.ts';
+import { NamedObjects } from './core/named-objects.ts';
+import { holding, walk } from './core/pages.ts';
+import type { SavedPartition } from './core/point.ts';
 
-/** Expiry lists every object, so it waits until this share of the retained points has expired. */
-const expiredShare = 1 / 32;
 const deletionsPerStep = 256;
+/** A round adds about two objects to a partition, so a sweep takes a quarter of the time for which they are kept. */
+const sweptKeysPerPartition = 8;
+const sweptKeysMin = 32;
+/** Each step of the sweep must find its place in the pages again, so it does the work of several runs. */
+const runsPerSweepStep = 8;
+/** All points are listed again when that costs this many names for each run since the last time. */
+const relistedPerRun = 32;
+
+/** By `partitionKey`. */
+type Partitions = ReadonlyMap<string, SavedPartition>;
 
 /**
- * Deletes the points before the horizon, and the objects that only they name. It can run beside later rounds and on
- * two brokers at once, because no later point can name what it deletes. `checkOwner` throws if the backup is no longer
- * this cluster's to change. Returns the number of deleted objects.
+ * Deletes expired points and the objects that only they name. It can run beside later rounds and on two brokers at
+ * once, because no later point can name what it deletes. What a crash leaves behind is found by the sweep.
  */
-export async function expire(
-  store: BackupStore,
-  state: BackupState,
-  points: readonly ListedPoint[],
-  checkOwner: () => Promise<unknown>,
-): Promise<number> {
-  const horizon = horizonOf(points, state);
-  if (horizon === undefined || foreignPointOf(points, state) !== undefined) return 0;
-  const expired = points.filter(({ round }) => round < horizon.round);
-  if (expired.length < state.retainedPoints * expiredShare) return 0;
-  const kept = await store.loadPoint(horizon.name);
-  let deleted = 0;
-  const remove = async (keys: readonly string[]): Promise<void> => {
-    await checkOwner();
-    await forEachConcurrently(keys, (key) => store.delete(key));
-    deleted += keys.length;
-  };
-  // The points go first, so that every listed point can be restored.
-  await remove(expired.map(({ name }) => pointsFolder + name));
-  const keys: string[] = [];
-  for await (const key of unnamedObjects(store, kept)) {
-    if (keys.push(key) === deletionsPerStep) await remove(keys.splice(0));
-  }
-  await remove(keys);
-  return deleted;
-}
+export class Expiry {
+  /** Where the sweep continues. */
+  sweptKey: string | undefined;
+  readonly #store: BackupStore;
+  readonly #ownState: () => Promise<BackupState>;
+  readonly #unneeded: string[] = [];
+  #points: ListedPoint[] = [];
+  #runsSinceListing = 0;
+  #sweep: AsyncGenerator<string> | undefined;
+  /** The keys that the sweep has examined in advance. */
+  #sweptAhead = 0;
+  /** The points that the latest step has used, by name. */
+  #loaded = new Map<string, Partitions>();
+  #deletedCount = 0;
 
-/** The listing is ordered by partition, so only one manifest is in memory at a time. */
-async function* unnamedObjects(store: BackupStore, horizon: Point): AsyncGenerator<string> {
-  const partitions = new Map(horizon.partitions.map((saved) => [partitionKey(saved), saved]));
-  let current: { readonly partition: string; readonly isNamed: (key: string) => boolean } | undefined;
-  for await (const key of store.list(partitionsFolder)) {
-    const object = parseObjectKey(key);
-    if (object === undefined || object.round >= horizon.round) continue;
-    const { partition } = object;
-    if (current?.partition !== partition)
-      current = { partition, isNamed: await namesOf(store, partitions.get(partition)) };
-    if (!current.isNamed(key)) yield key;
+  /** `ownState` throws if the backup is no longer this cluster's to change. */
+  constructor(store: BackupStore, ownState: () => Promise<BackupState>) {
+    this.#store = store;
+    this.#ownState = ownState;
   }
-}
 
-async function namesOf(store: BackupStore, saved: SavedPartition | undefined): Promise<(key: string) => boolean> {
-  if (saved?.manifest === undefined) return () => false;
-  try {
-    const { objects } = await store.loadManifest(saved, saved.manifest);
-    const keys = new Set(objects.map((object) => objectKey(saved, object, 'data')));
-    keys.add(objectKey(saved, saved.manifest, 'manifest'));
-    return (key) => keys.has(key);
-  } catch (error) {
-    // An unreadable manifest may name any object of its partition.
-    if (error instanceof BackupObjectError) return () => true;
-    throw error;
+  /** Follows a round, whose point has nothing new of the `unsaved` partitions. Returns the number of deletions. */
+  async run(ended: BackupState, unsaved: readonly PartitionId[] = []): Promise<number> {
+    this.#deletedCount = 0;
+    await this.#listPoints(ended);
+    // The state is read after the listing, so it accounts for every listed point of this cluster.
+    const state = { ...(await this.#ownState()), point: ended.point, round: ended.round };
+    if (foreignPointOf(this.#points, state) !== undefined) return 0;
+    await forEachConcurrently(unsaved, async (partition) => {
+      for await (const key of this.#store.list(roundPrefix(partition, ended.round))) await this.#discard(key);
+    });
+    const { horizon, held, strays, expired } = planExpiry(this.#points, state);
+    // No point is given up for one that cannot be read.
+    const kept = await this.#load(horizon === undefined ? [] : [horizon, ...held], this.#loaded);
+    await this.#deletePoints(strays);
+    for (const { point, neighbours } of expired) {
+      const [own, ...others] = (await this.#load([point, ...neighbours, ...held]).catch(unlessUnusable)) ?? [];
+      // The point goes first, so that every listed point can be restored.
+      await this.#deletePoints([point]);
+      await forEachConcurrently(own?.values() ?? [], (saved) => this.#discardOwn(saved, others).catch(unlessUnusable));
+    }
+    await this.#flush();
+    if (horizon !== undefined) await this.#sweepOn(horizon.round, kept, state);
+    await this.#flush();
+    return this.#deletedCount;
+  }
+
+  async #listPoints({ listedRound }: BackupState): Promise<void> {
+    if (++this.#runsSinceListing * relistedPerRun >= this.#points.length)
+      [this.#points, this.#runsSinceListing] = [[], 0];
+    const known = this.#points.filter(({ round }) => round <= listedRound);
+    this.#points = [...known, ...(await this.#store.listPoints(known.at(-1)?.round))];
+  }
+
+  async #load(points: readonly ListedPoint[], loaded = new Map<string, Partitions>()): Promise<Partitions[]> {
+    for (const { name } of points) {
+      const read = async (): Promise<Partitions> =>
+        new Map((await this.#store.loadPoint(name)).partitions.map((saved) => [partitionKey(saved), saved]));
+      loaded.set(name, this.#loaded.get(name) ?? (await read()));
+    }
+    this.#loaded = loaded;
+    return points.map(({ name }) => loaded.get(name) as Partitions);
+  }
+
+  async #deletePoints(points: readonly ListedPoint[]): Promise<void> {
+    for (const { name } of points) await this.#discard(pointsFolder + name);
+    await this.#flush();
+    const deleted = new Set(points);
+    this.#points = this.#points.filter((point) => !deleted.has(point));
+  }
+
+  /** Discards what only this version of a partition names. The pages that it shares with others are not read. */
+  async #discardOwn(saved: SavedPartition, others: readonly Partitions[]): Promise<void> {
+    if (saved.manifest === undefined) return;
+    const named = this.#namedBy(others, partitionKey(saved));
+    const documents = [objectKey(saved, saved.manifest, 'manifest')];
+    if (await named.has(documents[0] as string, () => false)) return;
+    const isOwn = async (entry: Entry): Promise<boolean> =>
+      !(await named.has(
+        entryKey(saved, entry),
+        (page) => page.level > levelOf(entry) && holding(entry.baseOffset)(page),
+      ));
+    for await (const entry of walk(this.#store, await this.#store.loadManifest(saved, saved.manifest), isOwn)) {
+      if (isPage(entry)) documents.push(entryKey(saved, entry));
+      else await this.#discard(entryKey(saved, entry));
+    }
+    for (const key of documents) await this.#discard(key);
+  }
+
+  /** Examines the next few keys of the store. An object from before the horizon is needed only if `kept` names it. */
+  async #sweepOn(horizonRound: number, kept: readonly Partitions[], { sweptKey }: BackupState): Promise<void> {
+    const share = Math.max(sweptKeysMin, sweptKeysPerPartition * (kept[0]?.size ?? 0));
+    this.#sweptAhead = Math.max(0, this.#sweptAhead - share);
+    if (this.#sweptAhead > 0) return;
+    let current: { readonly partition: string; readonly named: NamedObjects } | undefined;
+    this.#sweep ??= this.#store.list(partitionsFolder, this.sweptKey ?? sweptKey);
+    // Keys that are deleted do not count, so that a lot of garbage goes quickly.
+    while (this.#sweptAhead < runsPerSweepStep * share) {
+      const { done, value: key } = await this.#sweep.next();
+      this.sweptKey = done ? '' : key;
+      if (done) {
+        this.#sweep = undefined;
+        return;
+      }
+      const { partition = '', round = horizonRound } = parseObjectKey(key) ?? {};
+      if (current?.partition !== partition) current = { partition, named: this.#namedBy(kept, partition) };
+      const isNeeded =
+        round >= horizonRound ||
+        (await current.named.has(key, (page) => page.firstRound <= round && round <= page.round));
+      if (isNeeded) this.#sweptAhead++;
+      else await this.#discard(key);
+    }
+  }
+
+  #namedBy(points: readonly Partitions[], partition: string): NamedObjects {
+    const versions = points.flatMap((partitions) => partitions.get(partition) ?? []);
+    return new NamedObjects(this.#store, versions);
+  }
+
+  async #discard(key: string): Promise<void> {
+    if (this.#unneeded.push(key) >= deletionsPerStep) await this.#flush();
+  }
+
+  async #flush(): Promise<void> {
+    const keys = this.#unneeded.splice(0);
+    if (keys.length > 0) await this.#ownState();
+    await forEachConcurrently(keys, (key) => this.#store.delete(key));
+    this.#deletedCount += keys.length;
   }
 }

@@ -54,7 +54,7 @@ test('a point keeps any znode, and its name keeps its header', () => {
 
 test('a later format, missing objects and a key that leaves its folder are rejected', () => {
   const { manifest } = saved([{ offset: 0, epoch: 0, producerId: 0, kind: 'value', key: 0 }]);
-  expect(() => decodePoint('key', Buffer.from('{"format":2}'))).toThrow('needs a later release');
+  expect(() => decodePoint('key', Buffer.from('{"format":3}'))).toThrow('needs a later release');
   expect(() => decodeManifest('key', encodeManifest({ ...manifest, endOffset: 2 }))).toThrow('end at offset 1');
   expect(() => decodeManifest('key', encodeManifest({ ...manifest, topicId: '../a' }))).toThrow('not an identifier');
 });

@@ -201,7 +201,7 @@ export class Participant {
       store: storeOf(state),
       cut: isLagging ? { ...cut, endOffset: log.logEndOffset, lastEpoch: -1 } : cut,
       parent,
-      terms: { round: state.round, timeMs, objectBytes: state.objectBytes },
+      terms: { round: state.round, timeMs, objectBytes: state.objectBytes, pageEntries: state.pageEntries },
       isTiered: this.#startOf(cut).isTiered,
       logger,
       step: async (direction, bytes = 0) => {

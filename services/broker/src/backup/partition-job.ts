@@ -4,10 +4,11 @@ import type { backupRound } from '@naru/rpc';
 import { releaseAll } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { BackupStore } from './core/backup-store.ts';
-import type { ObjectId } from './core/document.ts';
+import { BackupObjectError, type ObjectId } from './core/document.ts';
 import type { Extension } from './core/extension.ts';
 import type { Manifest } from './core/manifest.ts';
 import type { BuildTerms } from './core/manifest-builder.ts';
+import { type PackedManifest, pack } from './core/pages.ts';
 
 /** Small enough that one step does not delay the requests of clients. */
 const readBytes = 256 * 1024;
@@ -42,12 +43,21 @@ export async function sourceOf(job: PartitionJob, extension: Extension, endOffse
   const { base, reopened, fromOffset } = extension;
   const loaded = reopened && (await job.store.loadObject(base, reopened));
   return {
-    base: loaded && base.objects.length > 0 ? { ...base, open: loaded.footer.openBefore } : base,
+    base: loaded && base.entries.length > 0 ? { ...base, open: loaded.footer.openBefore } : base,
     read: async function* () {
       if (loaded !== undefined) yield batchesBetween(loaded.batches, base.endOffset, fromOffset);
       yield* readLog(job, firstReadOffset(job, fromOffset), endOffset);
     },
   };
+}
+
+/** An unusable page must not stop the backup of new records, so the manifest then grows until the page is back. */
+export function packed({ store, terms, log, logger }: PartitionJob, manifest: Manifest): Promise<PackedManifest> {
+  return pack(store, manifest, terms).catch((err: unknown) => {
+    if (!(err instanceof BackupObjectError)) throw err;
+    logger.error({ topic: log.topic, partition: log.partition, err }, 'saved records depend on an unusable page');
+    return { manifest, added: [] };
+  });
 }
 
 function batchesBetween(batches: Uint8Array, startOffset: number, endOffset: number): Uint8Array {

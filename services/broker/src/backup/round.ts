@@ -3,7 +3,8 @@ import { type BackupContext, problemOf } from './backup-context.ts';
 import { BackupObjectError, hashOf } from './core/document.ts';
 import { parsePointName, pointName, pointsFolder } from './core/keys.ts';
 import { foreignPointOf } from './core/lineage.ts';
-import { encodePoint, type Point } from './core/point.ts';
+import { type PartitionId, partitionKey } from './core/manifest.ts';
+import { encodePoint, type Point, type SavedPartition } from './core/point.ts';
 import { takeCut } from './cut.ts';
 import { confirmElsewhere } from './probe.ts';
 import { runnerOf } from './status.ts';
@@ -14,6 +15,8 @@ const writtenMax = 32;
 
 /** One round, from the moment at which `/backup` has recorded its number. */
 export class Round {
+  /** The partitions whose uploads have failed. No point names their objects of this round. */
+  unsaved: readonly PartitionId[] = [];
   readonly #context: BackupContext;
   readonly #state: BackupState;
   readonly #kind: 'scheduled' | 'requested';
@@ -41,17 +44,22 @@ export class Round {
     const state = this.#state;
     const store = this.#context.storeOf(state);
     // The listing comes first, so that a store that is down delays neither acknowledgements nor removals.
-    const points = await store.listPoints();
+    const points = await store.listPoints(state.listedRound);
     const foreign = foreignPointOf(points, state);
     if (foreign !== undefined) return { suspension: `another cluster has written the point ${foreign.name}` };
     const parent = await this.#loadParent();
     const cut = await takeCut(this.#context, state);
     const { partitions, problem } = await new Transfers(this.#context, state, cut, parent).run();
+    const tried = new Set(cut.partitions.filter(({ range }) => range !== undefined).map(partitionKey));
+    this.unsaved = partitions.filter(
+      (saved) => saved.isBehind && saved.manifest?.round !== state.round && tried.has(partitionKey(saved)),
+    );
+    const replaces = problem !== undefined && parent?.kind === 'partial' && this.#mayReplace(parent, partitions);
     const point: Point = {
       round: state.round,
       timeMs: cut.timeMs,
       kind: problem === undefined ? this.#kind : 'partial',
-      parentHash: parsePointName(state.point ?? '')?.hash,
+      parentHash: replaces ? parent.parentHash : parsePointName(state.point ?? '')?.hash,
       clusterId: state.clusterId,
       partitions,
       tree: cut.tree,
@@ -69,6 +77,13 @@ export class Round {
     const schedule = this.#kind === 'scheduled' && { scheduledMs: this.#begunMs };
     const complete = { name, timeMs: point.timeMs };
     return { point: name, complete, failures: 0, problem: undefined, check: 'none', ...schedule };
+  }
+
+  /** A partial point takes the place of the previous one if they have the same records, or if enough have piled up. */
+  #mayReplace(parent: Point, partitions: readonly SavedPartition[]): boolean {
+    const recordsOf = (all: readonly SavedPartition[]): string =>
+      all.flatMap(({ manifest }) => manifest?.hash ?? []).join();
+    return this.#state.failures >= this.#state.retainedPoints || recordsOf(parent.partitions) === recordsOf(partitions);
   }
 
   async #loadParent(): Promise<Point | undefined> {

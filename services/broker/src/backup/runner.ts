@@ -1,14 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ObjectStoreError, sleep, type Timer } from '@naru/runtime';
 import type { BackupState } from '../metadata/backup-state.ts';
+import { brokersWithout } from '../metadata/features.ts';
 import { type BackupContext, problemOf } from './backup-context.ts';
-import { expire } from './expiry.ts';
+import { BackupObjectError } from './core/document.ts';
+import type { PartitionId } from './core/manifest.ts';
+import { Expiry } from './expiry.ts';
 import { Round } from './round.ts';
 import { activityOf, restoredCluster, runnerOf } from './status.ts';
 import { callTimeoutMs } from './timing.ts';
 
 /** The wait after a round without a complete point doubles from here up to the interval. */
 const retryMsMin = 500;
+/** Larger pages make every manifest larger, and smaller ones need more requests. */
+const fullPageEntries = 16;
 
 /**
  * Starts the rounds while `/backup` names this broker, or an absent broker before it. Two brokers that both believe
@@ -27,6 +32,8 @@ export class Runner {
   #timer: Timer | undefined;
   #isBusy = false;
   #isExpiring = false;
+  /** Continues from round to round, while this broker runs them and the backup is not enabled or resumed again. */
+  #expiry: { readonly enabledMs: number; readonly work: Expiry } | undefined;
 
   constructor(context: BackupContext) {
     this.#context = context;
@@ -51,6 +58,7 @@ export class Runner {
     this.#observe(state);
     if (runnerOf(image, state.runnerId) !== brokerId || !state.isEnabled || state.suspension !== undefined) {
       this.expiryProblem = undefined;
+      this.#expiry = undefined;
       return;
     }
     if (this.#isBusy || activityOf(image, state).state === 'paused') return;
@@ -85,9 +93,12 @@ export class Runner {
       if (!(await this.#isOwner(seen)))
         await this.#change(seen, { suspension: restoredCluster, endedRound: seen.round });
       else if (kind !== undefined) {
-        const begun = await this.#change(seen, { round: seen.round + 1, runnerId: brokerId });
-        const ended = await new Round(this.#context, begun, kind).run();
-        if (ended.scheduledMs !== begun.scheduledMs) void this.#expire(ended);
+        const sweptKey = this.#expiry?.work.sweptKey ?? seen.sweptKey;
+        const next = { round: seen.round + 1, runnerId: brokerId, sweptKey, ...this.#formatAfter(seen) };
+        const round = new Round(this.#context, await this.#change(seen, next), kind);
+        const ended = await round.run();
+        // Also after a failure, because the store may be full.
+        if (ended.suspension === undefined) void this.#expire(ended, round.unsaved);
         await publisher.waitUntil(({ backup }) => (backup?.endedRound ?? 0) >= ended.round, callTimeoutMs);
       }
       this.#checkedEpoch = epoch;
@@ -97,6 +108,19 @@ export class Runner {
     }
     this.#isBusy = false;
     this.#consider();
+  }
+
+  /** Pages begin when every broker with a replica is known to read them, and end if an earlier release registers. */
+  #formatAfter(seen: BackupState): Partial<BackupState> {
+    const { publisher, runtime } = this.#context;
+    const { brokers, topics } = publisher.image;
+    const areUnderstood = brokersWithout(brokers, 'backup', 2).length === 0;
+    if (areUnderstood === (seen.pageEntries !== undefined)) return {};
+    const formatRound = seen.round + 1;
+    if (!areUnderstood) return { pageEntries: undefined, formatRound };
+    const partitions = [...topics.values()].flatMap((topic) => topic.partitions);
+    if (partitions.some(({ replicas }) => replicas.some((id) => !brokers.has(id)))) return {};
+    return { pageEntries: runtime.hasTinyLimits ? 2 : fullPageEntries, formatRound };
   }
 
   async #isOwner({ clusterId, generation }: BackupState): Promise<boolean> {
@@ -115,7 +139,7 @@ export class Runner {
     return changed;
   }
 
-  async #expire(committed: BackupState): Promise<void> {
+  async #expire(committed: BackupState, unsaved: readonly PartitionId[]): Promise<void> {
     if (this.#isExpiring) return;
     this.#isExpiring = true;
     const { logger, znode, signal } = this.#context;
@@ -126,14 +150,15 @@ export class Runner {
       throw new Error('the backup was disabled, suspended or resumed');
     };
     try {
-      const store = this.#context.storeOf(committed);
-      const points = await store.listPoints();
-      // The state is read after the listing, so it accounts for every listed point of this cluster.
-      const deleted = await expire(store, { ...(await ownState()), point: committed.point }, points, ownState);
+      const { enabledMs } = committed;
+      if (this.#expiry?.enabledMs !== enabledMs)
+        this.#expiry = { enabledMs, work: new Expiry(this.#context.storeOf(committed), ownState) };
+      const deleted = await this.#expiry.work.run(committed, unsaved);
       if (deleted > 0) logger.info({ deleted }, 'deleted the expired objects of the backup');
       this.expiryProblem = undefined;
     } catch (error) {
-      if (error instanceof ObjectStoreError)
+      this.#expiry = undefined;
+      if (error instanceof ObjectStoreError || error instanceof BackupObjectError)
         this.expiryProblem = `expired objects stay in the backup: ${problemOf(error)}`;
       if (!signal.aborted) logger.warn({ err: error }, 'could not delete the expired objects of the backup');
     }

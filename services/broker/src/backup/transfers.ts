@@ -1,7 +1,7 @@
 import { type backupRound, peerMethods, RpcError } from '@naru/rpc';
 import { within } from '@naru/runtime';
 import { forEachConcurrently } from '../log/concurrently.ts';
-import { type BackupState, checkOf, isRoundRunning } from '../metadata/backup-state.ts';
+import { type BackupState, isOutdated, isRoundRunning } from '../metadata/backup-state.ts';
 import { isAlive } from '../metadata/metadata-image.ts';
 import { isTiered } from '../metadata/tiered-topics.ts';
 import { type BackupContext, partitionProblem, problemOf } from './backup-context.ts';
@@ -63,8 +63,7 @@ export class Transfers {
       this.#saved.set(key, emptyAt(partition, (range ?? before).endOffset));
       return;
     }
-    const isSaved =
-      range !== undefined && checkOf(this.#state, before.manifest) === 'none' && isUnchanged(before, range);
+    const isSaved = range !== undefined && !isOutdated(this.#state, before.manifest) && isUnchanged(before, range);
     this.#saved.set(key, { ...before, isBehind: !isSaved });
     if (range !== undefined && !isSaved) this.#pending.set(partition, range);
   }

@@ -6,6 +6,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { BackupStore } from './core/backup-store.ts';
+import type { DataObject } from './core/manifest.ts';
+import { unpack } from './core/pages.ts';
 import { pairsOf } from './core/pairs.ts';
 import type { PartitionJob } from './partition-job.ts';
 import { batchOf, type Entry, logs, saved } from './testing/generated-logs.ts';
@@ -34,7 +36,7 @@ function jobOf(
     }),
   } as unknown as PartitionLog;
   const cut = { ...id, leaderEpoch: 0, startOffset: 0, endOffset: entries.length, lastEpoch: -1 };
-  const terms = { round: (parent?.round ?? 0) + 1, timeMs: 0, objectBytes: 600 };
+  const terms = { round: (parent?.round ?? 0) + 1, timeMs: 0, objectBytes: 300, pageEntries: 2 };
   return { log, store, cut, parent, terms, isTiered: false, logger: silentLogger, step: async () => {} };
 }
 
@@ -51,7 +53,7 @@ async function save(uploader: PartitionJob, confirmer: PartitionJob): Promise<ba
 test('rounds follow appends and truncations without the local copies of saved records', async () => {
   const round = fc.record({ truncated: fc.oneof(fc.constant(0), fc.nat(12)), appended: logs, count: fc.nat(12) });
   await fc.assert(
-    fc.asyncProperty(fc.array(round, { minLength: 2, maxLength: 5 }), (rounds) =>
+    fc.asyncProperty(fc.array(round, { minLength: 2, maxLength: 12 }), (rounds) =>
       withStore(async (store) => {
         let log: Entry[] = [];
         let parent: backupRound.ManifestId | undefined;
@@ -60,12 +62,12 @@ test('rounds follow appends and truncations without the local copies of saved re
           const added = appended.slice(0, kept === 0 ? count + 1 : count);
           log = [...log.slice(0, kept), ...added.map((each) => ({ ...each, epoch, offset: kept + each.offset }))];
           parent = await save(jobOf(store, log, kept, parent), jobOf(store, log, 0, parent));
-          const manifest = await store.loadManifest(id, parent);
-          const objects = await Promise.all(manifest.objects.map((object) => store.loadObject(id, object)));
+          const manifest = await unpack(store, await store.loadManifest(id, parent));
+          const objects = await Promise.all(manifest.entries.map((each) => store.loadObject(id, each as DataObject)));
           const whole = saved(log);
           expect(Buffer.concat(objects.map(({ batches }) => batches)).equals(whole.batches)).toBe(true);
           expect(objects.flatMap(({ footer }) => footer.aborts)).toEqual(whole.aborts);
-          expect({ ...manifest, objects: [] }).toEqual({ ...whole.manifest, objects: [] });
+          expect({ ...manifest, entries: [] }).toEqual({ ...whole.manifest, entries: [] });
         }
       }),
     ),

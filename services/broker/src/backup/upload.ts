@@ -1,13 +1,15 @@
 import { batchesOf } from '@naru/record';
 import type { backupRound } from '@naru/rpc';
 import { releaseBytes, takeBytes } from '@naru/runtime';
+import { forEachConcurrently } from '../log/concurrently.ts';
 import type { SavedCheck } from '../metadata/backup-state.ts';
 import { BackupObjectError, hashOf } from './core/document.ts';
 import { commonEnd, extensionOf, wholeCopy } from './core/extension.ts';
 import { objectKey } from './core/keys.ts';
 import { encodeManifest, type Manifest, savedBytesOf } from './core/manifest.ts';
 import { blockBytesOf, ManifestBuilder } from './core/manifest-builder.ts';
-import { type PartitionJob, type Source, sourceOf, wasCleaned } from './partition-job.ts';
+import { objectsOf } from './core/pages.ts';
+import { type PartitionJob, packed, type Source, sourceOf, wasCleaned } from './partition-job.ts';
 
 /** Uploads the batches up to the cut and their manifest. Once `isLate`, it may stop early to save its progress. */
 export async function upload(job: PartitionJob, check: SavedCheck, isLate: () => boolean): Promise<backupRound.Upload> {
@@ -17,8 +19,12 @@ export async function upload(job: PartitionJob, check: SavedCheck, isLate: () =>
   const source = extended ?? (await sourceOf(job, wholeCopy(cut), cut.endOffset));
   // A part of a compacted log cannot be compared, and a part of a second copy would save less than the parent.
   const mayStop = !wasCleaned(log) && (extended !== undefined || job.parent === undefined);
-  const manifest = await writeObjects(job, source, () => mayStop && isLate());
+  const { manifest, added } = await packed(job, await writeObjects(job, source, () => mayStop && isLate()));
   if (log.removedBelow !== removedBelow) throw new Error('tombstones or markers were removed during the upload');
+  await forEachConcurrently(added, async ({ page, bytes }) => {
+    await job.step('copy', bytes.length);
+    await job.store.put(objectKey(cut, page, 'page'), bytes);
+  });
   const bytes = encodeManifest(manifest);
   const id = { round: terms.round, hash: hashOf(bytes) };
   await job.step('copy', bytes.length);
@@ -38,9 +44,9 @@ async function extendedSource(job: PartitionJob, check: SavedCheck): Promise<Sou
   const hasAllRecords = log.logStartOffset <= cut.startOffset;
   try {
     const parent = await job.store.loadManifest(cut, job.parent);
-    const fromOffset = commonEnd(parent, cut, log.logStartOffset, log.leaderEpochs.entries);
+    const fromOffset = await commonEnd(job.store, parent, cut, log.logStartOffset, log.leaderEpochs.entries);
     if (hasAllRecords && wasCleaned(log) && needsNewCopy(job, parent, fromOffset)) return undefined;
-    const extension = extensionOf(parent, cut, fromOffset, terms);
+    const extension = await extensionOf(job.store, parent, cut, fromOffset, terms);
     // Damage to records that only the store has cannot be repaired, and must not stop the backup of new records.
     if (hasAllRecords && check !== 'none') await checkObjects(job, extension.base, check);
     return await sourceOf(job, extension, cut.endOffset);
@@ -60,7 +66,7 @@ function needsNewCopy({ log, terms }: PartitionJob, parent: Manifest, fromOffset
 }
 
 async function checkObjects({ store, step }: PartitionJob, manifest: Manifest, check: SavedCheck): Promise<void> {
-  for (const object of manifest.objects) {
+  for await (const object of objectsOf(store, manifest)) {
     await step('fetch', object.footerBytes + (check === 'records' ? object.sizeBytes : 0));
     await (check === 'records' ? store.loadObject(manifest, object) : store.loadFooter(manifest, object));
   }

@@ -1,13 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { batchesOf } from '@naru/record';
 import type { backupRound } from '@naru/rpc';
+import { forEachConcurrently } from '../log/concurrently.ts';
 import type { CompactedCopy, Comparison } from './compacted-digest.ts';
 import { hashOf } from './core/document.ts';
 import { commonEnd, type Extension, extensionOf, wholeCopy } from './core/extension.ts';
 import type { Abort } from './core/footer.ts';
-import { encodeManifest, type Manifest } from './core/manifest.ts';
+import { type DataObject, encodeManifest } from './core/manifest.ts';
 import { ManifestBuilder } from './core/manifest-builder.ts';
-import { type PartitionJob, type Source, sourceOf, wasCleaned } from './partition-job.ts';
+import { between, objectsOf, type PackedManifest } from './core/pages.ts';
+import { type PartitionJob, packed, type Source, sourceOf, wasCleaned } from './partition-job.ts';
 import { summaryOf } from './upload.ts';
 
 /** `haveSameValues`, within the broker's limit on memory. */
@@ -25,8 +27,7 @@ export class ReplicasDiffer extends Error {
   }
 }
 
-interface Derived extends CompactedCopy {
-  readonly manifest: Manifest;
+interface Derived extends CompactedCopy, PackedManifest {
   readonly hash: string;
   readonly recordsCount: number;
 }
@@ -43,14 +44,21 @@ export async function witness(
   const extension = await expectedExtension(job, upload);
   const source = await sourceOf(job, extension, Math.min(stored.endOffset, cut.endOffset));
   const own = await derive(job, source);
-  const added = stored.objects.slice(source.base.objects.length);
+  const added = (): AsyncIterable<DataObject> => objectsOf(store, stored, between(source.base.endOffset));
+  const confirm = async (derived: Derived): Promise<backupRound.Upload> => {
+    await forEachConcurrently(derived.added, async ({ page }) => {
+      await job.step('fetch', page.documentBytes);
+      await store.loadPage(cut, page);
+    });
+    return { ...upload, ...summaryOf(stored) };
+  };
   if (own.hash === upload.manifest.hash) {
     // The store has verified each body against its checksum, so the footer proves the whole object.
-    for (const object of added) {
+    for await (const object of added()) {
       await job.step('fetch', object.footerBytes);
       await store.loadFooter(cut, object);
     }
-    return { ...upload, ...summaryOf(stored) };
+    return confirm(own);
   }
   if (!upload.isCompacted && !wasCleaned(log)) throw new ReplicasDiffer();
 
@@ -60,7 +68,7 @@ export async function witness(
     throw new Error('the compacted log must be copied whole');
   }
   const read = async function* (): AsyncGenerator<Uint8Array> {
-    for (const object of added) {
+    for await (const object of added()) {
       await job.step('fetch', object.sizeBytes);
       yield (await store.loadObject(cut, object)).batches;
     }
@@ -72,18 +80,19 @@ export async function witness(
   const keysMax = Math.max(own.recordsCount, copy.recordsCount);
   const comparison = { startOffset: cut.startOffset, stableOffset, countsTombstones, keysMax };
   if (!(await compare(own, copy, comparison))) throw new ReplicasDiffer();
-  return { ...upload, ...summaryOf(stored) };
+  return confirm(copy);
 }
 
 async function expectedExtension(job: PartitionJob, { isWhole }: backupRound.Upload): Promise<Extension> {
   const { log, cut } = job;
   if (isWhole || job.parent === undefined) return wholeCopy(cut);
   const parent = await job.store.loadManifest(cut, job.parent);
-  return extensionOf(parent, cut, commonEnd(parent, cut, log.logStartOffset, log.leaderEpochs.entries), job.terms);
+  const fromOffset = await commonEnd(job.store, parent, cut, log.logStartOffset, log.leaderEpochs.entries);
+  return extensionOf(job.store, parent, cut, fromOffset, job.terms);
 }
 
-async function derive({ terms }: PartitionJob, { base, read }: Source): Promise<Derived> {
-  const builder = new ManifestBuilder(base, terms);
+async function derive(job: PartitionJob, { base, read }: Source): Promise<Derived> {
+  const builder = new ManifestBuilder(base, job.terms);
   const aborts: (readonly Abort[])[] = [];
   let recordsCount = 0;
   for await (const chunk of read()) {
@@ -94,6 +103,6 @@ async function derive({ terms }: PartitionJob, { base, read }: Source): Promise<
     }
   }
   if (builder.pendingBytes > 0) aborts.push(builder.seal().aborts);
-  const { manifest } = builder;
-  return { manifest, hash: hashOf(encodeManifest(manifest)), recordsCount, aborts: aborts.flat(), read };
+  const { manifest, added } = await packed(job, builder.manifest);
+  return { manifest, added, hash: hashOf(encodeManifest(manifest)), recordsCount, aborts: aborts.flat(), read };
 }

@@ -51,6 +51,14 @@ export interface BackupState {
   readonly listedRound: number;
   /** The hashes of the latest points that this cluster has written or was about to write. */
   readonly written: readonly string[];
+  /** The names of the points of other clusters and abandoned histories that stay until an operator gives them up. */
+  readonly held?: readonly string[] | undefined;
+  /** The number of entries in a full page. Undefined while manifests are written in format 1, which has no pages. */
+  readonly pageEntries?: number | undefined;
+  /** The round in which `pageEntries` has last changed. Earlier manifests are rewritten, even without new records. */
+  readonly formatRound?: number | undefined;
+  /** The key after which the search for unnamed objects continues. */
+  readonly sweptKey?: string | undefined;
 }
 
 export function isExcluded({ excluded }: Pick<BackupState, 'excluded'>, topic: string): boolean {
@@ -59,6 +67,11 @@ export function isExcluded({ excluded }: Pick<BackupState, 'excluded'>, topic: s
 
 export function checkOf({ check, checkRound = 0 }: BackupState, manifest?: { readonly round: number }): SavedCheck {
   return manifest !== undefined && manifest.round <= checkRound ? check : 'none';
+}
+
+/** Whether a partition needs a new manifest even if its records have not changed. */
+export function isOutdated(state: BackupState, manifest?: { readonly round: number }): boolean {
+  return checkOf(state, manifest) !== 'none' || (manifest !== undefined && manifest.round < (state.formatRound ?? 0));
 }
 
 /** Whether the round with which `begun` was written may still commit. */
@@ -95,6 +108,10 @@ export function encodeBackupState(state: BackupState): Uint8Array {
     problem: state.problem,
     listed_round: state.listedRound,
     written: state.written,
+    held: state.held,
+    page_entries: state.pageEntries,
+    format_round: state.formatRound,
+    swept_key: state.sweptKey,
   });
 }
 
@@ -129,5 +146,9 @@ export function decodeBackupState(path: string, data: Uint8Array): BackupState {
     problem: fields.optionalText('problem'),
     listedRound: long('listed_round'),
     written: fields.texts('written'),
+    held: fields.has('held') ? fields.texts('held') : undefined,
+    pageEntries: fields.has('page_entries') ? fields.integer('page_entries', 2) : undefined,
+    formatRound: fields.has('format_round') ? long('format_round') : undefined,
+    sweptKey: fields.optionalText('swept_key'),
   };
 }

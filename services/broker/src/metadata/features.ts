@@ -39,8 +39,8 @@ export const supportedFeatures = {
   file_ages: 1,
   /** 1: keeps all records of a topic whose `cleanup.policy` is empty. */
   empty_cleanup_policy: 1,
-  /** 1: takes part in the rounds of a backup. */
-  backup: 1,
+  /** 1: takes part in the rounds of a backup. 2: reads and writes manifests with pages. */
+  backup: 2,
   /** 1: serves records from the object store, and keeps `retained_from` and `tiered_end` in the partition state. */
   tiered_storage: 1,
 } as const satisfies FeatureLevels;

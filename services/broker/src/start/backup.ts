@@ -56,7 +56,7 @@ export function prepareBackup(
   };
   const rates = {
     copy: new RateLimit(runtime, () => dynamic.get('remote.log.manager.copy.max.bytes.per.second')),
-    fetch: new RateLimit(runtime, () => dynamic.get('remote.log.manager.fetch.max.bytes.per.second')),
+    fetch: replication.saved.rate,
   };
   const { replicas, gate } = replication;
   const participant = new Participant({ ...context, replicas, delay: gate.start.delay, rates });

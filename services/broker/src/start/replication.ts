@@ -12,6 +12,7 @@ import type { GateOptions } from '../replication/removal/gate-context.ts';
 import { RemovalGate } from '../replication/removal/removal-gate.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import { ReplicationThrottle } from '../replication/replication-throttle.ts';
+import type { SavedLogs } from '../replication/tiering/saved-logs.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 import { storeOf } from './storage.ts';
@@ -23,6 +24,7 @@ export interface Replication {
   readonly leaders: LeaderConfirmation;
   readonly peers: PeerChannels;
   readonly gate: RemovalGate;
+  readonly saved: SavedLogs;
   readonly witnesses: CleanupWitnesses;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
@@ -86,7 +88,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   });
   parts.started('leadership', () => replicas.setSelf(undefined));
   membership.subscribe({ onJoined: () => void logs.mover.resume() });
-  return { replicas, logs, deadlines, turnEnd, leaders, peers, gate, witnesses };
+  return { replicas, logs, deadlines, turnEnd, leaders, peers, gate, witnesses, saved: remote.saved };
 }
 
 function findWitnesses(

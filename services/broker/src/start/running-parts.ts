@@ -23,6 +23,7 @@ const startOrder = [
   'groups',
   'transactions',
   'share partitions',
+  'remote reads',
   'backup',
   'memory budget',
   'leadership',

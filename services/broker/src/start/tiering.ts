@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { ObjectStoreError } from '@naru/runtime';
 import { activityOf } from '../backup/status.ts';
 import { brokersWithout } from '../metadata/features.ts';
@@ -6,18 +7,22 @@ import { ReleaseBarrier } from '../metadata/release-barrier.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
 import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import { DownloadCache } from '../replication/tiering/download-cache.ts';
 import { LocalRetention } from '../replication/tiering/local-retention.ts';
 import { RemoteReader } from '../replication/tiering/remote-reader.ts';
-import { SavedLogs } from '../replication/tiering/saved-logs.ts';
+import type { SavedLogs } from '../replication/tiering/saved-logs.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 
 export function openRemoteReader(
-  { runtime, dynamic, logger, metrics, late }: BrokerContext,
+  { runtime, dynamic, logger, metrics, late, parts }: BrokerContext,
   { publisher }: Cluster,
 ): RemoteReader {
-  const saved = new SavedLogs({
+  const stopping = new AbortController();
+  setMaxListeners(0, stopping.signal);
+  parts.started('remote reads', () => stopping.abort());
+  const reader = new RemoteReader({
+    signal: stopping.signal,
+    bytesPerSecond: () => dynamic.get('remote.log.manager.fetch.max.bytes.per.second'),
     runtime,
     logger,
     image: () => publisher.image,
@@ -27,18 +32,18 @@ export function openRemoteReader(
       return store;
     },
   });
-  const cache = new DownloadCache(runtime, () => dynamic.get('remote.log.manager.fetch.max.bytes.per.second'));
+  const { saved } = reader;
   metrics.total(
     'naru_remote_fetch_bytes_total',
     'Bytes of tiered topics read from the object store',
-    () => cache.downloadedBytes,
+    () => saved.downloadedBytes,
   );
   metrics.total(
     'naru_remote_fetch_errors_total',
     'Failed reads of tiered topics from the object store',
     () => saved.failuresCount,
   );
-  return new RemoteReader(saved, cache, runtime.clock);
+  return reader;
 }
 
 /** Has no timer and makes no call in a cluster without a backup. */

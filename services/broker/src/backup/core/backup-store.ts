@@ -1,9 +1,21 @@
+import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { type ByteRange, isObjectStoreError, type ObjectStore } from '@naru/runtime';
 import { BackupObjectError, decodeDocument, encodeDocument, hashOf, type ObjectId } from './document.ts';
 import { type Block, decodeFooter, type Footer } from './footer.ts';
-import { type ListedPoint, objectKey, parsePointName, pointsFolder } from './keys.ts';
-import { type DataObject, decodeManifest, type Manifest, type PartitionId } from './manifest.ts';
+import { entryKey, type ListedPoint, objectKey, padded, parsePointName, pointsFolder } from './keys.ts';
+import {
+  type DataObject,
+  decodeManifest,
+  decodePage,
+  levelOf,
+  type Manifest,
+  type Page,
+  type PageContent,
+  type PartitionId,
+  totalsOf,
+} from './manifest.ts';
+import { decodeSlice, outlineOf } from './outline.ts';
 import { decodePoint, type Point } from './point.ts';
 
 /** Has one marker for each backup, so that the backups of a store are found without listing their objects. */
@@ -36,9 +48,9 @@ export class BackupStore {
   }
 
   /** Oldest first. A point is usable as soon as it is listed, even if its runner has failed before the commit. */
-  async listPoints(): Promise<ListedPoint[]> {
+  async listPoints(afterRound = -1): Promise<ListedPoint[]> {
     const points: ListedPoint[] = [];
-    for await (const key of this.list(pointsFolder)) {
+    for await (const key of this.list(pointsFolder, pointsFolder + padded(afterRound + 1))) {
       const point = parsePointName(key.slice(pointsFolder.length));
       if (point !== undefined) points.push(point);
     }
@@ -64,6 +76,23 @@ export class BackupStore {
     return decodeManifest(key, verified(key, await this.#get(key), id));
   }
 
+  /** Like `loadManifest`, but the result is small in every format. It serves only to read records. */
+  async loadOutline(partition: PartitionId, id: ObjectId): Promise<Manifest> {
+    const key = this.#keyOf(objectKey(partition, id, 'manifest'));
+    const bytes = verified(key, await this.#get(key), id);
+    return outlineOf(decodeManifest(key, bytes), id, bytes);
+  }
+
+  async loadPage(partition: PartitionId, page: Page): Promise<PageContent> {
+    const key = this.#keyOf(entryKey(partition, page));
+    const { slice, documentBytes: length } = page;
+    const bytes = verified(key, await this.#get(key, slice && { start: slice.position, length }), slice ?? page);
+    const content = slice ? decodeSlice(key, bytes) : decodePage(key, bytes);
+    const isBelow = content.entries.every((entry) => levelOf(entry) < page.level);
+    if (isBelow && isDeepStrictEqual(page, { ...page, ...totalsOf(content.entries) })) return content;
+    throw new BackupObjectError('damaged', key, 'its content does not match the entry that names it');
+  }
+
   async loadFooter(partition: PartitionId, object: DataObject): Promise<Footer> {
     const key = this.#keyOf(objectKey(partition, object, 'data'));
     const bytes = await this.#get(key, { start: object.sizeBytes, length: object.footerBytes });
@@ -80,23 +109,6 @@ export class BackupStore {
   async loadObject(partition: PartitionId, object: DataObject): Promise<LoadedObject> {
     const key = this.#keyOf(objectKey(partition, object, 'data'));
     return decodeDataObject(key, await this.#get(key), object);
-  }
-
-  /**
-   * Yields the objects that end after `fromOffset`, in order, while `readAhead` further downloads run. The first object
-   * may begin with batches below that offset.
-   */
-  async *objects(manifest: Manifest, fromOffset = manifest.startOffset, readAhead = 0): AsyncGenerator<LoadedObject> {
-    const loading: Promise<LoadedObject>[] = [];
-    for (const object of manifest.objects) {
-      if (object.endOffset <= fromOffset) continue;
-      const loaded = this.loadObject(manifest, object);
-      // The error is thrown when the turn of this object comes.
-      loaded.catch(() => {});
-      loading.push(loaded);
-      if (loading.length > readAhead) yield* loading.splice(0, 1);
-    }
-    yield* loading;
   }
 
   writeMarker(clusterId: string): Promise<void> {
@@ -128,8 +140,10 @@ export class BackupStore {
     return this.#store.delete(this.#keyOf(key));
   }
 
-  async *list(folder: string): AsyncGenerator<string> {
-    for await (const { key } of this.#store.list(this.#keyOf(folder))) yield key.slice(this.id.length + 1);
+  async *list(prefix: string, afterKey = ''): AsyncGenerator<string> {
+    const after = this.#keyOf(afterKey);
+    for await (const { key } of this.#store.list(this.#keyOf(prefix)))
+      if (key > after) yield key.slice(this.id.length + 1);
   }
 
   #keyOf(relative: string): string {

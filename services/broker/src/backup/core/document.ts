@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { encodeJson, ZnodeDecodeError, ZnodeFields } from '../../metadata/znode-fields.ts';
 
-/** The number of the stored format. Every footer, manifest and point carries it. */
-export const backupFormat = 1;
+/** The latest stored format. Every document carries the number of the first format that could express it. */
+export const backupFormat = 2;
 /** The largest footer, manifest or point. */
 export const documentBytesMax = 256 * 1024 * 1024;
 
@@ -19,6 +19,12 @@ export class BackupObjectError extends Error {
   }
 }
 
+/** For callers that can do without an object that is missing or damaged. */
+export function unlessUnusable(error: unknown): undefined {
+  if (error instanceof BackupObjectError) return undefined;
+  throw error;
+}
+
 /** Identifies an object within its folder. */
 export interface ObjectId {
   /** The round that wrote the object. */
@@ -33,8 +39,8 @@ export function hashOf(bytes: Uint8Array): string {
 }
 
 /** A document is a JSON object, so that an operator can read a backup without Naru. */
-export function encodeDocument(content: object): Uint8Array {
-  return encodeJson({ format: backupFormat, ...content });
+export function encodeDocument(content: object, format = 1): Uint8Array {
+  return encodeJson({ format, ...content });
 }
 
 /** Throws `BackupObjectError`. */
@@ -45,7 +51,7 @@ export function decodeDocument<T>(key: string, bytes: Uint8Array, read: (fields:
   try {
     const fields = ZnodeFields.parse('invalid content', bytes);
     const format = fields.integer('format', 1);
-    if (format === backupFormat) return read(fields);
+    if (format <= backupFormat) return read(fields);
     throw new BackupObjectError('unsupported', key, `it has format ${format}, which needs a later release of Naru`);
   } catch (error) {
     throw error instanceof ZnodeDecodeError ? new BackupObjectError('damaged', key, error.message) : error;

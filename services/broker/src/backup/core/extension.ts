@@ -1,5 +1,6 @@
-import type { DataObject, EpochStart, Manifest, PartitionId } from './manifest.ts';
+import { type DataObject, type EpochStart, isPage, type Manifest, type PartitionId } from './manifest.ts';
 import { type BuildTerms, blockBytesOf } from './manifest-builder.ts';
+import { between, holding, type PageSource, unpack } from './pages.ts';
 
 /** The records of a partition that a point must contain. */
 export interface CutRange extends PartitionId {
@@ -21,12 +22,26 @@ export interface Extension {
 }
 
 export function wholeCopy({ topicId, partition, startOffset }: CutRange): Extension {
-  const base = { topicId, partition, startOffset, endOffset: startOffset, epochs: [], open: [], objects: [] };
+  const base = { topicId, partition, startOffset, endOffset: startOffset, epochs: [], open: [], entries: [] };
   return { base, reopened: undefined, fromOffset: startOffset };
 }
 
 /** The offset up to which a manifest has the records of a log. It is below the saved end after an unclean election. */
-export function commonEnd(parent: Manifest, cut: CutRange, logStart: number, logEpochs: readonly EpochStart[]): number {
+export async function commonEnd(
+  source: PageSource,
+  parent: Manifest,
+  cut: CutRange,
+  logStart: number,
+  logEpochs: readonly EpochStart[],
+): Promise<number> {
+  // Two logs with the same epoch at an offset agree up to there, so the pages are needed only after a divergence.
+  const pagesEnd = parent.entries.findLast(isPage)?.endOffset ?? 0;
+  const end = firstDifference(parent, cut, Math.max(logStart, pagesEnd), logEpochs);
+  if (end > pagesEnd) return end;
+  return firstDifference(await unpack(source, parent, between(logStart)), cut, logStart, logEpochs);
+}
+
+function firstDifference(parent: Manifest, cut: CutRange, logStart: number, logEpochs: readonly EpochStart[]): number {
   const end = Math.min(parent.endOffset, cut.endOffset);
   const firstOf = (epochs: readonly EpochStart[]): number => epochs[0]?.startOffset ?? end;
   const comparableFrom = Math.max(cut.startOffset, logStart, firstOf(parent.epochs), firstOf(logEpochs));
@@ -41,17 +56,24 @@ function epochAt(epochs: readonly EpochStart[], offset: number): number {
 }
 
 /** Keeps the records of the parent from the start of the cut to `fromOffset`. */
-export function extensionOf(parent: Manifest, cut: CutRange, fromOffset: number, terms: BuildTerms): Extension {
+export async function extensionOf(
+  source: PageSource,
+  packed: Manifest,
+  cut: CutRange,
+  fromOffset: number,
+  terms: BuildTerms,
+): Promise<Extension> {
   const { startOffset } = cut;
-  const objects = parent.objects.filter((object) => object.endOffset > startOffset && object.baseOffset < fromOffset);
-  const [first] = objects;
+  const parent = await unpack(source, packed, holding(startOffset, fromOffset - 1));
+  const entries = parent.entries.filter(between(startOffset, fromOffset));
+  const [first] = entries;
   if (first === undefined || first.baseOffset > startOffset || fromOffset <= startOffset) return wholeCopy(cut);
   // Otherwise a slow partition would collect one tiny object in every round.
-  const isSmall = (objects.at(-1) ?? first).sizeBytes < blockBytesOf(terms) / 2 && cut.endOffset > fromOffset;
-  const reopened = isSmall || fromOffset < parent.endOffset ? objects.pop() : undefined;
-  const last = objects.at(-1);
+  const isSmall = (entries.at(-1) ?? first).sizeBytes < blockBytesOf(terms) / 2 && cut.endOffset > fromOffset;
+  const reopened = isSmall || fromOffset < parent.endOffset ? (entries.pop() as DataObject) : undefined;
+  const last = entries.at(-1);
   if (last === undefined) return { base: wholeCopy(cut).base, reopened, fromOffset };
   const firstEpoch = epochAt(parent.epochs, first.baseOffset);
   const epochs = parent.epochs.filter((each) => each.epoch >= firstEpoch && each.startOffset < last.endOffset);
-  return { base: { ...parent, startOffset, endOffset: last.endOffset, epochs, objects }, reopened, fromOffset };
+  return { base: { ...parent, startOffset, endOffset: last.endOffset, epochs, entries }, reopened, fromOffset };
 }

@@ -6,4 +6,5 @@ export * from './footer.ts';
 export * from './keys.ts';
 export * from './manifest.ts';
 export * from './manifest-builder.ts';
+export * from './pages.ts';
 export * from './point.ts';

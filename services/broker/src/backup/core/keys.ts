@@ -5,11 +5,12 @@
  * ```
  * points/ROUND-TIME-KIND-PARENT-HASH
  * partitions/TOPICID-PARTITION/ROUND-HASH.manifest
+ * partitions/TOPICID-PARTITION/ROUND-HASH.page
  * partitions/TOPICID-PARTITION/ROUND-HASH.data
  * ```
  */
 import type { ObjectId } from './document.ts';
-import { type PartitionId, partitionKey } from './manifest.ts';
+import { type Entry, isPage, type PartitionId, partitionKey } from './manifest.ts';
 import { type PointHeader, pointKinds } from './point.ts';
 
 export const pointsFolder = 'points/';
@@ -33,16 +34,30 @@ export function parsePointName(name: string): ListedPoint | undefined {
   return { name, round: Number(round), timeMs: Number(time), kind, parentHash, hash };
 }
 
-export function objectKey(partition: PartitionId, { round, hash }: ObjectId, kind: 'manifest' | 'data'): string {
-  return `${partitionsFolder}${partitionKey(partition)}/${padded(round)}-${hash}.${kind}`;
+export function objectKey(
+  partition: PartitionId,
+  { round, hash }: ObjectId,
+  kind: 'manifest' | 'page' | 'data',
+): string {
+  return `${roundPrefix(partition, round)}${hash}.${kind}`;
 }
 
-/** Returns the `partitionKey` and the round of a manifest or data object, or undefined for any other key. */
+export function entryKey(partition: PartitionId, entry: Entry): string {
+  if (!isPage(entry)) return objectKey(partition, entry, 'data');
+  return objectKey(partition, entry, entry.slice === undefined ? 'page' : 'manifest');
+}
+
+export function roundPrefix(partition: PartitionId, round: number): string {
+  return `${partitionsFolder}${partitionKey(partition)}/${padded(round)}-`;
+}
+
+/** Returns the `partitionKey` and the round of a manifest, page or data object, or undefined for any other key. */
 export function parseObjectKey(key: string): { readonly partition: string; readonly round: number } | undefined {
-  const [, partition, round] = /^partitions\/([\w-]+)\/(\d{10,15})-[\da-f]{32}\.(?:manifest|data)$/.exec(key) ?? [];
+  const [, partition, round] =
+    /^partitions\/([\w-]+)\/(\d{10,15})-[\da-f]{32}\.(?:manifest|page|data)$/.exec(key) ?? [];
   return partition === undefined ? undefined : { partition, round: Number(round) };
 }
 
-function padded(round: number): string {
+export function padded(round: number): string {
   return String(round).padStart(10, '0');
 }

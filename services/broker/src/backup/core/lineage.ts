@@ -1,4 +1,5 @@
 // What a listing of the points shows: which of them have expired, and whether another cluster writes to the store.
+import { groupBy } from '@naru/runtime';
 import type { BackupState } from '../../metadata/backup-state.ts';
 import type { ListedPoint } from './keys.ts';
 
@@ -14,12 +15,44 @@ export function ancestryOf(points: readonly ListedPoint[], name: string | undefi
   return ancestry;
 }
 
-/**
- * The oldest point that must be kept. Every later point descends from it, so an object of an earlier round is needed
- * only if the horizon names it. Points are counted, so neither a wrong clock nor a stalled backup expires anything.
- */
-export function horizonOf(points: readonly ListedPoint[], state: BackupState): ListedPoint | undefined {
-  return ancestryOf(points, state.point).filter(({ kind }) => kind === 'scheduled')[state.retainedPoints - 1];
+export interface ExpiryPlan {
+  /**
+   * The oldest retained point. Points are counted, so neither a wrong clock nor a stalled backup expires anything. Only
+   * its descendants and the held points stay, so an object of an earlier round is needed only if it or they name it.
+   */
+  readonly horizon: ListedPoint | undefined;
+  readonly held: readonly ListedPoint[];
+  /** The points of branches that begin before the horizon. They go first, because they share its ancestors' objects. */
+  readonly strays: readonly ListedPoint[];
+  /** In this order. An object of such a point is still needed only if a neighbour or a held point names it. */
+  readonly expired: readonly { readonly point: ListedPoint; readonly neighbours: readonly ListedPoint[] }[];
+}
+
+/** `state.round` must have ended. */
+export function planExpiry(listed: readonly ListedPoint[], state: BackupState): ExpiryPlan {
+  const points = listed.filter(({ round }) => round <= state.round);
+  const ancestry = ancestryOf(points, state.point).reverse();
+  const horizon = ancestry.filter(({ kind }) => kind === 'scheduled').at(-state.retainedPoints);
+  const held = listed.filter(({ name }) => state.held?.includes(name));
+  const children = groupBy(points, ({ parentHash }) => parentHash);
+  const retained = new Set(horizon === undefined ? points : [horizon]);
+  for (const { hash } of retained) for (const child of children.get(hash) ?? []) retained.add(child);
+  const lasting = new Set([...ancestry, ...held]);
+  const others = points.filter((point) => !lasting.has(point));
+  const expired = ancestry.flatMap((point, index) =>
+    retained.has(point) || held.includes(point) ? [] : { point, neighbours: ancestry.slice(index + 1, index + 2) },
+  );
+  const strays = others.filter((point) => !retained.has(point));
+  // A partial point of this cluster also goes when a later attempt has taken its place.
+  for (const point of ancestry.length > 0 || state.point === undefined ? others : []) {
+    if (point.kind !== 'partial' || !state.written.includes(point.hash) || children.has(point.hash)) continue;
+    const parent = ancestry.filter(({ hash }) => hash === point.parentHash);
+    const siblings = children.get(point.parentHash)?.filter((each) => each !== point && retained.has(each)) ?? [];
+    const isReplaced = siblings.some(({ round }) => round > point.round);
+    if (isReplaced && (parent.length > 0 || point.parentHash === undefined) && retained.delete(point))
+      expired.push({ point, neighbours: [...parent, ...siblings] });
+  }
+  return { horizon, held, strays, expired };
 }
 
 /** The latest new point that this cluster has not written. */

@@ -3,7 +3,7 @@ import { type BatchHeader, readMarker } from '@naru/record';
 import { assert } from '@naru/runtime';
 import { hashOf } from './document.ts';
 import { type Abort, type Block, encodeFooter, type OpenTransaction } from './footer.ts';
-import type { DataObject, EpochStart, Manifest } from './manifest.ts';
+import type { DataObject, Entry, EpochStart, Manifest } from './manifest.ts';
 
 /** What the uploader and the witness must agree on besides the batches. */
 export interface BuildTerms {
@@ -11,6 +11,8 @@ export interface BuildTerms {
   readonly timeMs: number;
   /** An object ends with the batch that takes it to this size. */
   readonly objectBytes: number;
+  /** See `BackupState`. */
+  readonly pageEntries?: number | undefined;
 }
 
 /** A block ends with the batch that takes it to this size. */
@@ -31,7 +33,7 @@ export interface SealedObject {
 export class ManifestBuilder {
   readonly #base: Manifest;
   readonly #terms: BuildTerms;
-  readonly #objects: DataObject[];
+  readonly #entries: Entry[];
   readonly #epochs: EpochStart[];
   /** By producer id, in the order of their first offsets. */
   readonly #open: Map<number, OpenTransaction>;
@@ -45,7 +47,7 @@ export class ManifestBuilder {
   constructor(base: Manifest, terms: BuildTerms) {
     this.#base = base;
     this.#terms = terms;
-    this.#objects = [...base.objects];
+    this.#entries = [...base.entries];
     this.#epochs = [...base.epochs];
     this.#open = new Map(base.open.map((transaction) => [transaction.producerId, transaction]));
     this.#openBefore = base.open;
@@ -64,7 +66,7 @@ export class ManifestBuilder {
   get manifest(): Manifest {
     assert(this.#pendingBytes === 0, 'a manifest names only sealed objects');
     const open = [...this.#open.values()];
-    return { ...this.#base, endOffset: this.#endOffset, epochs: this.#epochs, open, objects: this.#objects };
+    return { ...this.#base, endOffset: this.#endOffset, epochs: this.#epochs, open, entries: this.#entries };
   }
 
   add(header: BatchHeader, batch: Uint8Array): void {
@@ -96,7 +98,7 @@ export class ManifestBuilder {
     const object: DataObject = {
       round: this.#terms.round,
       hash: hashOf(footer),
-      baseOffset: this.#objects.at(-1)?.endOffset ?? this.#base.endOffset,
+      baseOffset: this.#entries.at(-1)?.endOffset ?? this.#base.endOffset,
       endOffset: this.#endOffset,
       sizeBytes: this.#pendingBytes,
       footerBytes: footer.length,
@@ -104,7 +106,7 @@ export class ManifestBuilder {
       savedMs: this.#terms.timeMs,
       abortsFrom: aborts.length > 0 ? firstAborted : undefined,
     };
-    this.#objects.push(object);
+    this.#entries.push(object);
     this.#blocks = [];
     this.#aborts = [];
     this.#openBefore = [...this.#open.values()];

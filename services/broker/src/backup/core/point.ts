@@ -9,7 +9,7 @@ export interface PointHeader {
   readonly timeMs: number;
   /** A point that is not partial is complete: it holds the committed state of the cluster at one instant. */
   readonly kind: (typeof pointKinds)[number];
-  /** The point names only objects of its own round, and objects that its parent names. */
+  /** The point names only objects of rounds after that of its parent, and objects that its parent names. */
   readonly parentHash: string | undefined;
 }
 

@@ -45,6 +45,8 @@ export interface CleaningRules {
   readonly deleteRetentionMs: number;
   /** Whether tombstones are retained even after their delete horizon. */
   readonly keepsAllTombstones?: boolean;
+  /** Tombstones and markers from this offset on are retained even after their delete horizon. */
+  readonly unsavedFrom?: number | undefined;
   readonly onDecompressed?: OnDecompressed;
 }
 
@@ -118,7 +120,9 @@ export function withoutRecords(batch: Uint8Array, header: BatchHeader, mustStay:
 }
 
 /** Whether the delete horizon of a batch has passed, so that `filterBatch` removes its tombstones. */
-export function removesTombstones(header: BatchHeader, { nowMs, keepsAllTombstones }: PlainRules): boolean {
+export function removesTombstones(header: BatchHeader, rules: PlainRules): boolean {
+  const { nowMs, keepsAllTombstones, unsavedFrom = Number.POSITIVE_INFINITY } = rules;
+  if (header.lastOffset >= unsavedFrom) return false;
   const hasHorizon = (header.attributes & attributeBits.deleteHorizon) !== 0;
   return hasHorizon && nowMs >= header.baseTimestampMs && !keepsAllTombstones;
 }
@@ -130,9 +134,10 @@ export function removesTombstones(header: BatchHeader, { nowMs, keepsAllTombston
 export function withDeleteHorizon(
   batch: Uint8Array,
   header: BatchHeader,
-  { nowMs, deleteRetentionMs }: PlainRules,
+  { nowMs, deleteRetentionMs, unsavedFrom = Number.POSITIVE_INFINITY }: PlainRules,
 ): Uint8Array | undefined {
   if ((header.attributes & attributeBits.deleteHorizon) !== 0) {
+    if (header.lastOffset >= unsavedFrom) return batch;
     return nowMs < header.baseTimestampMs ? batch : undefined;
   }
   const records = recordsOf(batch, header);

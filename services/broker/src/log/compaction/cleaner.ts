@@ -16,7 +16,7 @@ import type { RemovalPermit } from '../removal-permit.ts';
 import { CleaningPass, type PassOptions, type PassResult } from './cleaning-pass.ts';
 import { findLogToClean, type LogToClean } from './log-to-clean.ts';
 
-export interface CompactionPermit extends RemovalPermit, Pick<PassOptions, 'beforeSwap'> {
+export interface CompactionPermit extends RemovalPermit, Pick<PassOptions, 'beforeSwap' | 'unsavedFrom'> {
   readonly nowMs: number;
   /** Whether tombstones and transaction markers may be removed. */
   readonly isFullyReplicated: boolean;

@@ -32,6 +32,8 @@ export interface PassOptions extends RemovalPermit {
   readonly isFullyReplicated: boolean;
   /** Awaited before a cleaned segment replaces the records that a backup may be reading. */
   readonly beforeSwap?: (signal: AbortSignal) => Promise<void> | undefined;
+  /** Where the copy in the backup ends. It would have to start over if it missed a tombstone or a marker. */
+  readonly unsavedFrom?: () => Promise<number | undefined>;
   readonly workers: Workers;
   /** Aborts the pass without waiting for its worker thread. */
   readonly signal: AbortSignal;
@@ -107,6 +109,7 @@ export class CleaningPass {
         deleteRetentionMs: this.#log.config['delete.retention.ms'],
         // A replica that is catching up may have the old value without the tombstone, and would have to start over.
         keepsAllTombstones: !this.#options.isFullyReplicated,
+        unsavedFrom: await this.#options.unsavedFrom?.(),
       };
       const reached = this.#target.segments.filter((segment) => segment.baseOffset < endOffset);
       for (const group of await groupsOf(reached, this.#log.config)) {
@@ -187,7 +190,8 @@ export class CleaningPass {
       await cleaned.finish();
       const delay = this.#options.beforeSwap?.(this.#options.signal);
       if (delay !== undefined) await delay.then(() => this.#options.signal.throwIfAborted());
-      const removals = { markers: markers.removed, below: this.#hasRemoved ? this.#endOffset : 0 };
+      const removalsEnd = Math.min(this.#endOffset, rules.unsavedFrom ?? this.#endOffset);
+      const removals = { markers: markers.removed, below: this.#hasRemoved ? removalsEnd : 0 };
       if (await this.#log.lifecycle.replaceSegments(this.#options, group, cleaned, this.#truncationsAtStart, removals))
         return true;
       await cleaned.discard();

@@ -8,6 +8,7 @@ import { hostsOf } from '../../metadata/hosts.ts';
 import { visibleStart } from '../../metadata/log-start.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
+import { unlessUnreachable } from '../tiering/saved-logs.ts';
 import { expiredRemoteEnd } from '../tiering/tiering-rules.ts';
 import { termsOf, witnessTimeoutMs } from './cleanup-witnesses.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
@@ -46,6 +47,7 @@ export class Expiry {
       ...this.#context.permit,
       nowMs: nowMs ?? this.#options.witnesses.clock.wallMs(),
       isFullyReplicated: knowsTime && areInSync,
+      unsavedFrom: () => this.#options.saved.unsavedFrom(log),
     };
   }
 
@@ -59,7 +61,8 @@ export class Expiry {
     const { witnesses, highWatermarkOf } = this.#options;
     const endAt = async (atMs: number, config: LogConfig, fileTimesEnd?: number): Promise<number> => {
       const start = this.startOf(log);
-      const remoteEnd = manifest === undefined ? start : expiredRemoteEnd(manifest, start, log, config, atMs);
+      const remote = manifest && expiredRemoteEnd({ pages: this.#options.saved, manifest }, start, log, config, atMs);
+      const remoteEnd = remote === undefined ? start : ((await remote.catch(unlessUnreachable)) ?? start);
       if (remoteEnd < log.logStartOffset) return remoteEnd;
       const highWatermark = highWatermarkOf(log) ?? 0;
       // A segment usually expires as a whole. But full followers can commit its last records only after they have

@@ -1,97 +1,157 @@
-import { Fifo, type Runtime, sleep } from '@naru/runtime';
+import { assert, type Runtime, Slots, within } from '@naru/runtime';
 
-export const cachedBytesMax = 32 * 1_048_576;
-const downloadsMax = 24;
 const entryOverheadBytes = 1_024;
 /** A failure is remembered for this long, so that clients that retry at once do not flood the store. */
 export const failureMs = 1_000;
+/** After this time, the reader of an unread entry has probably gone. */
+const abandonedMs = 60_000;
+
+export interface CacheOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  readonly signal: AbortSignal;
+  readonly bytesMax: number;
+  /** How long other downloads wait for the room of an unread entry. */
+  readonly patienceMs: number;
+}
+
+export interface Part {
+  readonly key: string;
+  readonly sizeBytes: number;
+}
 
 interface Entry {
   readonly content: Promise<unknown>;
-  /** Undefined while the download is in progress. */
-  costBytes?: number;
-  retryAtMs?: number;
+  readonly costBytes: number;
+  readonly sinceMs: number;
+  readonly hasFailed?: boolean;
 }
 
 /**
  * The recently used parts of immutable objects. A download belongs to the cache and not to a request, so it is shared
- * by all readers and outlives a fetch that times out.
+ * by all readers and outlives a fetch that times out. It begins only when there is room, and its result is *unread*
+ * until it is released. Too many readers therefore take turns, instead of evicting what the others are about to read.
  */
 export class DownloadCache {
-  downloadedBytes = 0;
-  readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
-  readonly #bytesPerSecond: () => number;
-  /** The least recently used entry is the first. */
-  readonly #entries = new Map<string, Entry>();
-  readonly #queue = new Fifo<() => void>();
+  readonly bytesMax: number;
+  readonly #options: CacheOptions;
+  readonly #loading = new Map<string, Promise<unknown>>();
+  // The oldest entry is the first.
+  readonly #unread = new Map<string, Entry>();
+  readonly #released = new Map<string, Entry>();
+  readonly #admission = new Slots(1);
+  #onChange: (() => void) | undefined;
+  /** The entries and the running downloads. */
   #bytes = 0;
-  #downloadsCount = 0;
-  /** The time at which the rate limit admits the next download. */
-  #admitsAtMs = 0;
+  #releasedBytes = 0;
+  #waitingBytes = 0;
 
-  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, bytesPerSecond: () => number) {
-    this.#runtime = runtime;
-    this.#bytesPerSecond = bytesPerSecond;
+  constructor(options: CacheOptions) {
+    this.#options = options;
+    this.bytesMax = options.bytesMax;
   }
 
-  /** Whether another download would have to wait. */
-  get isBusy(): boolean {
-    return this.#downloadsCount >= downloadsMax || this.#admitsAtMs > this.#runtime.clock.monotonicMs() + 100;
-  }
-
-  has(key: string): boolean {
-    return this.#entries.has(key);
+  /** The size of what readers have requested and not read yet. */
+  get claimedBytes(): number {
+    this.#evict(this.#unread, ({ sinceMs }) => this.#nowMs - sinceMs >= abandonedMs);
+    return this.#bytes + this.#waitingBytes - this.#releasedBytes;
   }
 
   /** All calls with one key must have the same type of content. */
-  get<Content>(key: string, sizeBytes: number, download: () => Promise<Content>): Promise<Content> {
-    const retryAtMs = this.#entries.get(key)?.retryAtMs;
-    if (retryAtMs !== undefined && retryAtMs <= this.#runtime.clock.monotonicMs()) this.#evict(key);
-    const entry = this.#entries.get(key) ?? this.#start(sizeBytes, download);
-    this.#entries.delete(key);
-    this.#entries.set(key, entry);
-    return entry.content as Promise<Content>;
+  find<Content>(key: string): Promise<Content> | undefined {
+    const entry = this.#unread.get(key) ?? this.#released.get(key);
+    if (!entry?.hasFailed || this.#nowMs - entry.sinceMs < failureMs)
+      return (entry?.content ?? this.#loading.get(key)) as Promise<Content> | undefined;
+    this.delete(key);
+    return undefined;
   }
 
-  #start(sizeBytes: number, download: () => Promise<unknown>): Entry {
-    const entry: Entry = { content: this.#inTurn(sizeBytes, download) };
-    entry.content.then(
-      () => this.#keep(entry, sizeBytes),
-      () => {
-        entry.retryAtMs = this.#runtime.clock.monotonicMs() + failureMs;
-        this.#keep(entry, 0);
-      },
-    );
-    return entry;
+  /** Downloads parts that `find` does not have, with one call that returns the content of each. */
+  load<Content>(parts: readonly Part[], download: () => Promise<readonly Content[]>): Promise<Content>[] {
+    const bytes = parts.reduce((sum, part) => sum + costOf(part), 0);
+    this.#waitingBytes += bytes;
+    const contents = this.#admission.run(() => this.#reserve(bytes)).then(download);
+    return parts.map((part, index) => {
+      assert(this.find(part.key) === undefined, 'a part has one download at a time');
+      const content = contents.then((all) => all[index] as Content);
+      const settle = (hasFailed: boolean): void => {
+        this.#loading.delete(part.key);
+        this.#bytes -= costOf(part);
+        const costBytes = hasFailed ? entryOverheadBytes : costOf(part);
+        this.#set(hasFailed ? this.#released : this.#unread, part.key, { content, costBytes, hasFailed });
+      };
+      this.#loading.set(part.key, content);
+      content.then(
+        () => settle(false),
+        () => settle(true),
+      );
+      return content;
+    });
   }
 
-  async #inTurn(sizeBytes: number, download: () => Promise<unknown>): Promise<unknown> {
-    if (++this.#downloadsCount > downloadsMax) await new Promise<void>((resolve) => this.#queue.push(resolve));
-    try {
-      const nowMs = this.#runtime.clock.monotonicMs();
-      const waitMs = Math.max(0, this.#admitsAtMs - nowMs);
-      this.#admitsAtMs = nowMs + waitMs + (1_000 * sizeBytes) / this.#bytesPerSecond();
-      if (waitMs >= 1) await sleep(this.#runtime.timers, waitMs);
-      return await download();
-    } finally {
-      this.#downloadsCount--;
-      this.#queue.shift()?.();
+  /** Finds or downloads a part that is used at once. */
+  async get<Content>(part: Part, download: () => Promise<Content>): Promise<Content> {
+    const content = await (this.find(part.key) ?? this.load([part], async () => [await download()])[0]);
+    this.release(part.key);
+    return content as Content;
+  }
+
+  /** Adds an unread entry without waiting. It can exceed the size of the cache by half, until its reader returns. */
+  put(part: Part, content: unknown): void {
+    this.#set(this.#unread, part.key, { content: Promise.resolve(content), costBytes: costOf(part) });
+    this.#evict(this.#released, () => this.#bytes > this.bytesMax);
+    this.#evict(this.#unread, () => this.#bytes > 1.5 * this.bytesMax + 2 * costOf(part));
+  }
+
+  release(key: string): void {
+    const entry = this.#unread.get(key) ?? this.#released.get(key);
+    if (entry !== undefined) this.#set(this.#released, key, entry);
+  }
+
+  delete(key: string): void {
+    this.#bytes -= (this.#unread.get(key) ?? this.#released.get(key))?.costBytes ?? 0;
+    this.#releasedBytes -= this.#released.get(key)?.costBytes ?? 0;
+    assert(0 <= this.#releasedBytes && this.#releasedBytes <= this.#bytes, 'every entry is counted once');
+    this.#unread.delete(key);
+    this.#released.delete(key);
+    this.#onChange?.();
+  }
+
+  get #nowMs(): number {
+    return this.#options.runtime.clock.monotonicMs();
+  }
+
+  #set(entries: Map<string, Entry>, key: string, entry: Omit<Entry, 'sinceMs'>): void {
+    this.delete(key);
+    entries.set(key, { ...entry, sinceMs: this.#nowMs });
+    this.#bytes += entry.costBytes;
+    if (entries === this.#released) this.#releasedBytes += entry.costBytes;
+  }
+
+  /** A download that is larger than the cache runs alone. */
+  async #reserve(bytes: number): Promise<void> {
+    const { patienceMs, signal } = this.#options;
+    const isFull = (): boolean => this.#bytes > 0 && this.#bytes + bytes > this.bytesMax;
+    for (;;) {
+      this.#evict(this.#released, isFull);
+      this.#evict(this.#unread, ({ sinceMs }) => isFull() && this.#nowMs - sinceMs >= patienceMs);
+      if (!isFull() || signal.aborted) break;
+      const changed = new Promise<void>((resolve) => {
+        this.#onChange = resolve;
+      });
+      await within(this.#options, patienceMs / 4, changed);
+    }
+    this.#waitingBytes -= bytes;
+    this.#bytes += bytes;
+  }
+
+  #evict(entries: Map<string, Entry>, mustGo: (oldest: Entry) => boolean): void {
+    for (const [key, entry] of entries) {
+      if (!mustGo(entry)) return;
+      this.delete(key);
     }
   }
+}
 
-  /** The new entry stays even if it is larger than the cache, because its reader may come back for it. */
-  #keep(entry: Entry, sizeBytes: number): void {
-    this.downloadedBytes += sizeBytes;
-    this.#bytes += sizeBytes + entryOverheadBytes;
-    for (const [key, { costBytes }] of this.#entries) {
-      if (this.#bytes <= cachedBytesMax) break;
-      if (costBytes !== undefined) this.#evict(key);
-    }
-    entry.costBytes = sizeBytes + entryOverheadBytes;
-  }
-
-  #evict(key: string): void {
-    this.#bytes -= this.#entries.get(key)?.costBytes ?? 0;
-    this.#entries.delete(key);
-  }
+function costOf({ sizeBytes }: Part): number {
+  return sizeBytes + entryOverheadBytes;
 }

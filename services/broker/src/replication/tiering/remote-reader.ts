@@ -1,73 +1,74 @@
 import { batchesOf, DecodeBudget, decodedBatchBytesMax } from '@naru/record';
-import { type Clock, joinBytes } from '@naru/runtime';
+import { assert } from '@naru/runtime';
 import type { Abort, Block } from '../../backup/core/footer.ts';
-import { type DataObject, type Manifest, partitionKey } from '../../backup/core/manifest.ts';
+import { type DataObject, type Entry, type Manifest, partitionKey } from '../../backup/core/manifest.ts';
+import { between, holding, objectsOf } from '../../backup/core/pages.ts';
 import type { AbortedTransaction, FetchedBatches, TimestampOffset } from '../../log/log-types.ts';
 import { findInBatches } from '../../log/segment/segment-reader.ts';
-import { cachedBytesMax, type DownloadCache } from './download-cache.ts';
-import { type SavedLogs, unlessUnreachable } from './saved-logs.ts';
+import { DownloadCache } from './download-cache.ts';
+import { SavedLogs, type SavedLogsOptions, unlessUnreachable } from './saved-logs.ts';
+import { UndeliveredReads } from './undelivered-reads.ts';
 
-/** The default of `max.partition.fetch.bytes`, so that a fetch usually takes a whole chunk. */
-const chunkBytesMax = 1_048_576;
-/** All sequential readers share this read-ahead, which leaves the cache room for what they are reading now. */
-const chunksAheadMax = (0.625 * cachedBytesMax) / chunkBytesMax;
+export const cachedBytesMax = 32 * 1_048_576;
+const cacheLimits = { bytesMax: cachedBytesMax, patienceMs: 3_000 };
+const tinyCacheLimits = { bytesMax: 16_384, patienceMs: 300 };
+/** The default of `max.partition.fetch.bytes`. */
+const readBytesMax = 1_048_576;
+/** The share of the cache for the read-ahead of all readers, which leaves room for what they are reading now. */
+const aheadShare = 0.625;
+const objectsAheadMax = 20;
 const readerIdleMs = 2_000;
-
-/** Adjacent blocks of an object that are cached together. */
-interface Chunk {
-  readonly object: DataObject;
-  readonly blocks: Block[];
-  sizeBytes: number;
-  endOffset: number;
-}
-
-interface ObjectIndex {
-  readonly chunks: readonly Chunk[];
-  readonly aborts: readonly Abort[];
-}
 
 /** Reads the records that a manifest names. The methods throw `StorageError` with the code `remote`. */
 export class RemoteReader {
   readonly saved: SavedLogs;
+  readonly undelivered: UndeliveredReads;
+  readonly #options: SavedLogsOptions;
   readonly #cache: DownloadCache;
-  readonly #clock: Clock;
   /** Where the recent reads have ended, with their times, oldest first. A read that begins there is sequential. */
   readonly #positions = new Map<string, number>();
 
-  constructor(saved: SavedLogs, cache: DownloadCache, clock: Clock) {
-    this.saved = saved;
-    this.#cache = cache;
-    this.#clock = clock;
+  constructor(options: SavedLogsOptions) {
+    this.#options = options;
+    this.#cache = new DownloadCache({ ...options, ...(options.runtime.hasTinyLimits ? tinyCacheLimits : cacheLimits) });
+    this.saved = new SavedLogs(options);
+    this.undelivered = new UndeliveredReads(this.#cache);
   }
 
-  /** Like `LogReader.read`, for `offset < upTo ≤ manifest.endOffset`. */
+  /** Like `LogReader.read`. The records are not pooled, so several responses can share them. */
   async read(manifest: Manifest, offset: number, maxBytes: number, upTo: number): Promise<FetchedBatches> {
-    const { chunks } = await this.#indexOf(manifest, manifest.objects[objectAt(manifest, offset)] as DataObject);
-    const chunk = chunks.find(({ endOffset }) => endOffset > offset) as Chunk;
-    const download = this.#bytesOf(manifest, chunk);
+    assert(
+      manifest.startOffset <= offset && offset < upTo && upTo <= manifest.endOffset,
+      'only saved records are read',
+    );
+    const object: DataObject = (await objectsOf(this.saved, manifest, holding(offset)).next()).value;
+    // Only whole blocks that fit are added to the first, so that few blocks wait in the cache for a later read.
+    let leftBytes = Math.min(maxBytes, readBytesMax);
+    const blocks = (await this.#blocksBetween(manifest, object, offset, upTo)).filter(({ sizeBytes }, index) => {
+      leftBytes -= sizeBytes;
+      return index === 0 || leftBytes >= 0;
+    });
+    const downloads = this.#download(manifest, object, blocks);
     if (this.#positions.has(`${partitionKey(manifest)}@${offset}`))
-      void this.#readAhead(manifest, chunk.endOffset, upTo).catch(unlessUnreachable);
-    const batches: Uint8Array[] = [];
-    const read = { kind: 'batches' as const, sizeBytes: 0, firstOffset: offset, nextOffset: offset };
-    for (const { header, bytes } of batchesOf(await download)) {
-      if (header.lastOffset < offset) continue;
-      if (batches.length === 0) read.firstOffset = header.baseOffset;
-      else if (header.baseOffset >= upTo || read.sizeBytes + bytes.length > maxBytes) break;
-      batches.push(bytes);
-      read.sizeBytes += bytes.length;
-      read.nextOffset = header.lastOffset + 1;
+      void this.#readAhead(manifest, offset, upTo).catch(unlessUnreachable);
+    const read = batchesFrom(await Promise.all(downloads), offset, maxBytes, upTo);
+    assert(read.nextOffset > offset, 'a read makes progress');
+    for (const block of blocks) {
+      if (Math.min(block.endOffset, upTo) <= read.nextOffset) this.#cache.release(keyOf(manifest, object, block));
     }
     this.#moved(manifest, offset, read.nextOffset);
-    // A view would keep the whole chunk in memory for as long as a slow client holds its response.
-    return { ...read, records: [joinBytes(batches)] };
+    // A view would keep a whole block in memory for as long as a slow client holds its response.
+    return { ...read, records: [Buffer.concat(read.records)] };
   }
 
   /** The aborted transactions with records in a range below `decidedEnd`. Only the footers that have some are read. */
   async abortedBetween(manifest: Manifest, from: number, end: number): Promise<AbortedTransaction[]> {
-    const objects = manifest.objects.filter(({ endOffset, abortsFrom = end }) => endOffset > from && abortsFrom < end);
-    const indexes = await Promise.all(objects.map((object) => this.#indexOf(manifest, object)));
+    const mayAbort = ({ endOffset, abortsFrom = end }: Entry): boolean => endOffset > from && abortsFrom < end;
+    const aborts: (readonly Abort[])[] = [];
+    for await (const object of objectsOf(this.saved, manifest, mayAbort))
+      aborts.push((await this.saved.loadFooter(manifest, object)).aborts);
     const orphans = manifest.open.map((transaction) => ({ ...transaction, markerOffset: manifest.endOffset }));
-    return [...indexes.flatMap(({ aborts }) => aborts), ...orphans]
+    return [...aborts.flat(), ...orphans]
       .filter(({ firstOffset, markerOffset }) => firstOffset < end && markerOffset >= from)
       .map((abort) => ({ ...abort, lastStableOffset: 0 }));
   }
@@ -80,12 +81,12 @@ export class RemoteReader {
     to: number,
   ): Promise<TimestampOffset | undefined> {
     const budget = new DecodeBudget(decodedBatchBytesMax / 4);
-    const mayMatch = (part: DataObject | Block): boolean => part.endOffset > from && part.maxTimestampMs >= timestampMs;
-    for (const object of manifest.objects) {
-      if (object.baseOffset >= to || !mayMatch(object)) continue;
-      for (const chunk of (await this.#indexOf(manifest, object)).chunks) {
-        if (!chunk.blocks.some(mayMatch)) continue;
-        for (const { header, bytes } of batchesOf(await this.#bytesOf(manifest, chunk))) {
+    const mayMatch = (part: Entry | Block): boolean => part.maxTimestampMs >= timestampMs;
+    for await (const object of objectsOf(this.saved, manifest, (each) => mayMatch(each) && between(from, to)(each))) {
+      for (const block of (await this.#blocksBetween(manifest, object, from, to)).filter(mayMatch)) {
+        const batches = (await this.#download(manifest, object, [block])[0]) as Uint8Array;
+        this.#cache.release(keyOf(manifest, object, block));
+        for (const { header, bytes } of batchesOf(batches)) {
           const found = header.lastOffset < from ? undefined : findInBatches(bytes, timestampMs, from, budget);
           if (found !== undefined) return found.offset < to ? found : undefined;
         }
@@ -95,7 +96,7 @@ export class RemoteReader {
   }
 
   #moved(manifest: Manifest, from: number, to: number): void {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.#options.runtime.clock.monotonicMs();
     for (const offset of [from, to]) this.#positions.delete(`${partitionKey(manifest)}@${offset}`);
     for (const [position, atMs] of this.#positions) {
       if (nowMs - atMs < readerIdleMs) break;
@@ -104,84 +105,84 @@ export class RemoteReader {
     this.#positions.set(`${partitionKey(manifest)}@${to}`, nowMs);
   }
 
-  /** The footers are read further ahead than the chunks, so that the end of an object causes no pause. */
+  /** Never waits for room, so it evicts nothing that another reader is about to use. */
   async #readAhead(manifest: Manifest, from: number, upTo: number): Promise<void> {
-    let chunksLeft = Math.floor(chunksAheadMax / this.#positions.size);
-    // With more readers than chunks, a read-ahead would only evict what other readers are about to use.
-    if (chunksLeft === 0 || from >= upTo || this.#cache.isBusy) return;
-    // A request costs about as much CPU time as a chunk, so a long read-ahead takes several chunks with each.
-    const runLength = Math.ceil(chunksLeft / 4);
-    const first = objectAt(manifest, from);
-    const objects = manifest.objects.slice(first, first + chunksLeft + 1).filter(({ baseOffset }) => baseOffset < upTo);
-    for (const index of objects.map((object) => this.#indexOf(manifest, object))) {
-      const chunks = (await index).chunks.filter(({ endOffset }) => endOffset > from);
-      for (let chunk = chunks.shift(); chunk !== undefined; chunk = chunks.shift()) {
-        const run = [chunk, ...chunks.splice(0, this.#cache.has(chunkKeyOf(manifest, chunk)) ? 0 : runLength - 1)];
-        for (const { sizeBytes } of run) chunksLeft -= Math.ceil(sizeBytes / chunkBytesMax);
-        if (chunksLeft < 0 || this.#cache.isBusy) return;
-        this.#download(manifest, run);
+    const sharedBytes = Math.min(aheadShare * this.#cache.bytesMax, this.#options.bytesPerSecond());
+    const ownBytes = sharedBytes / this.#positions.size;
+    // The footers are read further ahead than the blocks, so that the end of an object causes no pause.
+    const ahead = new Map<DataObject, Promise<Block[] | undefined>>();
+    let leftBytes = ownBytes;
+    for await (const object of objectsOf(this.saved, manifest, between(from, upTo))) {
+      if (ahead.size > 0) leftBytes -= object.sizeBytes;
+      ahead.set(object, this.#blocksBetween(manifest, object, from, upTo).catch(unlessUnreachable));
+      if (leftBytes <= 0 || ahead.size > objectsAheadMax / this.#positions.size) break;
+    }
+    leftBytes = ownBytes;
+    for (const [object, loading] of ahead) {
+      const blocks = (await loading) ?? [];
+      const run: Block[] = [];
+      for (const block of blocks) {
+        leftBytes -= block.sizeBytes;
+        if (this.#cache.find(keyOf(manifest, object, block)) === undefined) run.push(block);
+        const runBytes = run.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+        if (leftBytes < 0 || this.#cache.claimedBytes + runBytes > sharedBytes) return;
+        // A request costs about as much CPU time as a mebibyte, so a long read-ahead takes many blocks with each.
+        if (runBytes >= ownBytes / 4 || block === blocks.at(-1)) this.#download(manifest, object, run.splice(0));
       }
     }
   }
 
-  #indexOf(manifest: Manifest, object: DataObject): Promise<ObjectIndex> {
-    return this.#cache.get(keyOf(manifest, object), object.footerBytes, async () => {
-      const { blocks, aborts } = await this.saved.request((store) => store.loadFooter(manifest, object));
-      return { chunks: chunksOf(object, blocks), aborts };
-    });
+  async #blocksBetween(manifest: Manifest, object: DataObject, from: number, to: number): Promise<Block[]> {
+    const { blocks } = await this.saved.loadFooter(manifest, object);
+    return blocks.filter(({ endOffset }, index) => endOffset > from && (blocks[index - 1]?.endOffset ?? 0) < to);
   }
 
-  #bytesOf(manifest: Manifest, chunk: Chunk): Promise<Uint8Array> {
-    return this.#download(manifest, [chunk])[0] as Promise<Uint8Array>;
-  }
-
-  /** Gets adjacent chunks of an object from the cache, or with one request. */
-  #download(manifest: Manifest, run: readonly Chunk[]): Promise<Uint8Array>[] {
-    let request: Promise<Uint8Array> | undefined;
-    let end = 0;
-    return run.map((chunk) => {
-      const start = end;
-      end += chunk.sizeBytes;
-      return this.#cache.get(chunkKeyOf(manifest, chunk), chunk.sizeBytes, async () => {
-        const blocks = run.flatMap((each) => each.blocks);
-        request ??= this.saved.request((store) => store.loadBlocks(manifest, chunk.object, blocks));
-        return (await request).subarray(start, start + chunk.sizeBytes);
+  /** Gets blocks from the cache, or with one request for each run of adjacent ones. */
+  #download(manifest: Manifest, object: DataObject, blocks: readonly Block[]): Promise<Uint8Array>[] {
+    const parts = blocks.map((block) => ({ ...block, key: keyOf(manifest, object, block) }));
+    return parts.map((first, index) => {
+      const known = this.#cache.find<Uint8Array>(first.key);
+      if (known !== undefined) return known;
+      let runBytes = 0;
+      const run = parts.slice(index).filter(({ key, position, sizeBytes }) => {
+        const isNext = position === first.position + runBytes && this.#cache.find(key) === undefined;
+        if (isNext) runBytes += sizeBytes;
+        return isNext;
       });
+      return this.#cache.load(run, async () => {
+        const bytes = await this.saved.download(runBytes, (store) => store.loadBlocks(manifest, object, run));
+        if (run.length === 1) return [bytes];
+        // A view would keep the whole run in memory.
+        return run.map(({ position, sizeBytes }) =>
+          Buffer.from(bytes.subarray(position - first.position).subarray(0, sizeBytes)),
+        );
+      })[0] as Promise<Uint8Array>;
     });
   }
 }
 
-function chunkKeyOf(manifest: Manifest, { object, endOffset }: Chunk): string {
-  return `${keyOf(manifest, object)}/${endOffset}`;
-}
-
-function keyOf(manifest: Manifest, { round, hash }: DataObject): string {
-  return `${partitionKey(manifest)}/${round}/${hash}`;
-}
-
-/** The index of the first object that ends after the offset. */
-function objectAt({ objects }: Manifest, offset: number): number {
-  let low = 0;
-  let high = objects.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((objects[middle] as DataObject).endOffset <= offset) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-function chunksOf(object: DataObject, blocks: readonly Block[]): Chunk[] {
-  const chunks: Chunk[] = [];
-  for (const block of blocks) {
-    let chunk = chunks.at(-1);
-    if (chunk === undefined || chunk.sizeBytes + block.sizeBytes > chunkBytesMax) {
-      chunk = { object, blocks: [], sizeBytes: 0, endOffset: 0 };
-      chunks.push(chunk);
+/** Selects the batch with `offset`, and those after it that fit. */
+export function batchesFrom(
+  parts: readonly Uint8Array[],
+  offset: number,
+  maxBytes: number,
+  upTo: number,
+): FetchedBatches {
+  const batches: Uint8Array[] = [];
+  const read = { kind: 'batches' as const, sizeBytes: 0, firstOffset: offset, nextOffset: offset };
+  reading: for (const part of parts) {
+    for (const { header, bytes } of batchesOf(part)) {
+      if (header.lastOffset < offset) continue;
+      if (batches.length === 0) read.firstOffset = header.baseOffset;
+      else if (header.baseOffset >= upTo || read.sizeBytes + bytes.length > maxBytes) break reading;
+      batches.push(bytes);
+      read.sizeBytes += bytes.length;
+      read.nextOffset = header.lastOffset + 1;
     }
-    chunk.blocks.push(block);
-    chunk.sizeBytes += block.sizeBytes;
-    chunk.endOffset = block.endOffset;
   }
-  return chunks;
+  return { ...read, records: batches };
+}
+
+function keyOf(manifest: Manifest, { round, hash }: DataObject, { position }: Block): string {
+  return `${partitionKey(manifest)}/${round}/${hash}/${position}`;
 }

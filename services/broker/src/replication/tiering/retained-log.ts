@@ -1,10 +1,12 @@
 import type { Manifest } from '../../backup/core/manifest.ts';
+import { between, holding, unpack } from '../../backup/core/pages.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { EpochEndOffset, FetchedBatches, TimestampOffset } from '../../log/log-types.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { RemoteReader } from './remote-reader.ts';
 import { type SavedLogs, unlessUnreachable } from './saved-logs.ts';
 import { decidedEnd, lossyEpochOf, savedEpochEnd, savedEpochOf } from './tiering-rules.ts';
+import type { UndeliveredReads } from './undelivered-reads.ts';
 
 /** Less than the request timeout of clients, so that they receive a retriable error. */
 const searchTimeoutMs = 5_000;
@@ -36,6 +38,10 @@ export class RetainedLog {
     return localStart === 0 ? 0 : Math.min(localStart, this.#saved.stateOf(this.#log)?.retainedFrom ?? localStart);
   }
 
+  get undelivered(): UndeliveredReads {
+    return this.#reader.undelivered;
+  }
+
   isRemote(offset: number): boolean {
     return offset < this.#log.logStartOffset && offset >= this.startOffset;
   }
@@ -43,7 +49,7 @@ export class RetainedLog {
   async readRemote(offset: number, maxBytes: number, isReadCommitted: boolean): Promise<FetchedBatches> {
     const log = this.#log;
     // The manifest is at least as recent as this offset.
-    const localStart = log.logStartOffset;
+    const localStart = Math.max(log.logStartOffset, offset + 1);
     const manifest = await this.#manifestWith(offset);
     const end = isReadCommitted ? decidedEnd(manifest, this.#saved.stateOf(log), log) : manifest.endOffset;
     if (offset >= end) throw new StorageError('remote', `the transaction at offset ${end} has no saved outcome yet`);
@@ -75,8 +81,8 @@ export class RetainedLog {
     const local = await this.#log.maxTimestampOffset();
     const [from, to] = [this.startOffset, this.#log.logStartOffset];
     if (from === to) return local;
-    const { objects } = await this.#saved.within(searchTimeoutMs, this.#manifestWith(to - 1));
-    const remote = objects.filter(({ baseOffset, endOffset }) => endOffset > from && baseOffset < to);
+    const { entries } = await this.#saved.within(searchTimeoutMs, this.#unpackedAt(to - 1, from));
+    const remote = entries.filter(between(from, to));
     // The largest timestamp of the first object may belong to a deleted record.
     for (const candidates of [remote, remote.slice(1)]) {
       const largestMs = candidates.reduce((largest, { maxTimestampMs }) => Math.max(largest, maxTimestampMs), -1);
@@ -95,7 +101,7 @@ export class RetainedLog {
   /** Returns -1 if the epoch of the record is unknown, as while the store is unreachable. */
   async epochOf(offset: number): Promise<number> {
     if (!this.isRemote(offset)) return this.#log.leaderEpochs.epochOf(offset);
-    const manifest = await this.#saved.within(detailTimeoutMs, this.#manifestWith(offset)).catch(unlessUnreachable);
+    const manifest = await this.#saved.within(detailTimeoutMs, this.#unpackedAt(offset)).catch(unlessUnreachable);
     return manifest === undefined ? -1 : savedEpochOf(manifest, offset);
   }
 
@@ -107,12 +113,16 @@ export class RetainedLog {
     const { leaderEpochs, logStartOffset, logEndOffset } = this.#log;
     const local = leaderEpochs.endOffsetFor(epoch, logEndOffset);
     if (local.endOffset > logStartOffset || !this.isRemote(local.endOffset - 1)) return local;
-    const loading = this.#saved.within(detailTimeoutMs, this.#manifestWith(logStartOffset - 1));
+    const search = this.#manifestWith(logStartOffset - 1).then((manifest) =>
+      epoch === leaderEpochs.latest ? local : savedEpochEnd(this.#saved, manifest, epoch, logStartOffset),
+    );
+    const loading = this.#saved.within(detailTimeoutMs, search);
     const mayDiverge = epoch < lossyEpochOf(this.#saved.stateOf(this.#log));
-    const manifest = await (mayDiverge ? loading : loading.catch(unlessUnreachable));
-    return manifest === undefined || epoch === leaderEpochs.latest
-      ? local
-      : savedEpochEnd(manifest, epoch, logStartOffset);
+    return (await (mayDiverge ? loading : loading.catch(unlessUnreachable))) ?? local;
+  }
+
+  async #unpackedAt(offset: number, other = offset): Promise<Manifest> {
+    return unpack(this.#saved, await this.#manifestWith(offset), holding(offset, other));
   }
 
   /** A retained record that the point lacks is never skipped, because a later point or a repair may bring it back. */

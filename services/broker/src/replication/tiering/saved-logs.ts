@@ -1,17 +1,31 @@
 import type { Logger } from '@naru/observability';
-import { ObjectStoreError, type Runtime } from '@naru/runtime';
+import { ObjectStoreError, RateLimit, type Runtime, Slots, within } from '@naru/runtime';
 import type { BackupStore } from '../../backup/core/backup-store.ts';
 import { BackupObjectError } from '../../backup/core/document.ts';
-import { type Manifest, type PartitionId, partitionKey } from '../../backup/core/manifest.ts';
+import type { Footer } from '../../backup/core/footer.ts';
+import { entryKey, parsePointName } from '../../backup/core/keys.ts';
+import {
+  type DataObject,
+  type Manifest,
+  type Page,
+  type PageContent,
+  type PartitionId,
+  partitionKey,
+} from '../../backup/core/manifest.ts';
+import { holding, type PageSource, unpack } from '../../backup/core/pages.ts';
 import type { SavedPartition } from '../../backup/core/point.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import { isExcluded } from '../../metadata/backup-state.ts';
 import { type MetadataImage, topicById } from '../../metadata/metadata-image.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
-import { failureMs } from './download-cache.ts';
+import { DownloadCache, failureMs } from './download-cache.ts';
 
 export interface SavedLogsOptions {
-  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'hasTinyLimits'>;
+  /** Aborts when the broker stops. */
+  readonly signal: AbortSignal;
+  readonly bytesPerSecond: () => number;
   readonly image: () => MetadataImage;
   readonly store: () => BackupStore;
   readonly logger: Logger;
@@ -24,20 +38,37 @@ interface Loaded<Content> {
 }
 
 const warningIntervalMs = 10_000;
+const downloadsMax = 24;
+/** Points and manifests have their own slots, so that a full disk does not wait for consumers. */
+const documentLoadsMax = 16;
+const indexBytesMax = 8 * 1_048_576;
+const tinyIndexBytesMax = 8_192;
 
 /**
  * What the committed point holds of the logs, as this broker has read it from the store itself. The methods throw
  * `StorageError` with the code `remote`.
  */
-export class SavedLogs {
+export class SavedLogs implements PageSource {
   failuresCount = 0;
+  downloadedBytes = 0;
+  /** The one limit on the downloads of consumers and of the backup. */
+  readonly rate: RateLimit;
+  readonly #downloads: Slots;
+  readonly #documentLoads = new Slots(documentLoadsMax);
+  /** Pages and footers, apart from the records, which would evict them all the time. */
+  readonly #indexes: DownloadCache;
   readonly #options: SavedLogsOptions;
   readonly #manifests = new WeakMap<PartitionLog, Loaded<Manifest>>();
   #point: Loaded<ReadonlyMap<string, SavedPartition>> | undefined;
   #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: SavedLogsOptions) {
+    const { runtime, bytesPerSecond } = options;
     this.#options = options;
+    this.rate = new RateLimit(runtime, bytesPerSecond);
+    this.#downloads = new Slots(runtime.hasTinyLimits ? 2 : downloadsMax);
+    const bytesMax = runtime.hasTinyLimits ? tinyIndexBytesMax : indexBytesMax;
+    this.#indexes = new DownloadCache({ ...options, bytesMax, patienceMs: failureMs });
   }
 
   stateOf({ topicId, partition }: PartitionId): PartitionState | undefined {
@@ -58,9 +89,44 @@ export class SavedLogs {
   async manifestOf(log: PartitionLog): Promise<Manifest | undefined> {
     const id = (await this.summaryOf(log))?.manifest;
     if (id === undefined) return undefined;
-    const loaded = this.#loaded(this.#manifests.get(log), id.hash, (store) => store.loadManifest(log, id));
+    const loaded = this.#loaded(this.#manifests.get(log), id.hash, async (store) => {
+      const manifest = await store.loadOutline(log, id);
+      // `decidedEnd` needs the leader epochs of the open transactions.
+      return unpack(store, manifest, holding(...manifest.open.map(({ firstOffset }) => firstOffset)));
+    });
     this.#manifests.set(log, loaded);
     return loaded.content;
+  }
+
+  /**
+   * The offset from which the next round continues the copy of a log. Undefined if there is no copy, or if the backup
+   * or the store does not work, because nothing should then wait for that round.
+   */
+  async unsavedFrom(log: PartitionLog): Promise<number | undefined> {
+    const { backup } = this.#options.image();
+    if (!backup?.isEnabled || backup.suspension !== undefined || isExcluded(backup, log.topic)) return undefined;
+    const saved = await this.within(failureMs, this.summaryOf(log)).catch(unlessUnreachable);
+    const isCurrent = parsePointName(backup.point ?? '')?.round === backup.endedRound && !saved?.isBehind;
+    return isCurrent && saved?.manifest !== undefined ? saved.endOffset : undefined;
+  }
+
+  loadPage(partition: PartitionId, page: Page): Promise<PageContent> {
+    const key = `${entryKey(partition, page)}@${page.baseOffset}`;
+    return this.#index(key, page.documentBytes, (store) => store.loadPage(partition, page));
+  }
+
+  loadFooter(partition: PartitionId, object: DataObject): Promise<Footer> {
+    return this.#index(entryKey(partition, object), object.footerBytes, (store) => store.loadFooter(partition, object));
+  }
+
+  download<Content>(bytes: number, read: (store: BackupStore) => Promise<Content>): Promise<Content> {
+    return this.#downloads.run(async () => {
+      // The wait ends early only if the broker stops, and the request then fails.
+      await this.rate.take(bytes, this.#options.signal).catch(() => {});
+      const content = await this.request(read);
+      this.downloadedBytes += bytes;
+      return content;
+    });
   }
 
   /** The location of the store and the cause of a failure go to the broker's log, and not to clients. */
@@ -80,13 +146,15 @@ export class SavedLogs {
   }
 
   /** Stops waiting after the timeout. The downloads continue, so that a retry gets further. */
-  within<Result>(timeoutMs: number, work: Promise<Result>): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      const timer = this.#options.runtime.timers.after(timeoutMs, () =>
-        reject(new StorageError('remote', `the object store has not responded within ${timeoutMs} ms`)),
-      );
-      void work.then(resolve, reject).then(() => timer.cancel());
-    });
+  async within<Result>(timeoutMs: number, work: Promise<Result>): Promise<Result> {
+    const results = await within(this.#options, timeoutMs, Promise.all([work]));
+    if (results !== undefined) return results[0];
+    throw new StorageError('remote', `the object store has not responded within ${timeoutMs} ms`);
+  }
+
+  /** A decoded document takes up to twice its stored size. */
+  #index<Content>(key: string, bytes: number, read: (store: BackupStore) => Promise<Content>): Promise<Content> {
+    return this.#indexes.get({ key, sizeBytes: 2 * bytes }, () => this.download(bytes, read));
   }
 
   #loaded<Content>(
@@ -96,7 +164,8 @@ export class SavedLogs {
   ): Loaded<Content> {
     const { clock } = this.#options.runtime;
     if (known?.key === key && clock.monotonicMs() < known.validUntilMs) return known;
-    const loaded = { key, content: this.request(read), validUntilMs: Number.POSITIVE_INFINITY };
+    const content = this.#documentLoads.run(() => this.request(read));
+    const loaded = { key, content, validUntilMs: Number.POSITIVE_INFINITY };
     loaded.content.catch(() => {
       loaded.validUntilMs = clock.monotonicMs() + failureMs;
     });

@@ -1,5 +1,7 @@
-import type { Manifest } from '../../backup/core/manifest.ts';
-import type { LogConfig } from '../../log/log-config.ts';
+import { assert } from '@naru/runtime';
+import { type Entry, isPage, type Manifest } from '../../backup/core/manifest.ts';
+import { between, holding, objectsOf, type PageSource, unpack } from '../../backup/core/pages.ts';
+import { type LogConfig, unlimited } from '../../log/log-config.ts';
 import type { EpochEndOffset } from '../../log/log-types.ts';
 import { isExpired, showsAge } from '../../log/retention.ts';
 import { type PartitionState, retainedStart } from '../../metadata/partition-state.ts';
@@ -11,13 +13,23 @@ export interface LocalLog {
   readonly leaderEpochs: { epochOf(offset: number): number };
 }
 
-/** The epoch of a saved record, or -1. */
+/** The epoch of a saved record that is not within a page, or -1. */
 export function savedEpochOf({ epochs, endOffset }: Manifest, offset: number): number {
   return offset < endOffset ? (epochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1) : -1;
 }
 
 /** Like `LeaderEpochs.endOffsetFor`, for an epoch that has ended at or below the local start. */
-export function savedEpochEnd({ epochs }: Manifest, requested: number, localStart: number): EpochEndOffset {
+export async function savedEpochEnd(
+  pages: PageSource,
+  manifest: Manifest,
+  requested: number,
+  localStart: number,
+): Promise<EpochEndOffset> {
+  const hasEnd = ({ baseOffset, endOffset }: Entry, outer: Manifest): boolean =>
+    baseOffset < localStart &&
+    savedEpochOf(outer, baseOffset - 1) <= requested &&
+    (localStart < endOffset || requested < savedEpochOf(outer, endOffset - 1));
+  const { epochs } = await unpack(pages, manifest, hasEnd);
   const remote = epochs.filter(({ startOffset }) => startOffset < localStart);
   return {
     epoch: remote.findLast(({ epoch }) => epoch <= requested)?.epoch ?? requested,
@@ -82,23 +94,29 @@ export function bytesBetween(
 }
 
 /** Applies the total retention to the records from `from` to the local start. Objects expire like segments. */
-export function expiredRemoteEnd(
-  manifest: Manifest,
+export async function expiredRemoteEnd(
+  { pages, manifest }: { readonly pages: PageSource; readonly manifest: Manifest },
   from: number,
-  log: LocalLog,
+  { logStartOffset: to, sizeBytes: localBytes }: LocalLog,
   config: LogConfig,
   nowMs: number,
-): number {
-  const to = log.logStartOffset;
-  const objects = manifest.objects.filter(({ baseOffset, endOffset }) => endOffset > from && baseOffset < to);
-  let totalBytes = objects.reduce((sum, object) => sum + bytesBetween(object, from, to), log.sizeBytes);
+): Promise<number> {
+  if (from >= to || !config['cleanup.policy'].includes('delete')) return from;
+  const sized = config['retention.bytes'] === unlimited ? manifest : await unpack(pages, manifest, holding(from, to));
+  let totalBytes = sized.entries.reduce((sum, entry) => sum + bytesBetween(entry, from, to), localBytes);
   let end = from;
-  for (const object of config['cleanup.policy'].includes('delete') ? objects : []) {
-    const sizeBytes = bytesBetween(object, from, to);
-    const newestMs = showsAge(object.maxTimestampMs, config, nowMs) ? object.maxTimestampMs : object.savedMs;
-    if (!isExpired({ sizeBytes, newestMs }, totalBytes, config, nowMs)) break;
+  const stays = (entry: Entry): boolean => {
+    const { maxTimestampMs, savedMs } = entry;
+    const sizeBytes = bytesBetween(entry, from, to);
+    const ownMs = showsAge(maxTimestampMs, config, nowMs) ? maxTimestampMs : savedMs;
+    // A page expires unread only if all its objects do, whichever of their times counts.
+    const newestMs = isPage(entry) ? Math.max(maxTimestampMs, savedMs) : ownMs;
+    if (!isExpired({ sizeBytes, newestMs }, totalBytes, config, nowMs)) return true;
     totalBytes -= sizeBytes;
-    end = Math.min(object.endOffset, to);
-  }
+    end = Math.min(entry.endOffset, to);
+    return false;
+  };
+  await objectsOf(pages, sized, (entry) => between(from, to)(entry) && stays(entry)).next();
+  assert(from <= end && end <= to, 'only remote records expire here');
   return end;
 }

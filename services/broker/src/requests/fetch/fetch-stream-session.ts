@@ -12,7 +12,7 @@ import { Access } from '../authorization/access.ts';
 import { need } from '../authorization/required-acls.ts';
 import { isolationOf } from '../isolation.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
-import { fetchRemote, type RemoteLimits } from './remote-fetch.ts';
+import { fetchRemote, markDelivered, needsDownload, type RemoteLimits } from './remote-fetch.ts';
 import type { ReplicaSelector } from './replica-selector.ts';
 import { StreamPartition } from './stream-partition.ts';
 import { type Wait, WaitingPositions } from './waiting-positions.ts';
@@ -377,7 +377,7 @@ export class FetchStreamSession implements Expiring {
       if (now !== undefined) continue;
       diskBytes += Math.max(limit, diskReadBytesMin);
       if (entry.isRemote) {
-        waitMs ??= [...this.#ready].every(({ isRemote }) => isRemote) ? remoteWaitMs : 1;
+        waitMs ??= [...this.#ready].every((each) => needsDownload(each, isolation)) ? remoteWaitMs : 1;
         fromDisk.push(this.#readRemote(entry, { maxBytes: limit, isolation, waitMs }, read));
       } else fromDisk.push(this.#readDisk(entry, { maxBytes: limit, isolation }, read));
     }
@@ -489,6 +489,7 @@ export class FetchStreamSession implements Expiring {
   }
 
   #respond(read: Read): void {
+    if (this.#want !== undefined) for (const entry of read.keys()) markDelivered(entry, isolationOf(this.#want));
     this.#want = undefined;
     this.#stopWaiting();
     const results: PartitionResult[] = [];

@@ -1,7 +1,8 @@
-import { type Deadlines, type Expiring, releaseAll } from '@naru/runtime';
+import type { Deadlines, Expiring } from '@naru/runtime';
 import { StorageError } from '../../log/log-errors.ts';
 import type { EpochEndOffset, FetchedBatches } from '../../log/log-types.ts';
 import type { Isolation } from '../../replication/partition.ts';
+import { batchesFrom } from '../../replication/tiering/remote-reader.ts';
 import type { StreamPartition } from './stream-partition.ts';
 
 export interface RemoteLimits {
@@ -29,17 +30,31 @@ export function fetchRemote(entry: StreamPartition, limits: RemoteLimits, deadli
     };
     const slot = deadlines.set(waiter, limits.waitMs);
     entry.isDownloading = true;
-    void read(entry, limits).then((result) => {
+    const reading = entry.partition.retained.undelivered.get(keyOf(entry, limits.isolation), () => read(entry, limits));
+    void reading.then((result) => {
       entry.isDownloading = false;
-      if (isLate) {
-        if (result.kind === 'batches') releaseAll(result.records);
-        entry.wake();
-      } else {
-        deadlines.clear(waiter, slot);
-        resolve(result);
-      }
+      if (isLate) return entry.wake();
+      deadlines.clear(waiter, slot);
+      if (result.kind !== 'batches' || result.sizeBytes <= limits.maxBytes) return resolve(result);
+      // The read may have begun for a fetch with more room.
+      resolve({ ...result, ...batchesFrom(result.records, result.firstOffset, limits.maxBytes, result.nextOffset) });
     });
   });
+}
+
+export function needsDownload(entry: StreamPartition, isolation: Isolation): boolean {
+  return entry.isRemote && !entry.partition.retained.undelivered.has(keyOf(entry, isolation));
+}
+
+export function markDelivered(entry: StreamPartition, isolation: Isolation): void {
+  if (entry.isRemote) entry.partition.retained.undelivered.delivered(keyOf(entry, isolation));
+}
+
+function keyOf(
+  { partition: { topicId, index, leaderEpoch }, requested }: StreamPartition,
+  isolation: Isolation,
+): string {
+  return [topicId, index, leaderEpoch, requested.fetchOffset, requested.lastFetchedEpoch, isolation].join();
 }
 
 async function read(

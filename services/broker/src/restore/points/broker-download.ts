@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { backoffMs, isObjectStoreError, type ObjectStore, objectStoreOf, type Runtime, sleep } from '@naru/runtime';
-import { type DataObject, type PartitionId, partitionKey } from '../../backup/core/manifest.ts';
+import { type Entry, type PartitionId, partitionKey } from '../../backup/core/manifest.ts';
 import type { SavedPartition } from '../../backup/core/point.ts';
 import { forEachConcurrently } from '../../log/concurrently.ts';
 import type { LogConfig } from '../../log/log-config.ts';
@@ -10,11 +10,11 @@ import { type ConfigOverrides, noConfig, topicById } from '../../metadata/metada
 import type { RemovalGate } from '../../replication/removal/removal-gate.ts';
 import { transactionsTopic } from '../../transactions/coordinator/transactions-topic.ts';
 import { Outcomes } from './outcomes.ts';
-import { readAhead } from './read-ahead.ts';
+import { objectsOfEach, readAhead } from './read-ahead.ts';
 import { ReplicaDownload } from './replica-download.ts';
 import type { RestoreSource } from './restore-plan.ts';
 import { openPoint, RestoreError, type SelectedPoint } from './selection.ts';
-import { damageRemedy, describeDamage } from './verification.ts';
+import { damageRemedy, describeDamage, skippingDamage } from './verification.ts';
 
 export interface DownloadOptions {
   readonly runtime: Runtime;
@@ -100,15 +100,14 @@ export class BrokerDownload {
     await forEachConcurrently(point.partitions, async (saved) => {
       if (assigned.has(partitionKey(saved))) replicas.push(await this.#open(selected, saved));
     });
-    const objects = replicas.flatMap((replica) => replica.objects.map((object) => ({ replica, object })));
-    const missing = objects.filter(({ replica, object }) => replica.lacks(object));
-    this.#totalBytes = objects.reduce((sum, { object }) => sum + object.sizeBytes, 0);
-    this.#missingBytes = missing.reduce((sum, { object }) => sum + object.sizeBytes, 0);
+    const missing = objectsOfEach(replicas, (replica) => replica.missingObjects());
+    this.#totalBytes = replicas.reduce((sum, { totalBytes }) => sum + totalBytes, 0);
+    this.#missingBytes = replicas.reduce((sum, { missingBytes }) => sum + missingBytes, 0);
     logger.info({ replicas: replicas.length, bytes: this.#missingBytes }, `downloading ${source.description}`);
-    const downloads = readAhead(missing, ({ replica: { saved }, object }) =>
+    const downloads = readAhead(missing, ({ owner: { saved }, object }) =>
       backup.loadObject(saved, object).catch((error) => failForDamage(saved, error, object)),
     );
-    for await (const [{ replica, object }, loaded] of downloads) {
+    for await (const [{ owner: replica, object }, loaded] of downloads) {
       await replica.append(loaded);
       this.#missingBytes -= object.sizeBytes;
     }
@@ -125,13 +124,14 @@ export class BrokerDownload {
     // Without its state, a transactional id has expired. A producer that has survived can therefore not commit the
     // rest of a transaction whose first records were lost with the cluster.
     const id = topic === transactionsTopic || isExcluded(source, topic) ? undefined : saved.manifest;
-    const manifest = id && (await backup.loadManifest(saved, id).catch((error) => failForDamage(saved, error)));
+    const manifest = id && (await backup.loadOutline(saved, id).catch((error) => failForDamage(saved, error)));
     const known = topicById(image, topicId);
     const wanted = { topic, topicId, partition, config: logConfigOf(known?.config ?? noConfig) };
     if ((await logs.getOrCreate(wanted)).damage !== undefined) await gate.quarantine(wanted);
     const log = await logs.getOrCreate(wanted);
     log.updateConfig(wanted.config);
-    return new ReplicaDownload({ saved, manifest, state: known?.partitions[partition]?.state }, log, gate);
+    const pages = skippingDamage(backup, (error, page) => failForDamage(saved, error, page));
+    return ReplicaDownload.open({ saved, manifest, pages, state: known?.partitions[partition]?.state }, log, gate);
   }
 
   /** Returns a view of the store that cannot write, and whose reads wait for the end of an outage. */
@@ -157,6 +157,6 @@ export class BrokerDownload {
   }
 }
 
-function failForDamage(saved: SavedPartition, error: unknown, object?: DataObject): never {
+function failForDamage(saved: SavedPartition, error: unknown, object?: Entry): never {
   throw new RestoreError(`${describeDamage(saved, error, object)}; ${damageRemedy}`);
 }

@@ -1,13 +1,14 @@
 import { type BatchHeader, batchesOf, type DecodedRecord, decodeRecords } from '@naru/record';
 import { groupBy } from '@naru/runtime';
 import type { Abort } from '../../backup/core/footer.ts';
-import type { DataObject } from '../../backup/core/manifest.ts';
+import type { DataObject, Entry, Manifest } from '../../backup/core/manifest.ts';
+import { objectsOf } from '../../backup/core/pages.ts';
 import type { SavedPartition } from '../../backup/core/point.ts';
 import { forEachConcurrently } from '../../log/concurrently.ts';
 import { Outcomes } from './outcomes.ts';
-import { readAhead } from './read-ahead.ts';
+import { objectsOfEach, readAhead } from './read-ahead.ts';
 import type { SelectedPoint } from './selection.ts';
-import { describeDamage } from './verification.ts';
+import { describeDamage, skippingDamage } from './verification.ts';
 
 /** Reads from a point what a `read_committed` consumer would read after its restore. */
 export class Extraction {
@@ -15,7 +16,7 @@ export class Extraction {
   readonly #outcomes: Outcomes;
   readonly #onDamage: (problem: string) => void;
 
-  /** `onDamage` is called for an unusable data object, which is skipped unless the call throws. */
+  /** `onDamage` is called for an unusable page or data object, which is skipped unless the call throws. */
   constructor(selected: SelectedPoint, onDamage: (problem: string) => void) {
     this.#selected = selected;
     this.#outcomes = new Outcomes(selected);
@@ -26,14 +27,15 @@ export class Extraction {
   async *read(saved: SavedPartition): AsyncGenerator<readonly DecodedRecord[]> {
     if (saved.manifest === undefined) return;
     const { backup } = this.#selected;
-    const { objects, open } = await backup.loadManifest(saved, saved.manifest);
+    const manifest = await backup.loadManifest(saved, saved.manifest);
     const aborts: Abort[] = [];
-    for (const each of open) {
+    for (const each of manifest.open) {
       if ((await this.#outcomes.of(saved, each)) === 'abort') aborts.push({ ...each, markerOffset: saved.endOffset });
     }
-    const isAborted = await this.#abortFilter(saved, objects, aborts);
+    const isAborted = await this.#abortFilter(saved, manifest, aborts);
+    const pages = skippingDamage(backup, (error, page) => this.#onDamage(describeDamage(saved, error, page)));
     const downloads = readAhead(
-      objects.map((object) => ({ object })),
+      objectsOfEach([manifest], () => objectsOf(pages, manifest)),
       ({ object }) => backup.loadObject(saved, object).catch((error) => describeDamage(saved, error, object)),
     );
     for await (const [, loaded] of downloads) {
@@ -51,19 +53,22 @@ export class Extraction {
   /** Adds the aborts of the footers to `aborts`. The result must be called in the order of the batches. */
   async #abortFilter(
     saved: SavedPartition,
-    objects: readonly DataObject[],
+    manifest: Manifest,
     aborts: Abort[],
   ): Promise<(header: BatchHeader) => boolean> {
     const undecided: { readonly from: number; readonly to: number }[] = [];
+    const { backup } = this.#selected;
+    const onError = (error: unknown, entry: Entry): undefined => {
+      const { abortsFrom: from = 0, endOffset: to } = entry;
+      this.#onDamage(`${describeDamage(saved, error, entry)}; it decides the transactions from offset ${from}`);
+      undecided.push({ from, to });
+    };
+    const objects: DataObject[] = [];
+    const hasAborts = ({ abortsFrom }: Entry): boolean => abortsFrom !== undefined;
+    for await (const object of objectsOf(skippingDamage(backup, onError), manifest, hasAborts)) objects.push(object);
     await forEachConcurrently(objects, async (object) => {
-      const { abortsFrom: from, endOffset: to } = object;
-      if (from === undefined) return;
-      try {
-        for (const abort of (await this.#selected.backup.loadFooter(saved, object)).aborts) aborts.push(abort);
-      } catch (error) {
-        this.#onDamage(`${describeDamage(saved, error, object)}; it decides the transactions from offset ${from}`);
-        undecided.push({ from, to });
-      }
+      const footer = await backup.loadFooter(saved, object).catch((error) => onError(error, object));
+      for (const abort of footer?.aborts ?? []) aborts.push(abort);
     });
     aborts.sort((a, b) => b.firstOffset - a.firstOffset);
     const byProducer = groupBy(aborts, ({ producerId }) => producerId);

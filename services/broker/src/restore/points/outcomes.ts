@@ -1,13 +1,14 @@
 import { ProtocolError } from '@naru/kafka-protocol';
 import { batchesOf, decodeRecords } from '@naru/record';
 import type { OpenTransaction } from '../../backup/core/footer.ts';
-import type { DataObject } from '../../backup/core/manifest.ts';
+import type { Manifest } from '../../backup/core/manifest.ts';
+import { objectsOf } from '../../backup/core/pages.ts';
 import type { SavedPartition } from '../../backup/core/point.ts';
 import { forEachConcurrently } from '../../log/concurrently.ts';
 import { transactionsTopic } from '../../transactions/coordinator/transactions-topic.ts';
 import type { Transaction } from '../../transactions/core/transaction.ts';
 import { type TransactionRecord, transactionRecords } from '../../transactions/records/transaction-record.ts';
-import { readAhead } from './read-ahead.ts';
+import { objectsOfEach, readAhead } from './read-ahead.ts';
 import type { SelectedPoint } from './selection.ts';
 
 /** Decides the transactions that have no marker in a point. They commit only if their coordinator had decided so. */
@@ -37,13 +38,14 @@ export class Outcomes {
 
 /** Returns the committed transactions whose markers may be incomplete, by producer id. */
 async function readCommits({ backup, point }: SelectedPoint): Promise<ReadonlyMap<number, Transaction>> {
-  const objects: { readonly saved: SavedPartition; readonly object: DataObject }[] = [];
+  const manifests: Manifest[] = [];
   await forEachConcurrently(point.partitions, async (saved) => {
     if (saved.topic !== transactionsTopic || saved.manifest === undefined) return;
-    for (const object of (await backup.loadManifest(saved, saved.manifest)).objects) objects.push({ saved, object });
+    manifests.push(await backup.loadOutline(saved, saved.manifest));
   });
+  const objects = objectsOfEach(manifests, (manifest) => objectsOf(backup, manifest));
   const commits = new Map<string, Transaction>();
-  for await (const [, { batches }] of readAhead(objects, ({ saved, object }) => backup.loadObject(saved, object))) {
+  for await (const [, { batches }] of readAhead(objects, ({ owner, object }) => backup.loadObject(owner, object))) {
     for (const { transactionalId, value } of statesIn(batches)) {
       const decided = value?.ending ?? value;
       if (decided?.status === 'prepare-commit') commits.set(transactionalId, decided);

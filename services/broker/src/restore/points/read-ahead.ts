@@ -6,12 +6,12 @@ const bytesMax = 64 * 1024 * 1024;
 
 /** Yields each item with the result of `load`, in order, while the following objects are being downloaded. */
 export async function* readAhead<Item extends { readonly object: DataObject }, Result>(
-  items: Iterable<Item>,
+  items: AsyncIterable<Item>,
   load: (item: Item) => Promise<Result>,
 ): AsyncGenerator<readonly [Item, Result]> {
   const loading: Promise<readonly [Item, Result]>[] = [];
   let loadingBytes = 0;
-  for (const item of items) {
+  for await (const item of items) {
     const loaded = load(item).then((result) => [item, result] as const);
     // The error is thrown when the turn of this item comes.
     loaded.catch(() => {});
@@ -24,4 +24,12 @@ export async function* readAhead<Item extends { readonly object: DataObject }, R
     }
   }
   yield* loading;
+}
+
+/** The data objects of each owner in turn, as items for `readAhead`. */
+export async function* objectsOfEach<Owner>(
+  owners: Iterable<Owner>,
+  objectsOf: (owner: Owner) => AsyncIterable<DataObject>,
+): AsyncGenerator<{ readonly owner: Owner; readonly object: DataObject }> {
+  for (const owner of owners) for await (const object of objectsOf(owner)) yield { owner, object };
 }

@@ -1,6 +1,7 @@
 import { batchesOf, encodeMarker } from '@naru/record';
 import type { LoadedObject } from '../../backup/core/backup-store.ts';
-import type { DataObject, Manifest } from '../../backup/core/manifest.ts';
+import { type DataObject, type Manifest, totalsOf } from '../../backup/core/manifest.ts';
+import { between, holding, objectsOf, type PageSource, unpack } from '../../backup/core/pages.ts';
 import type { SavedPartition } from '../../backup/core/point.ts';
 import { assignOffsets } from '../../log/log-validator.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
@@ -14,6 +15,7 @@ export interface ReplicaSource {
   readonly saved: SavedPartition;
   /** Undefined if the log starts empty. */
   readonly manifest: Manifest | undefined;
+  readonly pages: PageSource;
   /** The state in the point. */
   readonly state: PartitionState | undefined;
 }
@@ -24,24 +26,45 @@ export interface ReplicaSource {
  */
 export class ReplicaDownload {
   readonly saved: SavedPartition;
-  /** The objects of the log, including those that it already has. */
-  readonly objects: readonly DataObject[];
   readonly #source: ReplicaSource;
   readonly #log: PartitionLog;
   readonly #gate: RemovalGate;
   readonly #startOffset: number;
 
-  constructor(source: ReplicaSource, log: PartitionLog, gate: RemovalGate) {
+  static async open(source: ReplicaSource, log: PartitionLog, gate: RemovalGate): Promise<ReplicaDownload> {
+    const isAtBoundary = holding(firstNeededOf(source), log.logEndOffset || -1);
+    const manifest = source.manifest && (await unpack(source.pages, source.manifest, isAtBoundary));
+    return new ReplicaDownload({ ...source, manifest }, log, gate);
+  }
+
+  private constructor(source: ReplicaSource, log: PartitionLog, gate: RemovalGate) {
     this.saved = source.saved;
     this.#source = source;
     this.#log = log;
     this.#gate = gate;
     this.#startOffset = localStartOf(source);
-    this.objects = source.manifest?.objects.filter(({ endOffset }) => endOffset > this.#startOffset) ?? [];
   }
 
-  lacks({ endOffset }: DataObject): boolean {
-    return endOffset > this.#log.logEndOffset;
+  /** The size of the objects of the log, including those that it already has. */
+  get totalBytes(): number {
+    return this.#bytesFrom(this.#startOffset);
+  }
+
+  get missingBytes(): number {
+    return this.#bytesFrom(this.#nextOffset);
+  }
+
+  async *missingObjects(): AsyncGenerator<DataObject> {
+    const { pages, manifest } = this.#source;
+    if (manifest !== undefined) yield* objectsOf(pages, manifest, between(this.#nextOffset));
+  }
+
+  get #nextOffset(): number {
+    return Math.max(this.#log.logEndOffset, this.#startOffset);
+  }
+
+  #bytesFrom(offset: number): number {
+    return totalsOf(this.#source.manifest?.entries.filter(between(offset)) ?? []).sizeBytes;
   }
 
   /** Appends block by block, so that segments keep their configured size. */
@@ -50,7 +73,7 @@ export class ReplicaDownload {
     for (const { position, sizeBytes } of footer.blocks) {
       let rest = batches.subarray(position, position + sizeBytes);
       for (const { header, bytes } of batchesOf(rest)) {
-        if (header.lastOffset < Math.max(log.logEndOffset, this.#startOffset)) {
+        if (header.lastOffset < this.#nextOffset) {
           rest = rest.subarray(bytes.length);
           continue;
         }
@@ -92,9 +115,13 @@ export class ReplicaDownload {
 }
 
 /** A tiered partition leaves its remote records in the store, except for open transactions and the last object. */
-function localStartOf({ saved, manifest, state }: ReplicaSource): number {
-  if (manifest === undefined) return saved.endOffset;
+function firstNeededOf({ saved, manifest, state }: ReplicaSource): number {
   if (state?.retainedFrom === undefined) return saved.startOffset;
-  const needed = Math.min(state.deletedBelow ?? 0, manifest.open[0]?.firstOffset ?? saved.endOffset - 1);
-  return Math.max(saved.startOffset, manifest.objects.find(({ endOffset }) => endOffset > needed)?.baseOffset ?? 0);
+  return Math.min(state.deletedBelow ?? 0, manifest?.open[0]?.firstOffset ?? saved.endOffset - 1);
+}
+
+function localStartOf(source: ReplicaSource): number {
+  const { saved, manifest } = source;
+  if (manifest === undefined) return saved.endOffset;
+  return Math.max(saved.startOffset, manifest.entries.find(between(firstNeededOf(source)))?.baseOffset ?? 0);
 }

@@ -1,8 +1,9 @@
 import { BackupObjectError } from '../../backup/core/document.ts';
-import type { DataObject } from '../../backup/core/manifest.ts';
+import type { Entry, Manifest } from '../../backup/core/manifest.ts';
+import { objectsOf, type PageSource } from '../../backup/core/pages.ts';
 import type { SavedPartition } from '../../backup/core/point.ts';
 import { forEachConcurrently } from '../../log/concurrently.ts';
-import { readAhead } from './read-ahead.ts';
+import { objectsOfEach, readAhead } from './read-ahead.ts';
 import type { SelectedPoint } from './selection.ts';
 
 export interface VerifyOptions {
@@ -21,24 +22,41 @@ export async function verifyPoint(
   { partitions = point.partitions, onVerified }: VerifyOptions = {},
 ): Promise<string[]> {
   const problems: string[] = [];
-  const note = (saved: SavedPartition, error: unknown, object?: DataObject): undefined => {
+  const note = (saved: SavedPartition, error: unknown, object?: Entry): undefined => {
     problems.push(describeDamage(saved, error, object));
   };
-  const objects: { readonly saved: SavedPartition; readonly object: DataObject }[] = [];
+  const manifests = new Map<SavedPartition, Manifest>();
   await forEachConcurrently(partitions, async (saved) => {
     if (saved.manifest === undefined) return;
-    const manifest = await backup.loadManifest(saved, saved.manifest).catch((error) => note(saved, error));
-    if (depth === 'records') for (const object of manifest?.objects ?? []) objects.push({ saved, object });
+    const manifest = await backup.loadOutline(saved, saved.manifest).catch((error) => note(saved, error));
+    if (depth === 'records' && manifest !== undefined) manifests.set(saved, manifest);
   });
-  const verified = readAhead(objects, async ({ saved, object }) => {
+  const objects = objectsOfEach(manifests, ([saved, manifest]) =>
+    objectsOf(
+      skippingDamage(backup, (error, page) => note(saved, error, page)),
+      manifest,
+    ),
+  );
+  const verified = readAhead(objects, async ({ owner: [saved], object }) => {
     await backup.loadObject(saved, object).catch((error) => note(saved, error, object));
   });
   for await (const [{ object }] of verified) onVerified?.(object.sizeBytes);
   return problems.sort();
 }
 
+/** A page that cannot be loaded counts as empty, unless `onError` throws. */
+export function skippingDamage(source: PageSource, onError: (error: unknown, page: Entry) => void): PageSource {
+  return {
+    loadPage: (partition, page) =>
+      source.loadPage(partition, page).catch((error: unknown) => {
+        onError(error, page);
+        return { entries: [], epochs: [] };
+      }),
+  };
+}
+
 /** Names the records that an unusable object affects. Throws any other error again. */
-export function describeDamage(saved: SavedPartition, error: unknown, object?: DataObject): string {
+export function describeDamage(saved: SavedPartition, error: unknown, object?: Entry): string {
   if (!(error instanceof BackupObjectError)) throw error;
   const offsets = object === undefined ? '' : `, offsets ${object.baseOffset} to ${object.endOffset - 1}`;
   return `${saved.topic}-${saved.partition}${offsets}: ${error.message}`;
