@@ -28,7 +28,7 @@ interface Growth {
   readonly isMetadata?: boolean;
   step(wire: Wire, i: number): Promise<unknown>[];
   /** Removes what the deletion of groups and topics does not. */
-  undo?(wire: Wire, steps: number): Promise<unknown>;
+  undo?(cluster: DeployedCluster, steps: number): Promise<unknown>;
 }
 
 const offsets = { topics: [topic], partitions: range(12) };
@@ -64,7 +64,7 @@ function members(name: string, type: 'consumer' | 'share', groupOf: (i: number) 
     width: 50,
     settings: { [`group.${type}.session.timeout.ms`]: 3_600_000, [`group.${type}.max.session.timeout.ms`]: 3_600_000 },
     step: (wire, i) => [heartbeat(wire, i, 0)],
-    undo: (wire, steps) =>
+    undo: ({ wire }, steps) =>
       inParallel(steps, 50, (i) =>
         retry(() => heartbeat(wire, i, -1)).catch(({ message }) =>
           expect(message).toMatch(/UNKNOWN_MEMBER_ID|GROUP_ID_NOT_FOUND/),
@@ -92,8 +92,13 @@ const growths: readonly Growth[] = [
     name: 'very long ids',
     bytes: 1_024 + 30_000,
     width: 20,
-    // No request deletes a transactional id.
-    settings: { 'transactional.id.expiration.ms': 120_000 },
+    // No request deletes a transactional id. With a short expiration from the start, a slow machine would never fill.
+    async undo(cluster) {
+      for (const node of cluster.brokers) {
+        await cluster.stop('SIGTERM', [node]);
+        await cluster.start([node], { 'transactional.id.expiration.ms': 60_000 });
+      }
+    },
     step: (wire, i) => [
       commit(wire, padded(i, 1_024), { topics: [topic], partitions: [0] }),
       initProducer(wire, padded(i, 30_000)),
@@ -129,7 +134,7 @@ const growths: readonly Growth[] = [
       });
       return [wire.call(wire.any(), apis.createAcls, 3, { creations })];
     },
-    undo: (wire, steps) =>
+    undo: ({ wire }, steps) =>
       inParallel(steps, 2, (i) =>
         retry(() =>
           wire.call(wire.any(), apis.deleteAcls, 3, { filters: [filterToKafka({ resourceName: `extra-${i}` })] }),
@@ -194,7 +199,7 @@ test.for(growths.map((growth) => [growth.name, growth] as const))(
       await application.check();
       await application.restart();
 
-      await growth.undo?.(wire, steps);
+      await growth.undo?.(cluster, steps);
       await deleteGroupsAndTopics(cluster);
       // These groups reach every coordinator.
       for (const groupId of namesOf('new', 50))
