@@ -47,6 +47,22 @@ test('a console charts the traffic of other brokers, and the lag of groups', asy
   expect(await api.get('brokers/3/directories')).toMatchObject([{ error: null, replicas: 6 }]);
 });
 
+test('pages of groups combine the first matches of all brokers, and count the others', async () => {
+  const [admin, api] = [cluster.client().admin(), cluster.api()];
+  const ids = Array.from({ length: 210 }, (_, i) => `Old-${100 + i}`);
+  const offsets = [{ topic: 'three', partition: 0, offset: 0n }];
+  await Promise.all(ids.toReversed().map((id) => admin.alterGroupOffsets(id, offsets).orThrow()));
+  const pageOf = async (path: string) => {
+    const { total, groups } = await api.get<GroupPage>(path);
+    return [total, groups.map(({ id }) => id)];
+  };
+  expect(await pageOf('groups?search=old-2&from=7&limit=5')).toEqual([100, ids.slice(107, 112)]);
+  expect(await pageOf('groups?search=old-2&from=20000')).toEqual([100, []]);
+  expect(await pageOf('topics/three/groups')).toEqual([210, ids.slice(0, 200)]);
+  expect(await pageOf('topics/one/groups')).toEqual([1, ['slow']]);
+  expect(await api.get('flow')).toMatchObject({ problems: ['Further groups without members are not shown: 11.'] });
+});
+
 test('after a broker has stopped, the problems, the table of brokers and the metrics agree', async () => {
   await cluster.stopBroker(3);
   const metricOf = async (id: number): Promise<number> =>

@@ -168,7 +168,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const parts = { cluster, replication, control, rpc, producerIds, groups };
   const transactions = coordinateTransactions(context, parts);
   const shares = leadShares(context, parts);
-  const activity = prepareActivity(context, cluster, replication, groups.coordinator);
+  const activity = prepareActivity(context, cluster, replication, groups.coordinator, transactions.coordinator);
   const backup = prepareBackup(context, cluster, replication);
   const counted = { ...parts, transactions, shares, backup, activity, logins, gate: links.gate, logThreshold };
   const serving = { ...counted, neighbours: watchMemory(context, counted) };

@@ -1,5 +1,6 @@
 import type { Runtime } from '@naru/runtime';
 import type { BackupSummary, Timeline, TrafficName } from './api-types.ts';
+import type { Visitor } from './security/console-security.ts';
 
 /** The information that the broker serving the console has locally. */
 export interface BrokerView {
@@ -21,6 +22,8 @@ export interface BrokerView {
   readonly scramMechanisms: readonly string[];
   /** Recent events of the cluster. Only the visible topics and groups are named. */
   timeline(isVisible?: (name: string, type?: 'group') => boolean): Promise<Timeline>;
+  /** The matches of each broker that the visitor may describe. Undefined while a broker runs an earlier release. */
+  findIds(search: IdSearch, visitor?: Visitor): Promise<readonly FoundIds[] | undefined>;
   /** Adds a change to the timeline that the brokers cannot recognize by its requests. */
   recordChange(principal: string, note: TimelineNote): void;
   /** In-sync replicas that `acks=all` requires for a topic. */
@@ -37,6 +40,24 @@ export interface BrokerView {
   backup(): BackupSummary | undefined;
   /** The coordinators, with the roles of those that respond. */
   coordinators(): Promise<readonly CoordinatorState[]>;
+}
+
+/** `FindIdsRequest` in access.proto describes the fields. */
+export interface IdSearch {
+  readonly kind: 'group' | 'transactional-id';
+  readonly limit: number;
+  readonly search?: string;
+  readonly topic?: string;
+  readonly pinsActive?: boolean;
+  readonly pinnedIds?: string[];
+}
+
+export type FoundId = Readonly<Record<'id' | 'state' | 'type' | 'protocolType', string>>;
+
+export interface FoundIds {
+  readonly pinned: readonly FoundId[];
+  readonly others: readonly FoundId[];
+  readonly omittedCount: number;
 }
 
 export interface TimelineNote {

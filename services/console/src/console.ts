@@ -126,7 +126,7 @@ export class Console {
     }
     const hasBody = Number(headers['content-length']) > 0 || headers['transfer-encoding'] !== undefined;
     const body = hasBody ? await request.json() : undefined;
-    const view = user.credentials === undefined ? this.#view : restrictedView(this.#view, user);
+    const view = user.credentials === undefined ? this.#view : restrictedView(this.#view, user, request.peer.host);
     const details: Record<string, unknown> = {};
     const audit = (more: object): void => void Object.assign(details, more);
     // The other parameters are omitted, because a search may contain the content of records.

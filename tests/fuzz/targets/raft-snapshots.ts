@@ -9,7 +9,7 @@ const directory = 'snapshots';
 const checksumBytes = 4;
 
 const simulation = createSimulation({ seed: 1 });
-const { disk, timers } = simulation.addNode('coordinator').runtime;
+const { disk, clock, timers } = simulation.addNode('coordinator').runtime;
 const saved = await simulation.complete(save());
 
 /** A snapshot file of the coordinators' tree. The checksum is recomputed for each input. */
@@ -20,7 +20,7 @@ export const target: FuzzTarget = {
     const end = bytes.length - checksumBytes;
     if (end >= 0) bytes.writeUInt32BE(crc32(bytes.subarray(0, end)), end);
     try {
-      const { newest } = await SnapshotStore.open({ disk: diskWith(bytes), timers }, directory);
+      const { newest } = await SnapshotStore.open({ disk: diskWith(bytes), clock, timers }, directory);
       return newest !== undefined;
     } catch (error) {
       if (error instanceof QuorumError && error.code === 'corrupt') return false;
@@ -30,7 +30,7 @@ export const target: FuzzTarget = {
 };
 
 async function save(): Promise<{ readonly name: string; readonly bytes: Uint8Array }> {
-  const { store } = await SnapshotStore.open({ disk, timers }, directory);
+  const { store } = await SnapshotStore.open({ disk, clock, timers }, directory);
   const configuration = { voters: [1, 2, 3], outgoing: [], learners: [4] };
   await store.save({ index: 7, term: 2, configuration }, [Buffer.from('state')]);
   const [name = ''] = await disk.list(directory);

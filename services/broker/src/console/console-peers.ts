@@ -1,9 +1,13 @@
 import { HttpError, type HttpRequest, type HttpResponse, type Method, nobody, readJson } from '@naru/http';
 import { type access, consoleMethods, type RpcChannel, RpcError } from '@naru/rpc';
+import { sleep } from '@naru/runtime';
 import type { Broker } from '../broker.ts';
 import { addressOf } from '../metadata/endpoint.ts';
+import { findIds } from '../observability/find-ids.ts';
 
-const timeoutMs = { connect: 2_000, changes: 1_000, relay: 90_000 };
+const timeoutMs = { connect: 2_000, changes: 1_000, find: 15_000, relay: 90_000 };
+/** A coordinator that is loading, or a broker that is restarting, is asked again for this time. */
+const retry = { forMs: 5_000, pauseMs: 250 };
 /** A relayed request is authenticated by its cookie, so no password is passed on. */
 const relayedHeaders = ['host', 'cookie', 'x-csrf-token', 'content-type', 'content-length', 'transfer-encoding'];
 
@@ -44,6 +48,28 @@ export class ConsolePeers {
       return (await call?.catch(() => undefined))?.changes ?? [];
     });
     return (await Promise.all(lists)).flat();
+  }
+
+  /** The matches of each broker. Returns undefined if one of them runs a release that cannot search. */
+  async findIds(request: access.FindIdsRequest): Promise<access.FindIdsResponse[] | undefined> {
+    const { publisher, consoleParts, internalRuntime: runtime } = this.#broker;
+    const ask = async (id: number): Promise<access.FindIdsResponse> => {
+      if (id === this.#broker.id) return findIds(consoleParts.ids, consoleParts.authorizer, request);
+      const channel = await this.#channelTo(id);
+      if (channel === undefined) throw new RpcError('unavailable', `broker ${id} does not respond`);
+      return channel.call(consoleMethods.findIds, request, { timeoutMs: timeoutMs.find });
+    };
+    for (const endMs = runtime.clock.monotonicMs() + retry.forMs; ; await sleep(runtime.timers, retry.pauseMs)) {
+      const asked = Array.from(publisher.image.brokers.keys(), ask);
+      await Promise.allSettled(asked);
+      try {
+        return await Promise.all(asked);
+      } catch (error) {
+        if (!(error instanceof RpcError)) throw error;
+        if (error.code === 'unimplemented') return undefined;
+        if (this.#isClosed || runtime.clock.monotonicMs() >= endMs) throw new HttpError(503, error.message);
+      }
+    }
   }
 
   async close(): Promise<void> {

@@ -50,6 +50,8 @@ export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline,
       const nowMs = broker.internalRuntime.clock.wallMs();
       return { sinceMs: timeline.sinceMs, nowMs, stories: timeline.entries(nowMs, isVisible, changes) };
     },
+    findIds: (search, visitor = { principal: '', host: '' }) =>
+      peers.findIds({ search: '', topic: '', pinsActive: false, pinnedIds: [], ...search, ...visitor }),
     minInsyncReplicas: (topic) => {
       const name = 'min.insync.replicas';
       const { brokerConfigs } = broker.publisher.image;

@@ -159,10 +159,27 @@ describe('controller term', () => {
     await settle();
     const written = cluster.coordinator.log.slice(before);
     const states = written.map(({ operations }) => operations.filter(({ kind }) => kind === 'set-data').length);
-    expect(states.filter((count) => count > 0)).toEqual([500, 500]);
+    expect(states.filter((count) => count > 0)).toEqual([200, 200, 200, 200, 200]);
     expect(
       cluster.image.topics.get('t')?.partitions.every(({ state }) => state?.leader !== 3 && state?.isr.length === 2),
     ).toBe(true);
+  });
+
+  it('writes one multi at a time, and decides each on the current metadata', async () => {
+    const { cluster, becomeController, settle } = await setUp();
+    const { session, term } = await becomeController(1);
+    const assignments = Array.from({ length: 450 }, () => [3, 2, 1]);
+    await term.createTopic(spec('t', { assignments, numPartitions: -1, replicationFactor: -1 }), false);
+    await settle();
+    let multisCount = 0;
+    session.beforeWrite = async (operations) => {
+      if (operations.length > 10 && ++multisCount === 2) cluster.kill(2);
+    };
+    cluster.kill(3);
+    await settle();
+    const states = cluster.image.topics.get('t')?.partitions.map(({ state }) => [state?.leader, state?.leaderEpoch]);
+    expect(states).toEqual([...Array(200).fill([1, 2]), ...Array(250).fill([1, 1])]);
+    expect(multisCount).toBe(5);
   });
 
   it.each(['lose-answer', 'lose-request'] as const)(

@@ -1,7 +1,7 @@
 import type { ConfigDefinition, Settings } from '@naru/config';
 import type { CoordinatorSession, WriteOperation } from '@naru/coordinator-client';
 import type { Logger } from '@naru/observability';
-import { assert, type Clock, groupBy, type Random, type Timers } from '@naru/runtime';
+import { assert, type Clock, groupBy, longWorkOf, type Random, type Timers } from '@naru/runtime';
 import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
@@ -19,7 +19,9 @@ import {
   movingTopics,
   type PartitionKey,
   type PartitionWrite,
-  plan,
+  partitionsPerWriteMax,
+ plan,
+ planInSteps,
   type Scope,
   scopeOf,
 } from './core/planner.ts';
@@ -262,8 +264,7 @@ export class ControllerTerm {
       if (!isMarked.ok) return undefined;
       this.#options.logger.info({ ...member }, 'controlled shutdown of a broker: moving its partition leadership');
       for (let attempt = 0; attempt < attemptsMax; attempt++) {
-        const result = await this.#decide({ kind: 'replicas-of', brokerId: member.brokerId });
-        if (result.conflicts.length + result.unwritten.length === 0) break;
+        if (await this.#decide({ kind: 'replicas-of', brokerId: member.brokerId })) break;
       }
       return this.#leaderships(member.brokerId);
     });
@@ -355,7 +356,7 @@ export class ControllerTerm {
   async #work(): Promise<void> {
     for (let steps = 1; this.#ended === undefined; steps++) {
       if (steps % commandsPerTurn === 0) {
-        await new Promise<void>((resolve) => this.#options.timers.nextTurn(resolve));
+        await longWorkOf(this.#options).next();
         continue;
       }
       const scope = this.#nextScope();
@@ -390,16 +391,27 @@ export class ControllerTerm {
     return { kind: 'preferred-leaders', imbalancePercentage: this.#options.settings.leaderImbalancePercentage };
   }
 
-  async #decide(scope: Scope): Promise<PlanResult> {
+  /**
+   * Writes one multi at a time, because brokers apply all changes that arrive together in one turn of their event loop.
+   * Returns false if a partition must be decided again.
+   */
+  async #decide(scope: Scope): Promise<boolean> {
     const view = this.#view();
     for (const name of movingTopics(view, scope)) this.#movesDue.add(name);
-    const writes = plan(view, scope);
-    if (writes.length === 0) return { zxid: 0, conflicts: [], unwritten: [] };
-    const result = await this.#writer.writePlan(writes);
-    await this.#options.publisher.waitFor(result.zxid);
-    for (const key of result.unwritten) this.#markDirty(key);
-    this.#report(writes, result);
-    return result;
+    const planned = await longWorkOf(this.#options).run(planInSteps(view, scope));
+    let isComplete = true;
+    for (let from = 0; from < planned.length; from += partitionsPerWriteMax) {
+      if (this.#ended !== undefined) throw new FencedControllerError(this.#ended.message);
+      // The cluster may have changed since the plan was made.
+      const writes = plan(this.#view(), scope, planned.slice(from, from + partitionsPerWriteMax));
+      if (writes.length === 0) continue;
+      const result = await this.#writer.writePlan(writes);
+      await this.#options.publisher.waitFor(result.zxid);
+      for (const key of result.unwritten) this.#markDirty(key);
+      this.#report(writes, result);
+      isComplete &&= result.conflicts.length + result.unwritten.length === 0;
+    }
+    return isComplete;
   }
 
   #report(writes: readonly PartitionWrite[], result: PlanResult): void {

@@ -34,10 +34,7 @@ export interface PlanResult {
   readonly unwritten: readonly PartitionKey[];
 }
 
-/**
- * Writes plans. The groups of one plan are written concurrently, since they concern different partitions. Throws
- * `FencedControllerError`.
- */
+/** Writes plans. Throws `FencedControllerError`. */
 export class PlanWriter {
   readonly #session: CoordinatorSession;
   readonly #guard: ControllerGuard;
@@ -47,15 +44,6 @@ export class PlanWriter {
     this.#session = session;
     this.#guard = guard;
     this.#logger = logger;
-  }
-
-  async writePlan(writes: readonly PartitionWrite[]): Promise<PlanResult> {
-    const results = await Promise.all(groupWrites(writes, this.#guard).map((group) => this.#writeGroup(group)));
-    return {
-      zxid: Math.max(0, ...results.map((result) => result.zxid)),
-      conflicts: results.flatMap((result) => result.conflicts),
-      unwritten: results.flatMap((result) => result.unwritten),
-    };
   }
 
   /**
@@ -80,12 +68,12 @@ export class PlanWriter {
   }
 
   /**
-   * If a group is rejected, removes the partition that caused the rejection and writes the rest, so that one conflict
-   * does not delay the other partitions.
+   * Writes the decisions in one multi. If it is rejected, removes the partition that caused the rejection and writes
+   * the rest, so that one conflict does not delay the other partitions.
    */
-  async #writeGroup(group: WriteGroup): Promise<PlanResult> {
+  async writePlan(writes: readonly PartitionWrite[]): Promise<PlanResult> {
     const conflicts: PartitionKey[] = [];
-    let current: WriteGroup | undefined = group;
+    let [current] = groupWrites(writes, this.#guard, Math.max(1, writes.length));
     let zxid = 0;
     while (current !== undefined) {
       const result = await this.writeMulti(current.operations);

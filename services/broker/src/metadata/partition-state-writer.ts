@@ -38,7 +38,7 @@ export interface IsrWriter {
 }
 
 /** Changes per multi. Thousands of partitions need only a few commits, and a rejected multi is still cheap. */
-const changesPerWriteMax = 500;
+const changesPerWriteMax = 200;
 
 interface QueuedChange {
   readonly change: IsrChange;
@@ -89,9 +89,10 @@ export class PartitionStateWriter implements IsrWriter {
     if (existing !== undefined) return existing;
     const queue: QueuedChange[] = [];
     this.#queues.set(session, queue);
-    void Promise.resolve().then(() => {
+    void Promise.resolve().then(async () => {
       this.#queues.delete(session);
-      while (queue.length > 0) void this.#writeTogether(session, queue.splice(0, changesPerWriteMax));
+      // Brokers would apply multis that arrive together in one turn of their event loop.
+      while (queue.length > 0) await this.#writeTogether(session, queue.splice(0, changesPerWriteMax));
     });
     return queue;
   }

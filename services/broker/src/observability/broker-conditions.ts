@@ -1,3 +1,5 @@
+import type { HostedPartition } from '../replication/hosted-partition.ts';
+import { replicaSurvey } from './conditions/replica-survey.ts';
 import type { CoordinatorReach } from '@naru/coordinator-client';
 import {
   type ConditionName,
@@ -6,7 +8,7 @@ import {
   conditionTableOf,
   durationText,
 } from '@naru/observability';
-import type { Clock } from '@naru/runtime';
+import type { Clock, TurnScheduler } from '@naru/runtime';
 import { groupBy } from '@naru/runtime';
 import type { Controller } from '../controller/controller.ts';
 import { compareLogs } from '../controller/core/log-comparison.ts';
@@ -98,12 +100,13 @@ export class BrokerHealth {
     });
   }
 
-  watchReplicas(replicas: ReplicaManager, publisher: MetadataPublisher): void {
+  watchReplicas(replicas: ReplicaManager, publisher: MetadataPublisher, scheduler: TurnScheduler): void {
     this.conditions.watch('leader-unreachable', { trouble: () => unreachableLeaders(replicas) });
-    const damaged = lastOf<number>(() => damagedLogs(replicas));
-    const under = lastOf<number>(() => underMinIsr(replicas, publisher.image));
-    this.conditions.watch('log-damaged', { trouble: () => damaged(replicas.revision) });
-    this.conditions.watch('under-min-isr', { trouble: () => under(replicas.revision) });
+    const troubled = replicaSurvey(replicas, scheduler);
+    const damaged = lastOf(damagedLogs);
+    const under = lastOf((hosted: readonly HostedPartition[]) => underMinIsr(hosted, publisher.image));
+    this.conditions.watch('log-damaged', { trouble: () => damaged(troubled()) });
+    this.conditions.watch('under-min-isr', { trouble: () => under(troubled()) });
   }
 
   watchGate(gate: RemovalGate): void {
@@ -141,7 +144,7 @@ function unreachableLeaders(replicas: ReplicaManager): string | undefined {
   return leaders.length === 0 ? undefined : `cannot fetch from ${leaders.join('; ')}`;
 }
 
-function damagedLogs({ hosted }: ReplicaManager): string | undefined {
+function damagedLogs(hosted: readonly HostedPartition[]): string | undefined {
   const damaged = hosted.filter((each) => each.isDamaged);
   if (damaged.length === 0) return undefined;
   const leaderless = damaged.filter(({ lossCount }) => lossCount !== undefined);
@@ -169,17 +172,16 @@ function refusedTruncations({ refusing }: EndGate): string | undefined {
   return `the leader of ${names} lacks committed records; this broker keeps them until the controller replaces the leader`;
 }
 
-function underMinIsr({ hosted }: ReplicaManager, image: MetadataImage): string | undefined {
-  const under: string[] = [];
-  for (const { partition, identity } of hosted) {
-    if (!partition?.state.leader?.isUnderMinInSync) continue;
+function underMinIsr(hosted: readonly HostedPartition[], image: MetadataImage): string | undefined {
+  const under = hosted.filter(({ partition }) => partition?.state.leader?.isUnderMinInSync);
+  const textOf = ({ identity }: HostedPartition): string => {
     const known = image.topics.get(identity.topic)?.partitions[identity.partition];
     const inSync = known?.state?.isr.map((member) => member.brokerId) ?? [];
     const missing = known?.replicas.filter((id) => !inSync.includes(id)) ?? [];
-    under.push(`${identity.topic}-${identity.partition} (not in sync: ${list('broker', missing)})`);
+    return `${identity.topic}-${identity.partition} (not in sync: ${list('broker', missing)})`;
   }
   if (under.length === 0) return undefined;
-  return `writes with acks=all are rejected, because fewer than min.insync.replicas replicas are in sync: ${shown(under)}`;
+  return `writes with acks=all are rejected, because fewer than min.insync.replicas replicas are in sync: ${shown(under, textOf)}`;
 }
 
 function missingController({ controllerId, brokers }: MetadataImage): string | undefined {
@@ -188,14 +190,15 @@ function missingController({ controllerId, brokers }: MetadataImage): string | u
 }
 
 function leaderlessPartitions(image: MetadataImage): string | undefined {
-  const leaderless: string[] = [];
+  const leaderless: (readonly [TopicImage, number])[] = [];
   for (const [, topic] of image.topics) {
     for (const [index, { state }] of topic.partitions.entries()) {
-      if (state?.leader === noLeader) leaderless.push(`${topic.name}-${index} ${causeOf(image, topic, index)}`);
+      if (state?.leader === noLeader) leaderless.push([topic, index]);
     }
   }
   if (leaderless.length === 0) return undefined;
-  return `${leaderless.length === 1 ? 'a partition has' : `${leaderless.length} partitions have`} no leader and cannot be used: ${shown(leaderless)}; ${electionOverride}`;
+  const names = shown(leaderless, ([topic, index]) => `${topic.name}-${index} ${causeOf(image, topic, index)}`);
+  return `${leaderless.length === 1 ? 'a partition has' : `${leaderless.length} partitions have`} no leader and cannot be used: ${names}; ${electionOverride}`;
 }
 
 const electionOverride =

@@ -3,7 +3,9 @@ import type { Rpc } from '@naru/rpc';
 import {
   type Clock,
   type Deadlines,
+  longWorkOf,
   type Random,
+ type Steps,
   type Timer,
   type Timers,
   type TurnEnd,
@@ -65,6 +67,7 @@ export interface ReplicaManagerOptions {
 
 /** The interval at which the lag of followers is checked, in milliseconds. */
 const tickMs = 250;
+const ticksPerStep = 100;
 
 /** The number of replicas, without those that a reassignment is adding. */
 function settledCount(topic: TopicImage | undefined, partition: number): number {
@@ -451,13 +454,20 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
 
   #tickLater(): void {
     this.#tickTimer = this.#options.timers.after(untilNextTick(this.#options.clock, tickMs), () => {
-      if (this.#awake.size > 0) this.#revision++;
-      for (const replica of this.#awake) {
-        replica.tick();
-        if (replica.isDormant) this.#awake.delete(replica);
-      }
-      this.#tickLater();
+      void longWorkOf(this.#options).run(this.#tick());
     });
+  }
+
+  *#tick(): Steps {
+    let count = 0;
+    for (const replica of [...this.#awake]) {
+      if (++count % ticksPerStep === 0) yield;
+      if (this.#isClosed) return;
+      replica.tick();
+      if (replica.isDormant) this.#awake.delete(replica);
+    }
+    if (count > 0) this.#revision++;
+    if (!this.#isClosed) this.#tickLater();
   }
 
   /** Stops leading and following all partitions. The logs stay open: the log manager closes them. */

@@ -1,5 +1,5 @@
 import { type BackupState, decodeBackupState, encodeBackupState } from '../metadata/backup-state.ts';
-import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
+import type { ConfigOverrides, MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
 import { assignmentOf } from '../metadata/topic-draft.ts';
 import {
   decodeConfig,
@@ -29,10 +29,30 @@ export interface CatalogTopic {
   readonly config: ConfigOverrides;
 }
 
+const ofImages = new WeakMap<TopicImage, CatalogTopic>();
+const encoded = new WeakMap<CatalogTopic, string>();
+
 export const clusterDefaults = '<default>';
 
 export function isInherited(setting: string): boolean {
   return /^(?:log\.|min\.insync\.replicas$|unclean\.leader\.election\.enable$)/.test(setting);
+}
+
+/** Converts and encodes a topic in advance, so that a later catalog costs little for it unless it has changed. */
+export function prepareTopic(topic: TopicImage): void {
+  linesOf(topicOf(topic));
+}
+
+function topicOf(image: TopicImage): CatalogTopic {
+  const topic = ofImages.get(image) ?? { assignment: assignmentOf(image), config: image.config };
+  ofImages.set(image, topic);
+  return topic;
+}
+
+function linesOf(topic: CatalogTopic): string {
+  const lines = encoded.get(topic) ?? [encodeTopic(topic.assignment), encodeConfig(topic.config)].map((line) => Buffer.from(line)).join('\n');
+  encoded.set(topic, lines);
+  return lines;
 }
 
 export function catalogOf(image: MetadataImage): Catalog {
@@ -41,7 +61,7 @@ export function catalogOf(image: MetadataImage): Catalog {
   );
   const topics = new Map<string, CatalogTopic>();
   for (const topic of image.topics.values()) {
-    topics.set(topic.name, { assignment: assignmentOf(topic), config: topic.config });
+    topics.set(topic.name, topicOf(topic));
     for (const { replicas } of topic.partitions) for (const id of replicas) brokers.add(id);
   }
   const inheritedOf = (key: string): ConfigOverrides =>
@@ -64,7 +84,7 @@ function encodeCatalog({ zxid, brokers, defaults, brokerDefaults, topics, backup
       has_backup: backup && true,
     }),
     encodeConfig(defaults),
-    ...[...topics.values()].flatMap(({ assignment, config }) => [encodeTopic(assignment), encodeConfig(config)]),
+    ...(topics.size === 0 ? [] : [Buffer.from(Array.from(topics.values(), linesOf).join('\n'))]),
     ...[...(brokerDefaults?.values() ?? [])].map(encodeConfig),
     ...(backup === undefined ? [] : [encodeBackupState(backup)]),
   ];

@@ -1,16 +1,16 @@
 import type { KnownQuorum, Zxid } from '@naru/coordinator-client';
 import type { Logger } from '@naru/observability';
 import { crc32c } from '@naru/record';
-import { isDiskError, type Runtime, type Timer } from '@naru/runtime';
+import { isDiskError, longWorkOf, type Runtime, type Timer } from '@naru/runtime';
 import { emptyImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
-import { type Catalog, catalogOf, splitCatalog, withCatalog } from './catalog.ts';
+import { type Catalog, catalogOf, prepareTopic, splitCatalog, withCatalog } from './catalog.ts';
 
 const fileName = 'metadata-backup';
 const checksumBytes = 4;
 
 export interface MetadataBackupOptions {
-  readonly runtime: Pick<Runtime, 'disk' | 'timers'>;
+  readonly runtime: Pick<Runtime, 'disk' | 'clock' | 'timers'>;
   /** Empty if the backup is disabled. */
   readonly directories: readonly string[];
   readonly delayMs: number;
@@ -112,7 +112,10 @@ export class MetadataBackup {
 
   #saveLater(): void {
     if (this.#isClosed) return;
-    this.#timer ??= this.#options.runtime.timers.after(this.#options.delayMs, () => {
+    const { runtime, delayMs, publisher } = this.#options;
+    this.#timer ??= runtime.timers.after(delayMs, async () => {
+      await longWorkOf(runtime).each(publisher.image.topics.values(), prepareTopic);
+      if (this.#isClosed) return;
       void this.save();
       if (this.#isAnchorDue) void this.moveAnchor();
     });

@@ -1,8 +1,8 @@
 import { type access, activityMethods, consoleMethods, peerMethods, RpcError } from '@naru/rpc';
 import { type Clock, longWorkOf } from '@naru/runtime';
-import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import { countDeleted } from '../groups/losses/loss-monitor.ts';
 import { CoordinatorSurvey } from '../observability/conditions/coordinator-survey.ts';
+import { findIds, type IdSources } from '../observability/find-ids.ts';
 import { ActivitySampler } from '../observability/history/activity-sampler.ts';
 import { ClusterHistory } from '../observability/history/cluster-history.ts';
 import { UserChanges } from '../observability/timeline/user-changes.ts';
@@ -22,6 +22,7 @@ export interface Activity {
   readonly history: ClusterHistory;
   readonly conditions: BrokerContext['health']['conditions'];
   readonly coordinators: CoordinatorSurvey;
+  readonly ids: IdSources;
   readonly hostClock: Clock;
   readonly changes: UserChanges;
   /** The console sets `serve` if it has sessions. */
@@ -33,11 +34,13 @@ export function prepareActivity(
   { runtime: { clock, timers }, coordinatorRuntime, config, audit, requests, health: { conditions } }: BrokerContext,
   { publisher, coordinators: link }: Cluster,
   { replicas }: Replication,
-  groups: GroupCoordinator,
+  groups: IdSources['groups'],
+  transactions: IdSources['transactions'],
 ): Activity {
   const intervalMs = config['console.history.interval.ms'];
   const sources = { clock, intervalMs, publisher, replicas, groups, requests, conditions };
-  const sampler = new ActivitySampler({ ...sources, scheduler: longWorkOf({ clock, timers }) });
+  const scheduler = longWorkOf({ clock, timers });
+  const sampler = new ActivitySampler({ ...sources, scheduler });
   const changes = new UserChanges(() => clock.wallMs());
   if (audit !== undefined) audit.onChange = changes.audited;
   const coordinators = new CoordinatorSurvey(coordinatorRuntime, () => link.addresses);
@@ -47,6 +50,7 @@ export function prepareActivity(
     history: new ClusterHistory(intervalMs),
     conditions,
     coordinators,
+    ids: { groups, transactions, scheduler },
     hostClock: clock.host,
     changes,
     relay: {},
@@ -54,7 +58,7 @@ export function prepareActivity(
 }
 
 export function activityTable(
-  { sampler, replicas, history, changes, relay }: Activity,
+  { sampler, replicas, history, changes, ids, relay }: Activity,
   authorizer: Authorizer,
 ): readonly UnaryEntry[] {
   return [
@@ -62,6 +66,7 @@ export function activityTable(
     interBrokerEntry(authorizer, activityMethods.readHistory, requestCost, () => history.export()),
     interBrokerEntry(authorizer, peerMethods.countDeleted, requestCost, (request) => countDeleted(replicas, request)),
     interBrokerEntry(authorizer, consoleMethods.listChanges, requestCost, () => ({ changes: [...changes.recent] })),
+    interBrokerEntry(authorizer, consoleMethods.findIds, requestCost, (request) => findIds(ids, authorizer, request)),
     interBrokerEntry(authorizer, consoleMethods.relayHttp, requestCost, (request) => {
       if (relay.serve === undefined) throw new RpcError('unavailable', 'this broker keeps no sessions');
       return relay.serve(request);

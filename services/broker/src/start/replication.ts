@@ -1,6 +1,6 @@
 import { coordinatorStatus } from '@naru/coordinator-client';
 import type { Rpc } from '@naru/rpc';
-import { Deadlines, TurnEnd } from '@naru/runtime';
+import { Deadlines, longWorkOf, TurnEnd } from '@naru/runtime';
 import { logConfigReader } from '../config/log-config-reader.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import { PartitionStateWriter } from '../metadata/partition-state-writer.ts';
@@ -78,7 +78,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   late.replicas = replicas;
   followCluster(context, cluster, replicas);
   const retention = retainLocally(context, cluster, { replicas, gate, saved: remote.saved });
-  health.watchReplicas(replicas, publisher);
+  health.watchReplicas(replicas, publisher, longWorkOf(context.runtime));
   parts.started('replicas', async (shutdown) => {
     if (shutdown !== undefined)
       health.begin('stop-slow', `stopping: writing the logs in ${config['log.dirs']} to disk`);

@@ -17,7 +17,10 @@ export async function describeFlow(request: ApiRequest, connectors: Connectors):
   };
   const [placed, readers] = await Promise.all([
     user.may('describe-configs', 'cluster') ? connectors.placed(request).catch(missing('Connectors')) : [],
-    describeReaders(request).catch(missing('Groups and applications')),
+    describeReaders(request).then(({ readers, omittedCount }) => {
+      if (omittedCount > 0) problems.push(`Further groups without members are not shown: ${omittedCount}.`);
+      return readers;
+    }, missing('Groups and applications')),
   ]);
   const nodes: FlowNode[] = [];
   const edges: [number, number][] = [];

@@ -2,6 +2,7 @@ import type { GroupDescription, StreamsGroupDescription, StreamsGroupTask } from
 import { HttpError } from '@naru/http';
 import type { StreamsApplication, StreamsTask } from '../api/applications.ts';
 import type { ApiRequest } from '../api-route.ts';
+import { findGroups } from '../cluster/find-ids.ts';
 import { isShare, offsetsOf } from '../cluster/group-offsets.ts';
 import { assignedTasks, parseReport, type ReportedTask, type ThreadReport } from './thread-report.ts';
 
@@ -15,27 +16,35 @@ interface Thread extends ThreadReport {
   readonly clientHost: string;
 }
 
+/** The maximum number of consumer groups without members that are described. */
+const emptyGroupsMax = 200;
 const internalSuffix = /-(changelog|repartition|subscription-(registration|response)-topic)$|-KTABLE-FK-JOIN-/;
 
 export async function listApplications(request: ApiRequest): Promise<StreamsApplication[]> {
-  return (await describeReaders(request)).flatMap(({ application }) => application ?? []);
+  return (await describeReaders(request)).readers.flatMap(({ application }) => application ?? []);
 }
 
 export async function describeApplication(request: ApiRequest): Promise<StreamsApplication> {
   const id = request.query.needed('id');
-  const application = (await describeReaders(request, id))[0]?.application;
+  const application = (await describeReaders(request, id)).readers[0]?.application;
   if (application === undefined) throw new HttpError(404, `there is no Streams application ${id}`);
   return application;
 }
 
 /** Describes the groups that consume, and recognizes the Streams applications among them. */
-export async function describeReaders(request: ApiRequest, onlyId?: string): Promise<Reader[]> {
-  const { access, user, view } = request;
-  const listed = await access.admin.listGroups();
-  const consumerIds = listed.filter((group) => !isShare(group)).map(({ groupId }) => groupId);
-  const owners = ownersOfInternalTopics(view.cluster.topics.keys(), new Set(consumerIds));
+export async function describeReaders(
+  request: ApiRequest,
+  onlyId?: string,
+): Promise<{ readonly readers: Reader[]; readonly omittedCount: number }> {
+  const { access, view } = request;
+  const prefixes = [...view.cluster.topics.keys()].filter((topic) => internalSuffix.test(topic)).map(prefixesOf);
+  const search = { pinsActive: true, pinnedIds: [...new Set(prefixes.flat())], limit: emptyGroupsMax };
+  const { items: listed, omittedCount } = await findGroups(request, search);
+  const consumerIds = new Set(listed.filter((group) => !isShare(group)).map(({ groupId }) => groupId));
+  // An internal topic belongs to the group whose id is its longest prefix.
+  const owners = new Set(prefixes.map((ids) => ids.findLast((id) => consumerIds.has(id))));
   const wanted = listed
-    .filter(({ groupId }) => groupId === (onlyId ?? groupId) && user.may('describe', 'group', groupId))
+    .filter(({ groupId }) => groupId === (onlyId ?? groupId))
     .filter(({ protocolType }) => ['', 'consumer', 'streams', 'share'].includes(protocolType));
   const streamsIds = wanted.filter(({ type }) => type === 'Streams').map(({ groupId }) => groupId);
   const [groups, streamsGroups] = await Promise.all([
@@ -53,7 +62,7 @@ export async function describeReaders(request: ApiRequest, onlyId?: string): Pro
     const isApplication = streams !== undefined || hasAssignor || group.members.some(({ report }) => report);
     readers.push({ group, application: isApplication ? await applicationOf(request, group, streams) : undefined });
   }
-  return readers;
+  return { readers, omittedCount };
 }
 
 /** The topics of a group's assignment, or of its offsets while it has no assignment. */
@@ -63,13 +72,8 @@ export async function topicsReadBy({ access, view }: ApiRequest, group: GroupDes
   return [...new Set(read.map(({ topic }) => topic))].filter((topic) => view.cluster.topics.has(topic));
 }
 
-/** An internal topic belongs to the group whose id is its longest prefix. */
-function ownersOfInternalTopics(topics: Iterable<string>, groups: ReadonlySet<string>): Set<string | undefined> {
-  const ownerOf = (topic: string): string | undefined =>
-    Array.from(topic.replace(internalSuffix, '').matchAll(/-/g), ({ index }) => topic.slice(0, index)).findLast((id) =>
-      groups.has(id),
-    );
-  return new Set([...topics].filter((topic) => internalSuffix.test(topic)).map(ownerOf));
+function prefixesOf(topic: string): string[] {
+  return Array.from(topic.replace(internalSuffix, '').matchAll(/-/g), ({ index }) => topic.slice(0, index));
 }
 
 async function applicationOf(

@@ -11,6 +11,7 @@ import { lagOf } from '@naru/kafka-protocol';
 import type { ApiRequest } from '../api-route.ts';
 import type { GroupDetail, GroupHistory, GroupPage, GroupPosition, GroupSummary } from '../api-types.ts';
 import type { BrokerView } from '../broker-view.ts';
+import { findGroups } from './find-ids.ts';
 import { isShare, lossesOf, offsetsOf, type StoredOffset } from './group-offsets.ts';
 import { lagHistory, seriesOf, trendOf } from './history.ts';
 import { topicNamed } from './topics.ts';
@@ -23,12 +24,12 @@ export async function groupPage(request: ApiRequest): Promise<GroupPage> {
   const search = query.text('search').trim().toLowerCase();
   const from = query.count('from', { default: 0, max: Number.MAX_SAFE_INTEGER });
   const limit = query.count('limit', { default: 50, min: 1, max: groupsMax });
-  const found = (await listGroups(request)).filter(({ groupId }) => groupId.toLowerCase().includes(search));
-  const listed = found.slice(from, from + limit);
+  const { items, omittedCount } = await findGroups(request, { search, limit: from + limit });
+  const listed = items.slice(from, from + limit);
   const groups = query.flag('lag')
     ? await withLag(request, await describe(request, listed))
     : listed.map((group) => summaryOf(group));
-  return { total: found.length, groups };
+  return { total: items.length + omittedCount, groups };
 }
 
 function summaryOf({ groupId, state, type }: GroupListing): GroupSummary {
@@ -39,7 +40,7 @@ function summaryOf({ groupId, state, type }: GroupListing): GroupSummary {
 export async function groupsOfTopic(request: ApiRequest): Promise<GroupPage> {
   const { name } = topicNamed(request.view, request.topic);
   const isOwn = ({ topic }: TopicPartition): boolean => topic === name;
-  const all = await listGroups(request);
+  const { items: all, omittedCount } = await findGroups(request, { topic: name, pinsActive: true, limit: groupsMax });
   const readers: DescribedGroup[] = [];
   for (let from = 0; from < all.length; from += groupsMax) {
     for (const group of await describe(request, all.slice(from, from + groupsMax))) {
@@ -49,12 +50,7 @@ export async function groupsOfTopic(request: ApiRequest): Promise<GroupPage> {
         readers.push({ ...group, members, offsets });
     }
   }
-  return { total: readers.length, groups: await withLag(request, readers.slice(0, groupsMax)) };
-}
-
-/** With Describe on the cluster, brokers also list the groups that the user may not describe. */
-async function listGroups({ user, access }: ApiRequest): Promise<GroupListing[]> {
-  return (await access.admin.listGroups()).filter(({ groupId }) => user.may('describe', 'group', groupId));
+  return { total: readers.length + omittedCount, groups: await withLag(request, readers.slice(0, groupsMax)) };
 }
 
 interface DescribedGroup extends GroupListing, Pick<GroupDescription, 'members'> {

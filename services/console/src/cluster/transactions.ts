@@ -5,18 +5,16 @@ import type { ApiRequest } from '../api-route.ts';
 import type { HangingTransaction, TransactionPage } from '../api-types.ts';
 import type { BrokerView } from '../broker-view.ts';
 import type { ClientPool } from '../client-pool.ts';
+import { findTransactionalIds, isOpen } from './find-ids.ts';
 import { countHealth } from './partition-health.ts';
 
-const isOpen = ({ state }: { readonly state: string }): boolean => state === 'Ongoing' || state.startsWith('Prepare');
-
-export async function transactionPage({ view, access, query }: ApiRequest): Promise<TransactionPage> {
+export async function transactionPage(request: ApiRequest): Promise<TransactionPage> {
+  const { view, access, query } = request;
   const search = query.text('search').trim().toLowerCase();
   const from = query.count('from', { default: 0, max: Number.MAX_SAFE_INTEGER });
   const limit = query.count('limit', { default: 50, min: 1, max: 200 });
-  const found = (await access.admin.listTransactions())
-    .filter(({ transactionalId }) => transactionalId.toLowerCase().includes(search))
-    .sort((a, b) => Number(isOpen(b)) - Number(isOpen(a)) || (a.transactionalId < b.transactionalId ? -1 : 1));
-  const ids = found.slice(from, from + limit).map(({ transactionalId }) => transactionalId);
+  const { items, omittedCount } = await findTransactionalIds(request, search, from + limit);
+  const ids = items.slice(from, from + limit);
   // An id with an error has expired since it was listed.
   const described = (await access.admin.describeTransactions(ids)).filter(({ error }) => error === undefined);
   const transactions = described.map((one) => ({
@@ -29,7 +27,7 @@ export async function transactionPage({ view, access, query }: ApiRequest): Prom
     startedMs: isOpen(one) ? (one.startedAt?.getTime() ?? null) : null,
     partitions: one.partitions.filter(({ topic }) => view.cluster.topics.has(topic)),
   }));
-  return { total: found.length, transactions };
+  return { total: items.length + omittedCount, transactions };
 }
 
 /** Finds the open transactions that no coordinator will end. */

@@ -1,4 +1,4 @@
-import type { Runtime } from '@naru/runtime';
+import { longWorkOf, type Runtime } from '@naru/runtime';
 
 /** The console shares the broker's event loop, and yields after working for this long. */
 const sliceMs = 1;
@@ -32,10 +32,9 @@ export class Budget {
 
   /** Lets the broker serve its clients. Throws if the user has stopped the request. */
   async yield(): Promise<void> {
-    const { clock, timers } = this.#runtime;
-    await new Promise<void>((resolve) => timers.nextTurn(resolve));
+    await longWorkOf(this.#runtime).next();
     this.#signal.throwIfAborted();
-    this.#sliceEndMs = clock.monotonicMs() + sliceMs;
+    this.#sliceEndMs = this.#runtime.clock.monotonicMs() + sliceMs;
     this.#isLate = this.#sliceEndMs >= this.#endMs;
   }
 }

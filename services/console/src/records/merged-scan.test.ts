@@ -44,7 +44,7 @@ async function readAll(logs: readonly Log[], direction: Direction, timeMs: numbe
     return use({ records, abortedTransactions: [] });
   };
   let nowMs = 0;
-  const runtime = { clock: { monotonicMs: () => nowMs++ }, timers: { nextTurn: queueMicrotask } } as unknown as Runtime;
+  const runtime = { clock: { monotonicMs: () => nowMs++ / 2 }, timers: { nextTurn: queueMicrotask } } as unknown as Runtime;
   const found: LogRecord[] = [];
   for (let offsets: ReadonlyMap<number, number> = new Map(); ; ) {
     const starts = logs.map((log, partition) => {
@@ -52,7 +52,7 @@ async function readAll(logs: readonly Log[], direction: Direction, timeMs: numbe
       const offset = offsets.get(partition) ?? (direction === 'newer' ? 0 : endOffset);
       return { partition, offset, firstOffset: 0, stableOffset: endOffset, endOffset, open: [] };
     });
-    const budget = new Budget(runtime, timeMs, new AbortController().signal);
+    const budget = new Budget(runtime, timeMs / 2, new AbortController().signal);
     const select = (record: LogRecord): LogRecord | undefined => (record.offset % every === 0 ? record : undefined);
     const page = await scan(starts, { direction, limit: 7, budget, fetch, select });
     found.push(...page.records);

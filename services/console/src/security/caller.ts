@@ -38,7 +38,7 @@ export function restrictedCaller(security: ConsoleSecurity, principal: string, r
 }
 
 /** Removes the topics that the user may not describe, so that no route has to remember to do so. */
-export function restrictedView(view: BrokerView, user: User): BrokerView {
+export function restrictedView(view: BrokerView, user: User, host: string): BrokerView {
   const isVisible = (name: string, type?: 'group'): boolean => user.may('describe', type ?? 'topic', name);
   let last: { readonly whole: ClusterImage; readonly restricted: ClusterImage } | undefined;
   const cluster = (): ClusterImage => {
@@ -63,6 +63,7 @@ export function restrictedView(view: BrokerView, user: User): BrokerView {
         groups: groups.filter(({ group, topic }) => isVisible(group, 'group') && isVisible(topic)),
       }));
     },
+    findIds: (search) => view.findIds(search, { principal: user.principal, host }),
     timeline: () => view.timeline(isVisible),
   };
 }

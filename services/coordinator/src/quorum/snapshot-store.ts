@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { decodeConfiguration, encodeConfiguration, type SnapshotMeta } from '@naru/raft';
-import { type Disk, type DiskFile, isDiskError, type Runtime, type Timers } from '@naru/runtime';
+import { type Disk, type DiskFile, isDiskError, longWorkOf, type Runtime, type TurnScheduler } from '@naru/runtime';
 import { QuorumError } from './errors.ts';
 
 const magic = Buffer.from('NRSN0001');
@@ -21,28 +21,28 @@ export interface StoredSnapshot {
  */
 export class SnapshotStore {
   readonly #disk: Disk;
-  readonly #timers: Timers;
+  readonly #scheduler: TurnScheduler;
   readonly #directory: string;
   #newest: SnapshotMeta | undefined;
   #isLost = false;
   /** Saves run one at a time: the node's own snapshot and one from the leader may overlap. */
   #queue: Promise<void> = Promise.resolve();
 
-  private constructor(disk: Disk, timers: Timers, directory: string) {
+  private constructor(disk: Disk, scheduler: TurnScheduler, directory: string) {
     this.#disk = disk;
-    this.#timers = timers;
+    this.#scheduler = scheduler;
     this.#directory = directory;
   }
 
   /** Opens the directory and reads the newest snapshot. Fails with `corrupt` if it is damaged. */
   static async open(
-    { disk, timers }: Pick<Runtime, 'disk' | 'timers'>,
+    { disk, clock, timers }: Pick<Runtime, 'disk' | 'clock' | 'timers'>,
     directory: string,
   ): Promise<{ store: SnapshotStore; newest: StoredSnapshot | undefined }> {
     await disk.makeDirectory(directory);
     const names = await disk.list(directory);
     for (const name of names.filter((found) => found.endsWith(unfinished))) await disk.remove(`${directory}/${name}`);
-    const store = new SnapshotStore(disk, timers, directory);
+    const store = new SnapshotStore(disk, longWorkOf({ clock, timers }), directory);
     const name = names.filter((found) => found.endsWith(suffix)).at(-1);
     if (name === undefined) return { store, newest: undefined };
     const newest = decodeSnapshot(name, await disk.readFile(`${directory}/${name}`));
@@ -96,7 +96,7 @@ export class SnapshotStore {
     file.append(head);
     let crc = head.reduce((sum, part) => crc32(part, sum), 0);
     for (const piece of state) {
-      await new Promise<void>((resolve) => this.#timers.nextTurn(resolve));
+      await this.#scheduler.next();
       file.append([piece]);
       crc = crc32(piece, crc);
     }

@@ -1,5 +1,5 @@
 import type { WriteOperation } from '@naru/coordinator-client';
-import { groupBy, unreachable } from '@naru/runtime';
+import { runAtOnce, type Steps, unreachable } from '@naru/runtime';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { PartitionImage, TopicImage } from '../../metadata/metadata-image.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
@@ -61,18 +61,25 @@ export interface WriteGroup {
 
 /**
  * Partitions per multi. Large enough that thousands of partitions need only a few commits, and small enough that a
- * conflict is cheap.
+ * conflict is cheap and that a broker applies a multi without a long pause.
  */
-export const partitionsPerWriteMax = 500;
+export const partitionsPerWriteMax = 200;
+const partitionsPerStep = 100;
 
 /**
  * The writes that bring all partitions in the scope to their target state, leaderless partitions first. The function is
- * pure: the same view and scope produce the same plan.
+ * pure: the same view and scope produce the same plan. `only` repeats a part of an earlier plan for this scope.
  */
-export function plan(view: ClusterView, scope: Scope): readonly PartitionWrite[] {
+export function plan(view: ClusterView, scope: Scope, only?: readonly PartitionKey[]): readonly PartitionWrite[] {
+  return runAtOnce(planInSteps(view, scope, only));
+}
+
+export function* planInSteps(view: ClusterView, scope: Scope, only?: readonly PartitionKey[]): Steps<readonly PartitionWrite[]> {
   const writes: PartitionWrite[] = [];
   const decide = scope.kind === 'preferred-leaders' ? decidePreferred : decidePartition;
-  for (const [topic, partition] of partitionsIn(view, scope)) {
+  let count = 0;
+  for (const [topic, partition] of only ? namedPartitions(view, only) : partitionsIn(view, scope)) {
+    if (++count % partitionsPerStep === 0) yield;
     if (topic.markedForDeletion) continue;
     const decision = decide(view, topic, partition);
     if (decision !== undefined) writes.push(writeOf(topic, partition, decision));
@@ -83,6 +90,7 @@ export function plan(view: ClusterView, scope: Scope): readonly PartitionWrite[]
 /** The topics of a scope that have partitions in a reassignment (KIP-455). */
 export function movingTopics(view: ClusterView, scope: Scope): ReadonlySet<string> {
   const names = new Set<string>();
+  if (scope.kind === 'preferred-leaders') return names;
   for (const [topic, partition] of partitionsIn(view, scope)) {
     const { adding, removing } = topic.partitions[partition] as PartitionImage;
     if (adding.length + removing.length > 0) names.add(topic.name);
@@ -116,14 +124,16 @@ function* everyPartition(view: ClusterView): Iterable<readonly [TopicImage, numb
  * Partitions that are being reassigned are skipped.
  */
 function imbalancedPartitions(view: ClusterView, percentage: number): Iterable<readonly [TopicImage, number]> {
-  const byPreferred = groupBy(everyPartition(view), ([topic, partition]) => topic.partitions[partition]?.replicas[0]);
-  return [...byPreferred.values()].flatMap((meant) => {
-    const elsewhere = meant.filter(([topic, partition]) => {
-      const { state, replicas, adding, removing } = topic.partitions[partition] as PartitionImage;
-      return state !== undefined && state.leader !== replicas[0] && adding.length + removing.length === 0;
+  const byPreferred = new Map<number | undefined, { count: number; elsewhere: [TopicImage, number][] }>();
+  for (const topic of view.image.topics.values()) {
+    topic.partitions.forEach(({ state, replicas, adding, removing }, partition) => {
+      const meant = byPreferred.get(replicas[0]) ?? { count: 0, elsewhere: [] };
+      if (meant.count++ === 0) byPreferred.set(replicas[0], meant);
+      const isElsewhere = state !== undefined && state.leader !== replicas[0];
+      if (isElsewhere && adding.length + removing.length === 0) meant.elsewhere.push([topic, partition]);
     });
-    return 100 * elsewhere.length > percentage * meant.length ? elsewhere : [];
-  });
+  }
+  return [...byPreferred.values()].flatMap(({ count, elsewhere }) => (100 * elsewhere.length > percentage * count ? elsewhere : []));
 }
 
 function* replicasOf(view: ClusterView, brokerId: number): Iterable<readonly [TopicImage, number]> {

@@ -6,9 +6,9 @@ export function list(what: string, ids: readonly number[]): string {
   return `${what}${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
 }
 
-export function shown(names: readonly string[]): string {
-  const more = names.length - shownMax;
-  return names.slice(0, shownMax).join(', ') + (more > 0 ? ` and ${more} more` : '');
+export function shown<Item>(items: readonly Item[], textOf: (item: Item) => string = String): string {
+  const more = items.length - shownMax;
+  return items.slice(0, shownMax).map(textOf).join(', ') + (more > 0 ? ` and ${more} more` : '');
 }
 
 /** Caches the result for the last key, which must change whenever the result may change. */

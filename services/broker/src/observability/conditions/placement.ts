@@ -26,7 +26,7 @@ function partitionsWhere({ topics }: MetadataImage, holds: (image: PartitionImag
 }
 
 function namesOf(partitions: readonly Located[]): string {
-  return shown(partitions.map(({ topic, partition }) => `${topic.name}-${partition}`));
+  return shown(partitions, ({ topic, partition }) => `${topic.name}-${partition}`);
 }
 
 export function offlineBrokers({ absences, brokers }: MetadataImage): string | undefined {
@@ -65,9 +65,10 @@ function crowded(metadata: MetadataImage, brokers: readonly PlacedBroker[]): rea
         const now = crowding(from, others);
         return now > 0 && targets.some((to) => !ids.includes(to.id) && crowding(to, others) < now);
       });
+  if (!brokers.some((one) => crowding(one, brokers.filter((other) => other !== one)) > 0)) return [];
   const verdicts = new Map<string, boolean>();
   return partitionsWhere(metadata, ({ replicas, adding }) => {
-    const current = replicas.filter((id) => !adding.includes(id)).sort();
+    const current = adding.length === 0 ? replicas : replicas.filter((id) => !adding.includes(id));
     const key = current.join();
     if (!verdicts.has(key)) verdicts.set(key, canSpread(current));
     return verdicts.get(key) === true;

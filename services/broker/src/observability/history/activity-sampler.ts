@@ -5,11 +5,11 @@ import type { GroupCoordinator } from '../../groups/coordinator/group-coordinato
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { type CommittedTopic, committedTopics, hasMembers } from '../committed-topics.ts';
+import { Foremost } from '../foremost.ts';
 import { sharePositions } from '../share-positions.ts';
 import type { RequestMetrics } from '../traffic/request-metrics.ts';
 import type { TopicTraffic } from '../traffic/topic-traffic.ts';
 import { lagSeriesMax } from './cluster-history.ts';
-import { Newest } from './newest.ts';
 
 export interface ActivitySources {
   readonly clock: Clock;
@@ -112,21 +112,21 @@ export class ActivitySampler {
   *#committed(): Steps<Pick<activity.ActivityPositions, 'committed' | 'isPartial'>> {
     const { groups, publisher } = this.#sources;
     const committed: activity.TopicPositions[] = [];
-    const empty = new Newest<CommittedTopic>(lagSeriesMax);
+    const empty = new Foremost<{ one: CommittedTopic; timeMs: number }>(lagSeriesMax, (a, b) => a.timeMs > b.timeMs);
     for (const one of committedTopics(groups)) {
       if (hasMembers(one.shard, one.group)) committed.push(positionsOf(one));
-      else empty.add(lastCommitMs(one), one);
+      else empty.add({ one, timeMs: lastCommitMs(one) });
       yield;
     }
-    for (const { timeMs, item } of empty.entries) {
-      committed.push({ ...positionsOf(item), committedMs: timeMs });
+    for (const { one, timeMs } of empty.items) {
+      committed.push({ ...positionsOf(one), committedMs: timeMs });
       yield;
     }
     for (const each of sharePositions(groups, publisher.image)) {
       committed.push({ ...each, isShare: true });
       yield;
     }
-    return { committed, isPartial: empty.hasDropped };
+    return { committed, isPartial: empty.droppedCount > 0 };
   }
 }
 

@@ -1,7 +1,7 @@
 import { lagOf } from '@naru/kafka-protocol';
 import type { activity } from '@naru/rpc';
 import type { Steps } from '@naru/runtime';
-import { Newest } from './newest.ts';
+import { Foremost } from '../foremost.ts';
 import { SeriesTable, samplesMax } from './series-table.ts';
 
 /** The order of the values in a sample. A topic has the first four. */
@@ -130,19 +130,22 @@ export function* lagsOf(positions: readonly activity.ActivityPositions[]): Steps
   const starts = yield* byTopic(positions.flatMap((each) => each.starts));
   const ends = yield* byTopic(positions.flatMap((each) => each.ends));
   const lags = new Map<string, [number]>();
-  const lagging = new Newest<[string, number]>(lagSeriesMax);
+  const lagging = new Foremost<{ key: string; lag: number; timeMs: number }>(
+    lagSeriesMax,
+    (a, b) => a.timeMs > b.timeMs,
+  );
   for (const { committed } of positions) {
     for (const { group, topic, partitions, offsets, isShare, committedMs } of committed) {
       const [start, end] = [isShare ? [] : (starts.get(topic) ?? []), ends.get(topic) ?? []];
       const own = partitions.map((at, i) => lagOf(offsets[i] ?? 0, start[at] ?? 0, end[at] ?? Number.NaN) ?? 0);
       const lag = own.reduce((sum, each) => sum + each, 0);
       if (lag === 0) lags.set(lagKey(group, topic), [0]);
-      else lagging.add(committedMs ?? Number.POSITIVE_INFINITY, [lagKey(group, topic), lag]);
+      else lagging.add({ key: lagKey(group, topic), lag, timeMs: committedMs ?? Number.POSITIVE_INFINITY });
       yield;
     }
   }
-  for (const { item } of lagging.entries) lags.set(item[0], [item[1]]);
-  return Object.assign(lags, { isPartial: lagging.hasDropped || positions.some(({ isPartial }) => isPartial) });
+  for (const { key, lag } of lagging.items) lags.set(key, [lag]);
+  return Object.assign(lags, { isPartial: lagging.droppedCount > 0 || positions.some(({ isPartial }) => isPartial) });
 }
 
 /** The offsets of each topic, indexed by partition. */

@@ -82,6 +82,39 @@ export interface UserChange {
   group: string;
 }
 
+export interface FindIdsRequest {
+  /** "group" or "transactional-id". */
+  kind: string;
+  /** A part of the id, in lower case. */
+  search: string;
+  /** The maximum number of entries in `others`. */
+  limit: number;
+  /** Pins open transactions, share and streams groups, and groups with members. */
+  pinsActive: boolean;
+  pinnedIds: string[];
+  /** Unless this is empty, a group that is not pinned must have an offset in this topic. */
+  topic: string;
+  /** The user who must be allowed to describe an id. Empty for a console without authentication. */
+  principal: string;
+  host: string;
+}
+
+export interface FindIdsResponse {
+  /** All matches that are pinned. */
+  pinned: FoundId[];
+  /** The first of the other matches, in the order of their ids. */
+  others: FoundId[];
+  omittedCount: number;
+}
+
+export interface FoundId {
+  id: string;
+  /** These fields are those of ListGroups, and are empty for a transactional id. */
+  state: string;
+  type: string;
+  protocolType: string;
+}
+
 function createBaseDescribePermissionsRequest(): DescribePermissionsRequest {
   return { user: "", password: "", token: "", host: "", topics: [] };
 }
@@ -790,6 +823,276 @@ export const UserChange: MessageFns<UserChange> = {
   },
 };
 
+function createBaseFindIdsRequest(): FindIdsRequest {
+  return { kind: "", search: "", limit: 0, pinsActive: false, pinnedIds: [], topic: "", principal: "", host: "" };
+}
+
+export const FindIdsRequest: MessageFns<FindIdsRequest> = {
+  encode(message: FindIdsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.search !== "") {
+      writer.uint32(18).string(message.search);
+    }
+    if (message.limit !== 0) {
+      writer.uint32(24).int32(message.limit);
+    }
+    if (message.pinsActive !== false) {
+      writer.uint32(32).bool(message.pinsActive);
+    }
+    for (const v of message.pinnedIds) {
+      writer.uint32(42).string(v!);
+    }
+    if (message.topic !== "") {
+      writer.uint32(50).string(message.topic);
+    }
+    if (message.principal !== "") {
+      writer.uint32(58).string(message.principal);
+    }
+    if (message.host !== "") {
+      writer.uint32(66).string(message.host);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FindIdsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFindIdsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.search = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.limit = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.pinsActive = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.pinnedIds.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.principal = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.host = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFindIdsResponse(): FindIdsResponse {
+  return { pinned: [], others: [], omittedCount: 0 };
+}
+
+export const FindIdsResponse: MessageFns<FindIdsResponse> = {
+  encode(message: FindIdsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.pinned) {
+      FoundId.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.others) {
+      FoundId.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.omittedCount !== 0) {
+      writer.uint32(24).int32(message.omittedCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FindIdsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFindIdsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.pinned.push(FoundId.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.others.push(FoundId.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.omittedCount = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFoundId(): FoundId {
+  return { id: "", state: "", type: "", protocolType: "" };
+}
+
+export const FoundId: MessageFns<FoundId> = {
+  encode(message: FoundId, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.state !== "") {
+      writer.uint32(18).string(message.state);
+    }
+    if (message.type !== "") {
+      writer.uint32(26).string(message.type);
+    }
+    if (message.protocolType !== "") {
+      writer.uint32(34).string(message.protocolType);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FoundId {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFoundId();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.type = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.protocolType = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 /** Connect and the schema registry ask a broker about the users of their REST APIs. */
 export type PermissionsDefinition = typeof PermissionsDefinition;
 export const PermissionsDefinition = {
@@ -829,6 +1132,15 @@ export const ConsolesDefinition = {
       requestType: ListChangesRequest as typeof ListChangesRequest,
       requestStream: false,
       responseType: ListChangesResponse as typeof ListChangesResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Returns the first of this broker's groups or transactional ids that match a search, and counts the others. */
+    findIds: {
+      name: "FindIds",
+      requestType: FindIdsRequest as typeof FindIdsRequest,
+      requestStream: false,
+      responseType: FindIdsResponse as typeof FindIdsResponse,
       responseStream: false,
       options: {},
     },
