@@ -20,8 +20,8 @@ import {
   type PartitionKey,
   type PartitionWrite,
   partitionsPerWriteMax,
- plan,
- planInSteps,
+  plan,
+  planInSteps,
   type Scope,
   scopeOf,
 } from './core/planner.ts';

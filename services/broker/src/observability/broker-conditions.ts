@@ -1,5 +1,3 @@
-import type { HostedPartition } from '../replication/hosted-partition.ts';
-import { replicaSurvey } from './conditions/replica-survey.ts';
 import type { CoordinatorReach } from '@naru/coordinator-client';
 import {
   type ConditionName,
@@ -19,10 +17,12 @@ import type { ClusterMembership } from '../metadata/membership.ts';
 import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { noLeader } from '../metadata/partition-state.ts';
+import type { HostedPartition } from '../replication/hosted-partition.ts';
 import type { EndGate } from '../replication/removal/end-gate.ts';
 import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { lastOf, list, shown } from './conditions/condition-text.ts';
+import { replicaSurvey } from './conditions/replica-survey.ts';
 
 type BrokerConditionName = ConditionName<'broker'>;
 
@@ -179,7 +179,7 @@ function underMinIsr(hosted: readonly HostedPartition[], image: MetadataImage): 
     const inSync = known?.state?.isr.map((member) => member.brokerId) ?? [];
     const missing = known?.replicas.filter((id) => !inSync.includes(id)) ?? [];
     return `${identity.topic}-${identity.partition} (not in sync: ${list('broker', missing)})`;
-  }
+  };
   if (under.length === 0) return undefined;
   return `writes with acks=all are rejected, because fewer than min.insync.replicas replicas are in sync: ${shown(under, textOf)}`;
 }

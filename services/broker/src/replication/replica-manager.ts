@@ -5,7 +5,7 @@ import {
   type Deadlines,
   longWorkOf,
   type Random,
- type Steps,
+  type Steps,
   type Timer,
   type Timers,
   type TurnEnd,

@@ -50,7 +50,9 @@ function topicOf(image: TopicImage): CatalogTopic {
 }
 
 function linesOf(topic: CatalogTopic): string {
-  const lines = encoded.get(topic) ?? [encodeTopic(topic.assignment), encodeConfig(topic.config)].map((line) => Buffer.from(line)).join('\n');
+  const lines =
+    encoded.get(topic) ??
+    [encodeTopic(topic.assignment), encodeConfig(topic.config)].map((line) => Buffer.from(line)).join('\n');
   encoded.set(topic, lines);
   return lines;
 }

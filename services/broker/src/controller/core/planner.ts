@@ -74,7 +74,11 @@ export function plan(view: ClusterView, scope: Scope, only?: readonly PartitionK
   return runAtOnce(planInSteps(view, scope, only));
 }
 
-export function* planInSteps(view: ClusterView, scope: Scope, only?: readonly PartitionKey[]): Steps<readonly PartitionWrite[]> {
+export function* planInSteps(
+  view: ClusterView,
+  scope: Scope,
+  only?: readonly PartitionKey[],
+): Steps<readonly PartitionWrite[]> {
   const writes: PartitionWrite[] = [];
   const decide = scope.kind === 'preferred-leaders' ? decidePreferred : decidePartition;
   let count = 0;
@@ -133,7 +137,9 @@ function imbalancedPartitions(view: ClusterView, percentage: number): Iterable<r
       if (isElsewhere && adding.length + removing.length === 0) meant.elsewhere.push([topic, partition]);
     });
   }
-  return [...byPreferred.values()].flatMap(({ count, elsewhere }) => (100 * elsewhere.length > percentage * count ? elsewhere : []));
+  return [...byPreferred.values()].flatMap(({ count, elsewhere }) =>
+    100 * elsewhere.length > percentage * count ? elsewhere : [],
+  );
 }
 
 function* replicasOf(view: ClusterView, brokerId: number): Iterable<readonly [TopicImage, number]> {

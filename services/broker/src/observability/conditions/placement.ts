@@ -65,7 +65,16 @@ function crowded(metadata: MetadataImage, brokers: readonly PlacedBroker[]): rea
         const now = crowding(from, others);
         return now > 0 && targets.some((to) => !ids.includes(to.id) && crowding(to, others) < now);
       });
-  if (!brokers.some((one) => crowding(one, brokers.filter((other) => other !== one)) > 0)) return [];
+  if (
+    !brokers.some(
+      (one) =>
+        crowding(
+          one,
+          brokers.filter((other) => other !== one),
+        ) > 0,
+    )
+  )
+    return [];
   const verdicts = new Map<string, boolean>();
   return partitionsWhere(metadata, ({ replicas, adding }) => {
     const current = adding.length === 0 ? replicas : replicas.filter((id) => !adding.includes(id));
