@@ -1,6 +1,6 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { BatchBuilder, batchLayout, type Compression, computeBatchCrc } from '@naru/record';
-import { brokerMethods, type RpcChannel, type RpcError, type broker as wire } from '@naru/rpc';
+import { brokerMethods, type RpcChannel, type RpcError, shareMethods, type broker as wire } from '@naru/rpc';
 import { describe, expect, test } from 'vitest';
 import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
@@ -173,6 +173,24 @@ describe('row 75: lists', () => {
       await cluster.sim.runFor(100);
     }
     expect(errors.map((error) => error?.message)).toEqual([expect.stringContaining('request.max.entries')]);
+  });
+
+  test('streams do not keep topic names or ids of any length', async () => {
+    await start({});
+    const [channel, long] = [await connect(), 'x'.repeat(250)];
+    const [fetch, share] = [channel.open(brokerMethods.fetch), channel.open(shareMethods.shareFetch)];
+    const received: unknown[] = [];
+    const onMessage = (message: unknown) => received.push(message);
+    for (const stream of [fetch, share]) stream.handle({ onMessage, onClose: (error) => onMessage(error?.message) });
+    const partitions = fetchFrom(0).partitions.map((one) => ({ ...one, topic: long }));
+    fetch.send({ ...fetchFrom(0), partitions, wantData: false });
+    share.send({
+      ...shareMethods.shareFetch.request.decode(new Uint8Array()),
+      start: { groupId: 'g', memberId: 'm', clientId: '', writesDeadLetters: false },
+      added: [{ topic: '', topicId: long, partitions: [0] }],
+    });
+    await cluster.sim.runFor(100);
+    for (const text of ['at most 249 characters', 'not a UUID']) expect(JSON.stringify(received)).toContain(text);
   });
 });
 

@@ -44,7 +44,10 @@ async function readAll(logs: readonly Log[], direction: Direction, timeMs: numbe
     return use({ records, abortedTransactions: [] });
   };
   let nowMs = 0;
-  const runtime = { clock: { monotonicMs: () => nowMs++ / 2 }, timers: { nextTurn: queueMicrotask } } as unknown as Runtime;
+  const runtime = {
+    clock: { monotonicMs: () => nowMs++ / 2 },
+    timers: { nextTurn: queueMicrotask },
+  } as unknown as Runtime;
   const found: LogRecord[] = [];
   for (let offsets: ReadonlyMap<number, number> = new Map(); ; ) {
     const starts = logs.map((log, partition) => {

@@ -15,6 +15,7 @@ import { StreamBackpressure } from './stream-backpressure.ts';
  */
 const wantBytes = 512;
 const partitionBytes = 256;
+const topicNameLengthMax = 249;
 
 export type SendFetched = (partitions: broker.PartitionFetched[], recordBytes: number) => void;
 
@@ -63,7 +64,11 @@ export class FetchStream implements StreamEvents<broker.FetchRequest> {
     if (this.#isClosed) return;
     // Partition errors remain in the session until the client requests a response.
     const entries = request.partitions.length + request.forgotten.length + this.#session.refusalsCount;
-    const problem = this.#limits?.entriesProblem('Fetch', entries);
+    const keepsLongName =
+      !request.wantData && request.partitions.some(({ topic }) => topic.length > topicNameLengthMax);
+    const problem = keepsLongName
+      ? `a topic name has at most ${topicNameLengthMax} characters`
+      : this.#limits?.entriesProblem('Fetch', entries);
     if (problem !== undefined) {
       this.#stream.fail(new RpcError('invalid-argument', problem));
       this.#close();

@@ -1,4 +1,5 @@
 import { errorCodes } from '@naru/kafka-protocol';
+import { clipped } from '@naru/observability';
 import type { shares } from '@naru/rpc';
 import { type Expiring, type LazySet, releaseAll } from '@naru/runtime';
 import { readsCommitted } from '../../groups/share/share-settings.ts';
@@ -97,7 +98,7 @@ export class ShareSession implements Holder, Expiring {
     this.isWorker = member.isWorker;
     this.writesDeadLetters = member.writesDeadLetters;
     this.isolatesCrashes = (member.revision ?? 0) >= 1;
-    this.deadLetterTopic = member.deadLetterTopic?.slice(0, topicNameLengthMax);
+    this.deadLetterTopic = member.deadLetterTopic && clipped(member.deadLetterTopic).slice(0, topicNameLengthMax);
     this.#wantsCommitted = member.readCommitted ?? false;
     this.caller = caller;
   }
@@ -147,6 +148,10 @@ export class ShareSession implements Holder, Expiring {
     this.#ready.add(entry);
     this.#serveSoon();
     if (topicById(this.#leader.options.publisher.image, topicId)?.partitions[partition] !== undefined) return;
+    if (topicId.length > topicNameLengthMax) {
+      this.close(false, { error: 'INVALID_REQUEST', message: 'A topic id is not a UUID.' });
+      return;
+    }
     if (this.#unknown.add(entry).size <= unknownPartitionsMax) return;
     const message = `The session has more than ${unknownPartitionsMax} unknown partitions. Refresh the metadata.`;
     this.close(false, { error: 'SHARE_SESSION_NOT_FOUND', message });
