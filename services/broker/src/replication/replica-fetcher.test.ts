@@ -119,6 +119,24 @@ describe('a follower sends the changes to its leader', () => {
     expect(follower.takeRequests()).toEqual(['fetch']);
   });
 
+  test('many partitions join the session in parts, and none waits for a long poll', async () => {
+    const follower = await Follower.start(250);
+    const take = () =>
+      follower.requests.splice(0).map((one) => [one.partitions.length, one.forgotten.length, one.maxWaitMs]);
+    expect(take()).toEqual([[200, 0, 0]]);
+    await follower.respond();
+    expect(take()).toEqual([[50, 0, 500]]);
+    for (const partition of follower.partitions) {
+      follower.fetcher.remove(partition);
+      follower.fetcher.add(partition, followed);
+    }
+    await follower.run(100);
+    expect(take()).toEqual([
+      [200, 250, 500],
+      [50, 0, 500],
+    ]);
+  });
+
   test('at a low rate, the next fetch is sent with the report of the sync', async () => {
     const follower = await Follower.start(2);
     await follower.respond({ partition: 1, fetchOffset: 0, records: [records(0)] });

@@ -46,6 +46,8 @@ const backoffMinMs = 20;
  * much shorter limit, the timer would cost as much as the message that is saved.
  */
 const syncWaitMaxMs = 100;
+/** The leader may propose an ISR change for each partition that a request adds to its session, all in one turn. */
+const additionsPerRequestMax = 200;
 
 interface Assignment {
   readonly partition: Partition;
@@ -71,8 +73,8 @@ type FetchStream = RpcStream<replication.ReplicaFetchRequest, replication.Replic
  * If records arrive less often than syncs complete, the next fetch would only wait at the leader. It is then sent with
  * the report of the sync, so that a write costs one message from the follower instead of two.
  *
- * Each request carries all changes since the previous request. Code that changes an assignment must add it to
- * `#changed` in the same turn of the event loop.
+ * Each request carries all changes since the previous request, except that many additions are spread over requests.
+ * Code that changes an assignment must add it to `#changed` in the same turn of the event loop.
  */
 export class ReplicaFetcher {
   readonly #options: ReplicaFetcherOptions;
@@ -93,6 +95,7 @@ export class ReplicaFetcher {
   #lastFailure: Error | undefined;
   /** A fetch is waiting for its response. */
   #isWaiting = false;
+  #isLongPoll = false;
   #hasResponded = false;
   #fetchedAtMs = 0;
   /** The time of the last response, or of the start of the stream. */
@@ -211,20 +214,29 @@ export class ReplicaFetcher {
     const forgotten = this.#forgotten;
     const partitions: replication.ReplicaPartitionFetch[] = [];
     const nowMs = this.#options.clock.monotonicMs();
+    const postponed = new Set<Assignment>();
+    let additions = 0;
     for (const assignment of this.#changed) {
       const isWanted = !assignment.isBusy && assignment.notBeforeMs <= nowMs;
+      if (isWanted && !assignment.isInSession && ++additions > additionsPerRequestMax) {
+        postponed.add(assignment);
+        continue;
+      }
       if (isWanted) partitions.push(positionOf(assignment, this.#throttledBytesMax(assignment)));
       else if (assignment.isInSession) forgotten.push(nameOf(assignment));
       assignment.isInSession = isWanted;
     }
-    this.#changed = new Set();
+    this.#changed = postponed;
     this.#forgotten = [];
+    // The next additions follow the response, unless they would have to wait for a long poll.
+    if (!this.#isWaiting) this.#isLongPoll = postponed.size === 0;
+    else if (this.#isLongPoll && postponed.size > 0) this.#retryAt(nowMs + backoffMinMs);
     if (this.#isWaiting && partitions.length === 0 && forgotten.length === 0) return;
     stream.send({
       replicaId: self.brokerId,
       brokerEpoch: self.brokerEpoch,
       wantData: !this.#isWaiting,
-      maxWaitMs: waitMaxMs,
+      maxWaitMs: this.#isLongPoll ? waitMaxMs : 0,
       maxBytes: responseBytesMax,
       partitionMaxBytes: partitionBytesMax,
       forgotten,
