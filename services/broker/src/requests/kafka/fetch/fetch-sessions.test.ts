@@ -113,3 +113,14 @@ test('a name that is too long for a topic is served without a session', () => {
   expect(sessions.plan({ ...request(0, 0), topics }, false)).toMatchObject({ kind: 'fetch', partitions: [{}] });
   expect(sessions.count).toBe(0);
 });
+
+test('only idle sessions are removed to free memory', () => {
+  let nowMs = 0;
+  const sessions = new KafkaFetchSessions(
+    () => nowMs,
+    () => nowMs,
+  );
+  for (; nowMs < 120_000; nowMs += 60_000) sessions.plan(setUp().request(0, 0, [0]), false);
+  sessions.removeIdle();
+  expect(sessions.count).toBe(1);
+});

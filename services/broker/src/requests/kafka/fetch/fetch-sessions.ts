@@ -138,6 +138,14 @@ export class KafkaFetchSessions {
     return this.#sessions.size;
   }
 
+  /** Frees the sessions of clients that have left. A client that returns sends a full request. */
+  removeIdle(): void {
+    for (const session of this.#sessions.values()) {
+      if (this.#nowMs() - session.lastUsedMs < evictionMsMin) return;
+      this.#remove(session.id);
+    }
+  }
+
   /** Returns the partitions to fetch, or the error code with which the request is rejected. */
   plan(
     request: SessionRequest,
