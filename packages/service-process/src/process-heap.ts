@@ -39,10 +39,15 @@ export class ProcessHeap implements Heap {
   }
 }
 
-/** V8 reports only the sum of both generations, of which the young one has at most 192 MiB by default. */
+/** V8 reports only the sum of both generations. The young one has three semi-spaces, by default of at most 64 MiB. */
 function oldGenerationLimit(): number {
   const totalBytes = getHeapStatistics().heap_size_limit;
-  const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
-  const given = Number([...options.matchAll(/--max[-_]old[-_]space[-_]size[= ](\d+)/g)].at(-1)?.[1]) * mebibyte;
-  return given > 0 && given < totalBytes ? given : totalBytes - Math.min(192 * mebibyte, totalBytes / 4);
+  const youngBytes = 3 * givenBytes('semi') || Math.min(3 * 64 * mebibyte, totalBytes / 4);
+  return Math.min(givenBytes('old') || totalBytes - youngBytes, totalBytes);
+}
+
+function givenBytes(space: 'old' | 'semi'): number {
+  const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ').replaceAll('_', '-');
+  const sizes = [...options.matchAll(new RegExp(`--max-${space}-space-size=(\\d+)`, 'g'))];
+  return Number(sizes.at(-1)?.[1] ?? 0) * mebibyte;
 }

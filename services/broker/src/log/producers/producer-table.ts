@@ -1,5 +1,5 @@
 import { batchLayout, readInt32, readInt64 } from '@naru/record';
-import type { Steps } from '@naru/runtime';
+import { runAtOnce, type Steps } from '@naru/runtime';
 
 /** Above this number in one partition, producers that can no longer retry are evicted, to keep snapshots small. */
 export const producersMax = 100_000;
@@ -130,8 +130,8 @@ export class ProducerTable {
     const removedMax = 2 * this.#addedSinceTrim;
     this.#addedSinceTrim = 0;
     if (this.#account === undefined) return;
-    const evict = (idleMs: number, keptMin: number): void =>
-      runToEnd(this.evict(nowMs, idleMs, Math.max(keptMin, this.size - removedMax)));
+    const evict = (idleMs: number, keptMin: number): number =>
+      runAtOnce(this.evict(nowMs, idleMs, Math.max(keptMin, this.size - removedMax)));
     if (this.size > producersMax) evict(this.#account.retryMs, producersMax);
     if (isReplay && this.size > recentProducersCount) evict(this.#account.replayedIdleMsMax(), recentProducersCount);
   }
@@ -161,7 +161,7 @@ export class ProducerTable {
   /** Follows the leader's `expiredBelow`, so that a replica that copies the log keeps no more producers than it. */
   expireBelow(offset: number): void {
     const isDue = ({ lastOffset }: Producer): boolean => lastOffset !== none && lastOffset < offset;
-    runToEnd(this.#expireWhile(isDue, ({ lastOffset }) => lastOffset === none));
+    runAtOnce(this.#expireWhile(isDue, ({ lastOffset }) => lastOffset === none));
   }
 
   *#expireWhile(isDue: (producer: Producer) => boolean, isPassed: (producer: Producer) => boolean): Steps {
@@ -227,8 +227,4 @@ export class ProducerTable {
 /** A producer that was stamped by a clock far ahead must not hold back those behind it. */
 function isInFuture(timeMs: number, nowMs: number): boolean {
   return timeMs > nowMs + 60_000;
-}
-
-function runToEnd(steps: Steps<unknown>): void {
-  for (const _ of steps);
 }
