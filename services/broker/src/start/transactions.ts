@@ -1,3 +1,5 @@
+import { workersOf } from '@naru/runtime';
+import { CostlyPatterns } from '../groups/coordinator/costly-patterns.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import type { TransactionDependencies } from '../requests/transactions/transaction-dependencies.ts';
@@ -73,5 +75,5 @@ export function coordinateTransactions(
     writeMarkers: markers.write,
   };
   const links = new TransactionLinks({ ...shared, joinHere: peer.joinTransaction });
-  return { coordinator, lookup, links, markers, sender, peer };
+  return { coordinator, lookup, links, markers, sender, peer, patterns: new CostlyPatterns(workersOf(runtime)) };
 }

@@ -101,7 +101,11 @@ export class StateLog<StateRecord> implements Watcher {
       if (this.isClosed) return;
       if (result.kind === 'batches' && result.nextOffset > offset) {
         retainAll(result.records);
-        await replay(this.#replay(result.records)).finally(() => releaseAll(result.records));
+        try {
+ for (const records of result.records) await replay(this.#replay(records));
+} finally {
+releaseAll(result.records);
+}
         offset = result.nextOffset;
       } else if (result.kind === 'out-of-range' && result.logStartOffset > offset) {
         // Old segments were deleted in the meantime.
@@ -119,8 +123,8 @@ export class StateLog<StateRecord> implements Watcher {
     this.#advance();
   }
 
-  *#replay(chunks: readonly Uint8Array[]): Steps {
-    for (const batch of chunks.values().flatMap((records) => batchesOf(records))) {
+  *#replay(records: Uint8Array): Steps {
+    for (const batch of batchesOf(records)) {
       try {
         yield* this.#replayBatch(batch);
       } catch (error) {

@@ -31,16 +31,21 @@ export class CostlyPatterns {
   update(pattern: PatternMatches): Promise<void> {
     return this.#slots.run(async () => {
       const { untested, finish } = pattern.beginUpdate();
-      const found: string[] = [];
-      while (untested.length > 0) {
-        const input = {
-          source: pattern.source,
-          topics: untested.splice(0, topicsPerTask),
-          sizeMax: Number.POSITIVE_INFINITY,
-        };
-        found.push(...((await this.#workers.run(matchTopicsTask, input)) ?? []));
-      }
-      finish(found);
+      finish(await this.#match(pattern.source, untested));
     });
+  }
+
+  /** Returns the names that match a valid pattern. */
+  filter(source: string, names: readonly string[]): Promise<string[]> {
+    return this.#slots.run(() => this.#match(source, names));
+  }
+
+  async #match(source: string, names: readonly string[]): Promise<string[]> {
+    const found: string[] = [];
+    for (let from = 0; from < names.length; from += topicsPerTask) {
+      const input = { source, topics: names.slice(from, from + topicsPerTask), sizeMax: Number.POSITIVE_INFINITY };
+      found.push(...((await this.#workers.run(matchTopicsTask, input)) ?? []));
+    }
+    return found;
   }
 }

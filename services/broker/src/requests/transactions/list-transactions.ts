@@ -1,6 +1,6 @@
 import { apis } from '@naru/kafka-protocol';
 import { transactionMethods, type transactions } from '@naru/rpc';
-import { topicPattern as linearPattern } from '../../groups/server-assigned/topic-pattern.ts';
+import { isCostly, topicPattern as linearPattern } from '../../groups/server-assigned/topic-pattern.ts';
 import type { Transaction, TransactionStatus } from '../../transactions/core/transaction.ts';
 import { Access } from '../authorization/access.ts';
 import { need } from '../authorization/required-acls.ts';
@@ -51,16 +51,18 @@ export const listTransactionsApi = defineApi(transactionMethods.listTransactions
 
 /** ListTransactions: the transactions that this broker coordinates. */
 async function listTransactions(
-  { coordinator }: TransactionDependencies,
+  { coordinator, patterns }: TransactionDependencies,
   { states, producerIds, durationMs, pattern }: transactions.ListTransactionsRequest,
   access: Access,
   nowMs: number,
   isKafka = false,
 ): Promise<transactions.ListTransactionsResponse> {
   const unknownStates = states.filter((state) => !knownStates.has(state));
+  const isForWorker = isCostly(pattern);
+  const isValid = !isForWorker || (await patterns.isValid(pattern));
   if (coordinator.isLoading) return { ...wireError('COORDINATOR_LOAD_IN_PROGRESS'), unknownStates, transactions: [] };
-  const isNamed = pattern === '' ? () => true : linearPattern(pattern);
-  if (isNamed === undefined) return { ...wireError('INVALID_REGULAR_EXPRESSION'), unknownStates, transactions: [] };
+  const isNamed = pattern === '' || isForWorker ? () => true : linearPattern(pattern);
+  if (isNamed === undefined || !isValid) return { ...wireError('INVALID_REGULAR_EXPRESSION'), unknownStates, transactions: [] };
   const [wantedStates, wantedIds] = [new Set(states), new Set(producerIds)];
   const isWanted = ({ status, producer, startedMs }: Transaction): boolean => {
     if (states.length > 0 && !wantedStates.has(stateNames[status])) return false;
@@ -74,7 +76,10 @@ async function listTransactions(
     if (!access.meets(needs, { 'transactional-id': transactionalId })) return;
     listed.push({ transactionalId, producerId: transaction.producer.id, state: stateNames[transaction.status] });
   });
-  return { ...noError, unknownStates, transactions: listed };
+  if (!isForWorker) return { ...noError, unknownStates, transactions: listed };
+  const ids = listed.map(({ transactionalId }) => transactionalId);
+  const named = new Set(await patterns.filter(pattern, ids));
+  return { ...noError, unknownStates, transactions: listed.filter(({ transactionalId }) => named.has(transactionalId)) };
 }
 
 export function isOpen(status: TransactionStatus): boolean {
