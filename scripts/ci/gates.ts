@@ -103,9 +103,16 @@ const release: readonly Stage[] = [
   ...ofAreas,
   {
     name: 'slow',
-    command: 'npm run test:slow -- tests/package/ rolling-upgrade backup tier connect/lives/',
+    command: 'npm run test:slow -- tests/package/ rolling-upgrade frozen-node backup tier connect/lives/',
     minutesMax: 45,
     programs: ['chromium', 'kcat', ...arm64, ...connectServers, ...faults],
+  },
+  {
+    name: 'aged',
+    // A tenth of the aged cluster, and one case from each of the other two files.
+    command: "npm run test:slow -- tests/aged/ full-disks -t 'an aged cluster|producers, groups and|restart on xfs'",
+    minutesMax: 20,
+    programs: faults,
   },
   {
     name: 'administration',
@@ -113,8 +120,8 @@ const release: readonly Stage[] = [
     minutesMax: 20,
     programs: java,
   },
-  // These cells include queues, Streams, the backup, ext4 and both controls.
-  chaos('more-chaos', '--runs 13', 25),
+  // These cells include queues, Streams, the backup, ext4, XFS and the controls.
+  chaos('more-chaos', '--runs 15', 25),
   {
     name: 'aws',
     command: 'npm run test:deploy -- aws-newest-ansible',

@@ -324,4 +324,13 @@ export const differences: readonly Difference[] = [
     wrongBecause: 'PostgreSQL has committed three inserts, and 0.4.0 delivers all of them.',
     claims: [{ probe: 'publications', key: 'inserts of a later table', before: '3', after: '1,2,3' }],
   },
+  {
+    since: '0.6.0',
+    kind: 'corrected result',
+    summary: "In Kafka's protocol, `DescribeProducers` reports the timestamp of a producer's last batch.",
+    wrongBecause: 'The field is the last timestamp that the producer sent. A clock gives each replica another value.',
+    claims: [
+      { probe: 'scripts', key: 'kafka: last timestamp of a producer', before: 'from a clock', after: 'from the log' },
+    ],
+  },
 ];

@@ -139,3 +139,12 @@ test('a replica that copies a log keeps only the producers that its leader has',
   await cluster.sim.runFor(5_000);
   expect([leader, follower].map((id) => cluster.logOf(id, topic)?.producers.size)).toEqual([1_000, 1_000]);
 });
+
+test('a pattern that is too large for the main thread selects transactional ids, or is rejected', async () => {
+  const { admin, run, newId } = await start();
+  await newId(0);
+  expect(await run(admin.listTransactions({ pattern: 'bill.*|x{600}' }))).toMatchObject([
+    { transactionalId: 'billing' },
+  ]);
+  await expect(run(admin.listTransactions({ pattern: '(x{600}' }))).rejects.toThrow(/regular expression/i);
+});

@@ -102,10 +102,10 @@ export class StateLog<StateRecord> implements Watcher {
       if (result.kind === 'batches' && result.nextOffset > offset) {
         retainAll(result.records);
         try {
- for (const records of result.records) await replay(this.#replay(records));
-} finally {
-releaseAll(result.records);
-}
+          for (const records of result.records) await replay(this.#replay(records));
+        } finally {
+          releaseAll(result.records);
+        }
         offset = result.nextOffset;
       } else if (result.kind === 'out-of-range' && result.logStartOffset > offset) {
         // Old segments were deleted in the meantime.

@@ -47,6 +47,7 @@ interface Derived extends Problem {
 
 const pages: Readonly<Record<string, string>> = {
   'consumers-lagging': 'groups',
+  'group-too-large': 'groups',
   'records-lost': 'groups',
   'jobs-discarded': 'groups',
   'share-limit-reached': 'groups',

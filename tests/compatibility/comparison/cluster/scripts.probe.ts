@@ -19,7 +19,7 @@ export default async function observe(_: unknown, { root }: Code): Promise<objec
     const { bootstrapServers } = cluster;
     await using client = new naru.Client({ bootstrapServers, protocol });
     const admin = client.admin();
-    const topics = ['twice', 'gone', 'jobs', 'letters'];
+    const topics = ['twice', 'gone', 'jobs', 'letters', 'old'];
     await admin.createTopics(topics.map((name) => ({ name, partitions: 1 }))).orThrow();
     observed[`${protocol}: delete a topic that is named twice`] = await outcomeOf(
       admin.deleteTopics(['twice', 'twice']).orThrow(),
@@ -33,6 +33,11 @@ export default async function observe(_: unknown, { root }: Code): Promise<objec
     observed[`${protocol}: delete the offsets of a deleted topic`] = await outcomeOf(
       admin.deleteGroupOffsets('readers', [{ topic: 'gone', partition: 0 }]).orThrow(),
     );
+
+    await client.producer().send({ topic: 'old', value: 'x', timestamp: 1_000 });
+    const [described] = await admin.describeProducers([{ topic: 'old', partition: 0 }]).orThrow();
+    observed[`${protocol}: last timestamp of a producer`] =
+      described?.producers[0]?.lastActiveAt.getTime() === 1_000 ? 'from the log' : 'from a clock';
 
     if (client.worker === undefined) continue;
     await client.producer().send({ topic: 'jobs', value: 'invalid' });

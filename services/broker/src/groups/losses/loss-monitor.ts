@@ -1,9 +1,9 @@
 import type { Logger } from '@naru/observability';
 import { type activity, RpcError, type shareState } from '@naru/rpc';
 import { Alarm, longWorkOf, type Steps, type Timers, type TurnScheduler } from '@naru/runtime';
+import { logStartOf } from '../../metadata/log-start.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
-import { retainedStart } from '../../metadata/partition-state.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { GroupShard } from '../coordinator/group-shard.ts';
 import type { ShareProgress } from '../coordinator/share-progress.ts';
@@ -97,7 +97,7 @@ export class LossMonitor {
 
   metadataChanged({ partitionsChanged, topicsDeleted }: MetadataDelta): void {
     for (const { topic, partition, before, after } of partitionsChanged) {
-      const isDeletion = (retainedStart(after.state) ?? 0) > (retainedStart(before?.state) ?? 0);
+      const isDeletion = logStartOf(after.state).retained > logStartOf(before?.state).retained;
       if (isDeletion) this.#sweepLater(topic.id, partition);
     }
     if (topicsDeleted.length > 0) this.#deletions ??= new Map();

@@ -1,8 +1,8 @@
 import type { activity } from '@naru/rpc';
 import type { Clock, Steps } from '@naru/runtime';
+import { logStartOf } from '../../metadata/log-start.ts';
 import { type TopicImage, topicById } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
-import { retainedStart } from '../../metadata/partition-state.ts';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { GroupShard } from '../coordinator/group-shard.ts';
 import type { GroupRecord } from '../records/group-record.ts';
@@ -342,7 +342,7 @@ export class ShardLosses {
 }
 
 function deletedBelow(topic: TopicImage | undefined, partition: number): number {
-  return retainedStart(topic?.partitions[partition]?.state) ?? 0;
+  return logStartOf(topic?.partitions[partition]?.state).retained;
 }
 
 function recordOf({ group, topicId, partition }: Place, value: LossValue | null): LossRecord {

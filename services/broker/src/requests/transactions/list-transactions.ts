@@ -62,7 +62,8 @@ async function listTransactions(
   const isValid = !isForWorker || (await patterns.isValid(pattern));
   if (coordinator.isLoading) return { ...wireError('COORDINATOR_LOAD_IN_PROGRESS'), unknownStates, transactions: [] };
   const isNamed = pattern === '' || isForWorker ? () => true : linearPattern(pattern);
-  if (isNamed === undefined || !isValid) return { ...wireError('INVALID_REGULAR_EXPRESSION'), unknownStates, transactions: [] };
+  if (isNamed === undefined || !isValid)
+    return { ...wireError('INVALID_REGULAR_EXPRESSION'), unknownStates, transactions: [] };
   const [wantedStates, wantedIds] = [new Set(states), new Set(producerIds)];
   const isWanted = ({ status, producer, startedMs }: Transaction): boolean => {
     if (states.length > 0 && !wantedStates.has(stateNames[status])) return false;
@@ -79,7 +80,11 @@ async function listTransactions(
   if (!isForWorker) return { ...noError, unknownStates, transactions: listed };
   const ids = listed.map(({ transactionalId }) => transactionalId);
   const named = new Set(await patterns.filter(pattern, ids));
-  return { ...noError, unknownStates, transactions: listed.filter(({ transactionalId }) => named.has(transactionalId)) };
+  return {
+    ...noError,
+    unknownStates,
+    transactions: listed.filter(({ transactionalId }) => named.has(transactionalId)),
+  };
 }
 
 export function isOpen(status: TransactionStatus): boolean {
