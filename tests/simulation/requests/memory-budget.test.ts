@@ -48,7 +48,7 @@ async function start(settings: object = {}) {
   /** Returns how many were accepted. */
   const fill = async (create: typeof newId): Promise<number> => {
     let count = 0;
-    while (count < 400 && (await create(count)) === 'NONE') if (++count % 15 === 0) await cluster.sim.runFor(1_000);
+    while (count < 500 && (await create(count)) === 'NONE') if (++count % 15 === 0) await cluster.sim.runFor(1_000);
     return count;
   };
   /** Bypasses the admission, like the producers that an earlier release has accepted. */
@@ -96,11 +96,13 @@ test('brokers keep room for the state of each other, and accept ids again when o
   const count = await fill(async (i) => (i % 2 === 0 ? newGroup(i) : newId(i)));
   const coordinators = ['__consumer_offsets', '__transaction_state'].map((name) => cluster.leaderOf(name, 0));
   expect(new Set(coordinators).size).toBe(2);
-  expect((count * 4_500) / 2_000_000).toBeCloseTo(0.75, 1);
+  expect((count * 4_400) / 2_000_000).toBeCloseTo(0.85, 1);
   await commit('billing');
   await transact();
   await cluster.sim.runFor(75_000);
-  expect(cluster.brokers.flatMap(({ transactions }) => transactions.shards.map(({ bytes }) => bytes))).toEqual([0]);
+  expect(
+    cluster.brokers.flatMap(({ transactions }) => transactions.shards.map((one) => one.transactions.bytes)),
+  ).toEqual([0]);
   expect(await newId(1_000)).toBe('NONE');
 });
 
@@ -108,7 +110,7 @@ test('on a full broker, a new producer and a coordinator wait until idle produce
   const { cluster, client, run, commit, addProducers } = await start({ 'producer.id.eviction.min.idle.ms': 30_000 });
   const existing = client.producer();
   await run(existing.send({ topic, value: 'first' }));
-  await addProducers(6_000);
+  await addProducers(5_200);
   const waiting = client.producer().send({ topic, value: 'last' });
   await run(cluster.broker(await cluster.untilLed('__consumer_offsets', 0)).close({ controlled: true }));
   await cluster.sim.runFor(10_000);

@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { MemoryBudget } from '../memory/budget.ts';
 import { itemBytes } from '../memory/sizes.ts';
 import { LogMemory } from './log-memory.ts';
+import { LogTail, TailBudget } from './log-tail.ts';
 import { ProducerState } from './producers/producer-state.ts';
 import { expiredProducersMax, producersMax } from './producers/producer-table.ts';
 import { LogWorld, smallConfig } from './testing/log-world.ts';
@@ -68,6 +69,17 @@ test('expiry visits only what is due, also behind a producer that a wrong clock 
   expect([0, 1, 2].map((id) => state.table.get(id)?.runs.length)).toEqual([1, 0, 1]);
 });
 
+test('cached batches are dropped before anything is refused', () => {
+  const { budget, memory } = roomFor(1_000);
+  const [tail, batch] = [new LogTail(new TailBudget(2 ** 30, memory)), batchOf(0)];
+  for (let offset = 0; offset < 10_000; offset++) tail.push(offset, offset + 1, batch);
+  expect(tail.startOffset).toBe(0);
+  memory.producersCount = 500;
+  budget.update();
+  tail.push(10_000, 10_001, batch);
+  expect(tail.startOffset).toBeGreaterThan(1_000);
+});
+
 async function openLog(seed: number, memory: LogMemory, segmentBytes = 2 ** 30) {
   const world = new LogWorld(seed, { ...smallConfig, 'segment.bytes': segmentBytes });
   const options = world.managerOptions.bind(world);
@@ -115,8 +127,8 @@ test('a power cut at any step of rewriting a snapshot keeps the times of its pro
 test('a log stops rolling small segments while memory is tight, and a closed log releases its producers', async () => {
   const { budget, memory } = roomFor(1_000);
   const { world, log } = await openLog(1, memory, 100);
-  const segmentsAfter = (reservedBytes: number): number => {
-    budget.neighbours = { reservedBytes, fullest: undefined };
+  const segmentsAfter = (failoverBytes: number): number => {
+    budget.neighbours = { failoverBytes, fullest: undefined };
     for (let i = 0; i < 30; i++) log.appendAsLeader(batchOf(log.logEndOffset), 0, 0);
     return log.segmentsCount;
   };

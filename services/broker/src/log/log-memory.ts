@@ -7,6 +7,8 @@ import type { ProducerAccount } from './producers/producer-table.ts';
 
 /** Eviction frees this share more than necessary, so that the next producers are not refused at once. */
 const marginShare = 0.02;
+/** The bytes of a cached batch are outside the heap, but the entries of small batches can take 30 MiB. */
+const fewCachedBatches = 8_192;
 /** While memory is tight, a log with more segments than this no longer rolls small ones. */
 const segmentsMax = 16;
 const largeSegments = {
@@ -41,6 +43,10 @@ export class LogMemory implements ProducerAccount {
     return Math.min(this.#times.retryMs, this.#times.expirationMs());
   }
 
+  get cachedBatchesMax(): number {
+    return this.#budget.share < heapShares.spare ? Number.POSITIVE_INFINITY : fewCachedBatches;
+  }
+
   replayedIdleMsMax(): number {
     const share = this.#budget.measure();
     if (share < heapShares.spare) return Number.POSITIVE_INFINITY;
@@ -52,7 +58,7 @@ export class LogMemory implements ProducerAccount {
   /** Drops expired producers and then, while memory is tight, those that have been idle for the longest time. */
   *evictProducers(logs: () => Iterable<{ readonly producers: ProducerState }>, nowMs: number): Steps {
     const budget = this.#budget;
-    const reservedShare = budget.neighbours.reservedBytes / budget.limitBytes;
+    const reservedShare = budget.reservedBytes / budget.limitBytes;
     const isTight = (): boolean => budget.measure() + reservedShare >= heapShares.tight - marginShare;
     for (let idleMs = this.#times.expirationMs(); ; idleMs = Math.max(0.8 * idleMs, this.retryMs)) {
       let oldestMs = nowMs;

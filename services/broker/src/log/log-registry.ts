@@ -33,7 +33,7 @@ export class LogRegistry {
   constructor(options: LogRegistryOptions, onCheckpointDue: () => void) {
     this.#options = options;
     this.onCheckpointDue = onCheckpointDue;
-    this.#tailBudget = new TailBudget(options.tailBytesMax);
+    this.#tailBudget = new TailBudget(options.tailBytesMax, options.memory);
   }
 
   get logs(): Iterable<PartitionLog> {

@@ -1,5 +1,6 @@
 import { batchLayout, readInt32, readInt64 } from '@naru/record';
 import { Fifo, joinBytes, releaseBytes, retainAll, retainBytes, takeBytes } from '@naru/runtime';
+import type { LogMemory } from './log-memory.ts';
 import type { FetchedBatches } from './log-types.ts';
 
 /**
@@ -39,12 +40,14 @@ interface TailEntry {
  */
 export class TailBudget {
   readonly #bytesMax: number;
+  readonly #memory: Pick<LogMemory, 'cachedBatchesMax'> | undefined;
   #usedBytes = 0;
   readonly #queue = new Fifo<TailEntry>();
   #slab: Uint8Array = noBytes;
   #slabUsed = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, memory?: Pick<LogMemory, 'cachedBatchesMax'>) {
+    this.#memory = memory;
     this.#bytesMax = bytesMax;
   }
 
@@ -67,9 +70,10 @@ export class TailBudget {
   admit(entry: TailEntry): void {
     this.#queue.push(entry);
     this.#usedBytes += entry.bytes.length + entryOverheadBytes;
+    const countMax = this.#memory?.cachedBatchesMax ?? Number.POSITIVE_INFINITY;
     for (let oldest = this.#queue.first; oldest !== undefined; oldest = this.#queue.first) {
       if (!oldest.isDropped) {
-        if (this.#usedBytes <= this.#bytesMax) return;
+        if (this.#usedBytes <= this.#bytesMax && this.#queue.length <= countMax) return;
         oldest.tail.dropOldest(oldest);
       }
       this.#queue.shift();

@@ -63,7 +63,7 @@ test('memory that no estimate covers is counted until it is collected', () => {
 test('another node that is full stops only the large owners, and is named', () => {
   const { budget, create } = setUp();
   create({ clientId: 'large' }, 'orders', 10 * mebibyte);
-  budget.neighbours = { reservedBytes: 0, fullest: { name: 'broker 2', share: 1 } };
+  budget.neighbours = { failoverBytes: 0, fullest: { name: 'broker 2', share: 1 } };
   expect([create({ clientId: 'large' }), create()]).toEqual([expect.stringContaining('broker 2'), undefined]);
 });
 

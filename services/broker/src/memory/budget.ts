@@ -12,7 +12,7 @@ export interface Growth {
 /** What the other nodes of the cluster mean for this budget. */
 export interface Neighbours {
   /** The most state that this broker would take over if one other broker failed. */
-  readonly reservedBytes: number;
+  readonly failoverBytes: number;
   /** The fullest other node. What clients create here may be replicated to it, or move to it. */
   readonly fullest: { readonly name: string; readonly share: number } | undefined;
 }
@@ -21,6 +21,8 @@ export interface Neighbours {
 const spreadShare = 0.05;
 /** An owner is small while it holds less of a kind than this part of the remaining room, and than this size. */
 const small = { roomShare: 1 / 64, bytesMax: 2 * 1_048_576 };
+/** A failover may use this share above `tight`, so only the rest of its state needs a reserve. */
+const failoverShare = 0.1;
 const kinds = Object.keys(stateKinds) as StateKind[];
 
 /**
@@ -30,7 +32,7 @@ const kinds = Object.keys(stateKinds) as StateKind[];
 export class MemoryBudget {
   readonly limitBytes: number;
   readonly owners = new Owners();
-  neighbours: Neighbours = { reservedBytes: 0, fullest: undefined };
+  neighbours: Neighbours = { failoverBytes: 0, fullest: undefined };
   refusalsCount = 0;
   /** When this broker's own memory last caused a refusal. */
   refusedMs = Number.NEGATIVE_INFINITY;
@@ -72,7 +74,11 @@ export class MemoryBudget {
 
   /** The share that was in use or reserved at the last update. */
   get share(): number {
-    return (this.#usedBytes + this.neighbours.reservedBytes) / this.limitBytes;
+    return (this.#usedBytes + this.reservedBytes) / this.limitBytes;
+  }
+
+  get reservedBytes(): number {
+    return Math.max(0, this.neighbours.failoverBytes - failoverShare * this.limitBytes);
   }
 
   update(): void {
@@ -117,7 +123,7 @@ export class MemoryBudget {
   /** Names the largest kind of state and its owner, for an operator. */
   describe(): string {
     const [kind = 'producers'] = kinds.toSorted((a, b) => this.bytesOf(b) - this.bytesOf(a));
-    const { reservedBytes } = this.neighbours;
+    const { reservedBytes } = this;
     const owner = this.owners.describeLargest(kind, this.bytesOf(kind) / 1_000);
     const reserved = reservedBytes > 0 ? `, and ${mebibytes(reservedBytes)} are reserved for a failover` : '';
     const origin = owner === undefined ? 'through other brokers or before the last start' : `above all by ${owner}`;

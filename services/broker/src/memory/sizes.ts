@@ -13,9 +13,11 @@ export type StateKind = keyof typeof stateKinds;
 /** The heap that each item occupies, without the names and texts that clients choose. */
 export const itemBytes = {
   /** In one replica. */
-  producer: 300,
-  transactionalId: 230,
-  group: 1_000,
+  producer: 350,
+  transactionalId: 140,
+  group: 1_700,
+  /** A consumer, share or streams group, for which the coordinator assigns the partitions. */
+  assigningGroup: 4_500,
   offset: 150,
   /** The offsets of a group have one table, and one more for each topic. */
   offsetTable: 250,
@@ -28,7 +30,7 @@ export const itemBytes = {
   sharePartition: 6_000,
   /** In the metadata, which every broker has. */
   partition: 1_000,
-  replica: 10_000,
+  replica: 11_000,
   segment: 3_400,
   setting: 1_000,
 } as const;

@@ -28,7 +28,7 @@ export class MemoryCensus {
   constructor(budget: MemoryBudget, parts: CountedParts) {
     const { groups, transactions, shares } = parts;
     this.#parts = parts;
-    budget.count('transactional-ids', () => sum(transactions.allShards, ({ bytes }) => bytes));
+    budget.count('transactional-ids', () => sum(transactions.allShards, (shard) => shard.transactions.bytes));
     budget.count('groups', () => sum(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
     budget.count('members', () => sum(groups.allShards, ({ committed }) => committed.footprint.membersBytes));
     budget.count('members', () => shares.partitionsCount * itemBytes.sharePartition);
@@ -84,8 +84,9 @@ export class MemoryCensus {
       partition,
       bytes: footprint.groupsBytes + footprint.membersBytes,
     }));
+    const ofIds = transactions.shards.map(({ partition, transactions: { bytes } }) => ({ partition, bytes }));
     const bySuccessor = new Map<number, number>();
-    for (const { partition, bytes } of [...ofGroups, ...transactions.shards]) {
+    for (const { partition, bytes } of [...ofGroups, ...ofIds]) {
       const { replicas = [], state } = image().topics.get(partition.topic)?.partitions[partition.index] ?? {};
       const successor = replicas.find((id) => id !== brokerId);
       if (successor === undefined || state?.isr.length !== replicas.length) continue;

@@ -60,16 +60,16 @@ export class MemoryNeighbours {
     const { full } = this.#survey;
     let fullest: Neighbours['fullest'] =
       full === undefined ? undefined : { name: `the coordinator at ${full}`, share: heapShares.tight };
-    let reservedBytes = 0;
+    let mostBytes = 0;
     for (const [id, { share, failoverBytes, atMs }] of this.#received) {
       if (clock.monotonicMs() - atMs > validMs || !image().brokers.has(id)) {
         this.#received.delete(id);
         continue;
       }
-      reservedBytes = Math.max(reservedBytes, failoverBytes);
+      mostBytes = Math.max(mostBytes, failoverBytes);
       if (share > (fullest?.share ?? 0)) fullest = { name: `broker ${id}`, share };
     }
-    return { reservedBytes, fullest };
+    return { failoverBytes: mostBytes, fullest };
   }
 
   send(bySuccessor: ReadonlyMap<number, number>): void {

@@ -32,7 +32,7 @@ export class Footprint {
     const { value, ...fields } = record;
     const key = Object.entries(fields).sort().join();
     let bytes = value === null ? 0 : 2 * (bytesOf(key) + bytesOf(value));
-    if (value !== null && record.kind.endsWith('-group')) bytes += itemBytes.group;
+    if (value !== null && record.kind.endsWith('-group')) bytes += itemBytes.assigningGroup;
     if (value !== null && record.kind === 'share-head') bytes += itemBytes.assignment;
     if (record.kind === 'target-assignment') {
       for (const { partitions } of record.value?.topicPartitions ?? [])

@@ -41,6 +41,6 @@ export function registerTransactionMetrics(
     return coordinator.shards.reduce((sum, { transactions }) => sum + transactions.size, 0);
   });
   metrics.gauge('naru_open_transactions', 'Transactions that this broker coordinates and that have not ended', () => {
-    return coordinator.shards.reduce((sum, { open }) => sum + open.size, 0);
+    return coordinator.shards.reduce((sum, { transactions }) => sum + transactions.open.size, 0);
   });
 }

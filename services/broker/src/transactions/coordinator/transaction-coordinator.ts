@@ -134,7 +134,8 @@ export class TransactionCoordinator {
       writeTimeoutMs,
       onActive: (shard) => {
         this.#closing.set(shard, new AbortController());
-        for (const id of shard.open) void this.#resume(shard, id, shard.transactions.get(id) as Transaction);
+        for (const id of shard.transactions.open)
+          void this.#resume(shard, id, shard.transactions.get(id) as Transaction);
       },
       onChanged: (shard, id, transaction) => {
         if (transaction !== null) this.#continue(shard, id, transaction);
@@ -318,7 +319,7 @@ export class TransactionCoordinator {
     this.#timer = this.#options.timers.after(this.#options.settings.timeoutCheckMs, async () => {
       if (!this.#isExpiring) void this.#expireIds();
       for (const shard of this.shards) {
-        await longWorkOf(this.#options).each([...shard.open], (id) => this.#abortIfLate(shard, id));
+        await longWorkOf(this.#options).each([...shard.transactions.open], (id) => this.#abortIfLate(shard, id));
       }
       this.#scheduleTimeoutCheck();
     });
@@ -354,7 +355,7 @@ export class TransactionCoordinator {
     for (const [transactionalId, transaction] of shard.transactions) {
       // An id that was stamped by a clock far ahead must not hold back those behind it.
       const isInFuture = transaction.updatedMs > this.#nowMs + settings.timeoutCheckMs;
-      if (!shard.open.has(transactionalId) && !shard.isChanging(transactionalId) && !isInFuture) {
+      if (!shard.transactions.open.has(transactionalId) && !shard.isChanging(transactionalId) && !isInFuture) {
         if (checkTimeout(transaction, nowMs, settings.expirationMs).kind !== 'expire') break;
         logger.debug({ transactionalId }, 'removing an expired transactional id');
         if (writes.push(shard.write(transactionalId, null)) === expiriesPerWrite) break;

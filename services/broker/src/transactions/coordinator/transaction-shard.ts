@@ -1,15 +1,15 @@
 import type { Logger } from '@naru/observability';
 import type { Clock, Deadlines, Timers, TurnEnd } from '@naru/runtime';
-import { bytesOf, itemBytes } from '../../memory/sizes.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { Shard } from '../../state-topics/shards.ts';
 import { type Replay, StateLog } from '../../state-topics/state-log.ts';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { completed } from '../core/end-transaction.ts';
-import { isPrepared, type Transaction } from '../core/transaction.ts';
+import type { Transaction } from '../core/transaction.ts';
 import { type TransactionRecord, transactionRecords } from '../records/transaction-record.ts';
 import { Batcher } from './batcher.ts';
 import { ConnectionFence } from './connection-fence.ts';
+import { TransactionTable } from './transaction-table.ts';
 
 export interface TransactionShardOptions {
   readonly partition: Partition;
@@ -40,12 +40,7 @@ interface QueuedWrite {
 export class TransactionShard implements Shard {
   readonly partition: Partition;
   readonly leaderEpoch: number;
-  /** In the order of their last changes, which is also the order in which they expire. */
-  readonly transactions = new Map<string, Transaction>();
-  /** The ids whose transaction is ongoing or prepared. */
-  readonly open = new Set<string>();
-  /** The estimated memory of `transactions`. */
-  bytes = 0;
+  readonly transactions = new TransactionTable();
   readonly connections: ConnectionFence;
   /** Decided transactions that have all their markers. */
   readonly #ended = new WeakSet<Transaction>();
@@ -188,13 +183,8 @@ export class TransactionShard implements Shard {
     else if (!this.#openedMs.has(transactionalId)) {
       this.#openedMs.set(transactionalId, this.#options.clock.monotonicMs());
     }
-    if (value !== null && (value.status === 'ongoing' || isPrepared(value))) this.open.add(transactionalId);
-    else this.open.delete(transactionalId);
-    this.bytes +=
-      footprintOf(transactionalId, value) - footprintOf(transactionalId, this.transactions.get(transactionalId));
-    this.transactions.delete(transactionalId);
+    this.transactions.set(transactionalId, value);
     if (value === null) this.connections.forget(transactionalId);
-    else this.transactions.set(transactionalId, value);
     if (this.isLoading) return;
     this.#hasChanged(transactionalId);
     this.#options.onChanged(this, transactionalId, value);
@@ -212,8 +202,4 @@ export class TransactionShard implements Shard {
   close(): void {
     this.#log.close();
   }
-}
-
-function footprintOf(transactionalId: string, transaction: Transaction | null | undefined): number {
-  return transaction ? itemBytes.transactionalId + transactionalId.length + bytesOf(transaction.topics) : 0;
 }

@@ -61,7 +61,7 @@ function encode({ transactionalId, value }: TransactionRecord): RecordBytes {
   return { key, value: value === null ? null : encodeValue(value) };
 }
 
-function encodeValue(transaction: Transaction): Uint8Array {
+export function encodeValue(transaction: Transaction): Uint8Array {
   const { producer, previous, nextProducerId, status, topics, protocol, ending, ...rest } = transaction;
   return bytesOf((writer) => {
     writer.int16(versionWritten);
@@ -90,7 +90,7 @@ function decode(key: Uint8Array, bytes: Uint8Array | null): TransactionRecord | 
   return { transactionalId, value: bytes === null ? null : decodeValue(bytes) };
 }
 
-function decodeValue(bytes: Uint8Array): Transaction {
+export function decodeValue(bytes: Uint8Array): Transaction {
   const reader = new Reader(bytes);
   const version = reader.int16();
   if (version < 0 || version > versionWritten) throw new ProtocolError('malformed', `value version ${version}`);
