@@ -185,6 +185,17 @@ export class S3Server extends LoopbackServer implements FileServer {
     return `s3://${Bucket}/${prefix}?endpoint=${this.url}`;
   }
 
+  /** Returns the URL of an object store in a further bucket. */
+  async createBucket(name: string): Promise<string> {
+    await this.#client.createBucket({ Bucket: name });
+    return `s3://${name}?endpoint=${this.url}`;
+  }
+
+  /** SeaweedFS also deletes a bucket that has objects. */
+  async deleteBucket(name: string): Promise<void> {
+    await this.#client.deleteBucket({ Bucket: name });
+  }
+
   /** The variables with which a process can use `storeUrl`. */
   environment(isReadOnly = false): Record<string, string> {
     const AWS_ACCESS_KEY_ID = isReadOnly ? readerKey : accessKey;

@@ -123,6 +123,14 @@ const elsewhere: readonly (readonly [name: keyof typeof methods, request: object
   ['disableBackup', {}, { errorCode: 0 }, {}],
   ['requestBackupPoint', {}, { errorCode: 0 }, {}],
   ['resumeBackup', { force: true }, { errorCode: 0 }, { force: true }],
+  [
+    'moveBackup',
+    { skipDamaged: true },
+    { errorCode: 0, status: { url: 's3://a' } },
+    { url: 's3://a', skipDamaged: true },
+  ],
+  ['holdBackupPoint', { round: 4 }, { errorCode: 0 }, { round: 4 }],
+  ['giveUpBackupPoint', { round: 4 }, { errorCode: 0 }, { round: 4 }],
   ['unregisterBroker', { brokerId: 3 }, { errorCode: 0 }, { broker: 3 }],
 ];
 

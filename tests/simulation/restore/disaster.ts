@@ -9,6 +9,8 @@ import type { SimulatedCluster } from '../simulated-cluster.ts';
 
 const url = 's3://bucket/backups';
 
+type RestoreOptions = { brokers?: number[]; excluded?: string[]; round?: number; url?: string };
+
 /** A simulated cluster with a backup, whose disks can be destroyed and restored. */
 export class Disaster {
   readonly operator: Operator;
@@ -49,17 +51,17 @@ export class Disaster {
     for (const node of this.sim.nodes) if (!node.alive) node.disk.replace();
   }
 
-  install(options: { brokers?: number[]; excluded?: string[]; round?: number } = {}): Promise<boolean> {
+  install(options: RestoreOptions = {}): Promise<boolean> {
     return this.operator.on(1, (client) => {
       const { runtime } = client;
       const plan = async () =>
-        planRestore(await selectPoint(objectStoreOf(runtime, url), options), { ...options, ...runtime });
+        planRestore(await selectPoint(objectStoreOf(runtime, options.url ?? url), options), { ...options, ...runtime });
       return installBackup(client, { request: JSON.stringify(options), plan });
     });
   }
 
   /** Returns when the brokers have begun to start. */
-  async restore(options: { brokers?: number[]; excluded?: string[]; round?: number } = {}): Promise<void> {
+  async restore(options: RestoreOptions = {}): Promise<void> {
     this.destroy();
     await this.install(options);
     await this.cluster.restartCoordinator(1);

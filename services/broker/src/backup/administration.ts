@@ -1,41 +1,56 @@
-import { durationText } from '@naru/observability';
 import type { backup } from '@naru/rpc';
-import { isObjectStoreError, within } from '@naru/runtime';
+import { isObjectStoreError, parseStoreUrl, within } from '@naru/runtime';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { upgradeFor } from '../metadata/features.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
 import type { BackupContext } from './backup-context.ts';
 import { BackupStore } from './core/backup-store.ts';
-import { BackupObjectError } from './core/document.ts';
+import { BackupObjectError, hashOf } from './core/document.ts';
 import { type ListedPoint, parsePointName } from './core/keys.ts';
 import { ancestryOf, foreignPointOf } from './core/lineage.ts';
-import { pointsToHold } from './held-points.ts';
+import { checkSilence, heldWith, pointsToHold } from './held-points.ts';
+import { Move, type MovePlan, MoveUnderWay } from './move.ts';
 import { probeEverywhere, withStore } from './probe.ts';
-import { BackupRefusal, type BackupSettings, checkNotTiered, settingsAfter } from './settings.ts';
+import {
+  BackupRefusal,
+  type BackupSettings,
+  changedMeanwhile,
+  checkNotTiered,
+  checkUrlLength,
+  settingsAfter,
+} from './settings.ts';
 import { activityOf, statusOf } from './status.ts';
 
 /** Below the usual timeout of a client, so that the operator sees the cause. */
 const requestMsMax = 25_000;
 const noHistory = { point: undefined, complete: undefined, suspension: undefined, listedRound: 0, written: [] };
+const besideOriginal = "To keep both clusters, run 'naru backup move URL' instead";
+const dependence =
+  "tiered topics lose their remote records if another cluster expires their point, unless 'naru backup move URL' has given this cluster a store of its own";
 
 /** The changes that an operator makes. The methods throw `BackupRefusal`, `CoordinatorError` and `ObjectStoreError`. */
 export class BackupAdministration {
   readonly #context: BackupContext;
+  /** The move that this broker runs, until a request has received its outcome. */
+  #move: { readonly key: string; readonly work: Move } | undefined;
 
   constructor(context: BackupContext) {
     this.#context = context;
   }
 
   /** Waits for a change, or for `describe`, within a deadline. */
-  async statusAfter(change: Promise<BackupState | undefined>): Promise<backup.BackupStatus | undefined> {
+  async statusAfter(change: Promise<BackupState | undefined>): Promise<Description> {
     const { publisher, runtime } = this.#context;
     const done = await within(
       this.#context,
       requestMsMax,
       change.then((state) => ({ state })),
     );
-    if (done !== undefined) return done.state && statusOf(publisher.image, runtime.clock.wallMs(), done.state);
-    throw new BackupRefusal('REQUEST_TIMED_OUT', 'The coordinators or the store did not respond in time.');
+    if (!done) throw new BackupRefusal('REQUEST_TIMED_OUT', 'The coordinators or the store did not respond in time.');
+    const status = done.state && statusOf(publisher.image, runtime.clock.wallMs(), done.state);
+    const heldPoints = done.state?.held?.flatMap((name) => parsePointName(name) ?? []) ?? [];
+    if (status?.state !== 'suspended' || !this.#isTiered()) return { status, heldPoints };
+    return { status: { ...status, problem: `${status.problem}; ${dependence}` }, heldPoints };
   }
 
   /** Without the coordinators, the last known state is the best answer. */
@@ -48,23 +63,67 @@ export class BackupAdministration {
     const owner = await this.#owner();
     const before = await znode.read();
     const { url, retainedPoints } = settingsAfter(request, before, publisher.image);
+    const needsMove = (state: BackupState): boolean => this.#isTiered() && !isSamePlace(state.url, url);
+    const continuing = (current: BackupState): BackupState => {
+      const changed = { ...current, ...settingsAfter(request, current, publisher.image) };
+      if (current.isEnabled && current.url === changed.url) return changed;
+      return { ...changed, ...this.#restart(current.round), check: 'footers' };
+    };
+    // A copy that is behind has only the marker, and one of the backup's own folder has only the point.
+    if (
+      before &&
+      needsMove(before) &&
+      ((await this.#isAt(url, { id: before.id })) || (await this.#isAt(url, before)))
+    ) {
+      const copies = mayWrite(before, owner) ? 'history' : 'nothing';
+      return this.#moved(request, before, { url, id: before.id, copies, skipsDamage: false, switched: continuing });
+    }
     const continued = before && (before.url === url || (await this.#isAt(url, before))) ? before : undefined;
     const id = continued?.id ?? Buffer.from(runtime.random.nextBytes(8)).toString('hex');
-    if (before !== continued) checkNotTiered(publisher.image, 'move to another store');
+    if (before !== continued) checkNotTiered(publisher.image, 'start again in another store');
     // A full store fails the probe, and fewer points are the remedy.
     const freesSpace = before?.isEnabled && before.url === url && retainedPoints < before.retainedPoints;
     if (continued === undefined) await this.#probeNew(url, id);
     else if (mayWrite(continued, owner) && !freesSpace) await probeEverywhere(this.#context, { url, id });
     return znode.update((current) => {
-      if (current?.id !== before?.id) throw changedMeanwhile();
-      const settings = settingsAfter(request, current, publisher.image);
+      if (current?.id !== before?.id || (current && needsMove(current))) throw changedMeanwhile();
       if (current?.id !== id) {
+        const settings = settingsAfter(request, current, publisher.image);
         const start = this.#restart(current?.round ?? 0);
         return { id, ...settings, ...owner, ...start, ...noHistory, runnerId: brokerId, check: 'none' };
       }
-      if (current.isEnabled && current.url === url) return { ...current, ...settings };
-      return { ...current, ...settings, ...this.#restart(current.round), check: 'footers' };
+      return continuing(current);
     });
+  }
+
+  /** Copies the backup to another store and continues it there. A suspended cluster gets a backup of its own. */
+  async move(request: backup.MoveBackupRequest): Promise<BackupState> {
+    const { url, skipDamaged: skipsDamage } = request;
+    checkUrlLength(url);
+    const owner = await this.#owner(2);
+    const before = await this.#context.znode.read();
+    if (!before?.isEnabled) throw notEnabled();
+    const moved = (state: BackupState): BackupState => ({
+      ...state,
+      url,
+      ...this.#restart(state.round),
+      check: 'footers',
+    });
+    if (mayWrite(before, owner)) {
+      if (before.url === url) return before;
+      return this.#moved(request, before, { url, id: before.id, copies: 'history', skipsDamage, switched: moved });
+    }
+    if (before.clusterId === owner.clusterId && before.generation !== owner.generation) {
+      const cause = 'The metadata was recovered, so the store may have later points of this cluster.';
+      throw new BackupRefusal('INVALID_REQUEST', `${cause} Run 'naru backup resume' first.`);
+    }
+    if (isSamePlace(before.url, url))
+      throw new BackupRefusal('INVALID_CONFIG', 'This is the store of the suspended backup. Choose another URL.');
+    // No other cluster writes below this id, wherever the URL leads, and a repeated request finds its objects again.
+    const id = hashOf(Buffer.from(before.id + owner.clusterId)).slice(0, 16);
+    const own = { ...owner, id, suspension: undefined, held: undefined };
+    const switched = (state: BackupState): BackupState => ({ ...moved(state), ...own, listedRound: state.round });
+    return this.#moved(request, before, { url, id, copies: 'point', skipsDamage, switched });
   }
 
   async disable(): Promise<BackupState | undefined> {
@@ -90,7 +149,7 @@ export class BackupAdministration {
   }
 
   async resume({ force }: backup.ResumeBackupRequest): Promise<BackupState> {
-    const { znode, storeOf, publisher } = this.#context;
+    const { znode, storeOf } = this.#context;
     const owner = await this.#owner();
     const located = await znode.read();
     if (!located?.isEnabled) throw notEnabled();
@@ -99,10 +158,11 @@ export class BackupAdministration {
     const before = { ...((await znode.read()) ?? located), point: located.point };
     // After a recovery of the metadata, the store may have later points of this cluster than `/backup` knows.
     const isRecovered = before.clusterId === owner.clusterId && before.generation !== owner.generation;
-    const maySkip = force || ![...publisher.image.topics.values()].some(dependsOnStore);
+    const maySkip = force || !this.#isTiered();
     const parent = await parentFor(store, points, before, { isRecovered, maySkip });
     const foreign = before.clusterId === owner.clusterId ? foreignPointOf(points, before) : points.at(-1);
-    if (!force && foreign !== undefined && !(isRecovered && foreign === parent)) this.#checkSilence(foreign, before);
+    if (!force && foreign !== undefined && !(isRecovered && foreign === parent))
+      checkSilence(foreign, before, this.#context, `use --force if it is certainly gone. ${besideOriginal}`);
     await probeEverywhere(this.#context, before);
     const complete = ancestryOf(points, parent?.name).find(({ kind }) => kind !== 'partial');
     const isOwn = ({ name, round, hash }: ListedPoint): boolean =>
@@ -127,25 +187,67 @@ export class BackupAdministration {
     });
   }
 
+  /** Exempts the points of a round from expiry, for a cluster that is restored from them. */
+  async hold(round: number): Promise<BackupState> {
+    const { znode, storeOf } = this.#context;
+    const owner = await this.#owner(2);
+    const before = await znode.read();
+    if (before === undefined) throw notEnabled();
+    const points = await storeOf(before).listPoints();
+    return znode.update((current) => {
+      checkExpiresPoints(current, owner);
+      if (current.point === before.point) return { ...current, held: heldWith(round, points, current) };
+      throw new BackupRefusal('REQUEST_TIMED_OUT', 'A point was saved during the request. Try again.');
+    });
+  }
+
   /** Lets the held points of a round expire like any other. Records that only they have are then lost. */
-  giveUp(round: number): Promise<BackupState> {
+  async giveUp(round: number): Promise<BackupState> {
+    const owner = await this.#owner();
     return this.#context.znode.update((current) => {
-      const held = current?.held?.filter((name) => parsePointName(name)?.round !== round);
-      if (current !== undefined && held?.length !== current.held?.length) return { ...current, held };
+      checkExpiresPoints(current, owner);
+      const held = current.held?.filter((name) => parsePointName(name)?.round !== round);
+      if (held?.length !== current.held?.length) return { ...current, held };
       const rounds = held?.map((name) => parsePointName(name)?.round).join(', ') || 'none';
       throw new BackupRefusal('INVALID_REQUEST', `The point ${round} is not held. The held points are: ${rounds}.`);
     });
   }
 
-  async #owner(): Promise<Owner> {
+  /** Starts the move, unless the request repeats the one that has started it. */
+  async #moved(request: object, from: BackupState, plan: MovePlan): Promise<BackupState> {
+    const key = JSON.stringify([request, from.url, from.enabledMs]);
+    if (this.#move?.key !== key || !this.#move.work.isWanted) {
+      this.#move?.work.giveWay();
+      this.#move = { key, work: new Move(this.#context, from, plan) };
+    }
+    try {
+      return await this.#move.work.outcome();
+    } catch (error) {
+      if (error instanceof MoveUnderWay) throw error;
+      this.#move = undefined;
+      // A client that has lost its connection may have started the same move on another broker.
+      const state = await this.describe();
+      if (state?.url === plan.url && state.id === plan.id) return state;
+      throw error;
+    }
+  }
+
+  #isTiered(): boolean {
+    return [...this.#context.publisher.image.topics.values()].some(dependsOnStore);
+  }
+
+  async #owner(level = 1): Promise<Owner> {
     const { brokers, clusterId = '' } = this.#context.publisher.image;
-    const upgrade = upgradeFor(brokers, 'backup');
+    const upgrade = upgradeFor(brokers, 'backup', level);
     if (upgrade !== undefined) throw new BackupRefusal('UNSUPPORTED_VERSION', `The backup requires ${upgrade}.`);
     return { clusterId, generation: await this.#context.znode.generation() };
   }
 
   /** Whether another URL leads to the same backup, as after a change of the endpoint. */
-  async #isAt(url: string, { id, point }: BackupState): Promise<boolean> {
+  async #isAt(
+    url: string,
+    { id, point }: { readonly id: string; readonly point?: string | undefined },
+  ): Promise<boolean> {
     try {
       await withStore(this.#context, url, (store) => new BackupStore(store, id).checkIsCurrent(point));
       return true;
@@ -171,21 +273,26 @@ export class BackupAdministration {
     const rounds = { round, endedRound: round, checkRound: round, requestedRound: round + 1 };
     return { isEnabled: true, enabledMs, ...rounds, scheduledMs: 0, failures: 0, problem: undefined };
   }
-
-  #checkSilence({ timeMs }: ListedPoint, { intervalMs }: BackupState): void {
-    const waitMs = timeMs + 2 * intervalMs - this.#context.runtime.clock.wallMs();
-    if (waitMs <= 0) return;
-    const cause = `Another cluster has written a point at ${new Date(timeMs).toISOString()}, and may still be running.`;
-    const fix = `Stop it and try again in ${durationText(waitMs)}, or use --force if it is certainly gone.`;
-    throw new BackupRefusal('INVALID_REQUEST', `${cause} ${fix}`);
-  }
 }
 
+type Description = Pick<backup.BackupResponse, 'status' | 'heldPoints'>;
 type Owner = Pick<BackupState, 'clusterId' | 'generation'>;
 type Restart = Omit<BackupState, keyof (BackupSettings & Owner & typeof noHistory) | 'id' | 'runnerId' | 'check'>;
 
 function mayWrite(state: BackupState, { clusterId, generation }: Owner): boolean {
   return state.suspension === undefined && state.clusterId === clusterId && state.generation === generation;
+}
+
+function checkExpiresPoints(state: BackupState | undefined, owner: Owner): asserts state is BackupState {
+  if (state === undefined) throw notEnabled();
+  if (mayWrite(state, owner)) return;
+  throw new BackupRefusal('INVALID_REQUEST', 'The backup is suspended. Ask the cluster that saves the points.');
+}
+
+/** Whether two URLs differ at most in their timeouts. */
+function isSamePlace(...urls: readonly [string, string]): boolean {
+  const [first, second] = urls.map((url) => JSON.stringify({ ...parseStoreUrl(url), url: '', timeoutMs: 0 }));
+  return first === second;
 }
 
 /** The latest readable point whose records are those of this cluster. */
@@ -214,8 +321,4 @@ async function parentFor(
 
 function notEnabled(): BackupRefusal {
   return new BackupRefusal('INVALID_REQUEST', "The backup is not enabled. Run 'naru backup enable' first.");
-}
-
-function changedMeanwhile(): BackupRefusal {
-  return new BackupRefusal('INVALID_REQUEST', 'Another request has just changed the backup. Check its status.');
 }

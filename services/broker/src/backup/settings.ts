@@ -38,7 +38,7 @@ export function settingsAfter(
 ): BackupSettings {
   const url = request.url || current?.url;
   if (url === undefined) throw invalid('The cluster has no backup yet, so the URL of a store is required.');
-  inRange('length of the URL', url.length, 1, urlLengthMax);
+  checkUrlLength(url);
   const intervalMs = inRange(
     'interval in ms',
     request.intervalMs || (current?.intervalMs ?? defaultIntervalMs),
@@ -64,6 +64,10 @@ export function settingsAfter(
   };
 }
 
+export function checkUrlLength(url: string): void {
+  inRange('length of the URL', url.length, 1, urlLengthMax);
+}
+
 /** Throws `BackupRefusal` if a topic that the change affects depends on the store. */
 export function checkNotTiered(
   image: MetadataImage,
@@ -71,9 +75,13 @@ export function checkNotTiered(
   affects = (_topic: string): boolean => true,
 ): void {
   if (![...image.topics.values()].some((topic) => affects(topic.name) && dependsOnStore(topic))) return;
-  throw invalid(
-    `The backup cannot ${change}, because it holds the records of tiered topics. Turn off their remote.storage.enable first.`,
-  );
+  const cause = `The backup cannot ${change}, because it holds the only copy of records of tiered topics.`;
+  const fix = "'naru backup move URL' takes them to another store. Disabling tiered storage would discard them.";
+  throw invalid(`${cause} ${fix}`);
+}
+
+export function changedMeanwhile(): BackupRefusal {
+  return new BackupRefusal('INVALID_REQUEST', 'Another request has just changed the backup. Check its status.');
 }
 
 function checkExclusions(excluded: readonly string[], image: MetadataImage): void {

@@ -67,8 +67,12 @@ export function brokersWithout(
 }
 
 /** Names the brokers that must be upgraded before a feature can be used, or returns undefined if there are none. */
-export function upgradeFor(brokers: Parameters<typeof brokersWithout>[0], feature: Feature): string | undefined {
-  const ids = brokersWithout(brokers, feature);
+export function upgradeFor(
+  brokers: Parameters<typeof brokersWithout>[0],
+  feature: Feature,
+  level = 1,
+): string | undefined {
+  const ids = brokersWithout(brokers, feature, level);
   return ids.length === 0 ? undefined : `an upgrade of ${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`;
 }
 

@@ -158,7 +158,7 @@ export class CoordinatorLink {
     }
     const missing = (await adopt(session, this.#context.logger)).join(',');
     if (missing !== this.#missing && missing !== '') {
-      const fix = `start it with all its data directories or, if they are lost, run 'naru coordinator recover --without-brokers ${missing}'`;
+      const fix = `start it with all its data directories or, if they are lost, run 'naru coordinator recover --without-brokers ${missing}', which gives up the records that have no other replica`;
       this.#context.health.begin(
         'start-slow',
         `the restored coordinators wait for the logs of broker ${missing} (${fix})`,

@@ -2,13 +2,14 @@
 import { mkdirSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describePoint } from '@naru/broker';
-import type { Admin, BackupStatus } from '@naru/client';
+import type { Admin, BackupMoveOptions, BackupStatus } from '@naru/client';
 import { durationText } from '@naru/observability';
 import { ignoreInGit } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
 import { UsageError, wholeNumber } from '../flags.ts';
 import { parseDuration } from '../logs/since.ts';
+import { bytesText } from '../reassign/rebalance-text.ts';
 import { tableLines } from '../table.ts';
 import { excludedTopics, type Values } from './flags.ts';
 import { print, progressLines } from './reporting.ts';
@@ -34,7 +35,7 @@ export function enable(values: Values, given: string | undefined): Promise<void>
     const before = await admin.describeBackup();
     const url = givenUrl ?? before?.url ?? (await prepareDefault(admin));
     const settings = { url, intervalMs, retainedPoints, excludedTopics: excludedTopics(values) };
-    const after = await admin.enableBackup(settings, { timeoutMs: probeTimeoutMs });
+    const after = await admin.enableBackup(settings, moveOptions());
     const isSame = before?.state === after.state && settingRows(before).join() === settingRows(after).join();
     print(isSame ? 'The backup is already enabled with these settings.' : 'The backup is enabled.');
     printStatus(after);
@@ -93,6 +94,44 @@ export function resume(values: Values): Promise<void> {
   });
 }
 
+export function move(values: Values, given: string | undefined): Promise<void> {
+  if (given === undefined) throw new UsageError('the URL of the new store is missing');
+  const url = storeUrlOf(given);
+  return withAdmin(values, async (admin) => {
+    const moved = await admin.moveBackup(url, { ...moveOptions(), skipDamaged: values['skip-damaged'] });
+    print('This cluster now uses only the store below. The move has deleted nothing from the previous one.');
+    printStatus(moved);
+  });
+}
+
+function moveOptions(): BackupMoveOptions {
+  const progress = progressLines();
+  return {
+    timeoutMs: probeTimeoutMs,
+    onProgress: ({ checkedObjects, copiedBytes }) =>
+      progress(() => `Checked ${checkedObjects} objects, and copied ${bytesText(copiedBytes)}.`),
+  };
+}
+
+export function hold(values: Values): Promise<void> {
+  const round = roundOf(values);
+  return withAdmin(values, async (admin) => printStatus(await admin.holdBackupPoint(round)));
+}
+
+export function giveUp(values: Values): Promise<void> {
+  const round = roundOf(values);
+  return withAdmin(values, async (admin) => {
+    const after = await admin.giveUpBackupPoint(round);
+    print(`Point ${round} now expires like any other, with the records that only it has.`);
+    printStatus(after);
+  });
+}
+
+function roundOf({ point }: Values): number {
+  if (point === undefined) throw new UsageError('missing required flag --point');
+  return wholeNumber('point', point, 0);
+}
+
 function settingRows({ url, backupId, intervalMs, retainedPoints, excludedTopics }: BackupStatus): string[][] {
   return [
     ['Store:', url],
@@ -103,9 +142,13 @@ function settingRows({ url, backupId, intervalMs, retainedPoints, excludedTopics
 }
 
 function printStatus(current: BackupStatus): void {
-  const { state, problem, lastComplete, ageMs } = current;
+  const { state, problem, lastComplete, ageMs, heldPoints = [] } = current;
   const last = lastComplete ? `${describePoint(lastComplete)}, ${durationText(ageMs)} ago` : 'none yet';
   const rows = [['State:', state], ['Problem:', problem], ['Last complete:', last], ...settingRows(current)];
+  rows.push(...heldPoints.map((point) => ['Held:', describePoint(point)]));
   const filled = rows.filter(([, text]) => text !== '');
   for (const line of tableLines(filled, ' ')) print(line.trimEnd());
+  if (heldPoints.length === 0) return;
+  print("Held points do not expire, because they may have the only copy of another cluster's records.");
+  print("'naru backup give-up --point NUMBER' discards these records.");
 }

@@ -5,9 +5,16 @@ export const flags = {
   'bootstrap-server': { ...bootstrapFlags['bootstrap-server'], doc: 'Brokers to connect to first' },
   'command-config': bootstrapFlags['command-config'],
   interval: { kind: 'value', value: 'duration', doc: 'Time between points, such as 30s or 1h (at first: 5m)' },
-  keep: { kind: 'value', value: 'count', doc: 'Number of scheduled points to keep (at first: those of a week)' },
+  keep: {
+    kind: 'value',
+    value: 'count',
+    doc: 'Number of scheduled points to keep; older ones are deleted (at first: a week)',
+  },
   exclude: { kind: 'list', value: 'topic,…', doc: 'Topics whose records are left out; a final * matches any suffix' },
-  force: { kind: 'switch', doc: 'Take over although another cluster has saved a point in the last two intervals' },
+  force: {
+    kind: 'switch',
+    doc: 'Take over despite a recent point of another cluster, and give up the remote records of an unreadable point',
+  },
   json: { kind: 'switch', doc: 'Print JSON' },
   backup: { kind: 'value', value: 'id', doc: 'The backup, if the store has several' },
   at: { kind: 'value', value: 'time', doc: 'Use the last point up to a time (2026-03-01T14:05, UTC) or age (2h)' },
@@ -25,7 +32,7 @@ export const flags = {
   topic: { kind: 'value', value: 'name', doc: 'The topic to extract' },
   to: { kind: 'value', value: 'name', doc: 'The topic to create (default: the same name)' },
   resume: { kind: 'switch', doc: 'Continue an extraction that was interrupted' },
-  'skip-damaged': { kind: 'switch', doc: 'Leave out the records of damaged objects, and name their offsets' },
+  'skip-damaged': { kind: 'switch', doc: 'Leave out the records of missing or damaged objects' },
 } as const;
 
 export type Values = FlagValues<typeof flags>;

@@ -77,9 +77,18 @@ function install(
       }
       prepare?.(planned);
       if (planned.removesThrottles) remark('reassignment throttles are removed, because a restore completes all moves');
+      if (planned.isTiered) remark(dependenceOn(selected.point.round));
       return planned;
     });
   return withCopies((copyOf) => installBackup(client, { request, plan, copyOf }));
+}
+
+function dependenceOn(round: number): string {
+  return [
+    `the remote records of tiered topics stay in this store, and the new cluster LOSES them if point ${round} expires;`,
+    `if the original cluster still runs, run 'naru backup hold --point ${round}' there,`,
+    "and make the new one independent with 'naru backup move URL'",
+  ].join(' ');
 }
 
 /** Prepares the directory from which `naru cluster start` starts the restored cluster. */

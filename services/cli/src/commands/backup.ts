@@ -1,4 +1,4 @@
-import { disable, enable, now, resume, status } from '../backup/control.ts';
+import { disable, enable, giveUp, hold, move, now, resume, status } from '../backup/control.ts';
 import { extract } from '../backup/extract.ts';
 import { type FlagName, flags, rejectFlags, type Values } from '../backup/flags.ts';
 import { list, verify } from '../backup/inspect.ts';
@@ -22,6 +22,9 @@ const actions = new Map<string, Action>([
   ['status', { run: status, flags: [...connection, 'json'] }],
   ['now', { run: now, flags: connection }],
   ['resume', { run: resume, flags: [...connection, 'force'] }],
+  ['move', { run: move, takesUrl: true, flags: [...connection, 'skip-damaged'] }],
+  ['hold', { run: hold, flags: [...connection, 'point'] }],
+  ['give-up', { run: giveUp, flags: [...connection, 'point'] }],
   ['list', { run: list, takesUrl: true, flags: [...selection, 'json'] }],
   ['verify', { run: verify, takesUrl: true, flags: selection }],
   ['restore', { run: restore, takesUrl: true, flags: [...selection, ...target, 'brokers', 'exclude'] }],
@@ -38,6 +41,8 @@ export const command: Command<typeof flags> = {
     'Saves restore points of a cluster, and restores the cluster or one topic. URL is s3://BUCKET/PREFIX or a directory, by default .naru-backup. POINT is --at or --point, with --backup and --partial. See docs/operations/backup.md.',
   usage: `naru backup enable [URL] --bootstrap-server <host:port> [--interval 5m] [--keep <count>] [--exclude <topics>]
        naru backup status [--json] | now | disable | resume [--force] --bootstrap-server <host:port>
+       naru backup move URL [--skip-damaged] --bootstrap-server <host:port>
+       naru backup hold | give-up --point <number> --bootstrap-server <host:port>
        naru backup list [URL] [POINT] [--json]            the points, or the topics of one
        naru backup verify [URL] [POINT]
        naru backup restore [URL] [POINT] --config <file> | --server [--brokers <ids>] [--exclude <topics>]

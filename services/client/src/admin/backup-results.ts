@@ -1,3 +1,5 @@
+import type { AdminCallOptions } from './admin-options.ts';
+
 /** The settings of a backup. A setting that is left out keeps its current value, or has its default. */
 export interface BackupSettings {
   /** `s3://BUCKET/PREFIX`, or `file:///DIRECTORY` on a mount that all brokers share. A new URL starts a new backup. */
@@ -38,6 +40,16 @@ export interface BackupStatus {
   readonly lastComplete?: BackupPoint | undefined;
   /** The time since the last complete point, or since the backup was enabled if there is none. */
   readonly ageMs: number;
+  /** The points that do not expire until they are given up. Absent if there are none. */
+  readonly heldPoints?: readonly BackupPoint[] | undefined;
+}
+
+/** The options of a call that may move the backup. Its timeout begins again with each report of progress. */
+export interface BackupMoveOptions extends AdminCallOptions {
+  /** Called every ten seconds while objects are checked and copied. */
+  readonly onProgress?:
+    | ((progress: { readonly checkedObjects: number; readonly copiedBytes: number }) => void)
+    | undefined;
 }
 
 /** A restore point. */

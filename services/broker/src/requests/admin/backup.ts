@@ -4,6 +4,7 @@ import { type backup, backupMethods } from '@naru/rpc';
 import { ObjectStoreError } from '@naru/runtime';
 import type { BackupAdministration } from '../../backup/administration.ts';
 import { topicOfProblem } from '../../backup/backup-context.ts';
+import { MoveUnderWay } from '../../backup/move.ts';
 import { BackupRefusal } from '../../backup/settings.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import type { BackupState } from '../../metadata/backup-state.ts';
@@ -47,6 +48,27 @@ export const resumeBackupApi = defineApi(backupMethods.resumeBackup, {
   audit: ({ force }, { errorCode }) => [{ force, errorCode }],
 });
 
+export const moveBackupApi = defineApi(backupMethods.moveBackup, {
+  cost: largeCost,
+  rule: wholeRequest(alterCluster, () => theCluster, refused),
+  handle: handler((admin, request) => admin.move(request)),
+  audit: ({ skipDamaged }, { errorCode, status }) => [{ url: status?.url, skipDamaged, errorCode }],
+});
+
+export const holdBackupPointApi = defineApi(backupMethods.holdBackupPoint, {
+  cost: largeCost,
+  rule: wholeRequest(alterCluster, () => theCluster, refused),
+  handle: handler((admin, { round }) => admin.hold(round)),
+  audit: ({ round }, { errorCode }) => [{ round, errorCode }],
+});
+
+export const giveUpBackupPointApi = defineApi(backupMethods.giveUpBackupPoint, {
+  cost: largeCost,
+  rule: wholeRequest(alterCluster, () => theCluster, refused),
+  handle: handler((admin, { round }) => admin.giveUp(round)),
+  audit: ({ round }, { errorCode }) => [{ round, errorCode }],
+});
+
 export const describeBackupApi = defineApi(backupMethods.describeBackup, {
   cost: largeCost,
   rule: wholeRequest([need('describe', 'cluster')], () => theCluster, refused),
@@ -59,11 +81,11 @@ function handler<Request>(
 ): Handler<Request, backup.BackupResponse, never> {
   return async ({ backup: admin, authorizer }, request, caller) => {
     try {
-      const status = await admin.statusAfter(work(admin, request));
+      const { status, heldPoints } = await admin.statusAfter(work(admin, request));
       const visible = status && visibleTo(new Access(authorizer, caller), status);
-      return { errorCode: errorCodes.NONE, errorMessage: '', status: visible };
+      return { errorCode: errorCodes.NONE, errorMessage: '', status: visible, heldPoints, progress: undefined };
     } catch (error) {
-      return refused(refusalOf(error));
+      return { ...refused(refusalOf(error)), progress: error instanceof MoveUnderWay ? error.progress : undefined };
     }
   };
 }
@@ -84,5 +106,11 @@ function refusalOf(error: unknown): Refusal {
 }
 
 function refused({ error, message }: Refusal): backup.BackupResponse {
-  return { errorCode: errorCodes[error], errorMessage: message, status: undefined };
+  return {
+    errorCode: errorCodes[error],
+    errorMessage: message,
+    status: undefined,
+    heldPoints: [],
+    progress: undefined,
+  };
 }

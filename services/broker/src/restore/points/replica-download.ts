@@ -1,4 +1,5 @@
 import { batchesOf, encodeMarker } from '@naru/record';
+import { assert } from '@naru/runtime';
 import type { LoadedObject } from '../../backup/core/backup-store.ts';
 import { type DataObject, type Manifest, totalsOf } from '../../backup/core/manifest.ts';
 import { between, holding, objectsOf, type PageSource, unpack } from '../../backup/core/pages.ts';
@@ -43,6 +44,8 @@ export class ReplicaDownload {
     this.#log = log;
     this.#gate = gate;
     this.#startOffset = localStartOf(source);
+    const { startOffset, endOffset } = source.saved;
+    assert(startOffset <= this.#startOffset && this.#startOffset <= endOffset, 'a log starts within its saved offsets');
   }
 
   /** The size of the objects of the log, including those that it already has. */
@@ -100,6 +103,7 @@ export class ReplicaDownload {
       assignOffsets(marker, { baseOffset: log.logEndOffset, leaderEpoch, logAppendTimeMs: undefined });
       this.#appendBatches(marker);
     }
+    assert(log.logEndOffset >= saved.endOffset + (manifest?.open.length ?? 0), 'every open transaction has a marker');
     await log.flush();
   }
 

@@ -28,6 +28,8 @@ export interface RestorePlan {
   readonly brokers: readonly number[];
   readonly source: RestoreSource;
   readonly removesThrottles: boolean;
+  /** The restored cluster keeps reading from the point. */
+  readonly isTiered: boolean;
 }
 
 /** Tells the brokers what to download. The coordinator stores it in `/recovery`. */
@@ -68,7 +70,8 @@ export async function planRestore(selected: SelectedPoint, options: PlanOptions)
   if (problem !== undefined) throw new RestoreError(`${problem}; nothing was changed; ${damageRemedy}`);
 
   const complete = point.kind === 'partial' ? image.backup.complete : { name, timeMs: point.timeMs };
-  const backupState = { ...image.backup, url, point: name, complete, endedRound: image.backup.round };
+  // The point may have been saved before a move.
+  const backupState = { ...image.backup, url, id: backup.id, point: name, complete, endedRound: image.backup.round };
   const unthrottled = unthrottledConfigs(image);
   const replaced = new Map([
     // Another id suspends the backup (B7), and the nodes of the original cluster reject those of this one.
@@ -81,7 +84,8 @@ export async function planRestore(selected: SelectedPoint, options: PlanOptions)
     .filter(({ path }) => !describesFormerBrokers(path))
     .map(({ path, data }) => ({ path, data: replaced.get(path) ?? data }));
   const source = { url, backup: backup.id, point: name, excluded, description: describePoint(point) };
-  return { znodes, brokers, source, removesThrottles: unthrottled.length > 0 };
+  const isTiered = [...image.topics.values()].some(dependsOnStore);
+  return { znodes, brokers, source, isTiered, removesThrottles: unthrottled.length > 0 };
 }
 
 function describesFormerBrokers(path: string): boolean {

@@ -148,7 +148,7 @@ function noticingExpiry(store: ObjectStore, backupId: string, name: string): Obj
       if ((await exists(backup.checkIsCurrent(name))) || !(await exists(backup.readMarker()))) throw error;
       const cause = `${describePoint(point)} has expired or was deleted, so the backup object ${key} is gone`;
       throw new RestoreError(
-        `${cause}; raise --keep on the cluster that saves the points, and start again with a later one`,
+        `${cause}; start again with a later one, and keep it with 'naru backup hold' on the cluster that saves the points`,
       );
     });
   return {

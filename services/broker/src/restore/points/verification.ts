@@ -63,4 +63,4 @@ export function describeDamage(saved: SavedPartition, error: unknown, object?: E
 }
 
 export const damageRemedy =
-  'put an intact version of the object into the store, or restore into empty directories with an earlier --point or with --exclude TOPIC';
+  'put an intact version of the object into the store, or restore into empty directories with an earlier --point, which lacks the later records, or with --exclude TOPIC, which leaves out all its records';

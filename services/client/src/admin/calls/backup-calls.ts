@@ -3,13 +3,13 @@ import { toAnyBroker } from '../../cluster/broker-calls.ts';
 import { isCount, mustBe } from '../../usage.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
-import type { BackupSettings, BackupStatus } from '../backup-results.ts';
+import type { BackupMoveOptions, BackupSettings, BackupStatus } from '../backup-results.ts';
 import { toError } from '../conversions.ts';
 
 /** The calls of `Admin` for the continuous backup of a Naru cluster. */
 export abstract class BackupCalls {
   /** Checks the store from every broker, and enables the backup or changes its settings. */
-  async enableBackup(settings: BackupSettings, options: AdminCallOptions = {}): Promise<BackupStatus> {
+  async enableBackup(settings: BackupSettings, options: BackupMoveOptions = {}): Promise<BackupStatus> {
     const { url = '', intervalMs = 0, retainedPoints = 0, objectBytes = 0, excludedTopics } = settings ?? {};
     const areNumbersValid = [intervalMs, retainedPoints, objectBytes].every(isCount);
     mustBe(
@@ -47,21 +47,53 @@ export abstract class BackupCalls {
     const request = { force: options?.force === true };
     return send(this, 'resumeBackup', backupMethods.resumeBackup, request, options) as Promise<BackupStatus>;
   }
+
+  /**
+   * Copies the backup to another store, checks every object, and continues there. A restored cluster becomes
+   * independent of the original's store. `skipDamaged` gives up the records of objects that neither store has.
+   */
+  async moveBackup(
+    url: string,
+    options: BackupMoveOptions & { readonly skipDamaged?: boolean | undefined } = {},
+  ): Promise<BackupStatus> {
+    mustBe(typeof url === 'string', "moveBackup takes a URL: moveBackup('s3://bucket/prefix')");
+    const request = { url, skipDamaged: options?.skipDamaged === true };
+    return send(this, 'moveBackup', backupMethods.moveBackup, request, options) as Promise<BackupStatus>;
+  }
+
+  /** Exempts a point from expiry, for example while a restored cluster reads its tiered topics from it. */
+  async holdBackupPoint(round: number, options: AdminCallOptions = {}): Promise<BackupStatus> {
+    mustBe(isCount(round), 'holdBackupPoint takes the number of a point: holdBackupPoint(412)');
+    return send(this, 'holdBackupPoint', backupMethods.holdBackupPoint, { round }, options) as Promise<BackupStatus>;
+  }
+
+  /** Lets a held point expire. The records that only it has are then lost. */
+  async giveUpBackupPoint(round: number, options: AdminCallOptions = {}): Promise<BackupStatus> {
+    mustBe(isCount(round), 'giveUpBackupPoint takes the number of a point: giveUpBackupPoint(412)');
+    const method = backupMethods.giveUpBackupPoint;
+    return send(this, 'giveUpBackupPoint', method, { round }, options) as Promise<BackupStatus>;
+  }
 }
 
-function send<Request>(
+async function send<Request>(
   admin: BackupCalls,
   name: string,
   method: UnaryMethod<Request, backup.BackupResponse>,
   request: Request,
-  options: AdminCallOptions,
+  options: BackupMoveOptions,
 ): Promise<BackupStatus | undefined> {
   const { calls, cluster } = partsOf(admin);
-  return calls.run(name, options, async (limit) => {
-    const { status } = await cluster.calls.send(toAnyBroker, method, request, {
-      deadlineMs: limit.deadlineMs(),
-      check: ({ errorCode, errorMessage }) => toError(errorCode, errorMessage),
-    });
-    return status;
-  });
+  let moverId = -1;
+  const target: typeof toAnyBroker = (image) => image.brokers.get(moverId) ?? toAnyBroker(image);
+  for (;;) {
+    const { status, heldPoints, progress } = await calls.run(name, options, (limit) =>
+      cluster.calls.send(target, method, request, {
+        deadlineMs: limit.deadlineMs(),
+        check: (response) => (response.progress ? undefined : toError(response.errorCode, response.errorMessage)),
+      }),
+    );
+    if (progress === undefined) return status && heldPoints.length > 0 ? { ...status, heldPoints } : status;
+    moverId = progress.brokerId;
+    options?.onProgress?.(progress);
+  }
 }

@@ -57,7 +57,7 @@ function moveOf({ current, replicas }: Partition, goal: RebalanceGoal): PlannedM
   } else if (leader === undefined) {
     throw new RebalanceRefusedError(
       `${nameOf(current)} has no leader from which it could be copied. ` +
-        `Restore one of its replicas (${listed('broker', from)}) first, or delete the topic.`,
+        `Restore one of its replicas (${listed('broker', from)}) first, or delete the topic with all its records.`,
     );
   }
   return { topic, partition, from, to, sizeBytes };

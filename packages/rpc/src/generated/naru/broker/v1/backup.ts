@@ -15,7 +15,10 @@ export const protobufFileName = "naru/broker/v1/backup.proto";
 
 /** A field that is empty or 0 keeps its current value, or has its default. */
 export interface EnableBackupRequest {
-  /** A store that does not have the current backup starts a new one. */
+  /**
+   * A store that does not have the current backup starts a new one. With tiered topics, it must have a copy, which is
+   * checked and completed as by MoveBackup.
+   */
   url: string;
   intervalMs: number;
   /** The number of complete, scheduled points to keep. The default is the points of one week. */
@@ -42,6 +45,20 @@ export interface ResumeBackupRequest {
   force: boolean;
 }
 
+export interface MoveBackupRequest {
+  url: string;
+  /** Switches although neither store has some objects, and gives up the records that only they have. */
+  skipDamaged: boolean;
+}
+
+export interface HoldBackupPointRequest {
+  round: number;
+}
+
+export interface GiveUpBackupPointRequest {
+  round: number;
+}
+
 export interface DescribeBackupRequest {
 }
 
@@ -49,7 +66,19 @@ export interface BackupResponse {
   errorCode: number;
   errorMessage: string;
   /** Absent if the cluster has never had a backup. */
-  status: BackupStatus | undefined;
+  status:
+    | BackupStatus
+    | undefined;
+  /** The points that do not expire until they are given up. */
+  heldPoints: BackupPoint[];
+  /** With REQUEST_TIMED_OUT: a move is under way. It ends unless this broker gets the same request within 30 seconds. */
+  progress: BackupMoveProgress | undefined;
+}
+
+export interface BackupMoveProgress {
+  brokerId: number;
+  checkedObjects: number;
+  copiedBytes: number;
 }
 
 export interface BackupStatus {
@@ -301,6 +330,155 @@ export const ResumeBackupRequest: MessageFns<ResumeBackupRequest> = {
   },
 };
 
+function createBaseMoveBackupRequest(): MoveBackupRequest {
+  return { url: "", skipDamaged: false };
+}
+
+export const MoveBackupRequest: MessageFns<MoveBackupRequest> = {
+  encode(message: MoveBackupRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.url !== "") {
+      writer.uint32(10).string(message.url);
+    }
+    if (message.skipDamaged !== false) {
+      writer.uint32(16).bool(message.skipDamaged);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MoveBackupRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMoveBackupRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.url = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.skipDamaged = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHoldBackupPointRequest(): HoldBackupPointRequest {
+  return { round: 0 };
+}
+
+export const HoldBackupPointRequest: MessageFns<HoldBackupPointRequest> = {
+  encode(message: HoldBackupPointRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.round !== 0) {
+      writer.uint32(8).int64(message.round);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HoldBackupPointRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHoldBackupPointRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.round = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseGiveUpBackupPointRequest(): GiveUpBackupPointRequest {
+  return { round: 0 };
+}
+
+export const GiveUpBackupPointRequest: MessageFns<GiveUpBackupPointRequest> = {
+  encode(message: GiveUpBackupPointRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.round !== 0) {
+      writer.uint32(8).int64(message.round);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GiveUpBackupPointRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGiveUpBackupPointRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.round = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseDescribeBackupRequest(): DescribeBackupRequest {
   return {};
 }
@@ -337,7 +515,7 @@ export const DescribeBackupRequest: MessageFns<DescribeBackupRequest> = {
 };
 
 function createBaseBackupResponse(): BackupResponse {
-  return { errorCode: 0, errorMessage: "", status: undefined };
+  return { errorCode: 0, errorMessage: "", status: undefined, heldPoints: [], progress: undefined };
 }
 
 export const BackupResponse: MessageFns<BackupResponse> = {
@@ -350,6 +528,12 @@ export const BackupResponse: MessageFns<BackupResponse> = {
     }
     if (message.status !== undefined) {
       BackupStatus.encode(message.status, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.heldPoints) {
+      BackupPoint.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.progress !== undefined) {
+      BackupMoveProgress.encode(message.progress, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -389,6 +573,90 @@ export const BackupResponse: MessageFns<BackupResponse> = {
             }
 
             message.status = BackupStatus.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.heldPoints.push(BackupPoint.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.progress = BackupMoveProgress.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseBackupMoveProgress(): BackupMoveProgress {
+  return { brokerId: 0, checkedObjects: 0, copiedBytes: 0 };
+}
+
+export const BackupMoveProgress: MessageFns<BackupMoveProgress> = {
+  encode(message: BackupMoveProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.brokerId !== 0) {
+      writer.uint32(8).int32(message.brokerId);
+    }
+    if (message.checkedObjects !== 0) {
+      writer.uint32(16).int64(message.checkedObjects);
+    }
+    if (message.copiedBytes !== 0) {
+      writer.uint32(24).int64(message.copiedBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BackupMoveProgress {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBackupMoveProgress();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.brokerId = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.checkedObjects = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.copiedBytes = longToNumber(reader.int64());
             continue;
           }
         }
@@ -726,6 +994,36 @@ export const BackupDefinition = {
     resumeBackup: {
       name: "ResumeBackup",
       requestType: ResumeBackupRequest as typeof ResumeBackupRequest,
+      requestStream: false,
+      responseType: BackupResponse as typeof BackupResponse,
+      responseStream: false,
+      options: {},
+    },
+    /**
+     * Copies the backup to another store, checks every object, and continues there. A suspended cluster gets a backup of
+     * its own. See `BackupResponse.progress`.
+     */
+    moveBackup: {
+      name: "MoveBackup",
+      requestType: MoveBackupRequest as typeof MoveBackupRequest,
+      requestStream: false,
+      responseType: BackupResponse as typeof BackupResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Exempts a point from expiry. */
+    holdBackupPoint: {
+      name: "HoldBackupPoint",
+      requestType: HoldBackupPointRequest as typeof HoldBackupPointRequest,
+      requestStream: false,
+      responseType: BackupResponse as typeof BackupResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Lets a held point expire. The records that only it has are then lost. */
+    giveUpBackupPoint: {
+      name: "GiveUpBackupPoint",
+      requestType: GiveUpBackupPointRequest as typeof GiveUpBackupPointRequest,
       requestStream: false,
       responseType: BackupResponse as typeof BackupResponse,
       responseStream: false,

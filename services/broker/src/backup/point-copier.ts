@@ -1,0 +1,174 @@
+import { assert, checkObject, isObjectStoreError, type ObjectStore, Slots } from '@naru/runtime';
+import { forEachConcurrently } from '../log/concurrently.ts';
+import { type BackupStore, decodeDataObject } from './core/backup-store.ts';
+import { BackupObjectError, hashOf, type ObjectId, unlessUnusable } from './core/document.ts';
+import { entryKey, type ListedPoint, objectKey, pointsFolder } from './core/keys.ts';
+import { type DataObject, decodeManifest, decodePage, type Entry, partitionKey } from './core/manifest.ts';
+import { between, objectsOf, type PageSource } from './core/pages.ts';
+import { decodePoint, type SavedPartition } from './core/point.ts';
+
+/** With objects of the default size, these limits allow 48 MiB. */
+const smallBytesMax = 512 * 1024;
+const smallCopiesMax = 32;
+const largeCopiesMax = 4;
+const objectsPerStep = 64;
+/** The further gaps of a partition are merged, and the objects between them are then read again. */
+const gapsMax = 64;
+const namedLacksMax = 3;
+
+/** A backup in a store. */
+export interface Side {
+  readonly store: ObjectStore;
+  readonly id: string;
+}
+
+export interface CopyOptions {
+  /** Without a source, nothing is written, and only the sizes of data objects are checked. */
+  readonly source: Side | undefined;
+  readonly target: Side;
+  /** Runs each request. It may repeat it, or throw to end the copy. */
+  readonly request: <Result>(call: () => Promise<Result>) => Promise<Result>;
+  readonly progress: { checkedObjects: number; copiedBytes: number };
+}
+
+/** The objects of a point of which neither side has an intact copy. */
+export interface Lacks {
+  count: number;
+  readonly firstKeys: string[];
+}
+
+/** The target has what a partition named in this round, except between the offsets of the gaps. */
+interface Copied {
+  readonly round: number;
+  readonly gaps: readonly (readonly [from: number, to: number])[];
+}
+
+type Decode<Content> = (key: string, bytes: Uint8Array) => Content;
+
+/**
+ * Makes the points of one history whole in a target: it verifies each object there, and takes the others from the
+ * source. Of the objects of earlier rounds, a point names only those that its predecessor names. Each point therefore
+ * costs what is new in it, and the memory does not depend on the number of objects.
+ */
+export class PointCopier {
+  readonly #options: CopyOptions;
+  readonly #small = new Slots(smallCopiesMax);
+  readonly #large = new Slots(largeCopiesMax);
+  /** By `partitionKey`, for the partitions of the latest point. */
+  readonly #copied = new Map<string, Copied>();
+  #round = 0;
+
+  constructor(options: CopyOptions) {
+    this.#options = options;
+  }
+
+  /** Returns undefined if the point is unreadable or has just expired. The work still counts for the next one. */
+  async copy(point: ListedPoint): Promise<Lacks | undefined> {
+    assert(point.round >= this.#round, 'points are copied in the order of their history');
+    this.#round = point.round;
+    const { source, target } = this.#options;
+    const [key, decode] = [pointsFolder + point.name, verifying(point, decodePoint)];
+    const present = await this.#read(target, key, decode);
+    const found = present ?? (await this.#read(source, key, decode));
+    if (found === undefined) return undefined;
+    const { partitions } = found.content;
+    const current = new Set(partitions.map(partitionKey));
+    for (const known of this.#copied.keys()) if (!current.has(known)) this.#copied.delete(known);
+    const lacks: Lacks = { count: 0, firstKeys: [] };
+    await forEachConcurrently(partitions, (saved) => this.#copyPartition(saved, lacks));
+    if (present !== undefined) return lacks;
+    // Expiry deletes a point before its objects.
+    if (lacks.count > 0 && (await this.#read(source, key, decode)) === undefined) return undefined;
+    // The point comes last, so that an interrupted copy lists only what can be restored.
+    await this.#write(key, found.bytes);
+    return lacks;
+  }
+
+  /** No point names the quarantined segments, but they have the only copy of their records. */
+  async copyQuarantine(source: BackupStore): Promise<void> {
+    await this.#options.request(async () => {
+      for await (const key of source.list('quarantine/')) await this.#ensure(key, () => true);
+    });
+  }
+
+  async #copyPartition(saved: SavedPartition, lacks: Lacks): Promise<void> {
+    const before = this.#copied.get(partitionKey(saved)) ?? { round: -1, gaps: [] };
+    if (saved.manifest === undefined || (saved.manifest.round === before.round && before.gaps.length === 0)) return;
+    const gaps: (readonly [number, number])[] = [];
+    const note = (key: string, entry?: Entry): void => {
+      if (++lacks.count <= namedLacksMax) lacks.firstKeys.push(key);
+      if (entry === undefined) return;
+      const offsets = [entry.baseOffset, entry.endOffset, ...gaps.splice(gapsMax).flat()];
+      gaps.push([Math.min(...offsets), Math.max(...offsets)]);
+    };
+    const key = objectKey(saved, saved.manifest, 'manifest');
+    const manifest = await this.#ensure(key, verifying(saved.manifest, decodeManifest));
+    if (manifest === undefined) return note(key);
+    const pages: PageSource = {
+      loadPage: async (_, page) => {
+        const content = await this.#ensure(entryKey(saved, page), verifying(page, decodePage));
+        if (content === undefined) note(entryKey(saved, page), page);
+        return content ?? { entries: [], epochs: [] };
+      },
+    };
+    const copyAll = (objects: readonly DataObject[]): Promise<void> =>
+      forEachConcurrently(objects, async (object) => {
+        if (!(await this.#ensureData(entryKey(saved, object), object))) note(entryKey(saved, object), object);
+      });
+    const isDue = (entry: Entry): boolean =>
+      entry.round > before.round || before.gaps.some((gap) => between(...gap)(entry));
+    const due: DataObject[] = [];
+    for await (const object of objectsOf(pages, manifest, isDue)) {
+      if (due.push(object) === objectsPerStep) await copyAll(due.splice(0));
+    }
+    await copyAll(due);
+    this.#copied.set(partitionKey(saved), { round: saved.manifest.round, gaps });
+  }
+
+  #ensureData(key: string, object: DataObject): Promise<boolean> {
+    const { source, target, request, progress } = this.#options;
+    const size = object.sizeBytes + object.footerBytes;
+    return (source && size > smallBytesMax ? this.#large : this.#small).run(async () => {
+      if (source) return (await this.#ensure(key, (_, bytes) => decodeDataObject(key, bytes, object))) !== undefined;
+      progress.checkedObjects++;
+      return (await request(() => checkObject(target.store, `${target.id}/${key}`, size))) === 'readable';
+    });
+  }
+
+  async #ensure<Content>(key: string, decode: Decode<Content>): Promise<Content | undefined> {
+    const { source, target, progress } = this.#options;
+    const present = await this.#read(target, key, decode);
+    const found = present ?? (await this.#read(source, key, decode));
+    if (found !== undefined && present === undefined) await this.#write(key, found.bytes);
+    progress.checkedObjects++;
+    return found?.content;
+  }
+
+  async #read<Content>(
+    side: Side | undefined,
+    key: string,
+    decode: Decode<Content>,
+  ): Promise<{ readonly bytes: Uint8Array; readonly content: Content } | undefined> {
+    if (side === undefined) return undefined;
+    try {
+      const bytes = await this.#options.request(() => side.store.get(`${side.id}/${key}`));
+      return { bytes, content: decode(key, bytes) };
+    } catch (error) {
+      const isAbsent = isObjectStoreError(error) && (error.code === 'not-found' || error.code === 'archived');
+      return isAbsent ? undefined : unlessUnusable(error);
+    }
+  }
+
+  async #write(key: string, bytes: Uint8Array): Promise<void> {
+    const { target, request, progress } = this.#options;
+    await request(() => target.store.put(`${target.id}/${key}`, bytes));
+    progress.copiedBytes += bytes.length;
+  }
+}
+
+function verifying<Content>({ hash }: ObjectId, decode: Decode<Content>): Decode<Content> {
+  return (key, bytes) => {
+    if (hashOf(bytes) === hash) return decode(key, bytes);
+    throw new BackupObjectError('damaged', key, 'its content does not match its hash');
+  };
+}
