@@ -100,6 +100,7 @@ export const invariants: Readonly<Record<string, string>> = {
   B5: 'without the store, writes, local reads, elections and repairs continue while the disks have space',
   B6: 'a complete point restores the committed state of one instant, and no transaction continues across the restore',
   B7: 'a suspended cluster changes nothing in the store',
+  B8: 'a replica removes no retained record whose object is missing, archived or damaged, except into a quarantine',
   // Streams applications.
   A1: 'with exactly_once_v2, the final tables equal the tables computed from the input',
   A2: 'with exactly_once_v2, no committed update is repeated, and only a cache can omit an update',

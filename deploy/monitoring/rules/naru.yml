@@ -104,6 +104,15 @@ groups:
           description: A restore would lose everything since then. naru backup status gives the cause.
           runbook: docs/operations/alerts.md#narubackupoverdue
 
+      - alert: NaruBackupDamaged
+        expr: max by (cluster, namespace) (naru_condition{condition="backup-damaged"}) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: An object of the backup is missing, archived or damaged
+          description: No replica could upload it again. naru doctor names the partition, the offsets and the object.
+          runbook: docs/operations/alerts.md#narubackupdamaged
+
       - alert: NaruAddressShared
         expr: count by (cluster, namespace) (naru_condition{condition="address-shared"} == 1)
         for: 1m
@@ -146,7 +155,7 @@ groups:
             condition!~"controller-missing|partitions-without-leader|under-min-isr|under-replicated|unclean-election",
             condition!~"racks-not-spread|reassignment-blocked|throttle-too-low|move-behind|consumers-lagging",
             condition!~"disk-filling|broker-busy|requests-waiting|compaction-failed|transactions-hanging",
-            condition!~"backup-overdue|backup-suspended|address-shared|memory-filling|memory-full",
+            condition!~"backup-overdue|backup-suspended|backup-damaged|address-shared|memory-filling|memory-full",
             condition!~"certificate-expiring|certificate-expired|records-lost|jobs-discarded"
           } == 1
         for: 2m

@@ -227,6 +227,15 @@ const catalog = {
       'Make sure that no other cluster uses the backup, and run `naru backup resume`. Leave a rehearsal suspended.',
     alerts: ['NaruBackupOverdue'],
   },
+  'backup-damaged': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'the latest restore point names no object that is known to be unusable',
+    why: 'An object of the latest restore point is missing, archived or damaged, and no replica could upload it again. A restore fails there, and consumers of remote records wait.',
+    remedy:
+      'Put back an intact version of the object, or retrieve it from the archive, and correct the lifecycle rules of the bucket. See docs/operations/tiered-storage.md.',
+    alerts: ['NaruBackupDamaged'],
+  },
   'backup-impaired': {
     of: ['broker'],
     severity: 'warning',

@@ -256,6 +256,18 @@ tests:
     promql_expr_test:
       - { expr: ALERTS, eval_time: 17m, exp_samples: [] }
 
+  - name: A lost object of the backup raises one alert, which ends when it is back
+    interval: 15s
+    input_series:
+      - { series: 'naru_condition{cluster="a",instance="broker-1",condition="backup-damaged"}', values: "1x20 0x20" }
+      - { series: 'naru_condition{cluster="a",instance="broker-2",condition="backup-damaged"}', values: "1x20 0x20" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="NaruBackupDamaged"}', value: 1 }
+      - { expr: ALERTS, eval_time: 8m, exp_samples: [] }
+
   - name: A restored cluster whose backup was not resumed, and whose brokers share an address
     interval: 15s
     input_series:

@@ -60,8 +60,8 @@ test('an outage of the store is reported, and points resume after it, also witho
   expect(await values()).toEqual(range(0, 3));
 });
 
-test('other replicas step in for a broker without the store, but no point names an upload without a witness', async () => {
-  const { cluster, bucket, send, enable, round, values } = await backupWorld();
+test('other replicas step in for a broker without the store, and only the last replica saves without a witness', async () => {
+  const { cluster, bucket, send, enable, round, values, point } = await backupWorld();
   await enable();
   bucket.faultsOf.set('b2', { missing: true });
   await send(3);
@@ -70,10 +70,11 @@ test('other replicas step in for a broker without the store, but no point names 
   await send(3);
   expect((await round()).problem).toContain('broker 2');
   expect(await cluster.untilCondition(2, 'backup-impaired')).toContain('could not save or confirm');
+  expect(await values()).toEqual(range(0, 3));
   cluster.crashBroker(2);
   await cluster.sim.runFor(3_000);
-  expect((await round()).problem).toContain('no broker of another host');
-  expect(await values()).toEqual(range(0, 3));
+  await round();
+  expect((await point()).partitions).toMatchObject([{ endOffset: 6, witnessedEnd: 3 }]);
 });
 
 test('replicas that have compacted differently confirm each other', async () => {

@@ -37,6 +37,8 @@ export class Backup {
   readonly #ambushes = new Map<RoundStep, (brokerId: number) => void>();
   #isRunning = true;
   #runningLoops = 0;
+  /** The latest round during which only one host had brokers. */
+  #loneRound = -1;
   #ackedCount = 0;
   #deletionsCount = 0;
 
@@ -45,19 +47,21 @@ export class Backup {
     this.parameters = world.parameters.backup as BackupParameters;
     this.bucket = world.sim.bucket(storeUrl);
     this.logs = new CommittedLogs(world.sim, truth);
-    this.checker = new BackupChecker(world, this.logs, this.bucket.objects);
+    this.checker = new BackupChecker(world, this.logs, this.bucket);
     this.operator = new BackupOperator(world.node('admin').runtime, runLog);
     this.#client = client;
     this.#random = world.sim.random.fork('backup');
     world.wrappers.push((id, runtime) =>
       withWatchedStore(runtime, {
-        isMisdirected: () => this.misdirected.has(`b${id}`),
+        isMisdirected: () => this.#isMisdirected(`b${id}`),
         onChange: (method, key) => this.#requested(id, method, key),
       }),
     );
     let lastRound = 0;
-    world.control.listenToTree(() => {
+    world.control.listenToTree(({ znodes }) => {
       const { round = 0, runnerId = 0 } = this.checker.state ?? {};
+      const registered = world.brokerIds.filter((id) => znodes.has(`/brokers/ids/${id}`)).map((id) => `b${id}`);
+      if (registered.every((host) => world.nodesBeside(registered[0] ?? host).includes(host))) this.#loneRound = round;
       if (round > lastRound) this.#reached('begin', runnerId);
       lastRound = round;
     });
@@ -97,6 +101,7 @@ export class Backup {
 
   endFaults(): void {
     this.misdirected.clear();
+    this.checker.endLosses();
     this.bucket.heal();
     if (this.parameters.recoversWithoutStore)
       this.bucket.faults = { outage: this.#random.chance(0.2) ? 'hang' : 'refuse' };
@@ -122,6 +127,7 @@ export class Backup {
     await this.#until('B4', waitMsMax, () => {
       const later = checker.points.filter((point) => point.round > round);
       if (later.every(({ kind }) => kind === 'partial')) return 'there is no new complete point';
+      if (checker.state?.damage !== undefined) return 'intact objects are reported as unusable';
       const left = earlierKeys.find(
         (key) =>
           bucket.objects.has(key) && !checker.heldKeys.has(key) && !later.some(({ objects }) => objects.has(key)),
@@ -142,6 +148,13 @@ export class Backup {
     for (const untilMs = sim.nowMs + limitMs; obstacle() !== undefined; await sim.runFor(100)) {
       require(sim.nowMs < untilMs, invariant, () => `${obstacle()}: ${JSON.stringify(this.checker.state)}`);
     }
+  }
+
+  /** The last host saves without a witness, so the fault model does not let it be the faulty one. */
+  #isMisdirected(host: string): boolean {
+    if (!this.misdirected.has(host) || this.#loneRound === this.checker.state?.round) return false;
+    this.checker.deceived.add(host);
+    return true;
   }
 
   #requested(brokerId: number, method: 'put' | 'delete', key: string): void {

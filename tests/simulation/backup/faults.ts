@@ -51,6 +51,11 @@ export const backupFaults: Readonly<Record<BackupKind, Action>> = {
     );
     return false;
   },
+  'lose-objects': ({ backup, random, report }) => {
+    backup?.checker.loseAtNextPoint(random);
+    report('');
+    return true;
+  },
   'request-point': ({ backup, report }) => {
     void backup?.operator.requestPoint();
     report('');

@@ -21,7 +21,7 @@ export function withWatchedStore(runtime: Runtime, watcher: StoreWatcher): Runti
         if (range !== undefined) watcher.onRange?.(range.length);
         return current().get(key, range);
       },
-      list: (prefix) => current().list(prefix),
+      list: (prefix, afterKey) => current().list(prefix, afterKey),
       put: (key, bytes) => {
         watcher.onChange?.('put', key, bytes.length);
         return current().put(key, bytes);

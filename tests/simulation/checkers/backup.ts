@@ -1,4 +1,6 @@
 import { type BackupState, decodeBackupState, parsePointName } from '@naru/broker/backup';
+import type { SeededRandom, SimulatedBucket } from '@naru/runtime/simulated';
+import { LostObjects } from '../backup/lost-objects.ts';
 import { storedKeysOf } from '../backup/stored-objects.ts';
 import { churnTopic } from '../swarm/churn.ts';
 import { require } from '../swarm/violation.ts';
@@ -7,7 +9,7 @@ import type { CommittedLogs } from './committed-logs.ts';
 import { type CheckedPoint, checkPoint } from './restore-points.ts';
 import type { Replica } from './truth.ts';
 
-/** Checks B1, B2 and B7 on the committed `/backup`, the objects in the store and the starts of the local logs. */
+/** Checks B1, B2, B7 and B8 on the committed `/backup`, the objects in the store and the starts of the local logs. */
 export class BackupChecker {
   /** The committed points, oldest first. */
   readonly points: CheckedPoint[] = [];
@@ -18,17 +20,21 @@ export class BackupChecker {
   isSuspended = false;
   /** How often a replica has removed records that are still retained. */
   offloads = 0;
+  /** The brokers that have used a wrong store. */
+  readonly deceived = new Set<string>();
   readonly #world: World;
   readonly #logs: CommittedLogs;
-  readonly #objects: ReadonlyMap<string, Buffer>;
+  readonly #lost: LostObjects;
+  #nextLoss: SeededRandom | undefined;
+  readonly #localEnds = new WeakMap<Replica, number>();
   readonly #localStarts = new WeakMap<Replica, number>();
   /** Checks run after the event, where the product cannot catch their errors. */
   readonly #deferred: (() => void)[] = [];
 
-  constructor(world: World, logs: CommittedLogs, objects: ReadonlyMap<string, Buffer>) {
+  constructor(world: World, logs: CommittedLogs, bucket: SimulatedBucket) {
     this.#world = world;
     this.#logs = logs;
-    this.#objects = objects;
+    this.#lost = new LostObjects(bucket);
     world.control.listenToTree(({ znodes }) => {
       const znode = znodes.get('/backup');
       if (znode !== undefined) this.#changed(decodeBackupState(znode.path, znode.data));
@@ -44,6 +50,19 @@ export class BackupChecker {
       const isReplaced = kind === 'partial' && next?.kind === 'partial' && next.parentHash === parentHash;
       return round >= horizon && !isReplaced;
     });
+  }
+
+  get #objects(): ReadonlyMap<string, Buffer> {
+    return this.#lost.intactObjects;
+  }
+
+  loseAtNextPoint(random: SeededRandom): void {
+    this.#nextLoss = random;
+  }
+
+  endLosses(): void {
+    this.#nextLoss = undefined;
+    this.#lost.putBack();
   }
 
   /** To be called when a broker sends a request that changes the store. */
@@ -85,9 +104,12 @@ export class BackupChecker {
       require(now === undefined ? topic === churnTopic : now.endOffset >= endOffset, 'B1', () =>
         `${topic}-${partition} was saved up to ${endOffset}, and in round ${point.round} up to ${now?.endOffset}`);
     }
+    if (this.#nextLoss !== undefined) this.#lost.strike(state.id, point, this.points.at(-1), this.#nextLoss);
+    this.#nextLoss = undefined;
     this.points.push(point);
+    const stored = this.#objects;
     for (const { name, objects } of this.retained) {
-      const lost = objects.keys().find((key) => !this.#objects.has(key));
+      const lost = objects.keys().find((key) => !stored.has(key));
       require(lost === undefined, 'B2', () => `the retained point ${name} has lost ${lost}`);
     }
   }
@@ -96,6 +118,8 @@ export class BackupChecker {
   #checkLocalStart(host: string, replica: Replica): void {
     const start = replica.log.logStartOffset;
     const before = this.#localStarts.get(replica);
+    const endBefore = this.#localEnds.get(replica) ?? 0;
+    this.#localEnds.set(replica, replica.log.logEndOffset);
     if (start === before) return;
     this.#localStarts.set(replica, start);
     const log = this.#logs.of({ topic: replica.topic, topicId: replica.topicId, partition: replica.index });
@@ -107,5 +131,13 @@ export class BackupChecker {
     require(this.#world.parameters.backup?.topicSettings !== undefined && start <= stableEnd, 'B1', () =>
       `${host} removes ${log.name} below ${start}; it is saved up to ${savedEnd}, and stable up to ${stableEnd}`);
     this.offloads++;
+    // A log that restarts has quarantined what it could not check.
+    if (endBefore < start || this.deceived.has(host)) return;
+    const folder = `/${replica.topicId}-${replica.index}/`;
+    const needed = this.#lost.unusable
+      .filter(({ key }) => key.includes(folder) && this.points.at(-1)?.objects.has(key))
+      .find(({ offset }) => Math.max(before, log.deletableBelow) <= offset && offset < start);
+    require(!needed || this.#objects.keys().some((key) => key.includes(`/quarantine${folder}`)), 'B8', () =>
+      `${host} removes ${log.name} below ${start}, although ${needed?.key} is unusable`);
   }
 }

@@ -24,6 +24,14 @@ export const backupMutants: readonly Mutant[] = [
     known: { seed: backupSeedsBase + 13 },
   },
   {
+    name: 'offload-without-intact-objects',
+    file: `${broker}replication/tiering/removal-check.ts`,
+    line: 'const damage = await saved.request(firstDamage);',
+    wrong: 'const damage = undefined;',
+    guard: 'row 106: B8',
+    known: { seed: backupSeedsBase + 13 },
+  },
+  {
     name: 'resume-from-an-earlier-point',
     file: `${broker}backup/administration.ts`,
     line: 'if (maySkip) continue;',

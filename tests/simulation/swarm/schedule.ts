@@ -99,6 +99,7 @@ export const backupKinds = [
   'wrong-store',
   'interrupt-round',
   'request-point',
+  'lose-objects',
 ] as const;
 export type BackupKind = (typeof backupKinds)[number];
 
@@ -281,14 +282,16 @@ export function drawQueueFaults(random: SeededRandom, firstId: number, durationM
 /** A run with a backup has its own faults, and more of those that change what a round has to save. */
 export function drawBackupFaults(random: SeededRandom, firstId: number, durationMs: number): readonly Fault[] {
   const changes = ['move-partition', 'elect-preferred', 'recreate-topic', 'add-partition'] as const;
-  return ([...backupKinds, ...changes, 'interrupt-round'] as const)
-    .filter(() => random.chance(0.6))
-    .map((kind, index) => ({
-      id: firstId + index,
-      kind,
-      atMs: random.nextInt(durationMs),
-      durationMs: 1 + random.nextInt(3_000),
-    }));
+  const draw = (kinds: readonly FaultKind[]): Omit<Fault, 'id'>[] =>
+    kinds
+      .filter(() => random.chance(0.6))
+      .map((kind) => ({ kind, atMs: random.nextInt(durationMs), durationMs: 1 + random.nextInt(3_000) }));
+  // The losses are drawn last, so that the other faults of the known seeds do not depend on them.
+  const others = draw([...backupKinds.filter((kind) => kind !== 'lose-objects'), ...changes, 'interrupt-round']);
+  return [...others, ...draw(['lose-objects', 'lose-objects'])].map((fault, index) => ({
+    id: firstId + index,
+    ...fault,
+  }));
 }
 
 export function drawHostFaults(random: SeededRandom, firstId: number, durationMs: number): readonly Fault[] {

@@ -38,6 +38,8 @@ const cases: Record<string, (store: ObjectStore) => Promise<void>> = {
         .filter((key) => key.startsWith(prefix))
         .map((key) => ({ key, size: key.length, isArchived: false }));
       expect(await listAll(store, prefix)).toEqual(expected);
+      for (const afterKey of ['a/1/', 'a/10/x', 'z'])
+        expect(await listAll(store, prefix, afterKey)).toEqual(expected.filter(({ key }) => key > afterKey));
     }
   },
 
@@ -84,8 +86,8 @@ export function objectStoreContract(
   });
 }
 
-async function listAll(store: ObjectStore, prefix: string): Promise<ListedObject[]> {
+async function listAll(store: ObjectStore, prefix: string, afterKey?: string): Promise<ListedObject[]> {
   const objects: ListedObject[] = [];
-  for await (const object of store.list(prefix)) objects.push(object);
+  for await (const object of store.list(prefix, afterKey)) objects.push(object);
   return objects;
 }

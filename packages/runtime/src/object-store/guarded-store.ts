@@ -8,7 +8,7 @@ export interface StoreBackend {
   put(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>;
   get(key: string, range: ByteRange | undefined, signal: AbortSignal): Promise<Buffer>;
   /** `token` is the `next` of the previous page. */
-  list(prefix: string, token: string | undefined, signal: AbortSignal): Promise<ListingPage>;
+  list(prefix: string, token: string | undefined, signal: AbortSignal, afterKey?: string): Promise<ListingPage>;
   delete(key: string, signal: AbortSignal): Promise<void>;
   close?(): void;
 }
@@ -50,12 +50,14 @@ export class GuardedStore implements ObjectStore {
     return this.#request(`read ${key}`, (signal) => this.#backend.get(validKey(key), range, signal));
   }
 
-  async *list(prefix: string): AsyncIterable<ListedObject> {
+  async *list(prefix: string, afterKey?: string): AsyncIterable<ListedObject> {
     // A prefix is valid if a key can start with it.
     validKey(`${prefix}_`);
     let token: string | undefined;
     do {
-      const page = await this.#request('list the objects', (signal) => this.#backend.list(prefix, token, signal));
+      const page = await this.#request('list the objects', (signal) =>
+        this.#backend.list(prefix, token, signal, afterKey),
+      );
       // Other programs add entries such as the markers of folders, which no request could address.
       yield* page.objects.filter(({ key }) => keyPattern.test(key));
       token = page.next;

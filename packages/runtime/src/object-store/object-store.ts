@@ -17,8 +17,8 @@ export interface ObjectStore {
   put(key: string, bytes: Uint8Array): Promise<void>;
   /** Returns bytes that belong to the caller. A range that extends beyond the object gives fewer bytes. */
   get(key: string, range?: ByteRange): Promise<Buffer>;
-  /** Yields the objects whose keys start with `prefix`, in the order of their keys. */
-  list(prefix: string): AsyncIterable<ListedObject>;
+  /** Yields the objects whose keys start with `prefix` and follow `afterKey`, in the order of their keys. */
+  list(prefix: string, afterKey?: string): AsyncIterable<ListedObject>;
   /** Succeeds also if the object does not exist. */
   delete(key: string): Promise<void>;
   /** Fails all pending and later requests with `unavailable`. */

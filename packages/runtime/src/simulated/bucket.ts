@@ -78,7 +78,8 @@ export class SimulatedBucket {
         if (this.archived.has(key)) throw new ObjectStoreError('archived', 'the object is archived');
         return Buffer.from(range ? bytes.subarray(range.start, range.start + range.length) : bytes);
       },
-      list: (prefix, token) => this.#request(process, 'read', () => this.#page(prefix, token ?? '')),
+      list: (prefix, token, _signal, afterKey = '') =>
+        this.#request(process, 'read', () => this.#page(prefix, token ?? afterKey)),
       delete: (key) => this.#request(process, 'write', () => this.#replace(key, undefined)),
     };
   }

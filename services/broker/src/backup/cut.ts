@@ -1,6 +1,7 @@
 import { type backupRound, peerMethods } from '@naru/rpc';
 import { sleep } from '@naru/runtime';
 import { type BackupState, isExcluded } from '../metadata/backup-state.ts';
+import { logStartOf, visibleStart } from '../metadata/log-start.ts';
 import { applySnapshot } from '../metadata/metadata-builder.ts';
 import { type MetadataImage, type PartitionImage, topicById } from '../metadata/metadata-image.ts';
 import { awaitsMembers } from '../metadata/partition-state.ts';
@@ -22,6 +23,8 @@ export interface Cut {
   readonly brokerIds: readonly number[];
   /** The brokers that are registered or have replicas. */
   readonly allBrokerIds: readonly number[];
+  /** The cluster has other hosts, but none of their brokers is registered, so nothing can be confirmed there. */
+  readonly isAlone: boolean;
   readonly partitions: readonly CutPartition[];
   /** Undefined if the cut is the committed state of one instant. */
   readonly flaw: string | undefined;
@@ -76,15 +79,27 @@ async function attemptCut(
   const image = applySnapshot(publisher.image, nodes, zxid, () => {});
   const { partitions, flaw } = matchReports(image, state, reports, before);
   const replicas = partitions.flatMap(({ placement }) => placement.replicas);
+  const allBrokerIds = [...new Set([...image.brokers.keys(), ...replicas])];
   return {
     timeMs: Math.floor(runtime.clock.wallMs()),
     tree: nodes.filter(({ stat }) => stat.ephemeralOwner === ''),
     image,
     brokerIds: [...joined.keys()],
-    allBrokerIds: [...new Set([...image.brokers.keys(), ...replicas])],
+    allBrokerIds,
+    isAlone: isAlone(context, image, allBrokerIds),
     partitions,
     flaw,
   };
+}
+
+function isAlone(
+  { publisher: { lastHosts }, brokerId }: BackupContext,
+  { brokers }: MetadataImage,
+  all: number[],
+): boolean {
+  const others = all.filter((id) => lastHosts.get(id) !== lastHosts.get(brokerId));
+  // An unknown host may be this one. `confirmElsewhere` then accepts any second broker.
+  return !others.some((id) => brokers.has(id)) && others.some((id) => lastHosts.has(id) || brokers.size === 1);
 }
 
 /**
@@ -103,13 +118,14 @@ function matchReports(
     const excluded = topic.markedForDeletion || (isExcluded(backup, topic.name) && !dependsOnStore(topic));
     for (const [partition, placement] of topic.partitions.entries()) {
       const id = { topic: topic.name, topicId: topic.id, partition };
-      const { leader = -1, leaderEpoch, retainedFrom = Number.POSITIVE_INFINITY } = placement.state ?? {};
+      const { leader = -1, leaderEpoch } = placement.state ?? {};
       const report = reports.get(leader);
       const reported = report && (report.ranges.get(partitionKey(id)) ?? rangeIfNew(id, placement, before));
       const isCurrent =
         reported !== undefined && reported.leaderEpoch === leaderEpoch && isCredible(reported, placement);
       // The metadata of the leader may not have shown yet that the partition has remote records.
-      const range = isCurrent ? { ...reported, startOffset: Math.min(reported.startOffset, retainedFrom) } : undefined;
+      const start = logStartOf(placement.state);
+      const range = isCurrent ? { ...reported, startOffset: visibleStart(start, reported.startOffset) } : undefined;
       partitions.push({ ...id, placement, isExcluded: excluded, range });
       if (excluded) continue;
       if (!isCurrent) flaw ??= partitionProblem(id, 'no leader has reported its latest offset');

@@ -64,7 +64,8 @@ export class Expiry {
     await forEachConcurrently(unsaved, async (partition) => {
       for await (const key of this.#store.list(roundPrefix(partition, ended.round))) await this.#discard(key);
     });
-    const { horizon, held, strays, expired } = planExpiry(this.#points, state);
+    const spared = [...(state.held ?? []), ...(await this.#lastRestorable(state))];
+    const { horizon, held, strays, expired } = planExpiry(this.#points, { ...state, held: spared });
     // No point is given up for one that cannot be read.
     const kept = await this.#load(horizon === undefined ? [] : [horizon, ...held], this.#loaded);
     await this.#deletePoints(strays);
@@ -78,6 +79,14 @@ export class Expiry {
     if (horizon !== undefined) await this.#sweepOn(horizon.round, kept, state);
     await this.#flush();
     return this.#deletedCount;
+  }
+
+  /** While the newer points name an unusable object, the last complete one from before that object stays. */
+  async #lastRestorable({ damagedRound = 0, held = [] }: BackupState): Promise<string[]> {
+    const point = this.#points.findLast(
+      ({ round, kind, name }) => round < damagedRound && kind !== 'partial' && !held.includes(name),
+    );
+    return point && (await this.#load([point], this.#loaded).catch(unlessUnusable)) ? [point.name] : [];
   }
 
   async #listPoints({ listedRound }: BackupState): Promise<void> {

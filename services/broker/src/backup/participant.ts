@@ -1,17 +1,19 @@
 import type { backupRound } from '@naru/rpc';
 import { ObjectStoreError, type RateLimit, Slots, within, workersOf } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
-import { type BackupState, checkOf, isRoundRunning } from '../metadata/backup-state.ts';
+import { type BackupState, checkOf, isRoundRunning, keysToReplace } from '../metadata/backup-state.ts';
 import { type LogStart, logStartOf } from '../metadata/log-start.ts';
 import { topicById } from '../metadata/metadata-image.ts';
 import type { Hold } from '../replication/high-watermark-hold.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { Delay, Need, RemovalDelay } from '../replication/removal/removal-delay.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { SavedLogs } from '../replication/tiering/saved-logs.ts';
 import type { BackupContext } from './backup-context.ts';
 import { haveSameValues } from './compacted-digest.ts';
 import { BackupObjectError } from './core/document.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
+import { holding, objectsOf } from './core/pages.ts';
 import { type PartitionJob, wasCleaned } from './partition-job.ts';
 import { holdMsMax, leaseMs, pollMs } from './timing.ts';
 import { upload } from './upload.ts';
@@ -25,6 +27,7 @@ export const stalledOffset = 2 ** 52;
 export interface ParticipantOptions extends BackupContext {
   readonly replicas: ReplicaManager;
   readonly delay: RemovalDelay;
+  readonly saved: SavedLogs;
   readonly rates: Readonly<Record<'copy' | 'fetch', RateLimit>>;
 }
 
@@ -124,6 +127,16 @@ export class Participant {
     return { upload };
   }
 
+  async repair(request: backupRound.RepairObjectRequest): Promise<backupRound.RepairObjectResponse> {
+    const { replicas, saved } = this.#options;
+    const { topicId, partition, manifest: id } = request;
+    const log = replicas.partitionById(topicId, partition)?.log;
+    if (log === undefined || id === undefined) return { isRepaired: false };
+    const manifest = await saved.request((store) => store.loadOutline(log, id));
+    const { value: object } = await objectsOf(saved, manifest, holding(request.offset)).next();
+    return { isRepaired: object !== undefined && (await saved.upkeep.repair(log, manifest, object)) };
+  }
+
   close(): void {
     this.#round?.cut?.hold.release();
     this.#round?.delay.end();
@@ -188,8 +201,9 @@ export class Participant {
     });
   }
 
-  #jobOf(round: JoinedRound, { cut, parent, timeMs, upload }: backupRound.SavePartitionRequest): PartitionJob {
-    const { replicas, storeOf, logger, rates, signal } = this.#options;
+  #jobOf(round: JoinedRound, request: backupRound.SavePartitionRequest): PartitionJob {
+    const { cut, parent, timeMs, upload, redoFrom } = request;
+    const { replicas, saved, storeOf, logger, rates, signal } = this.#options;
     const { state } = this.#joined(round.state.round);
     const log = cut && replicas.partitionById(cut.topicId, cut.partition)?.log;
     if (cut === undefined || log === undefined) throw new Error('the broker has no replica of the partition');
@@ -203,6 +217,14 @@ export class Participant {
       parent,
       terms: { round: state.round, timeMs, objectBytes: state.objectBytes, pageEntries: state.pageEntries },
       isTiered: this.#startOf(cut).isTiered,
+      redoFrom,
+      care: {
+        listedKeys: keysToReplace(state, log, log.logStartOffset <= cut.startOffset),
+        hasOneHistory: (state.held ?? []).length === 0,
+        loadSaved: () => saved.summaryOf(log),
+        repair: (manifest, object) => saved.upkeep.repair(log, manifest, object),
+        suspect: (key) => saved.upkeep.suspect(key),
+      },
       logger,
       step: async (direction, bytes = 0) => {
         if (direction !== undefined) await rates[direction].take(bytes, signal);

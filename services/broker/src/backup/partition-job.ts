@@ -5,10 +5,11 @@ import { releaseAll } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { BackupStore } from './core/backup-store.ts';
 import { BackupObjectError, type ObjectId } from './core/document.ts';
-import type { Extension } from './core/extension.ts';
-import type { Manifest } from './core/manifest.ts';
+import { commonEnd, type Extension, extensionOf } from './core/extension.ts';
+import type { DataObject, Manifest } from './core/manifest.ts';
 import type { BuildTerms } from './core/manifest-builder.ts';
 import { type PackedManifest, pack } from './core/pages.ts';
+import type { SavedPartition } from './core/point.ts';
 
 /** Small enough that one step does not delay the requests of clients. */
 const readBytes = 256 * 1024;
@@ -22,14 +23,31 @@ export interface PartitionJob {
   readonly terms: BuildTerms;
   /** The partition has records that exist only in the store. */
   readonly isTiered: boolean;
+  /** See `SavePartitionRequest`. */
+  readonly redoFrom?: number | undefined;
+  /** Without it, the job neither checks nor repairs the objects of the parent. */
+  readonly care?: ParentCare;
   readonly logger: Logger;
   /** Counts progress and applies the rate limit. Throws if the round has ended. */
   readonly step: (direction?: 'copy' | 'fetch', bytes?: number) => Promise<void>;
 }
 
+export interface ParentCare {
+  /** See `keysToReplace`. */
+  readonly listedKeys: readonly string[];
+  /** No other cluster has objects in the backup. */
+  readonly hasOneHistory: boolean;
+  /** The partition in the committed point. */
+  loadSaved(): Promise<SavedPartition | undefined>;
+  repair(manifest: Manifest, object: DataObject): Promise<boolean>;
+  suspect(key: string): void;
+}
+
 /** What a new manifest consists of. */
 export interface Source {
   readonly base: Manifest;
+  /** The batches from this offset on come from the log. */
+  readonly fromOffset: number;
   /** Yields the batches that follow `base`. Each chunk is valid until the next one is requested. */
   readonly read: () => AsyncIterable<Uint8Array>;
 }
@@ -39,11 +57,34 @@ export function wasCleaned(log: PartitionLog): boolean {
   return log.manifestEntry.removedBelow !== undefined;
 }
 
+/** The offset up to which the new manifest keeps the records of the parent. */
+export async function keptEndOf({ store, cut, log, redoFrom }: PartitionJob, parent: Manifest): Promise<number> {
+  const end = await commonEnd(store, parent, cut, log.logStartOffset, log.leaderEpochs.entries);
+  return Math.min(end, Math.max(redoFrom ?? end, log.logStartOffset));
+}
+
+/** Continues the parent. If its last object is unusable, that one stays as it is, however small. */
+export async function sourceAfter(
+  job: PartitionJob,
+  parent: Manifest,
+  keptEnd: number,
+  endOffset: number,
+): Promise<Source> {
+  const { store, cut, terms } = job;
+  const extension = await extensionOf(store, parent, cut, keptEnd, terms);
+  return sourceOf(job, extension, endOffset).catch(async (error: unknown) => {
+    if (!(error instanceof BackupObjectError) || !job.isTiered) throw error;
+    job.care?.suspect(error.key);
+    return sourceOf(job, await extensionOf(store, parent, { ...cut, endOffset: keptEnd }, keptEnd, terms), endOffset);
+  });
+}
+
 export async function sourceOf(job: PartitionJob, extension: Extension, endOffset: number): Promise<Source> {
   const { base, reopened, fromOffset } = extension;
   const loaded = reopened && (await job.store.loadObject(base, reopened));
   return {
     base: loaded && base.entries.length > 0 ? { ...base, open: loaded.footer.openBefore } : base,
+    fromOffset,
     read: async function* () {
       if (loaded !== undefined) yield batchesBetween(loaded.batches, base.endOffset, fromOffset);
       yield* readLog(job, firstReadOffset(job, fromOffset), endOffset);
@@ -52,10 +93,11 @@ export async function sourceOf(job: PartitionJob, extension: Extension, endOffse
 }
 
 /** An unusable page must not stop the backup of new records, so the manifest then grows until the page is back. */
-export function packed({ store, terms, log, logger }: PartitionJob, manifest: Manifest): Promise<PackedManifest> {
+export function packed({ store, terms, log, logger, care }: PartitionJob, manifest: Manifest): Promise<PackedManifest> {
   return pack(store, manifest, terms).catch((err: unknown) => {
     if (!(err instanceof BackupObjectError)) throw err;
     logger.error({ topic: log.topic, partition: log.partition, err }, 'saved records depend on an unusable page');
+    care?.suspect(err.key);
     return { manifest, added: [] };
   });
 }
@@ -79,8 +121,8 @@ function firstReadOffset({ log, cut, isTiered, logger }: PartitionJob, fromOffse
   return logStartOffset;
 }
 
-async function* readLog(
-  { log, step }: PartitionJob,
+export async function* readLog(
+  { log, step }: Pick<PartitionJob, 'log' | 'step'>,
   fromOffset: number,
   endOffset: number,
 ): AsyncGenerator<Uint8Array> {

@@ -72,7 +72,9 @@ export class Round {
     await this.#record({ written, listedRound: Math.max(state.listedRound, points.at(-1)?.round ?? 0) });
     const key = pointsFolder + name;
     await store.put(key, bytes);
-    await confirmElsewhere(this.#context, state, cut, { writerId: this.#context.brokerId, key, hash });
+    // The last host commits alone only for the sake of records that would otherwise stay unsaved.
+    if (!cut.isAlone || partitions.every(({ witnessedEnd }) => witnessedEnd === undefined))
+      await confirmElsewhere(this.#context, state, cut, { writerId: this.#context.brokerId, key, hash });
     if (problem !== undefined) return { point: name, ...this.#failure(problem) };
     const schedule = this.#kind === 'scheduled' && { scheduledMs: this.#begunMs };
     const complete = { name, timeMs: point.timeMs };

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ObjectStoreError, sleep, type Timer } from '@naru/runtime';
+import { ObjectStoreError, sleep, type Timer, within } from '@naru/runtime';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { brokersWithout } from '../metadata/features.ts';
 import { type BackupContext, problemOf } from './backup-context.ts';
@@ -8,10 +8,9 @@ import type { PartitionId } from './core/manifest.ts';
 import { Expiry } from './expiry.ts';
 import { Round } from './round.ts';
 import { activityOf, restoredCluster, runnerOf } from './status.ts';
-import { callTimeoutMs } from './timing.ts';
+import type { StoreScrubber } from './store-scrubber.ts';
+import { callTimeoutMs, retryMsMin, roundMsMin } from './timing.ts';
 
-/** The wait after a round without a complete point doubles from here up to the interval. */
-const retryMsMin = 500;
 /** Larger pages make every manifest larger, and smaller ones need more requests. */
 const fullPageEntries = 16;
 
@@ -23,6 +22,7 @@ export class Runner {
   /** Why the latest expiry on this broker has failed. */
   expiryProblem: string | undefined;
   readonly #context: BackupContext;
+  readonly #scrubber: StoreScrubber;
   #seen: BackupState | undefined;
   // Monotonic times, so that a wall clock that jumps cannot stop the rounds.
   #dueMs = 0;
@@ -35,13 +35,15 @@ export class Runner {
   /** Continues from round to round, while this broker runs them and the backup is not enabled or resumed again. */
   #expiry: { readonly enabledMs: number; readonly work: Expiry } | undefined;
 
-  constructor(context: BackupContext) {
+  constructor(context: BackupContext, scrubber: StoreScrubber) {
     this.#context = context;
+    this.#scrubber = scrubber;
   }
 
   async start(): Promise<void> {
     const { publisher, signal } = this.#context;
     signal.addEventListener('abort', () => this.#timer?.cancel());
+    void this.#scrubber.watchListed();
     while (!signal.aborted) {
       const { backup, brokers } = publisher.image;
       this.#consider();
@@ -97,9 +99,9 @@ export class Runner {
         const next = { round: seen.round + 1, runnerId: brokerId, sweptKey, ...this.#formatAfter(seen) };
         const round = new Round(this.#context, await this.#change(seen, next), kind);
         const ended = await round.run();
+        await publisher.waitUntil(({ backup }) => (backup?.endedRound ?? 0) >= ended.round, callTimeoutMs);
         // Also after a failure, because the store may be full.
         if (ended.suspension === undefined) void this.#expire(ended, round.unsaved);
-        await publisher.waitUntil(({ backup }) => (backup?.endedRound ?? 0) >= ended.round, callTimeoutMs);
       }
       this.#checkedEpoch = epoch;
     } catch (error) {
@@ -150,6 +152,8 @@ export class Runner {
       throw new Error('the backup was disabled, suspended or resumed');
     };
     try {
+      // What the scrubber finds decides which point must stay.
+      await within(this.#context, roundMsMin, this.#scrubber.step());
       const { enabledMs } = committed;
       if (this.#expiry?.enabledMs !== enabledMs)
         this.#expiry = { enabledMs, work: new Expiry(this.#context.storeOf(committed), ownState) };

@@ -4,12 +4,11 @@ import type { BackupState } from '../metadata/backup-state.ts';
 import { upgradeFor } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { parsePointName } from './core/keys.ts';
+import { retryMsMin } from './timing.ts';
 
 export const restoredCluster = 'the cluster or its metadata was restored';
 /** With a very short interval, a single election would otherwise make the backup overdue. */
 const overdueMsMin = 10_000;
-/** The wait after a round without a complete point doubles from here up to the interval. */
-const retryMsMin = 500;
 
 export function statusOf(image: MetadataImage, nowMs: number, state = image.backup): backup.BackupStatus | undefined {
   if (state === undefined) return undefined;
@@ -40,7 +39,7 @@ export function activityOf(
   if (suspension !== undefined) return { state: 'suspended', problem: suspension };
   const upgrade = upgradeFor(brokers, 'backup');
   if (upgrade !== undefined) return { state: 'paused', problem: `the backup waits for ${upgrade}` };
-  return { state: 'active', problem: state.problem ?? '' };
+  return { state: 'active', problem: state.problem ?? damageText(state) ?? '' };
 }
 
 /** The registered broker with this id or the next one, in a circle. */
@@ -80,6 +79,21 @@ export function suspendedText(image: MetadataImage): string | undefined {
   const activity = image.backup && activityOf(image, image.backup);
   if (activity?.state !== 'suspended') return undefined;
   return `the backup is suspended, because ${activity.problem}; if no other cluster uses it, run 'naru backup resume'`;
+}
+
+/** The text of the condition `backup-damaged`. Like a `partitionProblem`, it names one topic, at its start. */
+export function damageText(state: BackupState | undefined): string | undefined {
+  const [first, ...others] = state?.damage ?? [];
+  if (first === undefined || !state?.isEnabled) return undefined;
+  const { topic, partition, fromOffset, endOffset, key, code } = first;
+  const more = others.length > 0 ? `, and at least ${others.length} more cannot be used` : '';
+  const remedy = code === 'archived' ? 'retrieve it from the archive' : 'put back an intact version';
+  return (
+    `partition ${topic}-${partition} is not saved at offsets ${fromOffset} to ${endOffset - 1}: ` +
+    `the object ${state.id}/${key} is ${code}${more}; unless the next round replaces it, ${remedy}, ` +
+    `or discard all records below offset ${endOffset} with kafka-delete-records.sh ` +
+    '(only below the earliest local offset, if that is lower)'
+  );
 }
 
 function describePoint(name = ''): backup.BackupPoint | undefined {

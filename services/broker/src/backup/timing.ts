@@ -11,4 +11,6 @@ export const leaseMs = 15_000;
 export const stallMs = 20_000;
 /** A round may take one interval, or this long if that is longer, before uploads stop early. */
 export const roundMsMin = 60_000;
+/** The wait after a round without a complete point doubles from here up to the interval. */
+export const retryMsMin = 500;
 export const probeTimeoutMs = 15_000;

@@ -1,7 +1,9 @@
 import { type backupRound, peerMethods, RpcError } from '@naru/rpc';
 import { within } from '@naru/runtime';
 import { forEachConcurrently } from '../log/concurrently.ts';
-import { type BackupState, isOutdated, isRoundRunning } from '../metadata/backup-state.ts';
+import { type BackupState, isOutdated, isRoundRunning, keysToReplace } from '../metadata/backup-state.ts';
+import { brokersWithout } from '../metadata/features.ts';
+import { logStartOf } from '../metadata/log-start.ts';
 import { isAlive } from '../metadata/metadata-image.ts';
 import { isTiered } from '../metadata/tiered-topics.ts';
 import { type BackupContext, partitionProblem, problemOf } from './backup-context.ts';
@@ -18,6 +20,12 @@ import { callTimeoutMs, renewalMs, roundMsMin, stallMs } from './timing.ts';
 const outagesMax = 3;
 
 type Job = Omit<backupRound.SavePartitionRequest, 'round' | 'job' | 'budgetMs' | 'timeMs'>;
+
+interface Attempt {
+  readonly pair: Pair;
+  /** Afterwards all saved records have had a witness, so the pair first repeats those that had none. */
+  readonly confirmsAll: boolean;
+}
 
 /** The runner's side of the uploads of one round. */
 export class Transfers {
@@ -63,48 +71,85 @@ export class Transfers {
       this.#saved.set(key, emptyAt(partition, (range ?? before).endOffset));
       return;
     }
-    const isSaved = range !== undefined && !isOutdated(this.#state, before.manifest) && isUnchanged(before, range);
+    const isDue = isOutdated(this.#state, before.manifest) || keysToReplace(this.#state, partition).length > 0;
+    const isSaved = range !== undefined && !isDue && isUnchanged(before, range);
     this.#saved.set(key, { ...before, isBehind: !isSaved });
-    if (range !== undefined && !isSaved) this.#pending.set(partition, range);
+    if (range !== undefined && (!isSaved || before.witnessedEnd !== undefined)) this.#pending.set(partition, range);
   }
 
   /** Returns why the partition is not saved up to the cut, or undefined if it is. */
   async #save(partition: CutPartition, cut: backupRound.PartitionCut): Promise<string | undefined> {
-    const { publisher, logger } = this.#context;
-    const { image, brokerIds } = this.#cut;
     const key = partitionKey(partition);
     const before = this.#saved.get(key) as SavedPartition;
-    const members = (partition.placement.state?.isr ?? [])
-      .filter((member) => isAlive(image, member) && brokerIds.includes(member.brokerId))
-      .map(({ brokerId }) => brokerId)
-      .filter((id) => (this.#outages.get(id) ?? 0) < outagesMax);
+    let saved = before;
     let cause = 'too few of its replicas are in sync and available for an upload and its witness';
-    const mayLag = isTiered(image.topics.get(partition.topic)?.config ?? new Map());
-    const pairs = pairsOf(partition.placement, members, publisher.lastHosts);
-    if (pairs.length === 0 && mayLag) pairs.push(...this.#laggingPairs(partition, members));
-    for (const [uploader, witness] of pairs) {
+    for (const attempt of this.#attemptsOf(partition, before)) {
+      if (attempt.confirmsAll ? saved !== before : !saved.isBehind) continue;
       this.#checkRunning();
       try {
-        const upload = await this.#runJob(uploader, { cut, parent: before.manifest, upload: undefined });
-        if (mayLag && upload.endOffset <= Math.min(before.endOffset, cut.endOffset - 1))
-          throw new Error('too few of its replicas have the unsaved records');
-        const witnessed = await this.#runJob(witness, { cut, parent: before.manifest, upload });
-        const { manifest, endOffset, lastEpoch, sizeBytes } = witnessed;
-        if (manifest !== undefined && publisher.lastHosts.get(uploader) === publisher.lastHosts.get(witness)) {
-          const document = { writerId: uploader, key: objectKey(cut, manifest, 'manifest'), hash: manifest.hash };
-          await confirmElsewhere(this.#context, this.#state, this.#cut, document);
-        }
-        const isBehind = endOffset < cut.endOffset;
-        const { startOffset } = cut;
-        this.#saved.set(key, { ...before, startOffset, endOffset, lastEpoch, sizeBytes, manifest, isBehind });
-        return isBehind ? `its upload has reached offset ${endOffset} of ${cut.endOffset}, and continues` : undefined;
+        saved = await this.#transfer(partition, cut, saved, attempt);
+        cause = `its upload has reached offset ${saved.endOffset} of ${cut.endOffset}, and continues`;
       } catch (error) {
         cause = problemOf(error);
+        const [uploader, witness] = attempt.pair;
         const details = { topic: partition.topic, partition: partition.partition, uploader, witness, cause };
-        logger.warn(details, 'a pair of replicas could not save a partition');
+        this.#context.logger.warn(details, 'a pair of replicas could not save a partition');
       }
     }
-    return cause;
+    // A lagging replica may have repeated only a part of the records that had no witness.
+    if (before.witnessedEnd !== undefined && saved.isBehind && saved.endOffset < before.endOffset) saved = before;
+    this.#saved.set(key, saved);
+    return saved.isBehind ? cause : undefined;
+  }
+
+  /** If the ISR has no pair, its last member saves what no witness can confirm. */
+  #attemptsOf(partition: CutPartition, { witnessedEnd }: SavedPartition): Attempt[] {
+    const { image, brokerIds, isAlone } = this.#cut;
+    const { placement } = partition;
+    const inSync = (placement.state?.isr ?? []).filter((each) => isAlive(image, each)).map(({ brokerId }) => brokerId);
+    const members = inSync.filter((id) => brokerIds.includes(id) && (this.#outages.get(id) ?? 0) < outagesMax);
+    const pairsAmong = (ids: number[]): Pair[] =>
+      isAlone ? [] : pairsOf(placement, ids, this.#context.publisher.lastHosts);
+    const pairs = pairsAmong(members);
+    const mayLag = this.#mayLag(partition);
+    const lagging = pairs.length === 0 && mayLag && !isAlone ? this.#laggingPairs(partition, members) : [];
+    // Release 0.5.0 knows no `witnessedEnd`, and would remove such records. Pages show that absent brokers are newer.
+    const areUpgraded = brokersWithout(image.brokers, 'backup', 2).length === 0;
+    const isLast = pairsAmong(inSync).length === 0 && areUpgraded && (!mayLag || this.#state.pageEntries !== undefined);
+    const confirming = witnessedEnd === undefined || areUpgraded ? [...pairs, ...lagging] : [];
+    const appending = isLast ? members.map((id): Pair => [id, id]) : witnessedEnd === undefined ? [] : pairs;
+    return [
+      ...confirming.map((pair) => ({ pair, confirmsAll: true })),
+      ...appending.map((pair) => ({ pair, confirmsAll: false })),
+    ];
+  }
+
+  async #transfer(
+    partition: CutPartition,
+    cut: backupRound.PartitionCut,
+    before: SavedPartition,
+    { pair: [uploader, witness], confirmsAll }: Attempt,
+  ): Promise<SavedPartition> {
+    const { lastHosts } = this.#context.publisher;
+    const { local } = logStartOf(partition.placement.state);
+    const redoFrom =
+      confirmsAll && before.witnessedEnd !== undefined ? Math.max(before.witnessedEnd, local) : undefined;
+    const job = { cut, parent: before.manifest, redoFrom };
+    const upload = await this.#runJob(uploader, { ...job, upload: undefined });
+    if (this.#mayLag(partition) && upload.endOffset <= Math.min(redoFrom ?? before.endOffset, cut.endOffset - 1))
+      throw new Error('too few of its replicas have the unsaved records');
+    const { manifest, endOffset, lastEpoch, sizeBytes } = await this.#runJob(witness, { ...job, upload });
+    if (manifest !== undefined && lastHosts.get(uploader) === lastHosts.get(witness) && !this.#cut.isAlone) {
+      const document = { writerId: uploader, key: objectKey(cut, manifest, 'manifest'), hash: manifest.hash };
+      await confirmElsewhere(this.#context, this.#state, this.#cut, document);
+    }
+    const witnessedEnd = confirmsAll ? undefined : Math.min(before.witnessedEnd ?? upload.keptEnd, upload.keptEnd);
+    const range = { startOffset: cut.startOffset, endOffset, isBehind: endOffset < cut.endOffset };
+    return { ...before, ...range, lastEpoch, sizeBytes, manifest, witnessedEnd };
+  }
+
+  #mayLag({ topic }: CutPartition): boolean {
+    return isTiered(this.#cut.image.topics.get(topic)?.config ?? new Map());
   }
 
   async #runJob(brokerId: number, job: Job): Promise<backupRound.Upload> {

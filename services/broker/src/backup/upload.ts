@@ -4,12 +4,22 @@ import { releaseBytes, takeBytes } from '@naru/runtime';
 import { forEachConcurrently } from '../log/concurrently.ts';
 import type { SavedCheck } from '../metadata/backup-state.ts';
 import { BackupObjectError, hashOf } from './core/document.ts';
-import { commonEnd, extensionOf, wholeCopy } from './core/extension.ts';
-import { objectKey } from './core/keys.ts';
+import { wholeCopy } from './core/extension.ts';
+import { objectKey, relativeKey } from './core/keys.ts';
 import { encodeManifest, type Manifest, savedBytesOf } from './core/manifest.ts';
 import { blockBytesOf, ManifestBuilder } from './core/manifest-builder.ts';
-import { objectsOf } from './core/pages.ts';
-import { type PartitionJob, packed, type Source, sourceOf, wasCleaned } from './partition-job.ts';
+import { type Check, damageOf, leadingTo } from './core/object-check.ts';
+import { between } from './core/pages.ts';
+import {
+  keptEndOf,
+  type PartitionJob,
+  packed,
+  type Source,
+  sourceAfter,
+  sourceOf,
+  wasCleaned,
+} from './partition-job.ts';
+import { parentWithout } from './rebuilt-parent.ts';
 
 /** Uploads the batches up to the cut and their manifest. Once `isLate`, it may stop early to save its progress. */
 export async function upload(job: PartitionJob, check: SavedCheck, isLate: () => boolean): Promise<backupRound.Upload> {
@@ -18,7 +28,9 @@ export async function upload(job: PartitionJob, check: SavedCheck, isLate: () =>
   const extended = await extendedSource(job, check);
   const source = extended ?? (await sourceOf(job, wholeCopy(cut), cut.endOffset));
   // A part of a compacted log cannot be compared, and a part of a second copy would save less than the parent.
-  const mayStop = !wasCleaned(log) && (extended !== undefined || job.parent === undefined);
+  const lostKeys = extended?.lostKeys ?? [];
+  const onlyAppends = extended !== undefined && job.redoFrom === undefined && lostKeys.length === 0;
+  const mayStop = !wasCleaned(log) && (onlyAppends || job.parent === undefined);
   const { manifest, added } = await packed(job, await writeObjects(job, source, () => mayStop && isLate()));
   if (log.removedBelow !== removedBelow) throw new Error('tombstones or markers were removed during the upload');
   await forEachConcurrently(added, async ({ page, bytes }) => {
@@ -29,7 +41,8 @@ export async function upload(job: PartitionJob, check: SavedCheck, isLate: () =>
   const id = { round: terms.round, hash: hashOf(bytes) };
   await job.step('copy', bytes.length);
   await job.store.put(objectKey(cut, id, 'manifest'), bytes);
-  return { manifest: id, ...summaryOf(manifest), isWhole: extended === undefined, isCompacted: wasCleaned(log) };
+  const basis = { isWhole: extended === undefined, keptEnd: source.fromOffset, lostKeys };
+  return { manifest: id, ...summaryOf(manifest), ...basis, isCompacted: wasCleaned(log) };
 }
 
 export function summaryOf(manifest: Manifest): Pick<backupRound.Upload, 'endOffset' | 'lastEpoch' | 'sizeBytes'> {
@@ -38,23 +51,29 @@ export function summaryOf(manifest: Manifest): Pick<backupRound.Upload, 'endOffs
 }
 
 /** Returns undefined if the log must be copied whole. */
-async function extendedSource(job: PartitionJob, check: SavedCheck): Promise<Source | undefined> {
-  const { log, cut, terms } = job;
-  if (job.parent === undefined) return undefined;
+async function extendedSource(
+  job: PartitionJob,
+  check: SavedCheck,
+): Promise<(Source & { lostKeys: string[] }) | undefined> {
+  const { log, cut, parent: id } = job;
+  if (id === undefined) return undefined;
   const hasAllRecords = log.logStartOffset <= cut.startOffset;
-  try {
-    const parent = await job.store.loadManifest(cut, job.parent);
-    const fromOffset = await commonEnd(job.store, parent, cut, log.logStartOffset, log.leaderEpochs.entries);
-    if (hasAllRecords && wasCleaned(log) && needsNewCopy(job, parent, fromOffset)) return undefined;
-    const extension = await extensionOf(job.store, parent, cut, fromOffset, terms);
-    // Damage to records that only the store has cannot be repaired, and must not stop the backup of new records.
-    if (hasAllRecords && check !== 'none') await checkObjects(job, extension.base, check);
-    return await sourceOf(job, extension, cut.endOffset);
-  } catch (error) {
-    if (!(error instanceof BackupObjectError) || !hasAllRecords) throw error;
-    job.logger.error({ topic: log.topic, partition: log.partition, err: error }, 'saving the whole partition again');
-    return undefined;
+  const unusable = await unusableKeys(job, check, hasAllRecords);
+  // An unusable object whose records only the store had stays listed, so that an operator can put it back.
+  while (unusable.length === 0 || !hasAllRecords) {
+    const lostKeys = unusable.filter((key) => !key.endsWith('.data'));
+    try {
+      const parent = await parentWithout(job, id, lostKeys);
+      const keptEnd = await keptEndOf(job, parent);
+      if (hasAllRecords && wasCleaned(log) && needsNewCopy(job, parent, keptEnd)) return undefined;
+      return { ...(await sourceAfter(job, parent, keptEnd, cut.endOffset)), lostKeys };
+    } catch (error) {
+      if (!(error instanceof BackupObjectError) || unusable.includes(relativeKey(error.key))) throw error;
+      unusable.push(relativeKey(error.key));
+    }
   }
+  job.logger.error({ topic: log.topic, partition: log.partition, unusable }, 'saving the whole partition again');
+  return undefined;
 }
 
 /** The copy of a compacted log continues as a follower would, under the same condition (row 69). */
@@ -65,11 +84,25 @@ function needsNewCopy({ log, terms }: PartitionJob, parent: Manifest, fromOffset
   return hasMissedRemovals || hasDiverged || savedBytesOf(parent) > 2 * log.sizeBytes + blockBytesOf(terms);
 }
 
-async function checkObjects({ store, step }: PartitionJob, manifest: Manifest, check: SavedCheck): Promise<void> {
-  for await (const object of objectsOf(store, manifest)) {
-    await step('fetch', object.footerBytes + (check === 'records' ? object.sizeBytes : 0));
-    await (check === 'records' ? store.loadObject(manifest, object) : store.loadFooter(manifest, object));
+/** Checks and repairs the listed objects of the parent, and after `resume` all that have local records. */
+async function unusableKeys(job: PartitionJob, check: SavedCheck, needsOnlyFirst: boolean): Promise<string[]> {
+  const { log, cut, care } = job;
+  if (care === undefined || (check === 'none' && care.listedKeys.length === 0)) return [];
+  const [isListed, isLocal] = [leadingTo(cut, care.listedKeys), between(log.logStartOffset, cut.endOffset)];
+  const scope: Check = {
+    store: job.store,
+    pace: (bytes) => job.step('fetch', bytes),
+    isWanted: (entry) => isListed(entry) || (check !== 'none' && isLocal(entry)),
+    content: check === 'footers' ? [0, 0] : undefined,
+    repair: care.repair,
+  };
+  const keys: string[] = [];
+  for await (const { key } of damageOf({ ...cut, topic: log.topic, manifest: job.parent }, scope)) {
+    keys.push(key);
+    if (needsOnlyFirst) break;
+    care.suspect(key);
   }
+  return keys;
 }
 
 async function writeObjects(job: PartitionJob, source: Source, shouldStop: () => boolean): Promise<Manifest> {

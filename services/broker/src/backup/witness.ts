@@ -4,12 +4,21 @@ import type { backupRound } from '@naru/rpc';
 import { forEachConcurrently } from '../log/concurrently.ts';
 import type { CompactedCopy, Comparison } from './compacted-digest.ts';
 import { hashOf } from './core/document.ts';
-import { commonEnd, type Extension, extensionOf, wholeCopy } from './core/extension.ts';
+import { wholeCopy } from './core/extension.ts';
 import type { Abort } from './core/footer.ts';
 import { type DataObject, encodeManifest } from './core/manifest.ts';
 import { ManifestBuilder } from './core/manifest-builder.ts';
 import { between, objectsOf, type PackedManifest } from './core/pages.ts';
-import { type PartitionJob, packed, type Source, sourceOf, wasCleaned } from './partition-job.ts';
+import {
+  keptEndOf,
+  type PartitionJob,
+  packed,
+  type Source,
+  sourceAfter,
+  sourceOf,
+  wasCleaned,
+} from './partition-job.ts';
+import { parentWithout } from './rebuilt-parent.ts';
 import { summaryOf } from './upload.ts';
 
 /** `haveSameValues`, within the broker's limit on memory. */
@@ -41,8 +50,7 @@ export async function witness(
   const { store, cut, log } = job;
   if (upload.manifest === undefined) throw new Error('the upload has no manifest');
   const stored = await store.loadManifest(cut, upload.manifest);
-  const extension = await expectedExtension(job, upload);
-  const source = await sourceOf(job, extension, Math.min(stored.endOffset, cut.endOffset));
+  const source = await expectedSource(job, upload, Math.min(stored.endOffset, cut.endOffset));
   const own = await derive(job, source);
   const added = (): AsyncIterable<DataObject> => objectsOf(store, stored, between(source.base.endOffset));
   const confirm = async (derived: Derived): Promise<backupRound.Upload> => {
@@ -63,8 +71,8 @@ export async function witness(
   if (!upload.isCompacted && !wasCleaned(log)) throw new ReplicasDiffer();
 
   // Replicas compact their logs independently, so only their latest values must agree.
-  const countsTombstones = extension.fromOffset > cut.startOffset;
-  if (stored.endOffset !== cut.endOffset || (countsTombstones && log.removedBelow > extension.fromOffset)) {
+  const countsTombstones = source.fromOffset > cut.startOffset;
+  if (stored.endOffset !== cut.endOffset || (countsTombstones && log.removedBelow > source.fromOffset)) {
     throw new Error('the compacted log must be copied whole');
   }
   const read = async function* (): AsyncGenerator<Uint8Array> {
@@ -73,7 +81,7 @@ export async function witness(
       yield (await store.loadObject(cut, object)).batches;
     }
   };
-  const copy = await derive(job, { base: source.base, read });
+  const copy = await derive(job, { ...source, read });
   if (copy.hash !== upload.manifest.hash || !isDeepStrictEqual(own.manifest.open, stored.open))
     throw new ReplicasDiffer();
   const stableOffset = stored.open[0]?.firstOffset ?? stored.endOffset;
@@ -83,12 +91,10 @@ export async function witness(
   return confirm(copy);
 }
 
-async function expectedExtension(job: PartitionJob, { isWhole }: backupRound.Upload): Promise<Extension> {
-  const { log, cut } = job;
-  if (isWhole || job.parent === undefined) return wholeCopy(cut);
-  const parent = await job.store.loadManifest(cut, job.parent);
-  const fromOffset = await commonEnd(job.store, parent, cut, log.logStartOffset, log.leaderEpochs.entries);
-  return extensionOf(job.store, parent, cut, fromOffset, job.terms);
+async function expectedSource(job: PartitionJob, upload: backupRound.Upload, endOffset: number): Promise<Source> {
+  if (upload.isWhole || job.parent === undefined) return sourceOf(job, wholeCopy(job.cut), endOffset);
+  const parent = await parentWithout(job, job.parent, upload.lostKeys);
+  return sourceAfter(job, parent, await keptEndOf(job, parent), endOffset);
 }
 
 async function derive(job: PartitionJob, { base, read }: Source): Promise<Derived> {

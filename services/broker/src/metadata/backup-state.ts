@@ -59,6 +59,44 @@ export interface BackupState {
   readonly formatRound?: number | undefined;
   /** The key after which the search for unnamed objects continues. */
   readonly sweptKey?: string | undefined;
+  /** Objects of the committed point that no replica could upload again. Never empty. */
+  readonly damage?: readonly (Damage & { readonly foundRound: number })[] | undefined;
+  /** The complete points from this round on may name an unusable object. */
+  readonly damagedRound?: number | undefined;
+  /** Where the two passes of `StoreScrubber` continue. */
+  readonly contentPass?: ScrubPosition | undefined;
+  readonly presencePass?: ScrubPosition | undefined;
+}
+
+/** An unusable manifest, page or data object, with the retained offsets that depend on it. */
+export interface Damage {
+  /** Below the id of the backup. */
+  readonly key: string;
+  /** That of `BackupObjectError`. */
+  readonly code: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly fromOffset: number;
+  readonly endOffset: number;
+}
+
+export interface ScrubPosition {
+  /** A `partitionKey`. */
+  readonly partition: string;
+  readonly offset: number;
+}
+
+/** The unusable objects of a partition that this round tries to replace. Unless `isEasy`, the pauses double. */
+export function keysToReplace(
+  { damage = [], round, check }: BackupState,
+  name: Pick<Damage, 'topic' | 'partition'>,
+  isEasy = false,
+): string[] {
+  return damage
+    .filter(({ topic, partition }) => topic === name.topic && partition === name.partition)
+    .flatMap(({ key, foundRound }) =>
+      isEasy || check !== 'none' || Number.isInteger(Math.log2(round - foundRound)) ? key : [],
+    );
 }
 
 export function isExcluded({ excluded }: Pick<BackupState, 'excluded'>, topic: string): boolean {
@@ -112,13 +150,35 @@ export function encodeBackupState(state: BackupState): Uint8Array {
     page_entries: state.pageEntries,
     format_round: state.formatRound,
     swept_key: state.sweptKey,
+    damage: state.damage?.map(({ fromOffset: from, endOffset: end, foundRound: found, ...names }) => ({
+      ...names,
+      from,
+      end,
+      found,
+    })),
+    damaged_round: state.damagedRound,
+    content_pass: state.contentPass,
+    presence_pass: state.presencePass,
   });
 }
 
 export function decodeBackupState(path: string, data: Uint8Array): BackupState {
   const fields = ZnodeFields.parse(path, data);
   fields.version(1);
-  const long = (name: string): number => fields.integer(name, 0, Number.MAX_SAFE_INTEGER);
+  const long = (name: string, of = fields): number => of.integer(name, 0, Number.MAX_SAFE_INTEGER);
+  const position = (name: string): ScrubPosition | undefined =>
+    fields.has(name)
+      ? { partition: fields.object(name).text('partition'), offset: long('offset', fields.object(name)) }
+      : undefined;
+  const damage = (fields.has('damage') ? fields.objects('damage') : []).map((each) => ({
+    key: each.text('key'),
+    code: each.text('code'),
+    topic: each.text('topic'),
+    partition: each.integer('partition'),
+    fromOffset: long('from', each),
+    endOffset: long('end', each),
+    foundRound: long('found', each),
+  }));
   const complete = fields.optionalText('complete_point');
   return {
     isEnabled: fields.flag('enabled'),
@@ -150,5 +210,9 @@ export function decodeBackupState(path: string, data: Uint8Array): BackupState {
     pageEntries: fields.has('page_entries') ? fields.integer('page_entries', 2) : undefined,
     formatRound: fields.has('format_round') ? long('format_round') : undefined,
     sweptKey: fields.optionalText('swept_key'),
+    damage: damage.length > 0 ? damage : undefined,
+    damagedRound: fields.has('damaged_round') ? long('damaged_round') : undefined,
+    contentPass: position('content_pass'),
+    presencePass: position('presence_pass'),
   };
 }

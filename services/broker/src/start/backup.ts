@@ -5,11 +5,14 @@ import { BackupAdministration } from '../backup/administration.ts';
 import { type BackupContext, problemOf } from '../backup/backup-context.ts';
 import { BackupZnode } from '../backup/backup-znode.ts';
 import { BackupStore } from '../backup/core/backup-store.ts';
+import { ObjectRepair } from '../backup/object-repair.ts';
 import { Participant } from '../backup/participant.ts';
 import { probe } from '../backup/probe.ts';
 import { Runner } from '../backup/runner.ts';
-import { ageOf, overdueText, suspendedText } from '../backup/status.ts';
+import { ageOf, damageText, overdueText, suspendedText } from '../backup/status.ts';
+import { StoreScrubber } from '../backup/store-scrubber.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
+import type { StoreUpkeep } from '../replication/tiering/saved-logs.ts';
 import { interBrokerEntry } from '../requests/authorization/inter-broker-acl.ts';
 import { smallCost } from '../requests/limits/request-costs.ts';
 import type { UnaryEntry } from '../requests/unary-entry.ts';
@@ -21,6 +24,7 @@ import type { Replication } from './replication.ts';
 export interface Backup {
   readonly admin: BackupAdministration;
   readonly runner: Runner;
+  readonly upkeep: StoreUpkeep;
   /** The store that `/backup` names, also while the backup is suspended or disabled. */
   store(): BackupStore | undefined;
   /** The calls of other brokers. */
@@ -58,9 +62,11 @@ export function prepareBackup(
     copy: new RateLimit(runtime, () => dynamic.get('remote.log.manager.copy.max.bytes.per.second')),
     fetch: replication.saved.rate,
   };
-  const { replicas, gate } = replication;
-  const participant = new Participant({ ...context, replicas, delay: gate.start.delay, rates });
-  const runner = new Runner(context);
+  const { replicas, gate, saved } = replication;
+  const participant = new Participant({ ...context, replicas, saved, delay: gate.start.delay, rates });
+  const repairs = new ObjectRepair(context, rates);
+  const scrubber = new StoreScrubber(context, rates.fetch);
+  const runner = new Runner(context, scrubber);
   broker.parts.started('backup', () => {
     stopping.abort();
     participant.close();
@@ -70,6 +76,7 @@ export function prepareBackup(
   const backup: Backup = {
     admin: new BackupAdministration(context),
     runner,
+    upkeep: { repair: (...what) => repairs.repair(...what), suspect: (key) => scrubber.suspect(key) },
     store: () => publisher.image.backup && context.storeOf(publisher.image.backup),
     table: (authorizer) => [
       entryOf(authorizer, peerMethods.probeBackup, (request) => probe(context, request)),
@@ -77,6 +84,7 @@ export function prepareBackup(
       entryOf(authorizer, peerMethods.holdCut, (request) => participant.hold(request)),
       entryOf(authorizer, peerMethods.releaseCut, (request) => participant.release(request)),
       entryOf(authorizer, peerMethods.savePartition, (request) => participant.save(request)),
+      entryOf(authorizer, peerMethods.repairObject, (request) => participant.repair(request)),
     ],
   };
   broker.late.backup = backup;
@@ -108,6 +116,7 @@ function observe(
   const nowMs = (): number => runtime.clock.wallMs();
   health.conditions.watch('backup-overdue', { trouble: () => overdueText(publisher.image, nowMs) });
   health.conditions.watch('backup-suspended', { trouble: () => suspendedText(publisher.image) });
+  health.conditions.watch('backup-damaged', { trouble: () => damageText(publisher.image.backup) });
   health.conditions.watch('backup-impaired', {
     trouble: () => (publisher.image.backup?.isEnabled ? (participant.problem ?? runner.expiryProblem) : undefined),
   });

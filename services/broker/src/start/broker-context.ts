@@ -15,6 +15,7 @@ import type { CheckedClock } from '../replication/checked-clock.ts';
 import type { CleanupWitnesses } from '../replication/removal/cleanup-witnesses.ts';
 import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { StoreUpkeep } from '../replication/tiering/saved-logs.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { ShareLeader } from '../shares/share-leader.ts';
 import type { CoordinatorAccess } from './coordinator-runtime.ts';
@@ -44,7 +45,7 @@ export interface BrokerContext extends CoordinatorAccess {
     replicas?: ReplicaManager;
     membership?: ClusterMembership;
     publisher?: MetadataPublisher;
-    backup?: { readonly admin: BackupAdministration; store(): BackupStore | undefined };
+    backup?: { readonly admin: BackupAdministration; readonly upkeep: StoreUpkeep; store(): BackupStore | undefined };
     shares?: ShareLeader;
   };
 }

@@ -31,6 +31,10 @@ export function openRemoteReader(
       if (store === undefined) throw new ObjectStoreError('no-store', 'the metadata names no backup');
       return store;
     },
+    upkeep: {
+      repair: async (...what) => (await late.backup?.upkeep.repair(...what)) ?? false,
+      suspect: (key) => late.backup?.upkeep.suspect(key),
+    },
   });
   const { saved } = reader;
   metrics.total(

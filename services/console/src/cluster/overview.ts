@@ -60,7 +60,7 @@ const pages: Readonly<Record<string, string>> = {
 };
 
 /** Every broker reports these, and the page shows them once. */
-const ofWholeCluster = ['backup-overdue', 'backup-suspended'];
+const ofWholeCluster = ['backup-overdue', 'backup-suspended', 'backup-damaged'];
 
 /** A healthy application rejects bad input. */
 const routine = ['jobs-discarded'];

@@ -71,10 +71,10 @@ export class DirectoryBackend implements StoreBackend {
     });
   }
 
-  list(prefix: string, token: string | undefined, signal: AbortSignal): Promise<ListingPage> {
+  list(prefix: string, token: string | undefined, signal: AbortSignal, afterKey = ''): Promise<ListingPage> {
     return request(signal, async () => {
       const objects: ListedObject[] = [];
-      for await (const object of this.#walk(prefix, token ?? '')) {
+      for await (const object of this.#walk(prefix, token ?? afterKey)) {
         if (objects.push(object) === pageSize) break;
       }
       await this.#requireMarker();

@@ -51,8 +51,18 @@ export class S3Backend implements StoreBackend {
     });
   }
 
-  async list(prefix: string, token: string | undefined, abortSignal: AbortSignal): Promise<ListingPage> {
-    const request = { Bucket: this.#location.bucket, Prefix: this.#prefix + prefix, ContinuationToken: token };
+  async list(
+    prefix: string,
+    token: string | undefined,
+    abortSignal: AbortSignal,
+    afterKey?: string,
+  ): Promise<ListingPage> {
+    const request = {
+      Bucket: this.#location.bucket,
+      Prefix: this.#prefix + prefix,
+      ContinuationToken: token,
+      StartAfter: token === undefined && afterKey ? this.#prefix + afterKey : undefined,
+    };
     const page = await this.#call('s3:ListBucket', (client) => client.listObjectsV2(request, { abortSignal }));
     const { Contents = [], IsTruncated, NextContinuationToken } = page;
     // The library reads any web page as an empty listing.

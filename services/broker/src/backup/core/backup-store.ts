@@ -1,9 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
-import { type ByteRange, isObjectStoreError, type ObjectStore } from '@naru/runtime';
+import { type ByteRange, isObjectStoreError, type ListedObject, type ObjectStore } from '@naru/runtime';
 import { BackupObjectError, decodeDocument, encodeDocument, hashOf, type ObjectId } from './document.ts';
 import { type Block, decodeFooter, type Footer } from './footer.ts';
-import { entryKey, type ListedPoint, objectKey, padded, parsePointName, pointsFolder } from './keys.ts';
+import {
+  entryKey,
+  type ListedPoint,
+  objectKey,
+  padded,
+  parsePointName,
+  partitionsFolder,
+  pointsFolder,
+} from './keys.ts';
 import {
   type DataObject,
   decodeManifest,
@@ -95,7 +103,8 @@ export class BackupStore {
 
   async loadFooter(partition: PartitionId, object: DataObject): Promise<Footer> {
     const key = this.#keyOf(objectKey(partition, object, 'data'));
-    const bytes = await this.#get(key, { start: object.sizeBytes, length: object.footerBytes });
+    // One more byte shows an object that is too long.
+    const bytes = await this.#get(key, { start: object.sizeBytes, length: object.footerBytes + 1 });
     return decodeFooter(key, verified(key, bytes, object));
   }
 
@@ -132,6 +141,11 @@ export class BackupStore {
     verified(key, await this.#get(key), { hash });
   }
 
+  /** Unlike everything else, the result is not verified. */
+  read(key: string, range: ByteRange): Promise<Buffer> {
+    return this.#get(this.#keyOf(key), range);
+  }
+
   put(key: string, bytes: Uint8Array): Promise<void> {
     return this.#store.put(this.#keyOf(key), bytes);
   }
@@ -141,19 +155,26 @@ export class BackupStore {
   }
 
   async *list(prefix: string, afterKey = ''): AsyncGenerator<string> {
+    for await (const { key } of this.listSizes(prefix, afterKey)) yield key;
+  }
+
+  async *listSizes(prefix: string, afterKey: string): AsyncGenerator<ListedObject> {
     const after = this.#keyOf(afterKey);
-    for await (const { key } of this.#store.list(this.#keyOf(prefix)))
-      if (key > after) yield key.slice(this.id.length + 1);
+    for await (const listed of this.#store.list(this.#keyOf(prefix), afterKey ? after : undefined))
+      if (listed.key > after) yield { ...listed, key: listed.key.slice(this.id.length + 1) };
   }
 
   #keyOf(relative: string): string {
     return `${this.id}/${relative}`;
   }
 
-  async #get(key: string, range?: ByteRange): Promise<Uint8Array> {
+  async #get(key: string, range?: ByteRange): Promise<Buffer> {
     try {
       return await this.#store.get(key, range);
     } catch (error) {
+      // An archived point stays an error of the store, so that nothing passes over it.
+      if (isObjectStoreError(error, 'archived') && key.startsWith(this.#keyOf(partitionsFolder)))
+        throw new BackupObjectError('archived', key, error.message);
       const isMissing = isObjectStoreError(error, 'not-found');
       throw isMissing ? new BackupObjectError('missing', key, 'the store does not have it') : error;
     }

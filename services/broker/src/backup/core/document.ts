@@ -9,7 +9,7 @@ export const documentBytesMax = 256 * 1024 * 1024;
 /** An object that the backup names cannot be used. A store that cannot be reached throws its own errors instead. */
 export class BackupObjectError extends Error {
   override readonly name = 'BackupObjectError';
-  readonly code: 'missing' | 'damaged' | 'unsupported';
+  readonly code: 'missing' | 'archived' | 'damaged' | 'unsupported';
   readonly key: string;
 
   constructor(code: BackupObjectError['code'], key: string, reason: string) {

@@ -1,3 +1,4 @@
+import { unlessUnusable } from './document.ts';
 import { type DataObject, type EpochStart, isPage, type Manifest, type PartitionId } from './manifest.ts';
 import { type BuildTerms, blockBytesOf } from './manifest-builder.ts';
 import { between, holding, type PageSource, unpack } from './pages.ts';
@@ -64,7 +65,12 @@ export async function extensionOf(
   terms: BuildTerms,
 ): Promise<Extension> {
   const { startOffset } = cut;
-  const parent = await unpack(source, packed, holding(startOffset, fromOffset - 1));
+  // An unusable page at the start must not stop the backup of new records. It stays until all its records are deleted.
+  const parent = await unpack(
+    { loadPage: (id, page) => source.loadPage(id, page).catch(unlessUnusable) },
+    await unpack(source, packed, holding(fromOffset - 1)),
+    holding(startOffset),
+  );
   const entries = parent.entries.filter(between(startOffset, fromOffset));
   const [first] = entries;
   if (first === undefined || first.baseOffset > startOffset || fromOffset <= startOffset) return wholeCopy(cut);

@@ -7,6 +7,7 @@
  * partitions/TOPICID-PARTITION/ROUND-HASH.manifest
  * partitions/TOPICID-PARTITION/ROUND-HASH.page
  * partitions/TOPICID-PARTITION/ROUND-HASH.data
+ * quarantine/TOPICID-PARTITION/OFFSET-HASH.log
  * ```
  */
 import type { ObjectId } from './document.ts';
@@ -47,6 +48,10 @@ export function entryKey(partition: PartitionId, entry: Entry): string {
   return objectKey(partition, entry, entry.slice === undefined ? 'page' : 'manifest');
 }
 
+export function quarantineKey(partition: PartitionId, offset: number, hash: string): string {
+  return `quarantine/${partitionKey(partition)}/${offset}-${hash}.log`;
+}
+
 export function roundPrefix(partition: PartitionId, round: number): string {
   return `${partitionsFolder}${partitionKey(partition)}/${padded(round)}-`;
 }
@@ -56,6 +61,11 @@ export function parseObjectKey(key: string): { readonly partition: string; reado
   const [, partition, round] =
     /^partitions\/([\w-]+)\/(\d{10,15})-[\da-f]{32}\.(?:manifest|page|data)$/.exec(key) ?? [];
   return partition === undefined ? undefined : { partition, round: Number(round) };
+}
+
+/** Removes the id of the backup from the key of a partition's object, as errors name it. */
+export function relativeKey(key: string): string {
+  return key.slice(Math.max(0, key.indexOf(partitionsFolder)));
 }
 
 export function padded(round: number): string {

@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib';
-import { type BatchHeader, readMarker } from '@naru/record';
+import { type BatchHeader, batchesOf, readMarker } from '@naru/record';
 import { assert } from '@naru/runtime';
 import { hashOf } from './document.ts';
-import { type Abort, type Block, encodeFooter, type OpenTransaction } from './footer.ts';
+import { type Abort, type Block, encodeFooter, type Footer, type OpenTransaction } from './footer.ts';
 import type { DataObject, Entry, EpochStart, Manifest } from './manifest.ts';
 
 /** What the uploader and the witness must agree on besides the batches. */
@@ -94,18 +94,9 @@ export class ManifestBuilder {
     assert(this.#pendingBytes > 0, 'an object has batches');
     const aborts = this.#aborts;
     const footer = encodeFooter({ blocks: this.#blocks, aborts, openBefore: this.#openBefore });
-    const firstAborted = aborts.reduce((first, { firstOffset }) => Math.min(first, firstOffset), this.#endOffset);
-    const object: DataObject = {
-      round: this.#terms.round,
-      hash: hashOf(footer),
-      baseOffset: this.#entries.at(-1)?.endOffset ?? this.#base.endOffset,
-      endOffset: this.#endOffset,
-      sizeBytes: this.#pendingBytes,
-      footerBytes: footer.length,
-      maxTimestampMs: Math.max(...this.#blocks.map(({ maxTimestampMs }) => maxTimestampMs)),
-      savedMs: this.#terms.timeMs,
-      abortsFrom: aborts.length > 0 ? firstAborted : undefined,
-    };
+    const { round, timeMs: savedMs } = this.#terms;
+    const baseOffset = this.#entries.at(-1)?.endOffset ?? this.#base.endOffset;
+    const object = describeObject({ blocks: this.#blocks, aborts }, footer, { round, savedMs, baseOffset });
     this.#entries.push(object);
     this.#blocks = [];
     this.#aborts = [];
@@ -125,4 +116,35 @@ export class ManifestBuilder {
     this.#open.delete(producerId);
     if (outcome === 'abort') this.#aborts.push({ producerId, firstOffset: open.firstOffset, markerOffset: baseOffset });
   }
+}
+
+/** The entry of the object with this footer, whose stored form is `bytes`. */
+export function describeObject(
+  { blocks, aborts }: Pick<Footer, 'blocks' | 'aborts'>,
+  bytes: Uint8Array,
+  origin: Pick<DataObject, 'round' | 'savedMs' | 'baseOffset'>,
+): DataObject {
+  const { position = 0, sizeBytes = 0, endOffset = 0 } = blocks.at(-1) ?? {};
+  const firstAborted = aborts.reduce((first, { firstOffset }) => Math.min(first, firstOffset), endOffset);
+  return {
+    ...origin,
+    hash: hashOf(bytes),
+    endOffset,
+    sizeBytes: position + sizeBytes,
+    footerBytes: bytes.length,
+    maxTimestampMs: Math.max(...blocks.map(({ maxTimestampMs }) => maxTimestampMs)),
+    abortsFrom: aborts.length > 0 ? firstAborted : undefined,
+  };
+}
+
+/** Derives the footer of one object from its batches, with their epochs and the transactions that they leave open. */
+export function replay(
+  batches: Uint8Array,
+  open: readonly OpenTransaction[],
+  objectBytes = batches.length,
+): Pick<Manifest, 'epochs' | 'open'> & Pick<SealedObject, 'footer'> {
+  const base = { topicId: '', partition: 0, startOffset: 0, endOffset: 0, epochs: [], entries: [], open };
+  const builder = new ManifestBuilder(base, { round: 0, timeMs: 0, objectBytes });
+  for (const { header, bytes } of batchesOf(batches)) builder.add(header, bytes);
+  return { ...builder.seal(), ...builder.manifest };
 }

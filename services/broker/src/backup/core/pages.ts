@@ -67,15 +67,19 @@ export function holding(...offsets: readonly number[]): (entry: Entry) => boolea
   return ({ baseOffset, endOffset }) => offsets.some((offset) => baseOffset <= offset && offset < endOffset);
 }
 
-/** Returns an equivalent manifest in which the selected pages, at any depth, are replaced by their content. */
+/**
+ * Returns an equivalent manifest in which the selected pages, at any depth, are replaced by their content. A page for
+ * which the source returns undefined stays.
+ */
 export async function unpack(
-  source: PageSource,
+  source: { loadPage(partition: PartitionId, page: Page): Promise<PageContent | undefined> },
   manifest: Manifest,
   isSelected: (page: Page, manifest: Manifest) => boolean = () => true,
 ): Promise<Manifest> {
   const contents = new Map<Entry, PageContent>();
   for (const entry of manifest.entries) {
-    if (isPage(entry) && isSelected(entry, manifest)) contents.set(entry, await source.loadPage(manifest, entry));
+    const content = isPage(entry) && isSelected(entry, manifest) && (await source.loadPage(manifest, entry));
+    if (content) contents.set(entry, content);
   }
   if (contents.size === 0) return manifest;
   const entries = manifest.entries.flatMap((entry) => contents.get(entry)?.entries ?? entry);

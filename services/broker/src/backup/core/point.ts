@@ -33,6 +33,8 @@ export interface SavedPartition extends PartitionId {
   readonly manifest: ObjectId | undefined;
   /** In a partial point: the partition is not saved up to the cut. */
   readonly isBehind: boolean;
+  /** The records from this offset on were saved without a witness, and permit no removal. Usually undefined. */
+  readonly witnessedEnd?: number | undefined;
 }
 
 export interface SavedZnode {
@@ -59,6 +61,7 @@ export function encodePoint(point: Point): Uint8Array {
       size: saved.sizeBytes,
       manifest: saved.manifest && { round: saved.manifest.round, hash: saved.manifest.hash },
       behind: saved.isBehind || undefined,
+      witnessed_end: saved.witnessedEnd,
     })),
     // One character for each byte preserves any content, and leaves JSON readable.
     tree: point.tree.map(({ path, data }) => ({ path, data: Buffer.from(data).toString('latin1') })),
@@ -94,5 +97,6 @@ function decodePartition(fields: ZnodeFields): SavedPartition {
     sizeBytes: longOf(fields, 'size'),
     manifest: endOffset > startOffset ? objectIdOf(fields.object('manifest')) : undefined,
     isBehind: fields.flag('behind'),
+    ...(fields.has('witnessed_end') && { witnessedEnd: longOf(fields, 'witnessed_end') }),
   };
 }

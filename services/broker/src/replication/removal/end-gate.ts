@@ -56,7 +56,10 @@ export class EndGate {
     if (!(await this.#permits(log, followed, request))) return false;
     const end = Math.min(request.to, log.logEndOffset);
     const { isTiered, retained } = this.#context.acceptedStart(log);
-    const dispensable = isTiered && log.logStartOffset < end ? await this.#tier.dispensableEnd(log) : retained;
+    const saved = isTiered && log.logStartOffset < end ? await this.#tier.dispensableEnd(log) : undefined;
+    // The next response of the leader leads here again.
+    if (saved?.isPending) return false;
+    const dispensable = saved?.offset ?? retained;
     const recorded = Math.max(log.logStartOffset, permittedStart(end, dispensable));
     if (recorded < end) await this.#quarantine(log, recorded, followed);
     const reason = `the log of the leader starts at ${request.to}`;
@@ -67,7 +70,7 @@ export class EndGate {
 
   /** Empties an elected log that does not continue the remote records. See `requiredRestart`. Throws `StorageError`. */
   async restartAsLeader(log: PartitionLog, elected: FollowedLeader, offset: number): Promise<boolean> {
-    const from = Math.max(log.logStartOffset, await this.#tier.dispensableEnd(log));
+    const from = Math.max(log.logStartOffset, (await this.#tier.dispensableEnd(log)).offset);
     if (from < log.logEndOffset) await this.#quarantine(log, from, elected);
     const reason = `the elected log does not continue the records in the object store, which end at ${offset}`;
     const permit = this.#context.announce(log, log.logStartOffset, log.logEndOffset, reason);

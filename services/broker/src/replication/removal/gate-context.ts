@@ -71,14 +71,9 @@ export class GateContext {
     return start.isTiered || this.areRemovalsRecorded ? start : unlimited;
   }
 
-  /** @deprecated Use `acceptedStart(log).retained`. */
-  deletedBelow(log: LogName): number {
-    return this.acceptedStart(log).retained;
-  }
-
-  /** @deprecated Use `acceptedStart(log).localMax`. */
-  localStartMax(log: LogName): number {
-    return this.acceptedStart(log).localMax;
+  mayChangeState(log: LogName): boolean {
+    const [state, self] = [this.partitionOf(log)?.state, this.options.self()];
+    return state !== undefined && self !== undefined && mayRecordDeletion(state, self);
   }
 
   /** Tries once to record a removal in the current partition state, if this replica may do so. */

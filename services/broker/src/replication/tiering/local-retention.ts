@@ -106,7 +106,7 @@ export class LocalRetention {
     const { log } = partition;
     if (log.state.kind !== 'open' || this.#stopping.signal.aborted) return;
     if (!log.config['remote.storage.enable']) {
-      if (partition.isLeader && saved.stateOf(log)?.retainedFrom !== undefined) await gate.tier.disable(log);
+      if (partition.isLeader && saved.startOf(log).isTiered) await gate.tier.disable(log);
       return;
     }
     const { startOffset = 0, endOffset: savedEnd = 0 } = (await saved.summaryOf(log)) ?? {};
@@ -117,7 +117,7 @@ export class LocalRetention {
     const budget = budgetOf(log.disk, log.directory);
     const isShort = budget?.isShort || this.#hasImpairedReplica(partition);
     // After a restore or an unclean election, the local start itself is not recorded yet.
-    let wanted = saved.stateOf(log)?.retainedFrom === undefined ? 0 : log.logStartOffset;
+    let wanted = saved.startOf(log).isTiered ? log.logStartOffset : 0;
     if (!log.config['remote.log.copy.disable'] && !isSuspended()) {
       this.#rollIfDue(partition, isShort);
       wanted = Math.max(wanted, await this.#dueEnd(partition, savedEnd, isShort));
@@ -126,7 +126,7 @@ export class LocalRetention {
       if (backlog.checksOverdue && (await this.#dueEnd(partition, log.logEndOffset, isShort)) > savedEnd)
         backlog.isOverdue = true;
     }
-    if (wanted > (saved.stateOf(log)?.deletedBelow ?? 0)) await gate.tier.record(log, wanted);
+    if (wanted > (saved.stateOf(log)?.deletedBelow ?? 0)) await gate.tier.record(log, wanted, isShort);
     await gate.tier.remove(log, isShort);
   }
 

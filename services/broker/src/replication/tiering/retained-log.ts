@@ -3,6 +3,7 @@ import { between, holding, unpack } from '../../backup/core/pages.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { EpochEndOffset, FetchedBatches, TimestampOffset } from '../../log/log-types.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import { visibleStart } from '../../metadata/log-start.ts';
 import type { RemoteReader } from './remote-reader.ts';
 import { type SavedLogs, unlessUnreachable } from './saved-logs.ts';
 import { decidedEnd, lossyEpochOf, savedEpochEnd, savedEpochOf } from './tiering-rules.ts';
@@ -35,7 +36,7 @@ export class RetainedLog {
 
   /** The start that clients see if the local records begin at this offset. */
   startBefore(localStart: number): number {
-    return localStart === 0 ? 0 : Math.min(localStart, this.#saved.stateOf(this.#log)?.retainedFrom ?? localStart);
+    return localStart === 0 ? 0 : visibleStart(this.#saved.startOf(this.#log), localStart);
   }
 
   get undelivered(): UndeliveredReads {

@@ -17,6 +17,7 @@ import type { SavedPartition } from '../../backup/core/point.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { isExcluded } from '../../metadata/backup-state.ts';
+import { type LogStart, logStartOf } from '../../metadata/log-start.ts';
 import { type MetadataImage, topicById } from '../../metadata/metadata-image.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
 import { DownloadCache, failureMs } from './download-cache.ts';
@@ -28,7 +29,14 @@ export interface SavedLogsOptions {
   readonly bytesPerSecond: () => number;
   readonly image: () => MetadataImage;
   readonly store: () => BackupStore;
+  readonly upkeep: StoreUpkeep;
   readonly logger: Logger;
+}
+
+/** What the backup does about unusable objects. See `ObjectRepair` and `StoreScrubber`. */
+export interface StoreUpkeep {
+  repair(log: PartitionLog, manifest: Manifest, object: DataObject, mayQuarantine?: boolean): Promise<boolean>;
+  suspect(key: string): void;
 }
 
 interface Loaded<Content> {
@@ -53,6 +61,7 @@ export class SavedLogs implements PageSource {
   downloadedBytes = 0;
   /** The one limit on the downloads of consumers and of the backup. */
   readonly rate: RateLimit;
+  readonly upkeep: StoreUpkeep;
   readonly #downloads: Slots;
   readonly #documentLoads = new Slots(documentLoadsMax);
   /** Pages and footers, apart from the records, which would evict them all the time. */
@@ -65,6 +74,7 @@ export class SavedLogs implements PageSource {
   constructor(options: SavedLogsOptions) {
     const { runtime, bytesPerSecond } = options;
     this.#options = options;
+    this.upkeep = options.upkeep;
     this.rate = new RateLimit(runtime, bytesPerSecond);
     this.#downloads = new Slots(runtime.hasTinyLimits ? 2 : downloadsMax);
     const bytesMax = runtime.hasTinyLimits ? tinyIndexBytesMax : indexBytesMax;
@@ -73,6 +83,10 @@ export class SavedLogs implements PageSource {
 
   stateOf({ topicId, partition }: PartitionId): PartitionState | undefined {
     return topicById(this.#options.image(), topicId)?.partitions[partition]?.state;
+  }
+
+  startOf(log: PartitionId): LogStart {
+    return logStartOf(this.stateOf(log));
   }
 
   async summaryOf(log: PartitionLog): Promise<SavedPartition | undefined> {
@@ -119,10 +133,14 @@ export class SavedLogs implements PageSource {
     return this.#index(entryKey(partition, object), object.footerBytes, (store) => store.loadFooter(partition, object));
   }
 
+  /** The wait ends early only if the broker stops, and the next request then fails. */
+  pace(bytes: number): Promise<void> {
+    return this.rate.take(bytes, this.#options.signal).catch(() => {});
+  }
+
   download<Content>(bytes: number, read: (store: BackupStore) => Promise<Content>): Promise<Content> {
     return this.#downloads.run(async () => {
-      // The wait ends early only if the broker stops, and the request then fails.
-      await this.rate.take(bytes, this.#options.signal).catch(() => {});
+      await this.pace(bytes);
       const content = await this.request(read);
       this.downloadedBytes += bytes;
       return content;
@@ -137,6 +155,7 @@ export class SavedLogs implements PageSource {
     } catch (cause) {
       if (!(cause instanceof ObjectStoreError || cause instanceof BackupObjectError)) throw cause;
       this.failuresCount++;
+      if (cause instanceof BackupObjectError) this.upkeep.suspect(cause.key);
       if (runtime.clock.monotonicMs() - this.#warnedMs >= warningIntervalMs) {
         this.#warnedMs = runtime.clock.monotonicMs();
         logger.warn({ cause: cause.message }, 'could not read tiered records from the object store');

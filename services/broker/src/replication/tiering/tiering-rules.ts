@@ -4,7 +4,8 @@ import { between, holding, objectsOf, type PageSource, unpack } from '../../back
 import { type LogConfig, unlimited } from '../../log/log-config.ts';
 import type { EpochEndOffset } from '../../log/log-types.ts';
 import { isExpired, showsAge } from '../../log/retention.ts';
-import { type PartitionState, retainedStart } from '../../metadata/partition-state.ts';
+import { logStartOf } from '../../metadata/log-start.ts';
+import type { PartitionState } from '../../metadata/partition-state.ts';
 
 export interface LocalLog {
   readonly logStartOffset: number;
@@ -59,7 +60,7 @@ export function replaceableEnd(
   state: PartitionState | undefined,
   log: LocalLog,
 ): number {
-  if (manifest === undefined || manifest.startOffset > (retainedStart(state) ?? 0)) return 0;
+  if (manifest === undefined || manifest.startOffset > logStartOf(state).retained) return 0;
   return decidedEnd(manifest, state, log);
 }
 

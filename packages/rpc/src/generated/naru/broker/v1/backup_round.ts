@@ -96,6 +96,8 @@ export interface SavePartitionRequest {
     | undefined;
   /** The time of the cut. */
   timeMs: number;
+  /** The records of the parent from this offset on had no witness, and are uploaded again. */
+  redoFrom?: number | undefined;
 }
 
 export interface ManifestId {
@@ -112,11 +114,29 @@ export interface Upload {
   isWhole: boolean;
   /** The cleaner has changed the uploader's log. */
   isCompacted: boolean;
+  /** The records below this offset are those of the parent. */
+  keptEnd: number;
+  /** The manifest or the pages of the parent whose content was derived from the data objects. */
+  lostKeys: string[];
 }
 
 export interface SavePartitionResponse {
   /** Absent while the job is running. */
   upload: Upload | undefined;
+}
+
+export interface RepairObjectRequest {
+  topicId: string;
+  partition: number;
+  manifest:
+    | ManifestId
+    | undefined;
+  /** The object is the one with this offset in the manifest. */
+  offset: number;
+}
+
+export interface RepairObjectResponse {
+  isRepaired: boolean;
 }
 
 function createBaseProbeBackupRequest(): ProbeBackupRequest {
@@ -723,7 +743,16 @@ export const PartitionCut: MessageFns<PartitionCut> = {
 };
 
 function createBaseSavePartitionRequest(): SavePartitionRequest {
-  return { round: 0, job: 0, cut: undefined, parent: undefined, budgetMs: 0, upload: undefined, timeMs: 0 };
+  return {
+    round: 0,
+    job: 0,
+    cut: undefined,
+    parent: undefined,
+    budgetMs: 0,
+    upload: undefined,
+    timeMs: 0,
+    redoFrom: undefined,
+  };
 }
 
 export const SavePartitionRequest: MessageFns<SavePartitionRequest> = {
@@ -748,6 +777,9 @@ export const SavePartitionRequest: MessageFns<SavePartitionRequest> = {
     }
     if (message.timeMs !== 0) {
       writer.uint32(56).int64(message.timeMs);
+    }
+    if (message.redoFrom !== undefined) {
+      writer.uint32(64).int64(message.redoFrom);
     }
     return writer;
   },
@@ -821,6 +853,14 @@ export const SavePartitionRequest: MessageFns<SavePartitionRequest> = {
             message.timeMs = longToNumber(reader.int64());
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.redoFrom = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -892,7 +932,16 @@ export const ManifestId: MessageFns<ManifestId> = {
 };
 
 function createBaseUpload(): Upload {
-  return { manifest: undefined, endOffset: 0, lastEpoch: 0, sizeBytes: 0, isWhole: false, isCompacted: false };
+  return {
+    manifest: undefined,
+    endOffset: 0,
+    lastEpoch: 0,
+    sizeBytes: 0,
+    isWhole: false,
+    isCompacted: false,
+    keptEnd: 0,
+    lostKeys: [],
+  };
 }
 
 export const Upload: MessageFns<Upload> = {
@@ -914,6 +963,12 @@ export const Upload: MessageFns<Upload> = {
     }
     if (message.isCompacted !== false) {
       writer.uint32(48).bool(message.isCompacted);
+    }
+    if (message.keptEnd !== 0) {
+      writer.uint32(56).int64(message.keptEnd);
+    }
+    for (const v of message.lostKeys) {
+      writer.uint32(66).string(v!);
     }
     return writer;
   },
@@ -979,6 +1034,22 @@ export const Upload: MessageFns<Upload> = {
             message.isCompacted = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.keptEnd = longToNumber(reader.int64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.lostKeys.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1023,6 +1094,131 @@ export const SavePartitionResponse: MessageFns<SavePartitionResponse> = {
             }
 
             message.upload = Upload.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRepairObjectRequest(): RepairObjectRequest {
+  return { topicId: "", partition: 0, manifest: undefined, offset: 0 };
+}
+
+export const RepairObjectRequest: MessageFns<RepairObjectRequest> = {
+  encode(message: RepairObjectRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.topicId !== "") {
+      writer.uint32(10).string(message.topicId);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(16).int32(message.partition);
+    }
+    if (message.manifest !== undefined) {
+      ManifestId.encode(message.manifest, writer.uint32(26).fork()).join();
+    }
+    if (message.offset !== 0) {
+      writer.uint32(32).int64(message.offset);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RepairObjectRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRepairObjectRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.topicId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.partition = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.manifest = ManifestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.offset = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRepairObjectResponse(): RepairObjectResponse {
+  return { isRepaired: false };
+}
+
+export const RepairObjectResponse: MessageFns<RepairObjectResponse> = {
+  encode(message: RepairObjectResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.isRepaired !== false) {
+      writer.uint32(8).bool(message.isRepaired);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RepairObjectResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRepairObjectResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.isRepaired = reader.bool();
             continue;
           }
         }

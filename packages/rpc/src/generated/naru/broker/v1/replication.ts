@@ -16,6 +16,8 @@ import {
   ProbeBackupResponse,
   ReleaseCutRequest,
   ReleaseCutResponse,
+  RepairObjectRequest,
+  RepairObjectResponse,
   SavePartitionRequest,
   SavePartitionResponse,
 } from "./backup_round.ts";
@@ -2729,6 +2731,15 @@ export const PeerDefinition = {
       requestType: SavePartitionRequest as typeof SavePartitionRequest,
       requestStream: false,
       responseType: SavePartitionResponse as typeof SavePartitionResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** A replica uploads an unusable data object again. Brokers before release 0.6.0 do not implement it. */
+    repairObject: {
+      name: "RepairObject",
+      requestType: RepairObjectRequest as typeof RepairObjectRequest,
+      requestStream: false,
+      responseType: RepairObjectResponse as typeof RepairObjectResponse,
       responseStream: false,
       options: {},
     },

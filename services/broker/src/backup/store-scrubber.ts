@@ -1,0 +1,197 @@
+import { isDeepStrictEqual } from 'node:util';
+import { peerMethods } from '@naru/rpc';
+import { groupBy, type RateLimit, sleep } from '@naru/runtime';
+import type { BackupState, Damage, ScrubPosition } from '../metadata/backup-state.ts';
+import { supports } from '../metadata/features.ts';
+import { topicById } from '../metadata/metadata-image.ts';
+import type { BackupContext } from './backup-context.ts';
+import { entryKey, parseObjectKey, relativeKey } from './core/keys.ts';
+import { type Entry, isPage, partitionKey } from './core/manifest.ts';
+import { type Check, damageOf, leadingTo } from './core/object-check.ts';
+import type { SavedPartition } from './core/point.ts';
+import { activityOf, runnerOf } from './status.ts';
+import { probeTimeoutMs } from './timing.ts';
+
+/** `/backup` lists the latest findings. The next pass finds the others again. */
+const listedMax = 64;
+// A step reads this much, or one object and `bytesPerPartition` for each partition if that is more.
+const objectsMin = 64;
+const bytesMin = 16 * 1_048_576;
+const bytesPerPartition = 256 * 1024;
+const suspectPauseMs = 1_000;
+/** Between rounds, each listed object adds this much to the pause before all are read again. */
+const recheckMs = 5_000;
+
+/** One look at the committed point. */
+interface Visit {
+  readonly state: BackupState;
+  /** By `partitionKey`. */
+  readonly partitions: ReadonlyMap<string, SavedPartition>;
+  readonly mayRepair: boolean;
+  readonly found: Map<string, Damage>;
+}
+
+/**
+ * Finds the unusable objects of the committed point, and asks the replicas to upload them again. What stays unusable is
+ * listed in `/backup`, for the condition `backup-damaged`, for the next rounds and for expiry.
+ */
+export class StoreScrubber {
+  readonly #context: BackupContext;
+  readonly #rate: RateLimit;
+  readonly #suspects = new Set<string>();
+  #step: Promise<void> | undefined;
+
+  constructor(context: BackupContext, rate: RateLimit) {
+    this.#context = context;
+    this.#rate = rate;
+  }
+
+  /** Notices objects that an operator has put back, also while no rounds run. */
+  async watchListed(): Promise<void> {
+    const { publisher, brokerId, signal } = this.#context;
+    while (!signal.aborted) {
+      await publisher
+        .waitUntil(({ backup }) => backup?.isEnabled === true && backup.damage !== undefined)
+        .catch(() => {});
+      await this.#pause(recheckMs * Math.max(1, this.#listed.length));
+      const { image } = publisher;
+      if (runnerOf(image, image.backup?.runnerId ?? 0) === brokerId) await this.#visit(this.#listed, 'read');
+    }
+  }
+
+  /** Examines an object that this broker could not read. */
+  suspect(named: string): void {
+    const [key, suspects] = [relativeKey(named), this.#suspects];
+    if (!parseObjectKey(key) || suspects.has(key) || suspects.size >= listedMax || this.#listed.includes(key)) return;
+    if (suspects.add(key).size === 1) void this.#examineSuspects();
+  }
+
+  /** Continues the passes after a round. Never rejects. */
+  step(): Promise<void> {
+    this.#step ??= this.#visit(this.#listed, 'scrub').then(() => {
+      this.#step = undefined;
+    });
+    return this.#step;
+  }
+
+  get #listed(): string[] {
+    return this.#context.publisher.image.backup?.damage?.map(({ key }) => key) ?? [];
+  }
+
+  async #examineSuspects(): Promise<void> {
+    while (this.#suspects.size > 0) {
+      const keys = [...this.#suspects];
+      await this.#visit(keys, 'repair');
+      await this.#pause(suspectPauseMs);
+      for (const key of keys) this.#suspects.delete(key);
+    }
+  }
+
+  async #visit(keys: readonly string[], task: 'read' | 'repair' | 'scrub'): Promise<void> {
+    const { publisher, storeOf, znode, logger, signal } = this.#context;
+    const state = publisher.image.backup;
+    if (state?.point === undefined) return;
+    try {
+      const point = await storeOf(state).loadPoint(state.point);
+      const partitions = new Map(point.partitions.map((saved) => [partitionKey(saved), saved]));
+      const isActive = activityOf(publisher.image, state).state === 'active';
+      const visit: Visit = { state, partitions, mayRepair: isActive && task !== 'read', found: new Map() };
+      for (const [partition, own] of groupBy(keys, (key) => parseObjectKey(key)?.partition ?? '')) {
+        const saved = partitions.get(partition);
+        if (saved !== undefined) await this.#check(visit, saved, { isWanted: leadingTo(saved, own) });
+      }
+      const positions = task === 'scrub' && (await this.#scrub(visit));
+      // Objects are also missing if their point has expired in the meantime.
+      if (visit.found.size > 0) await storeOf(state).checkIsCurrent(state.point);
+      const change = (current = state): BackupState =>
+        current.enabledMs === state.enabledMs ? { ...withFindings(current, keys, visit), ...positions } : current;
+      if (!isDeepStrictEqual(change(publisher.image.backup), publisher.image.backup)) await znode.update(change);
+    } catch (err) {
+      if (!signal.aborted) logger.warn({ err }, 'could not check the objects of the backup');
+    }
+  }
+
+  /** Large objects make the pass over the content slow, so a second one looks only for missing and archived objects. */
+  async #scrub(visit: Visit): Promise<Partial<BackupState>> {
+    const { contentPass, presencePass } = visit.state;
+    const next = await this.#advance(visit, contentPass, true);
+    const hasReadAll = contentPass === undefined && next === undefined;
+    return {
+      contentPass: next,
+      presencePass: hasReadAll ? undefined : await this.#advance(visit, presencePass, false),
+    };
+  }
+
+  /** Returns where the pass continues, or undefined at its end. */
+  async #advance(visit: Visit, from: ScrubPosition | undefined, readsContent: boolean): Promise<typeof from> {
+    const { partitions } = visit;
+    let leftObjects = Math.max(this.#context.runtime.hasTinyLimits ? 8 : objectsMin, partitions.size);
+    let leftBytes = Math.max(bytesMin, bytesPerPartition * partitions.size);
+    let next: ScrubPosition | undefined;
+    for (const partition of [...partitions.keys()].filter((key) => key >= (from?.partition ?? '')).sort()) {
+      const isWanted = (entry: Entry): boolean => {
+        if (partition === from?.partition && entry.endOffset <= from.offset) return false;
+        // A witness has just found the objects of the latest round.
+        if (!isPage(entry) && entry.round === visit.state.endedRound) return false;
+        if (leftObjects <= 0 || leftBytes <= 0) next ??= { partition, offset: entry.baseOffset };
+        if (!isPage(entry)) leftObjects--;
+        if (!isPage(entry) && readsContent) leftBytes -= entry.sizeBytes;
+        return next === undefined;
+      };
+      const saved = partitions.get(partition) as SavedPartition;
+      await this.#check(visit, saved, { isWanted, content: readsContent ? undefined : [0, 0] });
+      if (next !== undefined) break;
+    }
+    return next;
+  }
+
+  async #check(visit: Visit, saved: SavedPartition, scope: Pick<Check, 'isWanted' | 'content'>): Promise<void> {
+    const { storeOf, signal } = this.#context;
+    const pace = (bytes: number): Promise<void> => this.#rate.take(bytes, signal);
+    const reading = { store: storeOf(visit.state), pace, repair: async () => false };
+    const repair: Check['repair'] = async (_, object) => {
+      const key = entryKey(saved, object);
+      if (!visit.mayRepair || visit.found.has(key)) return false;
+      await this.#askReplicas(saved, object.baseOffset);
+      // A replica may have written to a wrong store, so only this broker's own read counts.
+      for await (const left of damageOf(saved, { ...reading, isWanted: leadingTo(saved, [key]) }))
+        if (left.key === key) return false;
+      return true;
+    };
+    for await (const damage of damageOf(saved, { ...reading, ...scope, repair })) visit.found.set(damage.key, damage);
+  }
+
+  async #askReplicas({ topicId, partition, manifest }: SavedPartition, offset: number): Promise<void> {
+    const { publisher, peers, logger } = this.#context;
+    for (const id of topicById(publisher.image, topicId)?.partitions[partition]?.replicas ?? []) {
+      if (!supports(publisher.image.brokers.get(id)?.features, 'backup', 2)) continue;
+      const response = await peers
+        .call(id, peerMethods.repairObject, { topicId, partition, manifest, offset }, probeTimeoutMs)
+        .catch((err: unknown) => logger.debug({ err }, 'a replica could not repair an object of the backup'));
+      if (response?.isRepaired) return;
+    }
+  }
+
+  #pause(delayMs: number): Promise<void> {
+    return sleep(this.#context.runtime.timers, delayMs, this.#context.signal).catch(() => {});
+  }
+}
+
+function withFindings(current: BackupState, examined: readonly string[], visit: Visit): BackupState {
+  const { found, state, mayRepair } = visit;
+  const kept = current.damage?.filter(({ key }) => found.has(key) || !examined.includes(key)) ?? [];
+  const added = [...found.values()].filter(({ key }) => !kept.some((each) => each.key === key));
+  const damage = [...kept, ...added.map((each) => ({ ...each, foundRound: current.round }))].slice(-listedMax);
+  const rounds = damage.map(({ key }) => parseObjectKey(key)?.round ?? 0);
+  // The list may have dropped findings, and the complete points may have some that a partial one has replaced.
+  const isOver = damage.length === 0 && state.point === state.complete?.name;
+  if (!isOver && current.damagedRound !== undefined) rounds.push(current.damagedRound);
+  // A round can replace what no replica can write again. Only the first finding requests one, because each leads here.
+  const needsRound = mayRepair && current.damage === undefined && added.length > 0;
+  return {
+    ...current,
+    damage: damage.length > 0 ? damage : undefined,
+    damagedRound: rounds.length > 0 ? Math.min(...rounds) : undefined,
+    requestedRound: needsRound ? current.round + 1 : current.requestedRound,
+  };
+}
