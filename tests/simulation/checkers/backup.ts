@@ -87,7 +87,9 @@ export class BackupChecker {
   checkListedPoints(): CheckedPoint[] {
     const horizon = this.retained[0]?.round ?? 0;
     const keys = [...this.#objects.keys()].filter((key) => {
-      return (parsePointName(key.split('/')[2] ?? '')?.round ?? -1) >= horizon;
+      const name = key.split('/')[2] ?? '';
+      // A held point has the records of another history, and was checked against that one.
+      return (parsePointName(name)?.round ?? -1) >= horizon && !this.state?.held?.includes(name);
     });
     return keys.map((key) => checkPoint(key, this.#objects, this.#logs));
   }
