@@ -9,6 +9,7 @@ import { keepLogs } from '../logs.ts';
 import { type NodeKind, type Settings, writeProperties } from '../node-process.ts';
 import { freePortOffset } from '../ports.ts';
 import { launcher, Program } from '../processes.ts';
+import { Bucket, bucketEnvironment } from './bucket.ts';
 import { chunks, host, patienceMs, Retriable, retry, Wire } from './wire.ts';
 
 export interface ClusterOptions {
@@ -30,13 +31,14 @@ export interface Node {
 
 export const patiently = { timeoutMs: patienceMs };
 const ids = [1, 2, 3];
-/** Those of a local cluster with six brokers, of which the last three lend their ports to the secure listeners. */
+/** Those of a local cluster with six brokers, of which the last three lend their ports to TLS and the bucket. */
 const basePorts = {
   coordinator: 2181,
   peer: 2888,
   client: 9092,
   internal: 9093,
   secure: 9122,
+  bucket: 9123,
   brokerHttp: 9404,
   coordinatorHttp: 9405,
 };
@@ -50,6 +52,7 @@ export class DeployedCluster implements AsyncDisposable {
   readonly bootstrapServers: string;
   readonly wire: Wire;
   readonly client: Client;
+  readonly bucket: Bucket;
   isScraped = true;
   readonly #options: ClusterOptions;
   readonly #portOffset: number;
@@ -71,7 +74,9 @@ export class DeployedCluster implements AsyncDisposable {
       writeFileSync(join(directory, 'broker.pem'), certificate + key, { mode: 0o600 });
       writeFileSync(join(directory, 'port-offset'), String(await freePortOffset(6, 3)));
     }
-    return new DeployedCluster(directory, options);
+    const cluster = new DeployedCluster(directory, options);
+    await cluster.bucket.open();
+    return cluster;
   }
 
   private constructor(directory: string, options: ClusterOptions) {
@@ -86,11 +91,16 @@ export class DeployedCluster implements AsyncDisposable {
     this.bootstrapServers = this.ports.map((port) => `${host}:${port}`).join();
     this.wire = new Wire(this.ports);
     this.client = new Client({ bootstrapServers: this.bootstrapServers, clientId: 'aged', logger: false });
+    this.bucket = new Bucket(join(directory, 'bucket'), this.port('bucket', 1));
     this.#ended.promise.catch(() => {});
   }
 
   port(use: keyof typeof basePorts, id: number): number {
     return basePorts[use] + 10 * (id - 1) + this.#portOffset;
+  }
+
+  pidsOf(nodes: readonly Node[]): number[] {
+    return nodes.flatMap((node) => this.#running.get(node)?.child.pid ?? []);
   }
 
   /** Fails as soon as any node has ended by itself. */
@@ -157,6 +167,7 @@ export class DeployedCluster implements AsyncDisposable {
     clearInterval(this.#scrapes);
     this.wire[Symbol.dispose]();
     await this.stop('SIGKILL');
+    this.bucket[Symbol.dispose]();
     await this.client.close({ timeoutMs: 0 });
     keepLogs(this.directory);
     if (this.#options.directory === undefined) rmSync(this.directory, { recursive: true, force: true });
@@ -174,7 +185,7 @@ export class DeployedCluster implements AsyncDisposable {
     const file = writeProperties(join(directory, 'node.properties'), { ...common, ...own });
     const program = new Program(launcher('naru'), [kind, '--config', file], {
       cwd: directory,
-      env: { NODE_OPTIONS: `--max-old-space-size=${heapMiB} ${nodeOptions}` },
+      env: { ...bucketEnvironment, NODE_OPTIONS: `--max-old-space-size=${heapMiB} ${nodeOptions}` },
       logFile: join(directory, 'output.txt'),
     });
     this.#running.set(node, program);

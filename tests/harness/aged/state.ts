@@ -7,6 +7,7 @@ import { range } from '../expensive-requests.ts';
 import { waitUntil } from '../wait.ts';
 import { type DeployedCluster, patiently } from './cluster.ts';
 import { batchOf, commit, fetchOffsets, initProducer, type Offsets, produce, readValues } from './requests.ts';
+import { checkTiered, createTiered } from './tiered.ts';
 import { chunks, inParallel, patienceMs, retry } from './wire.ts';
 
 interface Kind {
@@ -196,8 +197,11 @@ const producers: Kind = {
   check: (cluster, size) => checkValues(cluster, 'producers', 24, namesOf('producer', 41_700 * size)),
 };
 
+const tiered: Kind[] =
+  process.env.NARU_AGED_TIERED === '0' ? [] : [{ name: 'tiered partitions', create: createTiered, check: checkTiered }];
+
 /** In the order of their creation. */
-const kinds: readonly Kind[] = [producers, segments, deadJobs, acls, transactionalIds, topics, groups];
+const kinds: readonly Kind[] = [producers, segments, deadJobs, acls, transactionalIds, topics, groups, ...tiered];
 
 /** Fills a new cluster. A `size` of 1 stands for a year. */
 export async function age(cluster: DeployedCluster, size: number): Promise<void> {
