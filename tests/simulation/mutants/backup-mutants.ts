@@ -93,7 +93,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'const isHeld = (): boolean => options.hold?.defers(this) ?? false;',
     wrong: 'const isHeld = (): boolean => false;',
     guard: 'row 102: B6',
-    known: { seed: backupSeedsBase + 2 },
+    known: { seed: backupSeedsBase + 1 },
   },
   {
     name: 'abort-decided-transactions',
