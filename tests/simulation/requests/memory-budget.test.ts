@@ -1,6 +1,6 @@
 import { Client } from '@naru/client';
 import { kafkaError } from '@naru/kafka-protocol';
-import { brokerMethods, groupMethods, type UnaryMethod } from '@naru/rpc';
+import { brokerMethods, groupMethods, shareMethods, type UnaryMethod } from '@naru/rpc';
 import { expect, test } from 'vitest';
 import { producerBatch } from '../../../services/broker/src/log/testing/producer-batches.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
@@ -60,7 +60,7 @@ async function start(settings: object = {}) {
     await cluster.sim.runFor(2_000);
   };
   const conditions = () => cluster.brokers.flatMap((broker) => broker.conditions.map(({ name }) => name));
-  return { cluster, client, admin, run, commit, transact, newGroup, newId, fill, addProducers, conditions };
+  return { cluster, client, admin, run, call, commit, transact, newGroup, newId, fill, addProducers, conditions };
 }
 
 test('new groups are refused while existing ones continue, also after a failover, until some are deleted', async () => {
@@ -120,6 +120,18 @@ test('on a full broker, a new producer and a coordinator wait until idle produce
   const { offset } = await run(existing.send({ topic, value: 'second' }));
   expect((await run(waiting)).offset).toBe(offset + 1n);
   await commit('billing');
+});
+
+test('a member keeps its subscription when a larger one does not fit', async () => {
+  const { call } = await start();
+  const method = shareMethods.shareGroupHeartbeat;
+  const member = { ...method.request.decode(new Uint8Array()), groupId: 'jobs', memberId: 'm' };
+  const subscribe = (memberEpoch: number, length: number) => {
+    const subscribedTopics = Array.from({ length }, (_, i) => idOf(i).padEnd(249, 'x'));
+    return call('__consumer_offsets', method, { ...member, memberEpoch, subscribedTopics });
+  };
+  const errors = [await subscribe(0, 1), await subscribe(1, 6_000), await subscribe(1, 1)];
+  expect(errors).toEqual(['NONE', 'COORDINATOR_LOAD_IN_PROGRESS', 'NONE']);
 });
 
 test('partitions that do not fit are refused, and a smaller topic is created', async () => {

@@ -23,6 +23,7 @@ const spreadShare = 0.05;
 const small = { roomShare: 1 / 64, bytesMax: 2 * 1_048_576 };
 /** A failover may use this share above `tight`, so only the rest of its state needs a reserve. */
 const failoverShare = 0.1;
+const fullMsMin = 45_000;
 const kinds = Object.keys(stateKinds) as StateKind[];
 
 /**
@@ -34,11 +35,11 @@ export class MemoryBudget {
   readonly owners = new Owners();
   neighbours: Neighbours = { failoverBytes: 0, fullest: undefined };
   refusalsCount = 0;
-  /** When this broker's own memory last caused a refusal. */
-  refusedMs = Number.NEGATIVE_INFINITY;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #heap: Heap | undefined;
   readonly #collections: { readonly kind: StateKind; readonly bytes: () => number }[] = [];
+  /** When this broker's own memory was last too short for a request. */
+  #tightMs = Number.NEGATIVE_INFINITY;
   #otherBytes = 0;
   /** The last measurement, and the state that was admitted since. */
   #usedBytes = 0;
@@ -81,9 +82,15 @@ export class MemoryBudget {
     return Math.max(0, this.neighbours.failoverBytes - failoverShare * this.limitBytes);
   }
 
+  /** The use hovers around its limit while a client keeps asking, and an alert must not end with each dip. */
+  get isFull(): boolean {
+    return this.share >= heapShares.filling && this.#clock.monotonicMs() - this.#tightMs < fullMsMin;
+  }
+
   update(): void {
     this.#heap?.refresh(this.share);
     this.#usedBytes = this.#stateBytes + this.#otherBytes;
+    if (this.share >= heapShares.tight) this.#tightMs = this.#clock.monotonicMs();
     for (const kind of kinds) this.owners.fit(kind, this.bytesOf(kind));
   }
 
@@ -114,7 +121,7 @@ export class MemoryBudget {
   }
 
   #refuse(kind: StateKind, otherNode: string | undefined): string {
-    if (otherNode === undefined) this.refusedMs = this.#clock.monotonicMs();
+    if (otherNode === undefined) this.#tightMs = this.#clock.monotonicMs();
     this.refusalsCount++;
     const cause = `The memory of ${otherNode ?? 'this broker'} has no room for more ${stateKinds[kind]} of this client.`;
     return `${cause} Reuse or delete the existing ones, or retry when they have expired. 'naru doctor' shows what fills it.`;

@@ -11,8 +11,6 @@ import type { BrokerContext } from './broker-context.ts';
 import type { ServingParts } from './requests.ts';
 
 const intervalsMs = { update: 500, walk: 5_000 };
-/** `memory-full` lasts this long after a refusal, because the use of memory hovers around its limit. */
-const refusingMs = 10_000;
 
 /** The budget exists before the logs are opened, because their recovery must stay within it. */
 export function openBudget(
@@ -70,16 +68,19 @@ export function watchMemory(context: BrokerContext, serving: Omit<ServingParts, 
   return neighbours;
 }
 
-function reportMemory({ runtime: { clock }, memory, logMemory, health, metrics }: BrokerContext): void {
-  const isFull = (): boolean => memory.share >= heapShares.tight || clock.monotonicMs() - memory.refusedMs < refusingMs;
+function reportMemory({ memory, logMemory, health, metrics }: BrokerContext): void {
   health.conditions.watch('memory-filling', {
     trouble: () =>
-      memory.share >= heapShares.filling && !isFull() ? `the memory is filling up: ${memory.describe()}` : undefined,
-    over: () => (isFull() ? 'the memory is now full' : undefined),
+      memory.share >= heapShares.filling && !memory.isFull
+        ? `the memory is filling up: ${memory.describe()}`
+        : undefined,
+    over: () => (memory.isFull ? 'the memory is now full' : undefined),
   });
   health.conditions.watch('memory-full', {
     trouble: () =>
-      isFull() ? `refusing the new state of the largest clients for lack of memory: ${memory.describe()}` : undefined,
+      memory.isFull
+        ? `refusing the new state of the largest clients for lack of memory: ${memory.describe()}`
+        : undefined,
   });
   for (const kind of [...(Object.keys(stateKinds) as StateKind[]), 'other' as const]) {
     metrics.gauge('naru_memory_state_bytes', 'Estimated memory of each kind of state', () => memory.bytesOf(kind), {

@@ -64,16 +64,28 @@ export const admitJoin: Admission<groups.JoinGroupRequest> = (deps, request, cal
 
 interface Heartbeat {
   readonly groupId: string;
+  readonly memberId: string;
   readonly memberEpoch: number;
   readonly subscribedTopics?: readonly string[] | undefined;
   /** The same field in Kafka's protocol. */
   readonly subscribedTopicNames?: readonly string[] | null;
 }
 
+/** An existing member is refused only a larger subscription. */
 export const admitMember: Admission<Heartbeat> = (deps, request, caller) => {
   const { groupId, memberEpoch, subscribedTopics = request.subscribedTopicNames } = request;
-  const found = memberEpoch === 0 ? deps.groups.coordinator.shardFor(groupId) : undefined;
+  const found = memberEpoch === 0 || subscribedTopics?.length ? deps.groups.coordinator.shardFor(groupId) : undefined;
   if (!found?.ok) return undefined;
+  if (memberEpoch !== 0) {
+    const { serverAssignedGroups, shareGroups } = found.shard;
+    const known =
+      serverAssignedGroups.get(groupId)?.state.members.get(request.memberId)?.metadata ??
+      shareGroups.get(groupId)?.state.members.get(request.memberId);
+    // The group stores a subscription without its repeated names.
+    const members =
+      known && memberEpoch > 0 ? bytesOf([...new Set(subscribedTopics)]) - bytesOf(known.subscribedTopicNames) : 0;
+    return whileLoading(deps.memory.admit(caller, { resource: groupId, bytes: { members } }));
+  }
   const bytes = { groups: newGroupBytes(found.shard, groupId), members: memberBytes(request) };
   for (const topic of (bytes.groups > 0 && subscribedTopics) || []) {
     bytes.members += (deps.admin.publisher.image.topics.get(topic)?.partitions.length ?? 0) * itemBytes.assignment;

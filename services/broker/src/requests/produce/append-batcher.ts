@@ -12,6 +12,8 @@ const combinedBytesMax = 64 * 1024;
  * request follows in later turns, so that other clients are served in between.
  */
 const turnBytesMax = 8 * 1024 * 1024;
+/** Small appends are slow too if each must open or create files. */
+const turnMsMax = 20;
 
 /** The validated batches of one request for one partition. */
 export interface Append {
@@ -77,9 +79,10 @@ export class AppendBatcher {
 
   #append(queued: Map<Partition, Append[]>, sinceMs: number): void {
     const stopwatch = new Stopwatch(this.#nowMs, sinceMs);
+    const endMs = this.#nowMs() + turnMsMax;
     let bytes = 0;
     for (const [partition, appends] of queued) {
-      if (bytes >= turnBytesMax) {
+      if (bytes >= turnBytesMax || (bytes > 0 && this.#nowMs() >= endMs)) {
         this.#postpone(partition, appends);
         continue;
       }
