@@ -52,6 +52,14 @@ test.each(harms)('records stay on the disks until their object is uploaded again
   expect(await read()).toEqual(range(0, 150).map(String));
 });
 
+test('a low limit on downloads does not keep saved records on the disks', async () => {
+  const brokerConfig = { 'remote.log.manager.fetch.max.bytes.per.second': '1' };
+  const { send, offload, localStarts } = await tieredWorld({}, { brokers: 1, brokerConfig });
+  await send(100);
+  await offload();
+  expect(localStarts()).toEqual([100]);
+});
+
 test('resume repairs a partition with remote records, and with it the earlier points', async () => {
   const world = await halfRemote();
   const { point } = world.state();

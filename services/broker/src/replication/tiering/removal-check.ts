@@ -53,10 +53,8 @@ export class RemovalCheck {
     const check: Omit<Check, 'store'> = {
       isWanted: between(from, to),
       content: [contentFrom, to],
-      pace: (bytes) => {
-        this.steps++;
-        return saved.pace(bytes);
-      },
+      // These reads follow the rate of the writes. A lower limit on downloads would fill the disk.
+      pace: async () => void this.steps++,
       repair: (manifest, object) =>
         saved.upkeep.repair(log, manifest, object, isDiskShort && this.#isListed(entryKey(log, object))),
     };

@@ -133,14 +133,10 @@ export class SavedLogs implements PageSource {
     return this.#index(entryKey(partition, object), object.footerBytes, (store) => store.loadFooter(partition, object));
   }
 
-  /** The wait ends early only if the broker stops, and the next request then fails. */
-  pace(bytes: number): Promise<void> {
-    return this.rate.take(bytes, this.#options.signal).catch(() => {});
-  }
-
   download<Content>(bytes: number, read: (store: BackupStore) => Promise<Content>): Promise<Content> {
     return this.#downloads.run(async () => {
-      await this.pace(bytes);
+      // The wait ends early only if the broker stops, and the request then fails.
+      await this.rate.take(bytes, this.#options.signal).catch(() => {});
       const content = await this.request(read);
       this.downloadedBytes += bytes;
       return content;
