@@ -1,5 +1,5 @@
 import type { backupRound } from '@naru/rpc';
-import { ObjectStoreError, type RateLimit, Slots, within, workersOf } from '@naru/runtime';
+import { longWorkOf, ObjectStoreError, type RateLimit, Slots, within, workersOf } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { type BackupState, checkOf, isRoundRunning, keysToReplace } from '../metadata/backup-state.ts';
 import { type LogStart, logStartOf } from '../metadata/log-start.ts';
@@ -11,6 +11,7 @@ import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { SavedLogs } from '../replication/tiering/saved-logs.ts';
 import type { BackupContext } from './backup-context.ts';
 import { haveSameValues } from './compacted-digest.ts';
+import { longStepBytes } from './core/backup-store.ts';
 import { BackupObjectError } from './core/document.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
 import { holding, objectsOf } from './core/pages.ts';
@@ -203,7 +204,7 @@ export class Participant {
 
   #jobOf(round: JoinedRound, request: backupRound.SavePartitionRequest): PartitionJob {
     const { cut, parent, timeMs, upload, redoFrom } = request;
-    const { replicas, saved, storeOf, logger, rates, signal } = this.#options;
+    const { replicas, saved, storeOf, logger, rates, runtime, signal } = this.#options;
     const { state } = this.#joined(round.state.round);
     const log = cut && replicas.partitionById(cut.topicId, cut.partition)?.log;
     if (cut === undefined || log === undefined) throw new Error('the broker has no replica of the partition');
@@ -228,6 +229,7 @@ export class Participant {
       logger,
       step: async (direction, bytes = 0) => {
         if (direction !== undefined) await rates[direction].take(bytes, signal);
+        else if (bytes >= longStepBytes) await longWorkOf(runtime).next();
         this.#joined(state.round).steps++;
       },
     };

@@ -127,11 +127,11 @@ export async function* readLog(
   endOffset: number,
 ): AsyncGenerator<Uint8Array> {
   for (let offset = fromOffset; offset < endOffset; ) {
-    await step();
     const read = await log.read(offset, readBytes, endOffset);
     if (read.kind === 'damaged') throw new Error(`the log is damaged at offset ${read.damage.offset}`);
     if (read.kind !== 'batches' || read.sizeBytes === 0) throw new Error(`the log no longer has offset ${offset}`);
     try {
+      await step(undefined, read.sizeBytes);
       yield* read.records;
     } finally {
       releaseAll(read.records);

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { peerMethods, RpcError, type UnaryMethod } from '@naru/rpc';
-import { type ObjectStore, ObjectStoreError, objectStoreOf, RateLimit } from '@naru/runtime';
+import { longWorkOf, type ObjectStore, ObjectStoreError, objectStoreOf, RateLimit } from '@naru/runtime';
 import { BackupAdministration } from '../backup/administration.ts';
 import { type BackupContext, problemOf } from '../backup/backup-context.ts';
 import { BackupZnode } from '../backup/backup-znode.ts';
@@ -54,7 +54,7 @@ export function prepareBackup(
       if (signal.aborted) throw new ObjectStoreError('unavailable', 'the broker is stopping');
       const store = stores.get(url) ?? objectStoreOf(runtime, url);
       stores.set(url, store);
-      return new BackupStore(store, id);
+      return new BackupStore(store, id, () => longWorkOf(runtime).next());
     },
     signal,
   };

@@ -29,6 +29,9 @@ import { decodePoint, type Point } from './point.ts';
 /** Has one marker for each backup, so that the backups of a store are found without listing their objects. */
 const markersFolder = 'backups/';
 
+/** Work on this many bytes gets a turn of the event loop to itself. */
+export const longStepBytes = 65_536;
+
 /** The verified content of a data object. */
 export interface LoadedObject {
   readonly footer: Footer;
@@ -49,8 +52,11 @@ export async function listBackups(store: ObjectStore): Promise<string[]> {
 export class BackupStore {
   readonly id: string;
   readonly #store: ObjectStore;
+  readonly #nextTurn: (() => Promise<void>) | undefined;
 
-  constructor(store: ObjectStore, id: string) {
+  /** With `nextTurn`, large manifests that arrive together are decoded in separate turns of the event loop. */
+  constructor(store: ObjectStore, id: string, nextTurn?: () => Promise<void>) {
+    this.#nextTurn = nextTurn;
     this.id = id;
     this.#store = store;
   }
@@ -81,13 +87,13 @@ export class BackupStore {
 
   async loadManifest(partition: PartitionId, id: ObjectId): Promise<Manifest> {
     const key = this.#keyOf(objectKey(partition, id, 'manifest'));
-    return decodeManifest(key, verified(key, await this.#get(key), id));
+    return decodeManifest(key, await this.#getManifest(key, id));
   }
 
   /** Like `loadManifest`, but the result is small in every format. It serves only to read records. */
   async loadOutline(partition: PartitionId, id: ObjectId): Promise<Manifest> {
     const key = this.#keyOf(objectKey(partition, id, 'manifest'));
-    const bytes = verified(key, await this.#get(key), id);
+    const bytes = await this.#getManifest(key, id);
     return outlineOf(decodeManifest(key, bytes), id, bytes);
   }
 
@@ -166,6 +172,12 @@ export class BackupStore {
 
   #keyOf(relative: string): string {
     return `${this.id}/${relative}`;
+  }
+
+  async #getManifest(key: string, id: ObjectId): Promise<Uint8Array> {
+    const bytes = await this.#get(key);
+    if (bytes.length >= longStepBytes) await this.#nextTurn?.();
+    return verified(key, bytes, id);
   }
 
   async #get(key: string, range?: ByteRange): Promise<Buffer> {
