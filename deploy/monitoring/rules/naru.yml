@@ -229,8 +229,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} {{ $labels.directory }} has {{ $value | humanizePercentage }} of its space left"
           description: >-
-            The broker rejects records when the disk is full. Lower retention.ms or retention.bytes of large
-            topics, reassign partitions to other brokers, or enlarge the disk.
+            The broker rejects records when the disk is full. Enlarge the disk, reassign partitions to other brokers,
+            or lower retention.ms or retention.bytes of large topics, which deletes their oldest records.
           runbook: docs/operations/alerts.md#narudiskfillsup
 
       - alert: NaruTopicFillsDisk
@@ -247,7 +247,7 @@ groups:
         annotations:
           summary: "{{ $labels.topic }} has grown by {{ $value | humanize }}B in 30 minutes on a broker that runs out of space"
           description: >-
-            Lower retention.ms or retention.bytes of this topic, or limit its producers with a quota. naru doctor names
+            Limit the producers of this topic with a quota, or lower its retention, which deletes records. naru doctor names
             the disk.
           runbook: docs/operations/alerts.md#narutopicfillsdisk
 

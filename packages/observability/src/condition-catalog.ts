@@ -88,7 +88,7 @@ const catalog = {
     over: 'the disk has free space again',
     why: 'Less than `log.dir.min.free.bytes` is free, or a write has failed for lack of space. The broker rejects records.',
     remedy:
-      'Free space: lower the retention of large topics, or enlarge the disk. Do not delete the files of a log. The broker needs no restart.',
+      'Free space: enlarge the disk, or lower the retention of large topics, which deletes their oldest records. Do not delete the files of a log. The broker needs no restart.',
     alerts: ['NaruNodeBlocked'],
     delaysMoves: true,
   },
@@ -96,7 +96,8 @@ const catalog = {
     of: ['broker'],
     severity: 'warning',
     why: 'Less than 15 % of the disk of a data directory is free, or its growth will fill it within four hours.',
-    remedy: 'Lower `retention.ms` or `retention.bytes` of large topics, run `naru rebalance`, or enlarge the disk.',
+    remedy:
+      'Enlarge the disk, run `naru rebalance`, or lower `retention.ms` or `retention.bytes` of large topics, which deletes their oldest records.',
     alerts: ['NaruDiskFillsUp', 'NaruTopicFillsDisk'],
   },
   'memory-filling': {
@@ -224,7 +225,7 @@ const catalog = {
     over: 'the backup is no longer suspended',
     why: 'The cluster saves no restore points, because it was restored or another cluster writes to its backup.',
     remedy:
-      'Make sure that no other cluster uses the backup, and run `naru backup resume`. Leave a rehearsal suspended.',
+      'Make sure that no other cluster uses the backup, and run `naru backup resume`. Otherwise `naru backup move` gives this cluster its own copy. Leave a rehearsal suspended.',
     alerts: ['NaruBackupOverdue'],
   },
   'backup-damaged': {

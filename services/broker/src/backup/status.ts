@@ -78,7 +78,8 @@ export function overdueText(image: MetadataImage, nowMs: () => number): string |
 export function suspendedText(image: MetadataImage): string | undefined {
   const activity = image.backup && activityOf(image, image.backup);
   if (activity?.state !== 'suspended') return undefined;
-  return `the backup is suspended, because ${activity.problem}; if no other cluster uses it, run 'naru backup resume'`;
+  const remedy = "if no other cluster uses it, run 'naru backup resume', and otherwise 'naru backup move'";
+  return `the backup is suspended, because ${activity.problem}; ${remedy}`;
 }
 
 /** The text of the condition `backup-damaged`. Like a `partitionProblem`, it names one topic, at its start. */

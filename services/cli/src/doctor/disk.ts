@@ -62,7 +62,7 @@ function nearlyFull(names: string, directory: string, state: string): Finding {
     severity: 'warning',
     what: `the disk of ${names} is nearly full: ${directory} has ${state}`,
     why: 'on a full disk, a broker rejects records, and a coordinator works only while its reserve lasts.',
-    remedy: 'lower retention.ms or retention.bytes of large topics, or enlarge the disk.',
+    remedy: 'enlarge the disk, or lower retention.ms or retention.bytes of large topics, which deletes records.',
   };
 }
 
