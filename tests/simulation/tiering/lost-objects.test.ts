@@ -53,11 +53,13 @@ test.each(harms)('records stay on the disks until their object is uploaded again
 });
 
 test('a low limit on downloads does not keep saved records on the disks', async () => {
-  const brokerConfig = { 'remote.log.manager.fetch.max.bytes.per.second': '1' };
-  const { send, offload, localStarts } = await tieredWorld({}, { brokers: 1, brokerConfig });
-  await send(100);
-  await offload();
-  expect(localStarts()).toEqual([100]);
+  const { sim, run, client, keepLocally, localStarts } = await halfRemote();
+  const set = { 'remote.log.manager.fetch.max.bytes.per.second': 1 };
+  const admin = client.admin();
+  await run(admin.incrementalAlterConfigs([{ resource: { type: 'broker', name: '' }, set }]).orThrow());
+  await keepLocally(0);
+  await sim.runFor(3_000);
+  expect(localStarts()).toEqual([150]);
 });
 
 test('resume repairs a partition with remote records, and with it the earlier points', async () => {
