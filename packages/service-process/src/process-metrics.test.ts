@@ -16,5 +16,6 @@ test('the measurements continue while the memory cannot be read for lack of a de
     load.stop();
   });
   await simulation.runFor(20_000);
+  expect(metrics.format()).toContain('jvm_memory_max_bytes{');
   expect(memoryUsage).toHaveBeenCalled();
 });

@@ -14,7 +14,7 @@ test('a transaction is late five minutes after the longest timeout, on the leade
   let nowMs = 0;
   const parts = {
     replicas: { hosted },
-    coordinator: { shards: [{ transactions: new Map([['shop', { status: 'prepare-abort' }]]) }] },
+    coordinator: { shards: [{ transactions: { size: 2, open: new Set(['shop']) } }] },
     sender: { leaderlessCount: 2 },
     clock: { wallMs: () => nowMs },
     timeoutMsMax: 15 * minuteMs,

@@ -2,6 +2,7 @@ import { silentLogger } from '@naru/observability';
 import { Deadlines, TurnEnd } from '@naru/runtime';
 import { LogWorld, topicId } from '../../log/testing/log-world.ts';
 import { permit } from '../../log/testing/permit.ts';
+import { logStartOf } from '../../metadata/log-start.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
 import { ReplicaTraffic } from '../../observability/traffic/topic-traffic.ts';
 import type { Registrations } from '../core/leader-state.ts';
@@ -63,7 +64,9 @@ export class ReplicaWorld extends LogWorld {
       turnEnd: this.turnEnd,
       isrWriter: { changeIsr: () => new Promise(() => {}) },
       gate: permissiveGate,
-      remote: { saved: { stateOf: (_) => undefined } } as PartitionOptions['remote'],
+      remote: {
+        saved: { stateOf: (_) => undefined, startOf: (_) => logStartOf(undefined) },
+      } as PartitionOptions['remote'],
       logger: silentLogger,
       traffic: new ReplicaTraffic(),
       onFollowerProgress: (flushed) => this.onFollowerProgress(flushed),

@@ -21,6 +21,7 @@ test.each([
       deadlines: { set: () => 0, clear: () => {} },
       clock: { wallMs: () => 1_000, monotonicMs: () => 0 },
       scheduler: { spend: () => {}, isSpent: false },
+      memory: { admit: () => undefined },
       decodeLimits: { batchBytesMax: 1_024, requestBytesMax: 1_024 },
       transactions: {
         join: async () => {

@@ -24,7 +24,12 @@ async function errorOf(version: number): Promise<number | undefined> {
   const { timers } = createSimulation({ seed: 1 }).addNode('b1').runtime;
   const publisher = new MetadataPublisher({ timers, logger: silentLogger });
   publisher.attach(cluster.admin);
-  const deps = { authorizer: everythingAllowed, admin: { publisher }, logger: silentLogger } as KafkaDependencies;
+  const deps = {
+    authorizer: everythingAllowed,
+    admin: { publisher },
+    memory: { noteClient: (_) => {} },
+    logger: silentLogger,
+  } as KafkaDependencies;
   const api = kafkaRegistry(deps).get(apis.metadata.key) as KafkaApi;
   const request: Partial<Request> = { topics: [{ name: 't', topicId: zeroUuid }], allowAutoTopicCreation: false };
   const response = await new Promise<Response>((resolve) => {
