@@ -133,6 +133,7 @@ test('a log stops rolling small segments while memory is tight, and a closed log
     return log.segmentsCount;
   };
   expect([segmentsAfter(budget.limitBytes), segmentsAfter(0), memory.producersCount]).toEqual([17, 47, 60]);
+  expect(memory.furtherSegmentsCount).toBe(46);
   await world.complete(log.close());
-  expect(memory.producersCount).toBe(0);
+  expect([memory.producersCount, memory.furtherSegmentsCount]).toEqual([0, 0]);
 });

@@ -28,6 +28,8 @@ export interface ProducerTimes {
 /** What the logs of a broker do to stay within its budget of memory. */
 export class LogMemory implements ProducerAccount {
   producersCount = 0;
+  /** The first segment of a log is counted with its partition. */
+  furtherSegmentsCount = 0;
   /** Producers that were removed before they had expired. */
   evictedCount = 0;
   readonly #budget: MemoryBudget;
@@ -37,6 +39,7 @@ export class LogMemory implements ProducerAccount {
     this.#budget = budget;
     this.#times = times;
     budget.count('producers', () => this.producersCount * itemBytes.producer);
+    budget.count('partitions', () => this.furtherSegmentsCount * itemBytes.segment);
   }
 
   get retryMs(): number {

@@ -112,7 +112,7 @@ export class PartitionLog {
     // The parts get only the fields that they need, because a broker can have tens of thousands of logs.
     const { disk, timers, logger, directory, onCheckpointDue } = options;
     this.#segments = new SegmentList(
-      { disk, timers, logger, directory, mark: recovered.compactionMark },
+      { disk, timers, logger, directory, mark: recovered.compactionMark, memory: options.memory },
       recovered.segments,
     );
     const health = new LogHealth(options, recovered.damage);

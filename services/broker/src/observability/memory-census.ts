@@ -1,6 +1,5 @@
 import type { Steps } from '@naru/runtime';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
-import type { LogManager } from '../log/log-manager.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
 import { bytesOf, itemBytes } from '../memory/sizes.ts';
 import { emptyImage, type MetadataImage, type TopicImage } from '../metadata/metadata-image.ts';
@@ -11,19 +10,17 @@ import type { TransactionCoordinator } from '../transactions/coordinator/transac
 export interface CountedParts {
   readonly brokerId: number;
   readonly image: () => MetadataImage;
-  readonly logs: LogManager;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly shares: ShareLeader;
 }
 
-/** Charges the collections of a broker to its budget of memory. `LogMemory` counts the producers. */
+/** Charges the collections of a broker to its budget of memory. `LogMemory` counts producers and segments. */
 export class MemoryCensus {
   readonly #parts: CountedParts;
   #counted = emptyImage;
   #topicsBytes = 0;
   #aclsBytes = 0;
-  #closedSegmentsCount = 0;
 
   constructor(budget: MemoryBudget, parts: CountedParts) {
     const { groups, transactions, shares } = parts;
@@ -32,7 +29,7 @@ export class MemoryCensus {
     budget.count('groups', () => sum(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
     budget.count('members', () => sum(groups.allShards, ({ committed }) => committed.footprint.membersBytes));
     budget.count('members', () => shares.partitionsCount * itemBytes.sharePartition);
-    budget.count('partitions', () => this.#topicsBytes + this.#closedSegmentsCount * itemBytes.segment);
+    budget.count('partitions', () => this.#topicsBytes);
     budget.count('settings', () => {
       const { users, clientQuotas, resourceConfigs } = this.#counted;
       return this.#aclsBytes + (users.size + clientQuotas.size + resourceConfigs.size) * itemBytes.setting;
@@ -65,12 +62,6 @@ export class MemoryCensus {
 
   /** Counts what does not report its own changes. */
   *countRest(): Steps {
-    let count = 0;
-    for (const { segmentsCount } of this.#parts.logs.logs) {
-      count += segmentsCount - 1;
-      yield;
-    }
-    this.#closedSegmentsCount = count;
     for (const shard of this.#parts.groups.shards) yield* shard.committed.footprint.settleJoins(shard.classicGroups);
   }
 

@@ -12,6 +12,8 @@ export interface SegmentListOptions {
   readonly logger: Logger;
   readonly directory: string;
   readonly mark: CompactionMark;
+  /** Counts the segments besides the first, for all logs of a broker. */
+  readonly memory?: { furtherSegmentsCount: number } | undefined;
 }
 
 /**
@@ -21,6 +23,7 @@ export interface SegmentListOptions {
 export class SegmentList {
   readonly #options: SegmentListOptions;
   readonly #segments: Segment[];
+  #memory: SegmentListOptions['memory'];
   /** Whether file names in the directory have changed since the directory was last synced. */
   #isDirectoryDirty = true;
   /** Deleted segments whose files are kept for readers, with the function that cancels their removal. */
@@ -29,6 +32,8 @@ export class SegmentList {
   constructor(options: SegmentListOptions, segments: readonly Segment[]) {
     this.#options = options;
     this.#segments = [...segments];
+    this.#memory = options.memory;
+    this.#charge(segments.length - 1);
   }
 
   get count(): number {
@@ -80,7 +85,7 @@ export class SegmentList {
     const segment = Segment.createNow(place, nowMs);
     const last = this.#segments.at(-1);
     if (last !== undefined) last.needsSeal = true;
-    this.#segments.push(segment);
+    this.#splice(this.count, 0, segment);
     this.#isDirectoryDirty = true;
   }
 
@@ -109,7 +114,7 @@ export class SegmentList {
 
   /** Removes the last segment first, each durably before the next, so that a crash leaves no gap. */
   async removeFrom(index: number): Promise<void> {
-    for (const segment of this.#segments.splice(index).reverse()) {
+    for (const segment of this.#splice(index, this.count).reverse()) {
       await segment.remove();
       await this.#syncDirectory();
     }
@@ -125,7 +130,7 @@ export class SegmentList {
   async deleteBelow(offset: number, delayMs: number): Promise<void> {
     const last = this.#segments.length - 1;
     const kept = this.#segments.findIndex((segment, i) => i === last || segment.nextOffset > offset);
-    for (const segment of this.#segments.splice(0, kept)) await this.#removeLater(segment, delayMs);
+    for (const segment of this.#splice(0, kept)) await this.#removeLater(segment, delayMs);
   }
 
   /** Returns all segments except the active segment. */
@@ -140,7 +145,7 @@ export class SegmentList {
       at >= 0 && old.every((segment, i) => this.#segments[at + i] === segment),
       'the segments of a swap are adjacent',
     );
-    this.#segments.splice(at, old.length, cleaned);
+    this.#splice(at, old.length, cleaned);
     for (const segment of old) this.#removeFilesLater(segment, delayMs);
   }
 
@@ -150,12 +155,24 @@ export class SegmentList {
   }
 
   async close(): Promise<void> {
+    this.#charge(1 - this.count);
+    this.#memory = undefined;
     for (const [segment, cancel] of this.#removals) {
       cancel();
       await segment.close();
     }
     this.#removals.clear();
     for (const segment of this.#segments) await segment.close();
+  }
+
+  #splice(index: number, count: number, ...added: Segment[]): Segment[] {
+    const removed = this.#segments.splice(index, count, ...added);
+    this.#charge(added.length - removed.length);
+    return removed;
+  }
+
+  #charge(count: number): void {
+    if (this.#memory !== undefined) this.#memory.furtherSegmentsCount += count;
   }
 
   async #removeLater(segment: Segment, delayMs: number): Promise<void> {
