@@ -76,3 +76,15 @@ test('state that was deleted no longer counts against its owner, and silent clie
   create({ clientId: 'later' });
   expect(budget.describe()).toContain('"later"');
 });
+
+test('the warning lasts while the use varies around its threshold', () => {
+  const budget = new MemoryBudget(100, { monotonicMs: () => 0 });
+  let bytes = 0;
+  budget.count('groups', () => bytes);
+  const warnsAt = (used: number): boolean => {
+    bytes = used;
+    budget.update();
+    return budget.isFilling;
+  };
+  expect([58, 61, 58, 54, 58].map(warnsAt)).toEqual([false, true, true, false, false]);
+});

@@ -23,6 +23,8 @@ const spreadShare = 0.05;
 const small = { roomShare: 1 / 64, bytesMax: 2 * 1_048_576 };
 /** A failover may use this share above `tight`, so only the rest of its state needs a reserve. */
 const failoverShare = 0.1;
+/** The measured heap varies by less than this share, so a warning does not end and begin with each collection. */
+const noiseShare = 0.05;
 const fullMsMin = 45_000;
 const kinds = Object.keys(stateKinds) as StateKind[];
 
@@ -35,6 +37,7 @@ export class MemoryBudget {
   readonly owners = new Owners();
   neighbours: Neighbours = { failoverBytes: 0, fullest: undefined };
   refusalsCount = 0;
+  isFilling = false;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #heap: Heap | undefined;
   readonly #collections: { readonly kind: StateKind; readonly bytes: () => number }[] = [];
@@ -90,6 +93,7 @@ export class MemoryBudget {
   update(): void {
     this.#heap?.refresh(this.share);
     this.#usedBytes = this.#stateBytes + this.#otherBytes;
+    this.isFilling = this.share >= heapShares.filling - (this.isFilling ? noiseShare : 0);
     if (this.share >= heapShares.tight) this.#tightMs = this.#clock.monotonicMs();
     for (const kind of kinds) this.owners.fit(kind, this.bytesOf(kind));
   }

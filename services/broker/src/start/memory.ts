@@ -70,10 +70,7 @@ export function watchMemory(context: BrokerContext, serving: Omit<ServingParts, 
 
 function reportMemory({ memory, logMemory, health, metrics }: BrokerContext): void {
   health.conditions.watch('memory-filling', {
-    trouble: () =>
-      memory.share >= heapShares.filling && !memory.isFull
-        ? `the memory is filling up: ${memory.describe()}`
-        : undefined,
+    trouble: () => (memory.isFilling && !memory.isFull ? `the memory is filling up: ${memory.describe()}` : undefined),
     over: () => (memory.isFull ? 'the memory is now full' : undefined),
   });
   health.conditions.watch('memory-full', {
