@@ -3,6 +3,7 @@
 import { batchesOf, batchLayout, computeBatchCrc } from '@naru/record';
 import { expect, test, vi } from 'vitest';
 import { PeerChannels } from '../../../services/broker/src/replication/peer-channels.ts';
+import { ReplicaComparison } from '../../../services/broker/src/replication/removal/replica-comparison.ts';
 import { Operator } from '../coordinators/operator.ts';
 
 const segment = '/data/t-0/00000000000000000000.log';
@@ -112,4 +113,19 @@ test('a pass compares all records with messages of less than 0.01 % of their siz
   }
   expect(records).toBe(3 * 12);
   expect(bytes).toBeLessThan((12 * 500_000) / 10_000);
+});
+
+test('a restarted follower compares only the last of many small segments', async () => {
+  const operator = await started([1, 2, 3], { 'log.roll.ms': 1 });
+  const { cluster } = operator;
+  for (let i = values.length; i < 40; i++) {
+    await cluster.sim.runFor(5);
+    await operator.send('t', `${i}`);
+  }
+  await cluster.sim.complete(cluster.closeBroker(2));
+  cluster.crashBroker(2);
+  using describe = vi.spyOn(ReplicaComparison.prototype, 'describe');
+  await cluster.restartBroker(2);
+  await cluster.sim.runUntil(() => cluster.isrOf('t', 0).includes(2));
+  expect(describe).toHaveBeenCalledWith(expect.objectContaining({ offset: 24, endOffset: 40 }));
 });

@@ -18,6 +18,8 @@ import type { GateContext, GateOptions } from './gate-context.ts';
 /** After a restart, about this much of the end of a log is compared, and the ends of this many leader epochs. */
 const tailBytes = 65_536;
 const epochsMax = 32;
+/** Each segment takes several operations of the disk to open, and a follower does not fetch meanwhile. */
+const segmentsMax = 16;
 /** The number of restarted logs that are compared at a time. */
 const comparisonsMax = 16;
 const timeoutMs = 2_000;
@@ -124,7 +126,8 @@ export class ReplicaComparison {
   async #endOf(log: PartitionLog): Promise<Sample | undefined> {
     const { logStartOffset, logEndOffset, sizeBytes, leaderEpochs } = log;
     const count = Math.ceil(((logEndOffset - logStartOffset) * tailBytes) / Math.max(tailBytes, sizeBytes));
-    const digest = await digestOf(log, logEndOffset - count, logEndOffset);
+    const from = Math.max(logEndOffset - count, log.segments.at(-segmentsMax)?.baseOffset ?? 0);
+    const digest = await digestOf(log, from, logEndOffset);
     const epochEnds = leaderEpochs.entries.slice(-epochsMax).map(({ startOffset }) => startOffset - 1);
     return digest === undefined || digest.isEmpty ? undefined : this.#sampleOf(log, digest, epochEnds);
   }
