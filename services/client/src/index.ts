@@ -102,7 +102,7 @@ export type { OauthBearerProvider } from './oauth-option.ts';
 export { murmur2, partitionForKey } from './producer/murmur2.ts';
 export { type PartitionFunction, type PartitionRequest, roundRobin } from './producer/partitioner.ts';
 export { Producer } from './producer/producer.ts';
-export type { CloseOptions, ProducerHealth } from './producer/producer-options.ts';
+export type { CloseOptions, ProducerHealth, SendOptions } from './producer/producer-options.ts';
 export type {
   HeadersInput,
   HeaderValue,

@@ -1,5 +1,17 @@
 import type { KafkaError } from '../errors.ts';
 
+/** Options of `send`. */
+export interface SendOptions {
+  /** Cancels the record while it is waiting for buffer memory or metadata. A later abort has no effect. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Time limit in milliseconds, after which the call throws a `TimeoutError`. Its `outcome` is `indefinite`, because
+   * the producer keeps trying to deliver the record. Only a record that is still waiting for buffer memory or metadata
+   * is cancelled, and has the outcome `definite`.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
 /** Options of `close`. */
 export interface CloseOptions {
   /**

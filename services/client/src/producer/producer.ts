@@ -1,5 +1,6 @@
 import { sleep } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
+import { callbackBinder } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PartitionInfo } from '../cluster/metadata.ts';
 import { compressionLevel, type ProducerConfig } from '../config.ts';
@@ -9,7 +10,7 @@ import type { Serializer } from '../serialization/serde.ts';
 import { checkOptions, checkPartitions, checkTopic, mustBe } from '../usage.ts';
 import { Accumulator } from './accumulator.ts';
 import type { PartitionFunction } from './partitioner.ts';
-import type { CloseOptions, ProducerHealth } from './producer-options.ts';
+import type { CloseOptions, ProducerHealth, SendOptions } from './producer-options.ts';
 import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
 import { RecordAdmission } from './record-admission.ts';
 import { recordStream } from './record-stream.ts';
@@ -53,6 +54,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   readonly #sender: Sender;
   /** Undefined without a `transactional.id`. */
   readonly #transactions: Transactions | undefined;
+  /** A callback would otherwise run in the context of the send that opened the connection. */
+  readonly #inCallerContext: (callback: SendCallback) => SendCallback = callbackBinder();
   #closed: Promise<void> | undefined;
 
   /** @internal Created by `Client.producer`. */
@@ -131,26 +134,11 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
    * have been written.
    */
   send(record: ProducerRecord<K, V>, callback: SendCallback): boolean;
-  /**
-   * Sends a record and resolves when it is acknowledged as `acks` requires. Aborting cancels a record that is still
-   * waiting for buffer memory or metadata.
-   */
-  send(record: ProducerRecord<K, V>, options?: { readonly signal?: AbortSignal }): Promise<RecordMetadata>;
-  send(
-    record: ProducerRecord<K, V>,
-    how?: SendCallback | { readonly signal?: AbortSignal },
-  ): boolean | Promise<RecordMetadata> {
-    if (typeof how === 'function') {
-      return this.#admission.offer(record, how);
-    }
-    return new Promise((resolve, reject) => {
-      const signal = how?.signal;
-      if (signal?.aborted) return reject(signal.reason);
-      const waiting = this.#admission.admit(record, (error, metadata) =>
-        error === null ? resolve(metadata as RecordMetadata) : reject(error),
-      );
-      if (waiting !== undefined && signal !== undefined) this.#queues.cancelOnAbort(waiting, signal, reject);
-    });
+  /** Sends a record and resolves when it is acknowledged as `acks` requires. `timeoutMs` limits the wait. */
+  send(record: ProducerRecord<K, V>, options?: SendOptions): Promise<RecordMetadata>;
+  send(record: ProducerRecord<K, V>, how?: SendCallback | SendOptions): boolean | Promise<RecordMetadata> {
+    if (typeof how === 'function') return this.#admission.offer(record, this.#inCallerContext(how));
+    return this.#admission.send(record, how);
   }
 
   /**
@@ -217,7 +205,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     const open = await transactions.begin(true);
     const transaction = new Transaction<K, V>({
       timeoutMs: this.#config['transaction.timeout.ms'],
-      send: (record, callback) => this.#admission.offer(record, callback, open),
+      offer: (record, callback) => this.#admission.offer(record, this.#inCallerContext(callback), open),
+      send: (record, options) => this.#admission.send(record, options, open),
       sendMany: (records) => open.include(this.#sendMany(records, open)),
       sendOffsets: (offsets, group) => this.#sendOffsets('sendOffsets', offsets, group, open),
       commit: () => transactions.commit(open),

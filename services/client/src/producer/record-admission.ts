@@ -2,9 +2,12 @@ import { batchHeaderBytes, type HeaderEntry, recordBytesMax } from '@naru/record
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ProducerConfig } from '../config.ts';
 import { channels } from '../diagnostics/channels.ts';
-import { IllegalStateError, RecordTooLargeError, SerializationError } from '../errors.ts';
+import { IllegalStateError, RecordTooLargeError, SerializationError, TimeoutError } from '../errors.ts';
 import type { Serializer } from '../serialization/serde.ts';
-import type { ProducerRecord } from './producer-record.ts';
+import { checkOptions } from '../usage.ts';
+import { IgnoredOptions } from './ignored-options.ts';
+import type { SendOptions } from './producer-options.ts';
+import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
 import { RecordEncoder } from './record-encoder.ts';
 import type { SendCallback } from './send-callback.ts';
 import { asSendError, type SendQueues } from './send-queues.ts';
@@ -34,6 +37,7 @@ export class RecordAdmission<K, V> {
   /** Undefined without a `transactional.id`. */
   readonly #transactions: Transactions | undefined;
   readonly #recordBytesLimit: number;
+  readonly #ignored: IgnoredOptions;
   #hasWarnedOfMissingValue = false;
 
   constructor(parts: AdmissionParts<K, V>) {
@@ -44,12 +48,51 @@ export class RecordAdmission<K, V> {
     this.#sender = parts.sender;
     this.#transactions = parts.transactions;
     this.#encoder = new RecordEncoder(parts.keySerializer, parts.valueSerializer, (topic) => this.#onNoValue(topic));
+    this.#ignored = new IgnoredOptions(parts.cluster.logger);
     this.#recordBytesLimit = Math.min(config['max.request.size'], config['buffer.memory']) - batchHeaderBytes;
   }
 
   /** Sends the record. Returns false if the caller should wait for `ready` before it sends the next record. */
   offer(record: ProducerRecord<K, V>, callback: SendCallback, transaction?: OpenTransaction): boolean {
     return this.admit(record, callback, transaction) === undefined && this.#transactions?.pauses.current === undefined;
+  }
+
+  /** Sends the record, and resolves when it is acknowledged. */
+  send(record: ProducerRecord<K, V>, options?: SendOptions, transaction?: OpenTransaction): Promise<RecordMetadata> {
+    return new Promise((resolve, reject) => {
+      const signal = options?.signal;
+      const timeoutMs = options?.timeoutMs ?? undefined;
+      this.#ignored.checkOptions(options);
+      if (timeoutMs !== undefined) checkOptions('send', options);
+      if (signal?.aborted) return reject(signal.reason);
+      const topic = record?.topic;
+      const timer =
+        timeoutMs === undefined
+          ? undefined
+          : this.#cluster.runtime.timers.after(timeoutMs, () => reject(this.#timeOut(topic, timeoutMs, waiting)));
+      const settle = (error: unknown, metadata?: RecordMetadata): void => {
+        timer?.cancel();
+        if (metadata === undefined) reject(error);
+        else resolve(metadata);
+      };
+      const waiting = this.admit(record, settle, transaction);
+      if (waiting !== undefined && signal !== undefined) this.#queues.cancelOnAbort(waiting, signal, settle);
+    });
+  }
+
+  /** Cancels the send if it is not in a batch yet, and returns its error. */
+  #timeOut(topic: string, timeoutMs: number, waiting: WaitingSend | undefined): TimeoutError {
+    const { reason } = this.#cluster.problems;
+    const limit = `within its timeoutMs of ${timeoutMs}${reason === undefined ? '' : ` (${reason})`}`;
+    if (!waiting?.isWaiting) {
+      const outcome = 'the outcome is unknown: it may be in the log, or be written until delivery.timeout.ms expires';
+      return new TimeoutError(`the record was not acknowledged ${limit}; ${outcome}`, { topic, outcome: 'indefinite' });
+    }
+    const message = `the record got no metadata or buffer memory ${limit}; it was not sent`;
+    const error = new TimeoutError(message, { topic, outcome: 'definite' });
+    // Through the callback, a transaction learns that it lacks a record.
+    this.#queues.cancel(waiting, error);
+    return error;
   }
 
   /**
@@ -70,6 +113,7 @@ export class RecordAdmission<K, V> {
 
   #admitOrThrow(record: ProducerRecord<K, V>, callback: SendCallback): WaitingSend | undefined {
     const { key, value, headers: ownHeaders } = this.#encoder.encode(record);
+    this.#ignored.checkRecord(record);
     const { topic } = record;
     const headers = channels.send.hasSubscribers ? this.#announce(topic, key, value, ownHeaders) : ownHeaders;
     const bytesMax = recordBytesMax(key, value, headers);

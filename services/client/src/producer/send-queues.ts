@@ -103,9 +103,7 @@ export class SendQueues {
     const { callback } = send;
     const onAbort = (): void => {
       if (!send.isWaiting) return;
-      send.callback = undefined;
-      for (const sends of [this.#waiting, ...this.#waitingForMetadata.values()]) sends.dropCancelled();
-      this.onProgress();
+      this.cancel(send);
       reject(signal.reason);
     };
     send.callback = (error, metadata) => {
@@ -113,6 +111,15 @@ export class SendQueues {
       callback?.(error, metadata);
     };
     signal.addEventListener('abort', onAbort, { once: true });
+  }
+
+  /** Removes a send that is still waiting. Its callback is called only if there is an `error`. */
+  cancel(send: WaitingSend, error?: KafkaError): void {
+    const { callback } = send;
+    send.callback = undefined;
+    for (const sends of [this.#waiting, ...this.#waitingForMetadata.values()]) sends.dropCancelled();
+    if (error !== undefined) callback?.(error, undefined);
+    this.onProgress();
   }
 
   /** Called when buffer memory was released. The waiting sends receive the memory first, in order. */

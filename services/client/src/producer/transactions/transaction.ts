@@ -1,4 +1,5 @@
 import type { OffsetToCommit } from '../../consumer/groups/committed-offset.ts';
+import type { SendOptions } from '../producer-options.ts';
 import type { ProducerRecord, RecordMetadata } from '../producer-record.ts';
 import type { SendCallback } from '../send-callback.ts';
 import type { GroupOfOffsets } from './group-of-offsets.ts';
@@ -6,7 +7,8 @@ import type { GroupOfOffsets } from './group-of-offsets.ts';
 /** The producer's calls for one transaction. */
 export interface TransactionParts<K, V> {
   readonly timeoutMs: number;
-  readonly send: (record: ProducerRecord<K, V>, callback: SendCallback) => boolean;
+  readonly send: (record: ProducerRecord<K, V>, options: SendOptions | undefined) => Promise<RecordMetadata>;
+  readonly offer: (record: ProducerRecord<K, V>, callback: SendCallback) => boolean;
   readonly sendMany: (
     records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>,
   ) => Promise<RecordMetadata[]>;
@@ -39,17 +41,9 @@ export class Transaction<K = Uint8Array | string, V = Uint8Array | string> {
    * Adds a record. Resolves when the brokers have acknowledged the record. Consumers with `read_committed` see it after
    * the commit.
    */
-  send(record: ProducerRecord<K, V>): Promise<RecordMetadata>;
-  send(record: ProducerRecord<K, V>, callback?: SendCallback): boolean | Promise<RecordMetadata> {
-    if (callback !== undefined) return this.#parts.send(record, callback);
-    return handled(
-      new Promise((resolve, reject) => {
-        this.#parts.send(record, (error, metadata) => {
-          if (error === null) resolve(metadata as RecordMetadata);
-          else reject(error);
-        });
-      }),
-    );
+  send(record: ProducerRecord<K, V>, options?: Pick<SendOptions, 'timeoutMs'>): Promise<RecordMetadata>;
+  send(record: ProducerRecord<K, V>, how?: SendCallback | SendOptions): boolean | Promise<RecordMetadata> {
+    return typeof how === 'function' ? this.#parts.offer(record, how) : handled(this.#parts.send(record, how));
   }
 
   /** Adds records, as `Producer.sendMany` does. */
