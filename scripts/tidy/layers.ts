@@ -237,7 +237,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   // Kafka Streams. Only tasks know of topics and queues; the operators are pure.
   'services/streams/src/serialization': { packages: ['client'], within: ['record.ts', 'duration.ts', 'awaitable.ts'] },
   'services/streams/src/stores/engine': {
-    packages: [],
+    packages: ['runtime'],
     within: ['stores/rows.ts'],
     node: ['node:fs', 'node:sqlite', 'node:process'],
   },
@@ -246,7 +246,7 @@ export const layers: Readonly<Record<string, Layer>> = {
     within: [...streamsBasics, 'serialization', 'stores/engine'],
   },
   'services/streams/src/queries': {
-    packages: ['client'],
+    packages: ['client', 'runtime'],
     within: ['record.ts', 'serialization', 'stores'],
     node: ['node:http'],
   },
@@ -278,7 +278,7 @@ export const layers: Readonly<Record<string, Layer>> = {
     node: ['node:os', 'node:process'],
   },
   // Kafka Connect. Converters and transforms are pure, and connectors use only the interface that users have.
-  'services/connect/src/api': { packages: ['client', 'config'], within: ['data'] },
+  'services/connect/src/api': { packages: ['client', 'config', 'runtime'], within: ['data'] },
   'services/connect/src/data': { packages: ['config'], within: ['api'] },
   'services/connect/src/transforms': { packages: ['config'], within: ['api', 'data'] },
   'services/connect/src/converters': { packages: ['client', 'schema-registry'], within: ['api', 'data'] },

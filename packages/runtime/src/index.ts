@@ -8,6 +8,7 @@ export * from './descriptors/descriptor-budget.ts';
 export * from './descriptors/with-descriptor-budget.ts';
 export * from './disk.ts';
 export * from './encrypted-runtime.ts';
+export * from './error-identity.ts';
 export * from './fifo.ts';
 export * from './frame-buffer.ts';
 export * from './group-by.ts';

@@ -2,7 +2,11 @@
 import { type KafkaErrorInfo, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import { RpcError } from '@naru/rpc';
 import { isNetworkFailure } from './cluster/network-failure.ts';
+import { identifyClientErrors } from './error-identity.ts';
 import * as errors from './errors.ts';
+
+// A module cannot list its own exports, and every bundle of the SDK contains this one.
+identifyClientErrors(errors);
 
 const { ApiError } = errors;
 

@@ -1,3 +1,5 @@
+import { identifyErrors } from '@naru/runtime';
+
 /** A request to the registry has failed. The record that caused the request may be valid. */
 export class SchemaRegistryError extends Error {
   override readonly name = 'SchemaRegistryError';
@@ -30,3 +32,5 @@ export function asSchemaError<T>(subject: string, action: () => T): T {
     throw new SchemaError(`${subject}: ${(cause as Error).message}`, { cause });
   }
 }
+
+identifyErrors('schema-registry', { SchemaRegistryError, SchemaError });

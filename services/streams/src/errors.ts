@@ -1,3 +1,5 @@
+import { identifyErrors } from '@naru/runtime';
+
 /** The topology is invalid. Thrown while the topology is declared or built. */
 export class TopologyError extends Error {
   override readonly name = 'TopologyError';
@@ -20,3 +22,5 @@ export class ProcessingError extends Error {
     this.operator = operator;
   }
 }
+
+identifyErrors('streams', { TopologyError, ProcessingError });

@@ -1,3 +1,4 @@
+import { identifyClientErrors } from '../error-identity.ts';
 import { type ErrorOptions, SerializationError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { OffsetToCommit } from './groups/committed-offset.ts';
@@ -48,6 +49,8 @@ export class RecordDeserializationError extends SerializationError {
     this.record = options.record;
   }
 }
+
+identifyClientErrors({ RecordDeserializationError });
 
 /** Records of one partition, in order. */
 export interface ConsumerBatch<K = Buffer, V = Buffer> extends TopicPartition {

@@ -1,3 +1,4 @@
+import { identifyClientErrors } from '../error-identity.ts';
 import { KafkaError } from '../errors.ts';
 import { mustBe } from '../usage.ts';
 
@@ -17,3 +18,5 @@ export class PostponeError extends KafkaError {
     this.delayMs = Math.ceil(delayMs);
   }
 }
+
+identifyClientErrors({ PostponeError });

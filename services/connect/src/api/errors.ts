@@ -1,3 +1,5 @@
+import { identifyErrors } from '@naru/runtime';
+
 /**
  * The base class of Connect's errors. An error that is neither a `RetriableError` nor a `DataError` is permanent: it
  * lasts until somebody corrects its cause. No record is skipped, and the task restarts unless that repeats its output.
@@ -18,3 +20,5 @@ export class DataError extends ConnectError {
   /** The name of the class. */
   override readonly name: string = 'DataError';
 }
+
+identifyErrors('connect', { ConnectError, RetriableError, DataError });

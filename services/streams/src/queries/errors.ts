@@ -1,3 +1,4 @@
+import { identifyErrors } from '@naru/runtime';
 import type { StoreLocation } from './options.ts';
 
 /** A query has failed. */
@@ -45,3 +46,11 @@ export class StoreElsewhereError extends QueryError {
     this.location = location;
   }
 }
+
+identifyErrors('streams', {
+  QueryError,
+  UnknownStoreError,
+  InvalidQueryError,
+  StoreNotReadyError,
+  StoreElsewhereError,
+});

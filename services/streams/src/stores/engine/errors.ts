@@ -1,3 +1,5 @@
+import { identifyErrors } from '@naru/runtime';
+
 /**
  * The reason why state on disk cannot be used.
  *
@@ -39,3 +41,5 @@ export class StateDirectoryError extends Error {
     this.path = path;
   }
 }
+
+identifyErrors('streams', { StateDirectoryError });
