@@ -12,7 +12,7 @@ import { workerProgram } from './worker-program.ts';
 const target = 'node20';
 
 /** Besides the workspace packages, a bundle contains these small JavaScript packages without dependencies. */
-export const bundledPackages = ['@bufbuild/protobuf', 'fzstd', 'jose', 'preact', 'uplot'];
+export const bundledPackages = ['@bufbuild/protobuf', 'croner', 'fzstd', 'jose', 'preact', 'uplot'];
 
 export interface Bundling {
   /** The service's folder. */

@@ -176,12 +176,17 @@ export const layers: Readonly<Record<string, Layer>> = {
       'groups/share/share-settings.ts',
     ],
   },
+  'services/broker/src/schedules': {
+    packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
+    within: ['schedules', 'memory', 'state-topics', 'replication', 'controller/core', 'metadata', 'log', 'security'],
+  },
   'services/broker/src/requests': {
     packages: ['runtime', 'rpc', 'record', 'config', 'observability', 'kafka-protocol', 'coordinator-client'],
     within: [
       'memory',
       'backup',
       'groups',
+      'schedules',
       'shares',
       'transactions',
       'state-topics',

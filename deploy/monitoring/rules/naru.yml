@@ -356,6 +356,27 @@ groups:
             raise the retention, and then clear the loss with naru losses.
           runbook: docs/operations/alerts.md#narurecordslost
 
+      - alert: NaruScheduledOverdue
+        expr: max by (cluster, topic) (naru_scheduled_overdue_records) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} scheduled records of {{ $labels.topic }} are overdue"
+          description: >-
+            The records are kept, but a partition does not accept writes, or the clocks disagree. naru scheduled shows
+            the cause.
+          runbook: docs/operations/alerts.md#naruscheduledoverdue
+
+      - alert: NaruScheduledLost
+        expr: max by (cluster, topic) (naru_scheduled_lost_records) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} scheduled records of {{ $labels.topic }} could not be delivered"
+          description: >-
+            The topic was deleted, its settings refuse the records, or their owner has lost the permission to write.
+            naru scheduled shows the cause, and can send refused records for seven days.
+          runbook: docs/operations/alerts.md#naruscheduledlost
+
       - alert: NaruJobsDiscarded
         expr: max by (cluster, consumergroup, topic) (naru_group_discarded_jobs) > 0
         labels: { severity: warning }

@@ -411,6 +411,20 @@ const catalog = {
       'Produce the records again if they are needed, and repair the consumers or raise the retention. Then run `naru losses --group GROUP --clear`. See docs/operations/losses.md.',
     alerts: ['NaruRecordsLost'],
   },
+  'scheduled-overdue': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'Scheduled records have been due for 30 seconds. They are delivered when their partition accepts writes again.',
+    remedy: 'Repair the named partition, or the clocks. See docs/clients/scheduling.md.',
+    alerts: ['NaruScheduledOverdue'],
+  },
+  'scheduled-lost': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'In the last 24 hours, scheduled records were refused when they were due, or their topic was deleted.',
+    remedy: 'Remove the cause, and send the records with `naru scheduled`. See docs/clients/scheduling.md.',
+    alerts: ['NaruScheduledLost'],
+  },
   'jobs-discarded': {
     of: ['broker'],
     severity: 'warning',

@@ -6,6 +6,7 @@ import { BrokerDefinition } from './generated/naru/broker/v1/broker.ts';
 import { GroupsDefinition } from './generated/naru/broker/v1/groups.ts';
 import { RebalancerDefinition } from './generated/naru/broker/v1/rebalancer.ts';
 import { ControllerDefinition, PeerDefinition, ReplicationDefinition } from './generated/naru/broker/v1/replication.ts';
+import { SchedulesDefinition } from './generated/naru/broker/v1/schedules.ts';
 import { SharesDefinition } from './generated/naru/broker/v1/shares.ts';
 import { TransactionsDefinition } from './generated/naru/broker/v1/transactions.ts';
 import { CoordinatorDefinition } from './generated/naru/coordinator/v1/coordinator.ts';
@@ -63,6 +64,8 @@ export const groupMethods = /* @__PURE__ */ methodsOf(GroupsDefinition);
 export const shareMethods = /* @__PURE__ */ methodsOf(SharesDefinition);
 /** Requests from transactional producers and tools to a broker. */
 export const transactionMethods = /* @__PURE__ */ methodsOf(TransactionsDefinition);
+/** Requests about scheduled records from producers and tools to a broker. */
+export const scheduleMethods = /* @__PURE__ */ methodsOf(SchedulesDefinition);
 /** Requests from tools to the controller. */
 export const rebalancerMethods = /* @__PURE__ */ methodsOf(RebalancerDefinition);
 /** Requests from tools to any broker. */

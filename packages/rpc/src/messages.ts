@@ -9,6 +9,8 @@ export * as groups from './generated/naru/broker/v1/groups.ts';
 export * as quotas from './generated/naru/broker/v1/quotas.ts';
 export * as rebalancer from './generated/naru/broker/v1/rebalancer.ts';
 export * as replication from './generated/naru/broker/v1/replication.ts';
+export * as scheduleState from './generated/naru/broker/v1/schedule_state.ts';
+export * as schedules from './generated/naru/broker/v1/schedules.ts';
 export * as shareState from './generated/naru/broker/v1/share_state.ts';
 export * as shares from './generated/naru/broker/v1/shares.ts';
 export * as transactions from './generated/naru/broker/v1/transactions.ts';

@@ -29,8 +29,10 @@ import { CheckedClock } from './replication/checked-clock.ts';
 import type { ReplicaManager } from './replication/replica-manager.ts';
 import { returnConsumers } from './replication/return-consumers.ts';
 import { leaveGracefully } from './requests/admin/controlled-shutdown.ts';
+import type { ScheduleCoordinator } from './schedules/schedule-coordinator.ts';
 import type { ShareLeader } from './shares/share-leader.ts';
 import { changePolicyOf, openAuditLog } from './start/audit.ts';
+import { type ClientRules, clientRulesOf } from './start/authorizer.ts';
 import { prepareBackup } from './start/backup.ts';
 import { type BrokerContext, Failure } from './start/broker-context.ts';
 import { type BrokerLinks, linkBrokers } from './start/broker-links.ts';
@@ -45,12 +47,13 @@ import { openBudget, watchMemory } from './start/memory.ts';
 import { prepareMaintenance, serveRestartCheck } from './start/operations.ts';
 import { limitReplicaWait } from './start/replica-wait.ts';
 import { replicate } from './start/replication.ts';
-import { createHandlers, serve } from './start/requests.ts';
+import { createHandlers, type ServingParts, serve } from './start/requests.ts';
 import { RunningParts } from './start/running-parts.ts';
+import { coordinateSchedules } from './start/schedules.ts';
 import { leadShares } from './start/shares.ts';
 import { openStorage, watchDisks } from './start/storage.ts';
 import { openListenerTls } from './start/tls.ts';
-import { coordinateTransactions } from './start/transactions.ts';
+import { coordinateTransactions, type TransactionParts } from './start/transactions.ts';
 import type { TransactionCoordinator } from './transactions/coordinator/transaction-coordinator.ts';
 
 /** A running broker. */
@@ -75,6 +78,7 @@ export interface Broker {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly shares: ShareLeader;
+  readonly schedules: ScheduleCoordinator;
   readonly maintenance: MaintenanceMode;
   readonly consoleParts: ConsoleParts;
   /** Current problems of the broker, or of the cluster as the broker sees it. */
@@ -163,14 +167,12 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   reportImpairments(context, cluster, { disk, logs, replicas: replication.replicas, rpc });
   limitReplicaWait(context, cluster);
   const control = prepareController(context, cluster, replication.peers);
-  const groups = coordinateGroups(context, cluster, replication, control);
-  const producerIds = new ProducerIds(brokerId, () => cluster.membership.session, context.runtime.clock);
-  const parts = { cluster, replication, control, rpc, producerIds, groups };
-  const transactions = coordinateTransactions(context, parts);
-  const shares = leadShares(context, parts);
+  const rules = clientRulesOf(context, cluster.publisher, links.gate);
+  const parts = coordinate(context, { cluster, replication, control }, rules);
+  const { groups, transactions, shares, schedules } = parts;
   const activity = prepareActivity(context, cluster, replication, groups.coordinator, transactions.coordinator);
   const backup = prepareBackup(context, cluster, replication);
-  const counted = { ...parts, transactions, shares, backup, activity, logins, gate: links.gate, logThreshold };
+  const counted = { ...parts, rpc, rules, backup, activity, logins, gate: links.gate, logThreshold };
   const serving = { ...counted, neighbours: watchMemory(context, counted) };
   const handlers = createHandlers(context, serving);
 
@@ -200,6 +202,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
     groups: groups.coordinator,
     transactions: transactions.coordinator,
     shares,
+    schedules,
     maintenance,
     consoleParts: { ...activity, logger, rpc, audit, authorizer: handlers.authorizer, tls, logins, cluster },
     get conditions() {
@@ -211,6 +214,25 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
       return closing;
     },
   };
+}
+
+/** Creates the parts that keep their state in internal topics. */
+function coordinate(
+  context: BrokerContext,
+  base: Pick<ServingParts, 'cluster' | 'replication' | 'control'>,
+  rules: ClientRules,
+): TransactionParts & Pick<ServingParts, 'transactions' | 'shares' | 'schedules'> {
+  const { cluster, replication, control } = base;
+  const groups = coordinateGroups(context, cluster, replication, control);
+  const producerIds = new ProducerIds(
+    context.config['broker.id'],
+    () => cluster.membership.session,
+    context.runtime.clock,
+  );
+  const parts = { ...base, producerIds, groups };
+  const transactions = coordinateTransactions(context, parts);
+  const shares = leadShares(context, parts);
+  return { ...parts, transactions, shares, schedules: coordinateSchedules(context, parts, rules) };
 }
 
 function observeResources({ runtime, health, metrics }: BrokerContext, disk: DataDisks): void {

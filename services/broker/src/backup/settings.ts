@@ -12,7 +12,7 @@ const retainedPointsMax = 100_000;
 const exclusionsMax = 1_000;
 const urlLengthMax = 2_000;
 /** Without these topics, a restore could not finish transactions or continue groups. */
-const requiredTopics = ['__consumer_offsets', '__transaction_state'];
+const requiredTopics = ['__consumer_offsets', '__transaction_state', '__naru_schedules'];
 
 /** A request about the backup is rejected. The message names the cause and the fix. */
 export class BackupRefusal extends Error {

@@ -33,7 +33,7 @@ import { planAlterResourceConfig } from './core/resource-config-change.ts';
 import { deletedBy, planAddPartitions, planCreateTopic, planDeletionMark, planRemoval } from './core/topic-changes.ts';
 import { type ConfigChange, planAlterTopicConfig } from './core/topic-config-change.ts';
 import { planGrowth } from './core/topic-growth.ts';
-import { groupsTopic, internalTopicRefusal } from './core/topic-name.ts';
+import { internalTopicRefusal, isInternalTopic } from './core/topic-name.ts';
 import type { PartitionsSpec, TopicRules, TopicSpec } from './core/topic-spec.ts';
 import { FencedControllerError, type PlanResult, PlanWriter } from './plan-writer.ts';
 
@@ -139,8 +139,8 @@ export class ControllerTerm {
     if (delta.topicsMarkedForDeletion.length > 0) this.#removalsDue = true;
     if (delta.brokersGone.length + delta.brokersAppeared.length > 0) this.#absencesDue = true;
     this.#rebalanceDue = true;
-    const isAboutGroups = delta.partitionsChanged.some(({ topic }) => topic.name === groupsTopic);
-    if (isAboutGroups || delta.brokersGone.length + delta.brokersAppeared.length > 0) this.#growthDue = true;
+    const isAboutInternal = delta.partitionsChanged.some(({ topic }) => isInternalTopic(topic.name));
+    if (isAboutInternal || delta.brokersGone.length + delta.brokersAppeared.length > 0) this.#growthDue = true;
     this.#wake();
   }
 
@@ -367,7 +367,7 @@ export class ControllerTerm {
         const command = this.#commands.shift();
         if (command !== undefined) await command.run();
         else if (this.#absencesDue) await this.#noteAbsences();
-        else if (this.#growthDue) await this.#growGroupsTopic();
+        else if (this.#growthDue) await this.#growInternalTopics();
         else if (this.#rebalanceDue) await this.#advanceRebalance();
         else break;
       }
@@ -465,16 +465,16 @@ export class ControllerTerm {
     await this.#change(() => ({ ok: true, multis: planAbsences(this.#image, this.#nowMs, this.#guard) }));
   }
 
-  async #growGroupsTopic(): Promise<void> {
+  async #growInternalTopics(): Promise<void> {
     this.#growthDue = false;
-    const factor = this.#options.settings.offsetsReplicationFactor;
-    if (factor === undefined) return;
-    const grown = await this.#change(() => {
-      const topic = this.#image.topics.get(groupsTopic);
-      return { ok: true, multis: topic === undefined ? [] : planGrowth(this.#view(), topic, factor, this.#guard) };
-    });
-    if (!grown.ok || grown.multis.length === 0) return;
-    this.#options.logger.info({ topic: groupsTopic, wanted: factor }, 'adding the missing replicas of a topic');
+    for (const [name, factor] of this.#options.settings.internalFactors ?? []) {
+      const grown = await this.#change(() => {
+        const topic = this.#image.topics.get(name);
+        return { ok: true, multis: topic === undefined ? [] : planGrowth(this.#view(), topic, factor, this.#guard) };
+      });
+      if (!grown.ok || grown.multis.length === 0) continue;
+      this.#options.logger.info({ topic: name, wanted: factor }, 'adding the missing replicas of a topic');
+    }
   }
 
   async #removeMarked(): Promise<void> {

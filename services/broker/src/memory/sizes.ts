@@ -4,6 +4,7 @@ export const stateKinds = {
   'transactional-ids': 'transactional ids',
   groups: 'groups and their offsets',
   members: 'members of groups',
+  'scheduled-records': 'scheduled records',
   partitions: 'partitions and their segments',
   settings: 'ACLs, users, quotas and settings',
 } as const;
@@ -28,6 +29,12 @@ export const itemBytes = {
   assignment: 600,
   /** A partition of a share group on its leader. */
   sharePartition: 6_000,
+  /** On its coordinator, without its contents. */
+  scheduledRecord: 160,
+  /** A partition for which records are scheduled. */
+  scheduleQueue: 1_000,
+  /** The last request of a client for the scheduled records of one topic. */
+  scheduleReceipt: 400,
   /** In the metadata, which every broker has. */
   partition: 1_000,
   replica: 11_000,

@@ -43,6 +43,8 @@ export const supportedFeatures = {
   backup: 2,
   /** 1: serves records from the object store, and keeps `retained_from` and `tiered_end` in the partition state. */
   tiered_storage: 1,
+  /** 1: coordinates and receives scheduled records. */
+  scheduled_records: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;

@@ -4,6 +4,7 @@ import type { MemoryBudget } from '../memory/budget.ts';
 import { bytesOf, itemBytes } from '../memory/sizes.ts';
 import { emptyImage, type MetadataImage, type TopicImage } from '../metadata/metadata-image.ts';
 import { SharedMap } from '../metadata/shared-map.ts';
+import type { ScheduleCoordinator } from '../schedules/schedule-coordinator.ts';
 import type { ShareLeader } from '../shares/share-leader.ts';
 import type { TransactionCoordinator } from '../transactions/coordinator/transaction-coordinator.ts';
 
@@ -13,6 +14,7 @@ export interface CountedParts {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly shares: ShareLeader;
+  readonly schedules: ScheduleCoordinator;
 }
 
 /** Charges the collections of a broker to its budget of memory. `LogMemory` counts producers and segments. */
@@ -23,12 +25,13 @@ export class MemoryCensus {
   #aclsBytes = 0;
 
   constructor(budget: MemoryBudget, parts: CountedParts) {
-    const { groups, transactions, shares } = parts;
+    const { groups, transactions, shares, schedules } = parts;
     this.#parts = parts;
     budget.count('transactional-ids', () => sum(transactions.allShards, (shard) => shard.transactions.bytes));
     budget.count('groups', () => sum(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
     budget.count('members', () => sum(groups.allShards, ({ committed }) => committed.footprint.membersBytes));
     budget.count('members', () => shares.partitionsCount * itemBytes.sharePartition);
+    budget.count('scheduled-records', () => sum(schedules.shards.all, ({ bytes }) => bytes));
     budget.count('partitions', () => this.#topicsBytes);
     budget.count('settings', () => {
       const { users, clientQuotas, resourceConfigs } = this.#counted;
@@ -70,14 +73,14 @@ export class MemoryCensus {
    * because every restart would otherwise cause refusals.
    */
   failoverBytes(): ReadonlyMap<number, number> {
-    const { groups, transactions, image, brokerId } = this.#parts;
+    const { groups, transactions, schedules, image, brokerId } = this.#parts;
     const ofGroups = groups.shards.map(({ partition, committed: { footprint } }) => ({
       partition,
       bytes: footprint.groupsBytes + footprint.membersBytes,
     }));
     const ofIds = transactions.shards.map(({ partition, transactions: { bytes } }) => ({ partition, bytes }));
     const bySuccessor = new Map<number, number>();
-    for (const { partition, bytes } of [...ofGroups, ...ofIds]) {
+    for (const { partition, bytes } of [...ofGroups, ...ofIds, ...schedules.shards.active]) {
       const { replicas = [], state } = image().topics.get(partition.topic)?.partitions[partition.index] ?? {};
       const successor = replicas.find((id) => id !== brokerId);
       if (successor === undefined || state?.isr.length !== replicas.length) continue;

@@ -39,8 +39,12 @@ export class CheckedClock implements Clock {
     if (Math.abs(ownMs - latestMs) < skewMsMax) return ownMs;
     this.onDoubt();
     // A jump forward may be right: the monotonic clock stands still while a machine is suspended.
-    const hasJumped = Math.abs(this.hostOffsetMs - this.#comparedOffsetMs) >= skewMsMax;
-    return hasJumped ? Math.max(ownMs, latestMs) : latestMs;
+    return this.hasJumped ? Math.max(ownMs, latestMs) : latestMs;
+  }
+
+  /** Whether the clock of the host has been set since the last comparison. */
+  get hasJumped(): boolean {
+    return this.#offsets !== undefined && Math.abs(this.hostOffsetMs - this.#comparedOffsetMs) >= skewMsMax;
   }
 
   /** The time for expiry, which has certainly been reached. Undefined until a witness has responded. */

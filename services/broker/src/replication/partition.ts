@@ -1,4 +1,4 @@
-import { batchesOf, encodeMarker, isTransactional } from '@naru/record';
+import { batchesOf, encodeMarker, isSequenceUpTo, isTransactional, readBatchHeader } from '@naru/record';
 import { assert } from '@naru/runtime';
 import { StorageError } from '../log/log-errors.ts';
 import type { EndOffset, FetchedBatches, LeaderAppend, ReadResult } from '../log/log-types.ts';
@@ -123,6 +123,18 @@ export class Partition {
     const verdict = this.log.producers.check(records, guard);
     if (verdict.kind === 'duplicate') return this.#appendRest(records, verdict);
     return verdict.kind === 'new' ? this.#appendNew(records) : verdict;
+  }
+
+  /**
+   * Like `append` with acks=all, for a producer that sends a batch only when its previous one is committed. If the log
+   * has lost or forgotten that one, it will never be sent again, so the batch is appended without it.
+   */
+  appendAcrossGap(batch: Uint8Array): AppendOutcome {
+    const outcome = this.append(batch, true);
+    const { producerId, producerEpoch, baseSequence } = readBatchHeader(batch);
+    const isAhead = isSequenceUpTo(this.log.producers.nextSequence(producerId, producerEpoch), baseSequence);
+    const hasGap = outcome.kind === 'unknown-producer-id' || (outcome.kind === 'out-of-order-sequence' && isAhead);
+    return hasGap ? this.#appendNew(batch) : outcome;
   }
 
   /**

@@ -55,6 +55,7 @@ import { syncGroupApi } from './groups/sync-group.ts';
 import { initProducerIdApi } from './init-producer-id.ts';
 import { listOffsetsApi } from './list-offsets.ts';
 import { metadataApi } from './metadata.ts';
+import { alterSchedulesApi, clearScheduleLossesApi, describeSchedulesApi, listSchedulesApi } from './schedules.ts';
 import { listDeadJobsApi, retryDeadJobsApi } from './shares/dead-jobs.ts';
 import { commitTransactionOffsetsApi } from './transactions/commit-offsets.ts';
 import { describeTransactionsApi } from './transactions/describe-transactions.ts';
@@ -69,10 +70,12 @@ export const clientApis = [
   alterPartitionReassignmentsApi,
   alterRebalanceApi,
   alterReplicaLogDirsApi,
+  alterSchedulesApi,
   alterShareGroupOffsetsApi,
   alterUserScramCredentialsApi,
   authenticateApi,
   clearGroupLossesApi,
+  clearScheduleLossesApi,
   commitTransactionOffsetsApi,
   consumerGroupDescribeApi,
   consumerGroupHeartbeatApi,
@@ -96,6 +99,7 @@ export const clientApis = [
   describePermissionsApi,
   describeProducersApi,
   describeRebalanceApi,
+  describeSchedulesApi,
   describeShareGroupOffsetsApi,
   describeTransactionsApi,
   describeUserScramCredentialsApi,
@@ -112,6 +116,7 @@ export const clientApis = [
   listGroupsApi,
   listOffsetsApi,
   listPartitionReassignmentsApi,
+  listSchedulesApi,
   listTransactionsApi,
   metadataApi,
   offsetCommitApi,

@@ -5,6 +5,7 @@ import type { TurnScheduler } from '@naru/runtime';
 import type { BackupAdministration } from '../backup/administration.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
+import type { ScheduleCoordinator } from '../schedules/schedule-coordinator.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { ClientQuotas } from '../security/quotas/client-quotas.ts';
@@ -34,6 +35,7 @@ export interface RequestDependencies {
   readonly produce: ProduceHandler;
   readonly fetch: FetchHandler;
   readonly shares: ShareSessions;
+  readonly schedules: ScheduleCoordinator;
   readonly listOffsets: { handle(request: broker.ListOffsetsRequest): Promise<broker.ListOffsetsResponse> };
   readonly producerIds: ProducerIds;
   readonly backup: BackupAdministration;

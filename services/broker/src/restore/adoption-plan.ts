@@ -1,9 +1,11 @@
 import { groupBy } from '@naru/runtime';
+import { isInternalTopic } from '../controller/core/topic-name.ts';
 import { compareLogEnds } from '../metadata/log-ends.ts';
 import { logStartOf } from '../metadata/log-start.ts';
 import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
 import * as change from '../metadata/partition-change.ts';
 import type { Member, PartitionState } from '../metadata/partition-state.ts';
+import { schedulesTopic, schedulesTopicConfig } from '../metadata/schedules-topic.ts';
 import { isTiered } from '../metadata/tiered-topics.ts';
 import { type Catalog, type CatalogTopic, catalogOf } from './catalog.ts';
 import type { LogReport, ReportedLog } from './log-report.ts';
@@ -118,9 +120,15 @@ function adoptTopic(
 
 /** The defaults of the cluster could delete records that the lost settings kept. */
 function cautiousConfig(name: string, logs: readonly Replica[]): ConfigOverrides {
-  const isInternal = name === '__consumer_offsets' || name === '__transaction_state';
-  const policy = isInternal || logs.some(({ isCompacted }) => isCompacted) ? 'compact' : 'delete';
-  return new Map(Object.entries({ 'cleanup.policy': policy, 'retention.ms': '-1', 'retention.bytes': '-1' }));
+  const policy = isInternalTopic(name) || logs.some(({ isCompacted }) => isCompacted) ? 'compact' : 'delete';
+  return new Map(
+    Object.entries({
+      'cleanup.policy': policy,
+      'retention.ms': '-1',
+      'retention.bytes': '-1',
+      ...(name === schedulesTopic && schedulesTopicConfig),
+    }),
+  );
 }
 
 /**

@@ -1,5 +1,6 @@
 import { clusterName, type Operation, type ResourceAcls, type ResourceType, resourceTypes } from '../metadata/acl.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
+import { schedulesTopic } from '../metadata/schedules-topic.ts';
 import { SharedMap } from '../metadata/shared-map.ts';
 import { AclIndex } from './acl-index.ts';
 import { isAllowed, isDenied } from './acl-permissions.ts';
@@ -45,6 +46,8 @@ export class AclAuthorizer implements Authorizer {
 
   allows(caller: Caller, operation: Operation, type: ResourceType, name: string): boolean {
     if (this.#superUsers.has(caller.principal)) return true;
+    // This topic has records of all others, so a wildcard or a default would bypass their ACLs.
+    if (name === schedulesTopic && type === 'topic' && operation === 'read') return false;
     const index = this.#index(type);
     return index !== undefined && isAllowed(index.permissionsFor(caller, name), operation, this.#allowsWithoutAcls);
   }

@@ -8,11 +8,33 @@ import { AclAuthorizer } from '../security/acl-authorizer.ts';
 import { type Authorizer, everythingAllowed } from '../security/authorizer.ts';
 import type { BrokerGate } from '../security/broker-gate.ts';
 import type { Caller } from '../security/caller.ts';
+import { ClientQuotas } from '../security/quotas/client-quotas.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 
+/** What clients may do, and how much. Both apply to requests, and to the delivery of scheduled records. */
+export interface ClientRules {
+  readonly authorizer: Authorizer;
+  readonly quotas: ClientQuotas;
+}
+
+export function clientRulesOf(context: BrokerContext, publisher: MetadataPublisher, gate: BrokerGate): ClientRules {
+  const { config, runtime } = context;
+  return {
+    authorizer: authorizerOf(context, publisher, gate),
+    quotas: new ClientQuotas({
+      quotas: () => publisher.image.clientQuotas,
+      nowMs: () => runtime.clock.monotonicMs(),
+      samples: config['quota.window.num'],
+      sampleSeconds: config['quota.window.size.seconds'],
+      mutationSamples: config['controller.quota.window.num'],
+      mutationSampleSeconds: config['controller.quota.window.size.seconds'],
+    }),
+  };
+}
+
 /** Without `authorizer.class.name`, everything is allowed. */
-export function authorizerOf(
+function authorizerOf(
   { config: { access }, audit }: BrokerContext,
   source: MetadataPublisher,
   gate: BrokerGate,

@@ -1,9 +1,12 @@
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
 import { Controller, type ControllerOptions } from '../controller/controller.ts';
+import { groupsTopic } from '../controller/core/topic-name.ts';
 import { ControllerForwarder } from '../controller/forwarder.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
+import { schedulesTopic } from '../metadata/schedules-topic.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
+import { transactionsTopic } from '../transactions/coordinator/transactions-topic.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 
@@ -44,7 +47,11 @@ export function controllerSettings(config: BrokerConfig): ControllerOptions['set
   return {
     numPartitions: config['num.partitions'],
     defaultReplicationFactor: config['default.replication.factor'],
-    offsetsReplicationFactor: config['offsets.topic.replication.factor'],
+    internalFactors: new Map([
+      [groupsTopic, config['offsets.topic.replication.factor']],
+      [transactionsTopic, config['transaction.state.log.replication.factor']],
+      [schedulesTopic, config['offsets.topic.replication.factor']],
+    ]),
     minInsyncReplicas: config['min.insync.replicas'],
     uncleanLeaderElection: config['unclean.leader.election.enable'],
     deleteTopicEnable: config['delete.topic.enable'],

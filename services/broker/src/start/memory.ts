@@ -32,11 +32,11 @@ export function openBudget(
 export function watchMemory(context: BrokerContext, serving: Omit<ServingParts, 'neighbours'>): MemoryNeighbours {
   const { runtime, config, logger, memory: budget, logMemory, parts } = context;
   const { clock, timers } = runtime;
-  const { cluster, replication, groups, transactions, shares, activity } = serving;
+  const { cluster, replication, groups, transactions, shares, schedules, activity } = serving;
   const { logs, peers, witnesses } = replication;
   const self = { brokerId: config['broker.id'], image: () => cluster.publisher.image };
   const coordinators = { groups: groups.coordinator, transactions: transactions.coordinator };
-  const census = new MemoryCensus(budget, { ...self, ...coordinators, shares });
+  const census = new MemoryCensus(budget, { ...self, ...coordinators, shares, schedules });
   const neighbours = new MemoryNeighbours({ ...self, budget, clock, peers, coordinators: activity.coordinators });
   const running = new Map<number, Timer>();
   const repeat = (intervalMs: number, work: () => Steps): void => {

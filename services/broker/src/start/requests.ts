@@ -24,7 +24,7 @@ import { FetchHandler } from '../requests/fetch/fetch.ts';
 import { ReplicaSelector } from '../requests/fetch/replica-selector.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import { kafkaRegistry } from '../requests/kafka/registry.ts';
-import { smallCost } from '../requests/limits/request-costs.ts';
+import { largeCost, smallCost } from '../requests/limits/request-costs.ts';
 import { ResponseMemory } from '../requests/limits/response-memory.ts';
 import { ListOffsetsHandler } from '../requests/list-offsets.ts';
 import { ProduceHandler } from '../requests/produce/produce.ts';
@@ -32,14 +32,15 @@ import type { DecodeLimits } from '../requests/produce/record-validation.ts';
 import type { RequestDependencies } from '../requests/request-dependencies.ts';
 import { controllerTable, peerTable, requestTable, shareProgressTable } from '../requests/request-table.ts';
 import { ShareSessions } from '../requests/shares/share-sessions.ts';
+import { appendDelivery } from '../schedules/append-delivery.ts';
+import type { ScheduleCoordinator } from '../schedules/schedule-coordinator.ts';
 import type { BrokerGate } from '../security/broker-gate.ts';
 import type { ClientSession } from '../security/caller.ts';
-import { ClientQuotas } from '../security/quotas/client-quotas.ts';
 import { ConnectionRates } from '../security/quotas/connection-rates.ts';
 import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
 import type { ShareLeader } from '../shares/share-leader.ts';
 import { signInOf } from './authentication.ts';
-import { aclsOf, authorizerOf } from './authorizer.ts';
+import { aclsOf, type ClientRules } from './authorizer.ts';
 import type { Backup } from './backup.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
@@ -57,6 +58,8 @@ export interface ServingParts {
   readonly groups: GroupDependencies;
   readonly transactions: Transactions;
   readonly shares: ShareLeader;
+  readonly schedules: ScheduleCoordinator;
+  readonly rules: ClientRules;
   readonly backup: Backup;
   readonly producerIds: ProducerIds;
   readonly rpc: Rpc;
@@ -76,7 +79,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
   const { publisher } = cluster;
   const brokerId = config['broker.id'];
   const responseBytesMax = config['fetch.max.bytes'];
-  const authorizer = authorizerOf(context, publisher, serving.gate);
+  const { authorizer, quotas } = serving.rules;
   const selector = new ReplicaSelector(config, publisher, clock);
   const scheduler = new TurnScheduler(runtime);
   const creationLimits = {
@@ -90,14 +93,8 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
     scheduler,
     signIn: signInOf(context, publisher, serving.logins),
     acls: aclsOf(context, cluster, serving.rpc, serving.replication.peers),
-    quotas: new ClientQuotas({
-      quotas: () => publisher.image.clientQuotas,
-      nowMs: () => clock.monotonicMs(),
-      samples: config['quota.window.num'],
-      sampleSeconds: config['quota.window.size.seconds'],
-      mutationSamples: config['controller.quota.window.num'],
-      mutationSampleSeconds: config['controller.quota.window.size.seconds'],
-    }),
+    quotas,
+    schedules: serving.schedules,
     groups,
     produce: new ProduceHandler({
       authorizer,
@@ -269,6 +266,9 @@ function grpcHosts(
       interBrokerEntry(authorizer, peerMethods.reportMemory, smallCost, (report) => neighbours.receive(report)),
       ...activityTable(activity, authorizer),
       ...shareLeaderTable(handlers.shares.leader, authorizer),
+      interBrokerEntry(authorizer, peerMethods.deliverScheduled, largeCost, (request) =>
+        appendDelivery(handlers.schedules.context, request),
+      ),
     ],
     gate,
   );

@@ -23,6 +23,7 @@ const startOrder = [
   'groups',
   'transactions',
   'share partitions',
+  'scheduled records',
   'remote reads',
   'backup',
   'memory budget',

@@ -11,6 +11,7 @@ import type { LogName, SeveralDirectories } from '../log/log-manager-options.ts'
 import { keyOf } from '../log/log-registry.ts';
 import { otherCopiesCount } from '../metadata/log-status.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
+import { schedulesTopic } from '../metadata/schedules-topic.ts';
 import { readRegisteredDirectory, readStoredReplicas } from '../metadata/stored-replicas.ts';
 import type { LogStore } from '../replication/log-store.ts';
 import { type BrokerContext, failStorage } from './broker-context.ts';
@@ -44,7 +45,9 @@ export function watchDisks({
       return hosted !== undefined && otherCopiesCount(image, hosted.identity, config['broker.id']) > 0;
     },
   };
-  const space = { minFreeBytes: config['log.dir.min.free.bytes'], isInternalTopic };
+  // Scheduled records are as large as any others, so they must not use the space that is kept for offsets.
+  const isState = (topic: string): boolean => isInternalTopic(topic) && topic !== schedulesTopic;
+  const space = { minFreeBytes: config['log.dir.min.free.bytes'], isInternalTopic: isState };
   const disks = new DataDisks(runtime, config.dataDirectories, limits, space);
   parts.started('disks', () => disks.close());
   return disks;

@@ -7,7 +7,7 @@ import { brokerAsker, viewBroker } from './cluster-view.ts';
 
 const timeoutMs = 2_000;
 /** The brokers refuse to delete these topics or their records. */
-const brokerTopics = ['__consumer_offsets', '__transaction_state'];
+const brokerTopics = ['__consumer_offsets', '__transaction_state', '__naru_schedules'];
 
 /** Without `targets`, all records of the topics are deleted. Offsets also count transaction markers and gaps. */
 export async function announceDeletion(

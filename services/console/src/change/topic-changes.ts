@@ -10,7 +10,7 @@ import { counted, type Planner, patiently } from './plan.ts';
 import { resolvePositions } from './positions.ts';
 
 const validateOnly = { validateOnly: true };
-const stateTopics = ['__consumer_offsets', '__transaction_state'];
+const stateTopics = ['__consumer_offsets', '__transaction_state', '__naru_schedules'];
 
 /** The permission is checked first, so that the response does not reveal whether the topic exists. */
 export function topicIn(input: Fields, operation: Operation, { user, view }: ApiRequest): TopicImage {

@@ -13,11 +13,8 @@ export interface ControllerSettings {
   readonly topicDefaults?: () => LogConfig;
   readonly numPartitions: number;
   readonly defaultReplicationFactor: number;
-  /**
-   * `offsets.topic.replication.factor`: `__consumer_offsets` grows to this replication factor as brokers join. If
-   * undefined, the topic keeps its initial replicas.
-   */
-  readonly offsetsReplicationFactor?: number | undefined;
+  /** The replication factor to which each internal topic grows as brokers join. */
+  readonly internalFactors?: ReadonlyMap<string, number> | undefined;
   readonly minInsyncReplicas: number;
   readonly uncleanLeaderElection: boolean;
   readonly deleteTopicEnable: boolean;

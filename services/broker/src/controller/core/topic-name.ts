@@ -1,4 +1,5 @@
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { schedulesTopic } from '../../metadata/schedules-topic.ts';
 import { type Refusal, refuse } from './refusal.ts';
 
 /** Kafka's limit: the name of the partition's directory is the topic name with a suffix, and has at most 255 bytes. */
@@ -41,8 +42,8 @@ export function caseCollision(name: string, { brokers, topics }: MetadataImage):
 /** Stores the committed offsets and the state of consumer groups. */
 export const groupsTopic = '__consumer_offsets';
 
-/** Internal topics. Clients can read them, but cannot change or delete them. */
-const internalTopics: ReadonlySet<string> = new Set([groupsTopic, '__transaction_state']);
+/** Internal topics. Clients cannot change or delete them. */
+const internalTopics: ReadonlySet<string> = new Set([groupsTopic, '__transaction_state', schedulesTopic]);
 
 export function isInternalTopic(name: string): boolean {
   return internalTopics.has(name);

@@ -105,14 +105,16 @@ export class QuotaEnforcer {
     this.#hold(this.quotas.fetchWaitMs(client), timer, stream);
   }
 
-  /** Starts a call once the client is within its request time quota. */
+  /** Starts a call once the client is within its quotas. Calls with records charge their bytes themselves. */
   async call<Result>({ api, context, timer }: Call, start: () => Promise<Result>): Promise<Result> {
-    const { request } = this.quotas;
+    const { request, produce, fetch } = this.quotas;
     const client = grpcClient(context);
+    const bytes = api === 'AlterSchedules' ? produce : api === 'ListSchedules' ? fetch : undefined;
+    const waitMs = (): number => Math.max(request.waitMs(client), bytes?.waitMs(client) ?? 0);
     const connection = context.session as ClientSession;
-    if (request.waitMs(client) === 0 && this.#throttledCalls.isEmpty(connection, api)) return start();
+    if (waitMs() === 0 && this.#throttledCalls.isEmpty(connection, api)) return start();
     const { pending } = await this.#throttledCalls.enter(connection, api, async () => {
-      timer.throttleMs = request.waitMs(client);
+      timer.throttleMs = waitMs();
       if (timer.throttleMs > 0) await this.throttles.delay(timer.throttleMs, context.signal);
       // The promise is wrapped, because the next call waits only until this call starts, not until it completes.
       return { pending: start() };

@@ -39,6 +39,7 @@ import {
   EpochEnd,
 } from "./broker.ts";
 import { AlterClientQuotasRequest, AlterClientQuotasResponse } from "./quotas.ts";
+import { DeliverScheduledRequest, DeliverScheduledResponse } from "./schedule_state.ts";
 import {
   AppendDeadLettersRequest,
   AppendDeadLettersResponse,
@@ -2624,6 +2625,15 @@ export const PeerDefinition = {
       requestType: AppendDeadLettersRequest as typeof AppendDeadLettersRequest,
       requestStream: false,
       responseType: AppendDeadLettersResponse as typeof AppendDeadLettersResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The leader of a partition responds when the batch of due records is committed. */
+    deliverScheduled: {
+      name: "DeliverScheduled",
+      requestType: DeliverScheduledRequest as typeof DeliverScheduledRequest,
+      requestStream: false,
+      responseType: DeliverScheduledResponse as typeof DeliverScheduledResponse,
       responseStream: false,
       options: {},
     },

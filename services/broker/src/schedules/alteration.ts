@@ -1,0 +1,176 @@
+import { errorCodes } from '@naru/kafka-protocol';
+import type { schedules } from '@naru/rpc';
+import { longWorkOf } from '@naru/runtime';
+import { type Refusal, refuse } from '../controller/core/refusal.ts';
+import type { LogConfig } from '../log/log-config.ts';
+import type { TopicImage } from '../metadata/metadata-image.ts';
+import { deliveredRecord, refusalOf } from './core/delivered-record.ts';
+import { firstDueMs, invalid, ruleText } from './core/recurrence.ts';
+import { type Schedule, type ScheduleRecord, storedBytes, type Target } from './core/stored-records.ts';
+import { type Entry, entryBytes, receiptBytes, type Timetable } from './core/timetable.ts';
+import type { Owner } from './schedule-context.ts';
+import type { ScheduleShard } from './schedule-shard.ts';
+
+const idBytesMax = 255;
+/** A `Map` has room for about 16 million entries, and deleted ones count until it is rebuilt. */
+const entriesMax = 8_000_000;
+/** Records become due in any order, and a read of one record reads its whole batch. */
+const batchBytes = 16 * 1024;
+const outcome = { none: 0, absent: 1, found: 2 };
+const notStored = refuse(
+  'NOT_ENOUGH_REPLICAS_AFTER_APPEND',
+  "The internal topic of scheduled records lacks in-sync replicas or disk space. 'naru doctor' shows the cause.",
+);
+
+interface Change {
+  readonly index: number;
+  readonly id: string;
+  /** Null removes the record. */
+  value: Schedule | null;
+  /** The record that the change sends, as it was read. */
+  readonly sent?: { readonly entry: Entry | undefined };
+  refusal?: Refusal | undefined;
+}
+
+/**
+ * Carries out one AlterSchedules request. Each of its batches ends with a receipt of the changes so far. A repeated
+ * request skips these, because it could otherwise schedule a record that has been delivered or cancelled since.
+ */
+export class Alteration {
+  readonly #shard: ScheduleShard;
+  readonly #config: LogConfig;
+  readonly #target: Target;
+  readonly #request: schedules.AlterSchedulesRequest;
+  readonly #owner: Owner;
+
+  constructor(shard: ScheduleShard, topic: TopicImage, request: schedules.AlterSchedulesRequest, owner: Owner) {
+    this.#shard = shard;
+    this.#config = shard.context.configOf(topic);
+    this.#target = { topic: topic.name, topicId: topic.id };
+    this.#request = request;
+    this.#owner = owner;
+  }
+
+  get #table(): Timetable {
+    return this.#shard.tableOf(this.#target);
+  }
+
+  async run(): Promise<schedules.ScheduleChangeResult[] | Refusal> {
+    const { sender, sequence } = this.#request;
+    const before = this.#table.receipts.get(sender);
+    if (before !== undefined && before.sequence > sequence)
+      return refuse('INVALID_REQUEST', 'The request is outdated.');
+    const repeated = before?.sequence === sequence ? before : undefined;
+    const timeMs = repeated?.timeMs ?? this.#shard.context.time.startMs();
+    if (timeMs === undefined) return retry('No other node has confirmed the clock of the coordinator yet.');
+    const changes = await this.#prepare(timeMs);
+    // Nothing waits between this check and the appends.
+    const table = this.#table;
+    const isOutdated = ({ id, sent }: Change): boolean => sent !== undefined && sent.entry !== table.entries.get(id);
+    if (table.receipts.get(sender) !== before || changes.some(isOutdated)) return retry('The records have changed.');
+    const outcomes = Uint8Array.from(changes, ({ index }) => repeated?.outcomes[index] ?? outcome.none);
+    for (const change of changes) this.#keepTiming(change);
+    const open = this.#admit(changes.filter(({ index, refusal }) => outcomes[index] === outcome.none && !refusal));
+    if (!this.#append(open, outcomes, timeMs) || (await this.#shard.committed()) !== 'committed') return notStored;
+    return changes.map(({ index, value, refusal }) => {
+      const { error = 'NONE', message = '' } = (outcomes[index] === outcome.none && refusal) || {};
+      const wasWaiting = outcomes[index] === outcome.found;
+      return { errorCode: errorCodes[error], errorMessage: message, wasWaiting, dueMs: value?.dueMs ?? 0 };
+    });
+  }
+
+  async #prepare(timeMs: number): Promise<Change[]> {
+    const { context } = this.#shard;
+    const requested = this.#request.changes;
+    const entries = requested.map(({ id, sendNow }) => (sendNow ? this.#table.entries.get(id) : undefined));
+    const contents = await this.#shard.read(entries.filter((entry) => entry !== undefined));
+    const changes: Change[] = [];
+    await longWorkOf(context).each(requested.entries(), ([index, { id, schedule, sendNow }]) => {
+      const entry = entries[index];
+      const change: Change = { index, id, value: null, ...(sendNow && { sent: { entry } }) };
+      const stored = entry && contents.get(entry);
+      const made = stored ? this.#dueNow(stored) : schedule && this.#created(id, schedule, timeMs);
+      if (entry && !stored) change.refusal = refuse('INVALID_RECORD', 'The stored record was damaged.');
+      else if (made && 'error' in made) change.refusal = made;
+      else if (made)
+        Object.assign(change, { value: made, refusal: refusalOf(deliveredRecord(id, made), this.#config) });
+      changes.push(change);
+    });
+    return changes;
+  }
+
+  #created(id: string, schedule: schedules.NewSchedule, timeMs: number): Schedule | Refusal {
+    const { partition, content, recurrence } = schedule;
+    if (id === '' || Buffer.byteLength(id) > idBytesMax) return invalid(`An id must have 1 to ${idBytesMax} bytes.`);
+    if (content === undefined) return invalid('A schedule needs a record.');
+    const dueMs = firstDueMs(schedule, timeMs);
+    return typeof dueMs === 'number'
+      ? { partition, dueMs, content, recurrence, owner: this.#owner, failure: '' }
+      : dueMs;
+  }
+
+  /** A repeating record gets an additional occurrence and keeps its owner. Any other is sent in the caller's name. */
+  #dueNow(stored: Schedule): Schedule {
+    const dueMs = Math.min(stored.dueMs, this.#shard.context.time.reachedMs());
+    const due = { ...stored, dueMs, failure: '', expiresMs: undefined };
+    return stored.recurrence ? { ...due, regularMs: stored.regularMs ?? stored.dueMs } : { ...due, owner: this.#owner };
+  }
+
+  /** A declaration of the same rule replaces only the contents, so it neither shifts nor repeats an occurrence. */
+  #keepTiming(change: Change): void {
+    const { id, value, sent } = change;
+    if (sent !== undefined || value?.recurrence === undefined) return;
+    const { text, ...timing } = this.#table.rules.get(id) ?? {};
+    if (text === ruleText(value.recurrence)) change.value = { ...value, ...timing };
+  }
+
+  /** Charges the quota and the budget of memory. Changes of waiting records are never refused. */
+  #admit(changes: readonly Change[]): readonly Change[] {
+    const { memory, quotas } = this.#shard.context;
+    const { entries, receipts, topic } = this.#table;
+    const sum = (bytesOf: (change: Change) => number): number => changes.reduce((all, one) => all + bytesOf(one), 0);
+    quotas.produce.use(
+      this.#owner,
+      sum(({ id, value }) => (value ? storedBytes(this.#target, id, value) : id.length)),
+    );
+    const added = sum(({ id, value }) => (value && !entries.has(id) ? entryBytes(id, !!value.recurrence) : 0));
+    const bytes = {
+      'scheduled-records': added + (receipts.has(this.#request.sender) ? 0 : receiptBytes(changes.length)),
+    };
+    const reason =
+      added > 0 && entries.size >= entriesMax
+        ? `A topic can have ${entriesMax} scheduled records. Cancel some, or use further topics.`
+        : memory.admit(this.#owner, { resource: topic, bytes });
+    if (reason === undefined) return changes;
+    for (const change of changes)
+      if (!entries.has(change.id)) change.refusal = refuse('THROTTLING_QUOTA_EXCEEDED', reason);
+    return changes.filter(({ refusal }) => refusal === undefined);
+  }
+
+  /** The records of a partition are stored together, because they are read together. */
+  #append(changes: readonly Change[], outcomes: Uint8Array, timeMs: number): boolean {
+    const { sender, sequence } = this.#request;
+    const target = this.#table;
+    const sorted = changes.toSorted((a, b) => (a.value?.partition ?? -1) - (b.value?.partition ?? -1));
+    const records: ScheduleRecord[] = [];
+    let bytes = 0;
+    for (const [i, { index, id, value }] of sorted.entries()) {
+      const isFound = target.entries.has(id);
+      outcomes[index] = isFound ? outcome.found : outcome.absent;
+      if (isFound || value !== null) records.push({ kind: 'schedule', target, name: id, value });
+      bytes += value === null ? id.length : storedBytes(target, id, value);
+      if (bytes < batchBytes && i < sorted.length - 1) continue;
+      records.push({ kind: 'receipt', target, name: sender, value: { sequence, timeMs, outcomes } });
+      if (!this.#shard.append(records.splice(0))) return false;
+      bytes = 0;
+    }
+    const nowMs = this.#shard.context.time.reachedMs();
+    for (const each of new Set(changes.flatMap(({ value }) => value?.partition ?? [])))
+      this.#shard.wake(target, each, nowMs);
+    return true;
+  }
+}
+
+function retry(message: string): Refusal {
+  return refuse('COORDINATOR_LOAD_IN_PROGRESS', message);
+}

@@ -1,0 +1,75 @@
+import type { schedules } from '@naru/rpc';
+import { Cron } from 'croner';
+import { type Refusal, refuse } from '../../controller/core/refusal.ts';
+
+const everyMsMin = 100;
+const yearMs = 365 * 86_400_000;
+const aheadMsMax = 100 * yearMs;
+const textLengthMax = 256;
+
+/** The first occurrence after `afterMs`, or undefined if there is none. An interval counts from `anchorMs`. */
+export function nextOccurrence(rule: schedules.Recurrence, anchorMs: number, afterMs: number): number | undefined {
+  const { everyMs, cron, timeZone } = rule;
+  if (cron !== '') {
+    // Without a function to run, the library starts no timer and reads no clock.
+    return new Cron(cron, { timezone: timeZone || 'UTC', sloppyRanges: true }).nextRun(new Date(afterMs))?.getTime();
+  }
+  return anchorMs + (Math.floor((afterMs - anchorMs) / everyMs) + 1) * everyMs;
+}
+
+/** Equal for two declarations of the same rule. */
+export function ruleText({ everyMs, cron, timeZone }: schedules.Recurrence): string {
+  return cron === '' ? String(everyMs) : `${cron.trim().replace(/\s+/g, ' ')} ${timeZone || 'UTC'}`.toLowerCase();
+}
+
+/** Validates the timing of a new schedule, and returns the time of its first occurrence. */
+export function firstDueMs({ atMs, delayMs, recurrence }: schedules.NewSchedule, nowMs: number): number | Refusal {
+  if (atMs !== undefined && delayMs !== undefined) return invalid('A schedule has a time or a delay, but not both.');
+  const startMs = delayMs === undefined ? atMs : nowMs + delayMs;
+  if (startMs !== undefined && (startMs < 3 * yearMs || startMs > nowMs + aheadMsMax)) {
+    return invalid(`The time ${startMs} is before 1973 or over 100 years ahead. Specify it in milliseconds.`);
+  }
+  if (recurrence === undefined) return startMs ?? invalid('A schedule needs a time, a delay or a recurrence.');
+  const { everyMs, cron, timeZone } = recurrence;
+  if (cron !== '') {
+    if (everyMs !== 0) return invalid('A schedule has an interval or a cron expression, but not both.');
+    return firstByCron(recurrence, Math.max(nowMs, (startMs ?? 0) - 1));
+  }
+  if (timeZone !== '') return invalid('A time zone applies only to a cron expression.');
+  if (everyMs < everyMsMin || everyMs > aheadMsMax) {
+    return invalid(`The interval must be between ${everyMsMin} ms and 100 years, not ${everyMs} ms.`);
+  }
+  if (startMs !== undefined && startMs >= nowMs) return startMs;
+  return nextOccurrence(recurrence, startMs ?? nowMs, nowMs) as number;
+}
+
+function firstByCron(rule: schedules.Recurrence, afterMs: number): number | Refusal {
+  const { cron, timeZone } = rule;
+  if (cron.length > textLengthMax || timeZone.length > textLengthMax) {
+    return invalid(`A cron expression and a time zone can each have up to ${textLengthMax} characters.`);
+  }
+  if (timeZone !== '' && !isTimeZone(timeZone)) {
+    return invalid(`The time zone ${JSON.stringify(timeZone)} is unknown. Use an IANA name, such as Europe/Berlin.`);
+  }
+  const named = `The cron expression ${JSON.stringify(cron)}`;
+  const example = 'For example, "30 2 * * *" means every day at 02:30.';
+  // The library would read such a text as a date.
+  if (cron.includes(':')) return invalid(`${named} must not contain a colon. ${example}`);
+  try {
+    return nextOccurrence(rule, afterMs, afterMs) ?? invalid(`${named} matches no future time.`);
+  } catch (error) {
+    return invalid(`${named} is invalid: ${(error as Error).message.replace(/^Cron\w+: |\.$/g, '')}. ${example}`);
+  }
+}
+
+function isTimeZone(timeZone: string): boolean {
+  try {
+    return new Date(0).toLocaleString('en', { timeZone }) !== '';
+  } catch {
+    return false;
+  }
+}
+
+export function invalid(message: string): Refusal {
+  return refuse('INVALID_CONFIG', message);
+}

@@ -1,0 +1,56 @@
+import type { LogConfig } from '../log/log-config.ts';
+import { type DeliveredRecord, deliveredRecord, refusalOf } from './core/delivered-record.ts';
+import { nextOccurrence } from './core/recurrence.ts';
+import type { Schedule } from './core/stored-records.ts';
+import type { Entry } from './core/timetable.ts';
+import { failedMs } from './expiry.ts';
+import type { Owner } from './schedule-context.ts';
+
+/** What becomes of an entry that is due. */
+export interface Occurrence {
+  readonly entry: Entry;
+  /** The record for the topic, if it receives one. */
+  readonly record?: DeliveredRecord;
+  /** Why the record is lost. */
+  readonly failure?: string;
+  /** What remains in the internal topic. */
+  readonly rest: Schedule | null;
+}
+
+export interface Circumstances {
+  readonly nowMs: number;
+  readonly config: LogConfig;
+  readonly mayWrite: (owner: Owner) => boolean;
+  /** The repeating records of the previous delivery, and the time at which the topic received it. */
+  readonly previous: { readonly ids: ReadonlySet<string>; readonly appendedMs: number } | undefined;
+}
+
+export function occurrenceOf(entry: Entry, stored: Schedule | undefined, circumstances: Circumstances): Occurrence {
+  const { nowMs, config, mayWrite, previous } = circumstances;
+  if (stored === undefined) return { entry, failure: 'The stored record was damaged.', rest: null };
+  const isRegular = stored.recurrence !== undefined && stored.regularMs === undefined;
+  // A delivery that has waited for its topic stands for all occurrences during that wait.
+  const coveredMs = previous?.ids.has(entry.id) ? previous.appendedMs : 0;
+  const isCovered = isRegular && stored.dueMs <= coveredMs;
+  let rest: Schedule | null = null;
+  let failure: string | undefined;
+  try {
+    rest = successorOf(stored, isCovered ? coveredMs : nowMs);
+    if (isCovered) return { entry, rest };
+  } catch (error) {
+    // This broker may have older time zone data than the one that accepted the rule.
+    failure = `The next occurrence cannot be computed: ${(error as Error).message}`;
+  }
+  const record = deliveredRecord(entry.id, stored);
+  if (!mayWrite(stored.owner as Owner)) failure ??= `${stored.owner.principal} no longer has Write on the topic.`;
+  failure ??= refusalOf(record, config)?.message;
+  if (failure === undefined) return { entry, record, rest };
+  return { entry, failure, rest: rest ? { ...rest, failure } : { ...stored, failure, expiresMs: nowMs + failedMs } };
+}
+
+/** Skips the occurrences up to `afterMs`, so that an outage gives one record. */
+function successorOf(stored: Schedule, afterMs: number): Schedule | null {
+  const { recurrence, regularMs = stored.dueMs } = stored;
+  const dueMs = recurrence && (regularMs > afterMs ? regularMs : nextOccurrence(recurrence, regularMs, afterMs));
+  return dueMs === undefined ? null : { ...stored, dueMs, regularMs: undefined, failure: '' };
+}

@@ -1,0 +1,33 @@
+import { skewMsMax } from '../replication/core/cleanup-terms.ts';
+import type { CleanupWitnesses } from '../replication/removal/cleanup-witnesses.ts';
+
+/** On a single host, a smaller difference from the witnesses is only the latency of their responses. */
+const latencyMsMax = 1_000;
+
+/** Reads the checked clock so that a doubt makes a record late, and never early. */
+export class ScheduleClock {
+  readonly #witnesses: CleanupWitnesses;
+
+  constructor(witnesses: CleanupWitnesses) {
+    this.#witnesses = witnesses;
+  }
+
+  /** Records up to this time are due. It is 0 until a witness has responded. */
+  reachedMs(): number {
+    const { clock } = this.#witnesses;
+    const agreedMs = this.#witnesses.agreedMs();
+    const confirmedMs = clock.confirmedMs();
+    if (confirmedMs === undefined) return Math.floor(agreedMs);
+    const steadyMs = Math.floor(clock.steady.wallMs());
+    // A single witness that is far behind must not stop all deliveries.
+    if (steadyMs - confirmedMs >= skewMsMax) return steadyMs;
+    return Math.abs(steadyMs - confirmedMs) < latencyMsMax && this.#witnesses.isOneHost ? steadyMs : confirmedMs;
+  }
+
+  /** The time from which a delay counts. Undefined from a jump of the host's clock until the next comparison. */
+  startMs(): number | undefined {
+    const { clock } = this.#witnesses;
+    const reachedMs = this.reachedMs();
+    return reachedMs === 0 || clock.hasJumped ? undefined : Math.max(reachedMs, Math.ceil(clock.steady.wallMs()));
+  }
+}

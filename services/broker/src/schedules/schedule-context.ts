@@ -1,0 +1,41 @@
+import type { Logger } from '@naru/observability';
+import type { scheduleState } from '@naru/rpc';
+import type { Clock, Deadlines, Timers, TurnEnd } from '@naru/runtime';
+import type { LogConfig } from '../log/log-config.ts';
+import type { MemoryBudget } from '../memory/budget.ts';
+import type { TopicImage } from '../metadata/metadata-image.ts';
+import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import type { PeerChannels } from '../replication/peer-channels.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { Authorizer } from '../security/authorizer.ts';
+import type { Caller } from '../security/caller.ts';
+import type { ClientQuotas } from '../security/quotas/client-quotas.ts';
+import type { ScheduleClock } from './schedule-clock.ts';
+
+/** The parts of the broker that scheduled records use. */
+export interface ScheduleContext {
+  readonly brokerId: number;
+  readonly clock: Clock;
+  readonly time: ScheduleClock;
+  readonly timers: Timers;
+  readonly deadlines: Deadlines;
+  readonly turnEnd: TurnEnd;
+  readonly logger: Logger;
+  readonly publisher: MetadataPublisher;
+  readonly replicas: ReplicaManager;
+  readonly peers: PeerChannels;
+  readonly memory: MemoryBudget;
+  readonly authorizer: Authorizer;
+  readonly quotas: ClientQuotas;
+  readonly configOf: (topic: TopicImage) => LogConfig;
+  readonly newProducerId: () => Promise<number>;
+  /** The partitions to which this broker is delivering, and the records that it has delivered. */
+  readonly counts: { delivering: number; delivered: number };
+}
+
+export type Owner = Caller & scheduleState.ScheduleOwner;
+
+export function ownerOf({ principal, host, listener, clientId = '', isDelegated }: Caller): Owner {
+  // A user of the console must not later be taken for a broker because of the listener.
+  return { principal, host, listener: isDelegated ? '' : listener, clientId };
+}
