@@ -130,9 +130,14 @@ export class SimulatedCluster {
   }
 
   async restartAll(): Promise<void> {
+    await this.sim.complete(this.powerOnAll());
+  }
+
+  /** Like `restartAll`, for code that runs within the simulation. */
+  powerOnAll(): Promise<void> {
     for (const id of this.#coordinatorNodes.keys()) this.node(`c${id}`).restart();
     for (const id of this.#brokerNodes.keys()) this.node(`b${id}`).restart();
-    await this.sim.complete(this.#startAll());
+    return this.#startAll();
   }
 
   async createTopic(

@@ -22,6 +22,7 @@ export * from './admin/quota-results.ts';
 export { describeRebalanceGoal } from './admin/rebalance/plan-summary.ts';
 export * from './admin/rebalance/rebalance-results.ts';
 export { Rebalancer } from './admin/rebalance/rebalancer.ts';
+export type * from './admin/schedule-results.ts';
 export * from './admin/transaction-results.ts';
 export * from './admin/user-results.ts';
 export { Client, type ClientOptions, type ConsumerOptions, type ProducerOptions } from './client.ts';
@@ -113,6 +114,7 @@ export type { SendCallback } from './producer/send-callback.ts';
 export type { GroupOfOffsets } from './producer/transactions/group-of-offsets.ts';
 export { Transaction } from './producer/transactions/transaction.ts';
 export type { OauthBearerOption, SaslOption } from './sasl-option.ts';
+export type { ScheduleCallOptions, ScheduleOptions, ScheduleResult } from './schedules/schedule-options.ts';
 export type {
   AsyncDeserializer,
   DeserializeContext,

@@ -1,4 +1,5 @@
 import type { Cluster } from '../cluster/cluster.ts';
+import { ScheduleChanges } from '../schedules/schedule-changes.ts';
 import { AclAdmin } from './acl-admin.ts';
 import { CallRunner } from './call-runner.ts';
 import { ClusterAdmin } from './cluster-admin.ts';
@@ -35,6 +36,7 @@ function createParts(admin: BasicCalls, cluster: Cluster) {
     userAdmin: new UserAdmin(cluster),
     quotaAdmin: new QuotaAdmin(cluster),
     transactionAdmin: new TransactionAdmin(cluster),
+    scheduleChanges: new ScheduleChanges(cluster),
     kafkaJsAdmin: new KafkaJsAdmin(admin),
   } as const;
 }

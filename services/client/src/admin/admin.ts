@@ -5,6 +5,7 @@ import { ClusterCalls } from './calls/cluster-calls.ts';
 import { GroupCalls } from './calls/group-calls.ts';
 import { KafkaJsCalls } from './calls/kafkajs-calls.ts';
 import { ReplicaCalls } from './calls/replica-calls.ts';
+import { ScheduleCalls } from './calls/schedule-calls.ts';
 import { SecurityCalls } from './calls/security-calls.ts';
 import { ShareGroupCalls } from './calls/share-group-calls.ts';
 import { TopicCalls } from './calls/topic-calls.ts';
@@ -32,6 +33,7 @@ export class Admin {
       SecurityCalls,
       TransactionCalls,
       BackupCalls,
+      ScheduleCalls,
       KafkaJsCalls,
     ];
     for (const { prototype } of mixins) {
@@ -74,4 +76,5 @@ export interface Admin
     SecurityCalls,
     TransactionCalls,
     BackupCalls,
+    ScheduleCalls,
     KafkaJsCalls {}

@@ -6,6 +6,7 @@ import type { PartitionInfo } from '../cluster/metadata.ts';
 import { compressionLevel, type ProducerConfig } from '../config.ts';
 import type { OffsetToCommit } from '../consumer/groups/committed-offset.ts';
 import { IllegalStateError } from '../errors.ts';
+import type { ScheduleCallOptions, ScheduleOptions, ScheduleResult } from '../schedules/schedule-options.ts';
 import type { Serializer } from '../serialization/serde.ts';
 import { checkOptions, checkPartitions, checkTopic, mustBe } from '../usage.ts';
 import { Accumulator } from './accumulator.ts';
@@ -13,6 +14,7 @@ import type { PartitionFunction } from './partitioner.ts';
 import type { CloseOptions, ProducerHealth, SendOptions } from './producer-options.ts';
 import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
 import { RecordAdmission } from './record-admission.ts';
+import { RecordScheduler } from './record-scheduler.ts';
 import { recordStream } from './record-stream.ts';
 import type { SenderCounters } from './response-handler.ts';
 import type { SendCallback } from './send-callback.ts';
@@ -52,6 +54,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   readonly #router: TopicRouter;
   readonly #accumulator: Accumulator;
   readonly #sender: Sender;
+  readonly #scheduler: RecordScheduler<K, V>;
   /** Undefined without a `transactional.id`. */
   readonly #transactions: Transactions | undefined;
   /** A callback would otherwise run in the context of the send that opened the connection. */
@@ -122,6 +125,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
       sender,
       transactions: this.#transactions,
     });
+    this.#scheduler = new RecordScheduler(cluster, config, this.#admission, this.#router);
   }
 
   /**
@@ -165,6 +169,19 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /**
+   * Lets the cluster append the record to its topic when it is due, once or repeatedly. Resolves when the record is as
+   * durable as one with `acks=all`. Concurrent calls share requests, and take effect in their order.
+   */
+  schedule(record: ProducerRecord<K, V>, options: ScheduleOptions): Promise<ScheduleResult> {
+    return this.#scheduler.schedule(record, options);
+  }
+
+  /** Cancels a scheduled record. Resolves with false if the id is unknown, or if the delivery had already begun. */
+  cancelScheduled(topic: string, id: string, options: ScheduleCallOptions = {}): Promise<boolean> {
+    return this.#scheduler.cancel(topic, id, options);
+  }
+
+  /**
    * Returns a writable stream of records, with back-pressure based on `buffer.memory`. The first failed record puts the
    * stream into the errored state. Closing the stream flushes the producer.
    */
@@ -180,11 +197,12 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /**
-   * Sends all buffered records without lingering. Resolves when every record that was sent before this call has
-   * succeeded or failed.
+   * Sends all buffered records without lingering. Resolves when every record that was sent or scheduled before this
+   * call has succeeded or failed.
    */
   flush(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    return abortable(this.#queues.flush(), options.signal);
+    const sent = this.#queues.flush();
+    return abortable(this.#scheduler.changes.flush()?.then(() => sent) ?? sent, options.signal);
   }
 
   /**

@@ -5,6 +5,7 @@ import { channels } from '../diagnostics/channels.ts';
 import { IllegalStateError, RecordTooLargeError, SerializationError, TimeoutError } from '../errors.ts';
 import type { Serializer } from '../serialization/serde.ts';
 import { checkOptions } from '../usage.ts';
+import type { OutgoingRecord } from './accumulator.ts';
 import { IgnoredOptions } from './ignored-options.ts';
 import type { SendOptions } from './producer-options.ts';
 import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
@@ -103,7 +104,7 @@ export class RecordAdmission<K, V> {
     let settle = callback;
     try {
       if (this.#transactions !== undefined) settle = this.#transactions.admit(transaction, callback);
-      return this.#admitOrThrow(record, settle);
+      return this.#queues.add(this.outgoing(record, settle));
     } catch (error) {
       const failure = asSendError(error, record?.topic);
       queueMicrotask(() => settle(failure, undefined));
@@ -111,7 +112,8 @@ export class RecordAdmission<K, V> {
     }
   }
 
-  #admitOrThrow(record: ProducerRecord<K, V>, callback: SendCallback): WaitingSend | undefined {
+  /** Serializes and validates a record, or throws. */
+  outgoing(record: ProducerRecord<K, V>, callback: SendCallback): OutgoingRecord {
     const { key, value, headers: ownHeaders } = this.#encoder.encode(record);
     this.#ignored.checkRecord(record);
     const { topic } = record;
@@ -121,7 +123,7 @@ export class RecordAdmission<K, V> {
     this.#transactions?.pauses.count(bytesMax);
     const timestampMs = record.timestamp ?? this.#cluster.runtime.clock.wallMs();
     const partition = record.partition ?? -1;
-    return this.#queues.add({ topic, partition, key, value, headers, timestampMs, bytesMax, callback });
+    return { topic, partition, key, value, headers, timestampMs, bytesMax, callback };
   }
 
   /** Returns the headers, including those that subscribers have added. */

@@ -1,3 +1,4 @@
+import type { Random } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicInfo } from '../cluster/metadata.ts';
 import type { ProducerConfig } from '../config.ts';
@@ -70,6 +71,15 @@ export class TopicRoute implements TopicLoad {
     }
     sticky.add(bytesMax);
     return queue;
+  }
+
+  /** The partition of a scheduled record. The present load says nothing about its time, so none is preferred. */
+  chooseForLater(key: Uint8Array | null, value: Uint8Array | null, random: Random): number {
+    const { partitioner, ignoresKeys } = this.#settings;
+    if (partitioner !== undefined) return this.#chooseBy(partitioner, key, value).partition;
+    return key === null || ignoresKeys
+      ? random.nextInt(this.#queues.length)
+      : partitionForKey(key, this.#queues.length);
   }
 
   #chooseBy(partitioner: PartitionFunction, key: Uint8Array | null, value: Uint8Array | null): PartitionQueue {
