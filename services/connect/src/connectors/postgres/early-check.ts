@@ -22,7 +22,7 @@ export async function* checkEarlyRows(
   origin: Origin,
 ): AsyncGenerator<SourceItem[], 'complete' | 'checked' | 'postponed'> {
   const { state } = table;
-  const rows = state.memory.repair ? undefined : state.earlyRows;
+  const rows = state.isInRepair ? undefined : state.earlyRows;
   if (rows?.fits(table)) {
     const missing = await missingKeys(client, table, surveyed, rows.keys);
     if (missing === undefined) {

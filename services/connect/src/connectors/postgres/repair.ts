@@ -26,7 +26,7 @@ export async function* beginRepair(capture: Capture, roster: Roster, first: Tabl
   yield roster.drain([]);
   const tables = states.map(({ name }) => name);
   const repair = await capture.repairs.begin(first.memory.topic, tables);
-  for (const state of states) state.remember({ repair });
+  for (const state of states) state.beginRepair(repair);
   yield roster.drain([]);
 }
 
@@ -36,9 +36,9 @@ export async function endRepairs({ repairs, log }: Capture, roster: Roster): Pro
     const { repair, topic } = memory;
     if (typeof repair !== 'object') continue;
     const states = roster.writersOf(topic);
-    if (states.some((state) => state.isPending || state.memory.repair === 'due')) continue;
+    if (states.some((state) => state.isPending || state.repair === 'due')) continue;
     await repairs.end(repair);
-    for (const state of states) state.remember({ repair: undefined });
+    for (const state of states) if (state.repair === 'running') state.endRepair();
     log.info({ tables: repair.tables, topic: repair.topic }, 'all rows of a repair are written');
   }
 }

@@ -80,9 +80,10 @@ export class Roster {
       if (isDue && known) this.#compare(this.#stateOf(definition), table, survey.lsn, []);
       if (isDue || known === undefined) {
         state.remember({ id: definition.id, layout: layoutOf(this.#capture, table), lsn: survey.lsn });
-        state.setSnapshot(isDue ? 'initial' : 'done');
-      } else if (state.snapshot === 'initial' && !takesSnapshots(this.#capture.config) && !state.memory.repair)
-        state.setSnapshot('done');
+        if (isDue) state.joinInitial();
+        else state.admit('done');
+      } else if (state.snapshot === 'initial' && !takesSnapshots(this.#capture.config) && !state.isInRepair)
+        state.cancelSnapshot();
       if (known === undefined && !isDue) state.remember({ fields: columns.map((one) => [one.name, one.isRequired]) });
       if (state.storedEpoch !== this.epoch) this.#changed.add(state);
       state.surveyed = table;
@@ -136,8 +137,7 @@ export class Roster {
       if (table && this.#capture.isSelected(table) && isCaught(table, survey.publication)) continue;
       this.#remove(state, survey);
     }
-    const differs = ({ snapshot, memory }: TableState): boolean =>
-      snapshot === 'outdated' || memory.staleBy !== undefined;
+    const differs = ({ snapshot, repair }: TableState): boolean => snapshot === 'outdated' || repair === 'needed';
     this.#capture.gauge('outdated_tables', this.states.filter(differs).length);
     this.#capture.gauge('snapshot_pending_tables', this.states.filter(({ isPending }) => isPending).length);
   }
@@ -153,7 +153,7 @@ export class Roster {
   }
 
   #admit(state: TableState, { isListedLate }: SurveyedTable, survey: Survey): void {
-    if (this.#wasPublishedLate(state, survey)) state.setSnapshot('new');
+    if (this.#wasPublishedLate(state, survey)) state.admit('new');
     const isNew = state.memory.id > (survey.publication?.id ?? 0);
     if (isListedLate && (isNew || state.memory.hasEarlyRows)) this.latecomers.push(state);
     if (!state.isPending) state.forgetStreamed();
@@ -181,11 +181,12 @@ export class Roster {
   /** Starts what a change of the settings or of the replica identity has made possible. */
   #resume(state: TableState, { columns }: SurveyedTable): void {
     const { config } = this.#capture;
-    const { staleBy, untraced, repair } = state.memory;
+    const { repair } = state;
+    const { untraced } = state.memory;
     const isOutdated = state.snapshot === 'outdated';
-    if ((config['auto.repair'] && (isOutdated || staleBy)) || (repair === 'due' && !state.isPending))
+    if ((config['auto.repair'] && (isOutdated || repair === 'needed')) || (repair === 'due' && !state.isPending))
       state.requestRepair();
-    else if (isOutdated && config['snapshot.on.schema.change']) state.setSnapshot('requested');
+    else if (isOutdated && config['snapshot.on.schema.change']) state.requestSnapshot();
     if (untraced && columns.every(({ name, isTraced }) => isTraced || !untraced.includes(name))) {
       state.remember({ untraced: undefined });
       state.invalidate('updates may have changed keys while the replica identity lacked them');
@@ -213,7 +214,7 @@ export class Roster {
     const remains = whyRowsRemain(old, layout, isTruncated) ?? unobserved ?? whyUncertain(old, table.definition);
     if (outdated !== undefined) state.outdate(outdated);
     if (remains !== undefined) state.invalidate(remains);
-    if (!isDeepStrictEqual(old.order, layout.order)) state.setSnapshot(state.snapshot);
+    if (!isDeepStrictEqual(old.order, layout.order)) state.rewind();
   }
 
   #stateOf(relation: Relation): TableState {
@@ -224,9 +225,8 @@ export class Roster {
     state.remember({ id: relation.id, layout: undefined, names: {} });
     state.surveyed = undefined;
     state.forgetStreamed();
-    state.setSnapshot(takesSnapshots(config) ? 'new' : 'done');
+    state.admit(takesSnapshots(config) ? 'new' : 'done');
     if (known) state.adoptCopies('another table has taken its name');
-    if (state.memory.repair) state.requestRepair();
     const rows = state.isPending ? 'are missing until its snapshot' : 'are not read, because of snapshot.mode';
     log.warn({ table: state.name }, `the table ${state.name} is captured from now on; any earlier rows ${rows}`);
     return state;

@@ -22,7 +22,7 @@ export function obeySignal({ log }: Capture, roster: Roster, [id, type, data]: T
     for (const state of states) {
       if (type === 'execute-snapshot') state.requestSnapshot();
       // Sinks would take the rows that a cancelled repair has not written for stale ones.
-      else if (state.isPending && state.memory.repair === undefined) state.setSnapshot('done');
+      else if (state.isPending && !state.isInRepair) state.cancelSnapshot();
     }
     log.info({ signal: id, type, tables: states.map(({ name }) => name) }, 'received a signal');
   });

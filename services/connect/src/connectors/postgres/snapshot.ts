@@ -116,7 +116,7 @@ export class Snapshot {
   /** A table that was published while it was empty has as many rows as its events have left, and needs no snapshot. */
   async #isStreamed(state: TableState, { definition, filter }: SurveyedTable): Promise<boolean> {
     const { streamedRows } = state;
-    if (state.after !== null || state.memory.repair || streamedRows <= 0) return false;
+    if (state.after !== null || state.isInRepair || streamedRows <= 0) return false;
     const rows = `SELECT FROM ${sqlName(definition)} WHERE ${filter} LIMIT ${streamedRows + 1}`;
     const count = Number((await this.#client.query(`SELECT count(*) FROM (${rows}) t`)).rows[0].count);
     if (count < streamedRows) state.invalidate('it has fewer rows than its events have left');
@@ -139,7 +139,7 @@ export class Snapshot {
     const key = indexed(definition, 'orderIndex', columns);
     const order = key.map((column) => columns.indexOf(column));
     const names = key.map(({ name }) => quoteName(name));
-    if (state.memory.repair === 'due' || (!table.hasKey && this.#mustReplaceRows(state))) {
+    if (state.repair === 'due' || (!table.hasKey && this.#mustReplaceRows(state))) {
       this.#release(origin);
       yield this.#items.splice(0);
       yield* beginRepair(this.#capture, this.#roster, state);
@@ -164,8 +164,8 @@ export class Snapshot {
   }
 
   /** Without a key, a sink cannot tell the rows of a snapshot from those that it has already received. */
-  #mustReplaceRows({ memory }: TableState): boolean {
-    const isAllowed = this.#capture.config['auto.repair'] || memory.repair !== undefined;
+  #mustReplaceRows({ memory, isInRepair }: TableState): boolean {
+    const isAllowed = this.#capture.config['auto.repair'] || isInRepair;
     return isAllowed && this.#roster.writersOf(memory.topic).length === 1;
   }
 
@@ -181,7 +181,7 @@ export class Snapshot {
     }
     if (this.#finished.length === 0) return;
     for (const state of this.#finished.splice(0)) {
-      state.setSnapshot('done');
+      state.completeSnapshot();
       this.#capture.log.info({ table: state.name }, 'the snapshot of a table is complete');
     }
     this.#roster.drain(this.#items);

@@ -60,7 +60,7 @@ function* tableWarnings({ config }: Capture, state: TableState, { all }: Survey)
     memory.staleBy && `copies of ${name} may keep rows that it no longer has, because ${memory.staleBy}`,
   ].filter(Boolean);
   if (problems.length > 0) yield { id: `rows:${name}`, message: problems.join('; '), repair: [name] };
-  if (memory.repair) yield { id: `repairing:${name}`, message: `${name} is being copied again` };
+  if (state.isInRepair) yield { id: `repairing:${name}`, message: `${name} is being copied again` };
   if (memory.untraced) {
     const parts = all.filter(({ id, ancestors }) => [id, ...ancestors].includes(memory.id));
     const cause = `its replica identity lacks the key column ${memory.untraced.join(', ')}`;

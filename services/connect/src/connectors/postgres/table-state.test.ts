@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { ConnectError } from '../../api/errors.ts';
+import type { Repair } from '../../api/repairs.ts';
 import type { Capture } from './capture.ts';
 import { TableState } from './table-state.ts';
 
@@ -21,4 +22,37 @@ test.each(['{"id":1', 'null', '{"id":1,"lsn":7}'])('an offset with the memory %s
   const restore = () => stateWith({ __memory: text }).restore();
   expect(restore).toThrow(ConnectError);
   expect(restore).toThrow('the offset of the table public.orders');
+});
+
+const running: Repair = { topic: 't', id: 1, connector: 'shop', tables: ['public.orders'], start: [0] };
+
+function restored(snapshot: unknown, condition: object): TableState {
+  const state = stateWith({ snapshot, __memory: JSON.stringify({ id: 1, topic: 't', lsn: 7, ...condition }) });
+  state.restore();
+  return state;
+}
+
+test('every stored combination opens, and a repair leads from it to a complete table', () => {
+  const conditions = { none: {}, needed: { staleBy: 'x' }, due: { repair: 'due' }, running: { repair: running } };
+  for (const snapshot of ['initial', 'new', 'requested', 'outdated', 'done', true])
+    for (const [repair, condition] of Object.entries(conditions)) {
+      const state = restored(snapshot, condition);
+      expect([state.snapshot, state.repair]).toEqual([snapshot === true ? 'requested' : snapshot, repair]);
+      state.requestRepair();
+      state.beginRepair(running);
+      state.completeSnapshot();
+      state.endRepair();
+      expect(state.position.offset).toMatchObject({ snapshot: 'done', __memory: '{"id":1,"topic":"t","lsn":7}' });
+    }
+});
+
+test.each([
+  ['cancelSnapshot', running],
+  ['endRepair', running],
+  ['completeSnapshot', 'due'],
+] as const)('%s cannot cut a repair short', (event, repair) => {
+  const state = restored('requested', { repair });
+  const { position } = state;
+  expect(() => state[event]()).toThrow(`the event ${event} cannot change the table public.orders`);
+  expect(state.position).toEqual(position);
 });

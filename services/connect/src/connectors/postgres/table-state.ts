@@ -7,12 +7,13 @@ import type { Layout } from './layout.ts';
 import type { RelationColumn } from './pgoutput.ts';
 import type { Inheritance } from './schema-format.ts';
 import type { SurveyedTable } from './survey.ts';
-
-/**
- * The first three wait for a snapshot: that of all tables, that of an added table, or a repeated one. An `outdated`
- * table needs one, but the settings do not ask for it.
- */
-export type SnapshotState = 'initial' | 'new' | 'requested' | 'outdated' | 'done';
+import {
+  assertTransition,
+  type RepairState,
+  type SnapshotState,
+  snapshotStates,
+  type TableEvent,
+} from './table-transitions.ts';
 
 /** What the catalog cannot tell later. */
 interface Memory {
@@ -38,17 +39,26 @@ interface Memory {
   readonly placement?: string;
   /** Whether copies can have columns that no layout lists, such as those of an earlier table of this name. */
   readonly hasUnknownPast?: boolean;
+  /** The key columns that updates may have changed without their old values in the log. */
+  readonly untraced?: readonly string[] | undefined;
+}
+
+/** Stored with the memory, but changed only by a transition. */
+interface Condition {
   /** Why the state is `outdated`. */
   readonly outdatedBy?: string;
   /** Why copies may have rows that the table has not. */
   readonly staleBy?: string | undefined;
-  /** The key columns that updates may have changed without their old values in the log. */
-  readonly untraced?: readonly string[] | undefined;
   /** A repair is `due` until its start is announced, and is forgotten when its end is announced. */
   readonly repair?: 'due' | Repair | undefined;
 }
 
 const namesMax = 5;
+
+function repairStateOf({ repair, staleBy }: Condition): RepairState {
+  if (repair) return repair === 'due' ? 'due' : 'running';
+  return staleBy === undefined ? 'none' : 'needed';
+}
 
 /** An operator can change the stored text through the REST API. */
 function parseMemory(text: string, table: string): Memory {
@@ -66,8 +76,6 @@ function parseMemory(text: string, table: string): Memory {
 /** The state of one table, which is stored as a source offset of its own. */
 export class TableState {
   readonly name: string;
-  memory: Memory = { id: 0, topic: '', lsn: 0 };
-  snapshot: SnapshotState = 'done';
   /** The last key that the snapshot has written, as a JSON array of texts. */
   after: string | null = null;
   storedEpoch: unknown;
@@ -85,6 +93,8 @@ export class TableState {
   readonly #partition: SourceFields;
   readonly #epoch: number;
   readonly #changed: Set<TableState>;
+  #memory: Memory & Condition = { id: 0, topic: '', lsn: 0 };
+  #snapshot: SnapshotState = 'done';
   #memoryText = '';
   #columnsText = '';
 
@@ -95,6 +105,22 @@ export class TableState {
     this.#partition = { server: capture.config['topic.prefix'], table: name };
     this.#epoch = epoch;
     this.#changed = changed;
+  }
+
+  get memory(): Memory & Condition {
+    return this.#memory;
+  }
+
+  get snapshot(): SnapshotState {
+    return this.#snapshot;
+  }
+
+  get repair(): RepairState {
+    return repairStateOf(this.#memory);
+  }
+
+  get isInRepair(): boolean {
+    return this.repair === 'due' || this.repair === 'running';
   }
 
   get isPending(): boolean {
@@ -126,8 +152,8 @@ export class TableState {
     const offset = this.#capture.offsets.get(this.#partition);
     if (typeof offset?.__memory !== 'string') return false;
     this.#memoryText = offset.__memory;
-    this.memory = parseMemory(offset.__memory, this.name);
-    this.snapshot = offset.snapshot as SnapshotState;
+    this.#memory = parseMemory(offset.__memory, this.name);
+    this.#snapshot = snapshotStates.find((state) => state === offset.snapshot) ?? 'requested';
     this.after = offset.__after as string | null;
     this.storedEpoch = offset.__epoch;
     this.setTopic(this.memory.topic);
@@ -141,15 +167,24 @@ export class TableState {
   }
 
   remember(facts: Partial<Memory>): void {
-    this.memory = { ...this.memory, ...facts };
+    this.#memory = { ...this.memory, ...facts };
     const text = JSON.stringify(this.memory);
     if (text !== this.#memoryText) this.#changed.add(this);
     this.#memoryText = text;
   }
 
-  /** A snapshot that has begun starts again. */
-  setSnapshot(snapshot: SnapshotState): void {
-    this.snapshot = snapshot;
+  /** With `snapshot`, a snapshot that has begun starts again. */
+  #apply(event: TableEvent, { snapshot, ...condition }: Condition & { readonly snapshot?: SnapshotState }): void {
+    const memory = { ...this.memory, ...condition };
+    assertTransition(this.name, event, this, { snapshot: snapshot ?? this.snapshot, repair: repairStateOf(memory) });
+    this.remember(memory);
+    if (snapshot === undefined) return;
+    this.#snapshot = snapshot;
+    this.rewind();
+  }
+
+  /** Forgets how far the snapshot has come. */
+  rewind(): void {
     this.after = null;
     if (!this.isPending) this.forgetStreamed();
     this.#changed.add(this);
@@ -171,10 +206,6 @@ export class TableState {
     this.#capture.isSurveyDue = true;
   }
 
-  requestSnapshot(): void {
-    this.setSnapshot(this.snapshot === 'initial' ? 'initial' : 'requested');
-  }
-
   noteColumns(columns: readonly RelationColumn[]): void {
     const text = JSON.stringify(columns.map(({ name, type }) => [name, type]));
     this.hadOtherColumns ||= text !== this.#columnsText && this.streamedRows !== 0;
@@ -190,24 +221,54 @@ export class TableState {
     return former;
   }
 
+  joinInitial(): void {
+    this.#apply('joinInitial', { snapshot: 'initial' });
+  }
+
+  /** A repair of an earlier table of this name starts again with this one. */
+  admit(snapshot: 'new' | 'done'): void {
+    if (this.isInRepair) this.#apply('requestRepair', { snapshot: 'requested', repair: 'due' });
+    else this.#apply('admit', { snapshot });
+  }
+
+  get #repeated(): SnapshotState {
+    return this.snapshot === 'initial' ? 'initial' : 'requested';
+  }
+
+  requestSnapshot(): void {
+    this.#apply('requestSnapshot', { snapshot: this.#repeated });
+  }
+
+  cancelSnapshot(): void {
+    this.#apply('cancelSnapshot', { snapshot: 'done' });
+  }
+
+  completeSnapshot(): void {
+    this.#apply('completeSnapshot', { snapshot: 'done' });
+  }
+
   /** A repair that has begun starts again. */
   requestRepair(): void {
-    this.remember({ repair: 'due', staleBy: undefined });
-    this.requestSnapshot();
+    this.#apply('requestRepair', { snapshot: this.#repeated, repair: 'due', staleBy: undefined });
+  }
+
+  beginRepair(repair: Repair | undefined): void {
+    this.#apply('beginRepair', { repair });
+  }
+
+  endRepair(): void {
+    this.#apply('endRepair', { repair: undefined });
   }
 
   /** Handles rows that may differ from their last events. */
   outdate(reason: string): void {
     const { config, log } = this.#capture;
     const table = this.name;
-    if (config['auto.repair'] || this.memory.repair) this.invalidate(reason);
+    if (config['auto.repair'] || this.isInRepair) this.invalidate(reason);
     else if (this.isPending || config['snapshot.on.schema.change']) {
       log.info({ table }, `the table ${table} is read again, because ${reason}`);
       this.requestSnapshot();
-    } else {
-      this.remember({ outdatedBy: reason });
-      this.setSnapshot('outdated');
-    }
+    } else this.#apply('outdate', { snapshot: 'outdated', outdatedBy: reason });
   }
 
   /** Handles a table whose copies are older than its state. */
@@ -219,12 +280,11 @@ export class TableState {
   /** Handles copies that may have stale rows, which no snapshot removes. */
   invalidate(reason: string): void {
     const { config, log } = this.#capture;
-    const { repair, staleBy } = this.memory;
-    if (repair === 'due') return;
-    this.#capture.isSurveyDue ||= staleBy === undefined;
-    if (config['auto.repair'] || repair) {
+    if (this.repair === 'due') return;
+    this.#capture.isSurveyDue ||= this.repair !== 'needed';
+    if (config['auto.repair'] || this.isInRepair) {
       log.info({ table: this.name }, `the table ${this.name} is repaired, because ${reason}`);
       this.requestRepair();
-    } else this.remember({ staleBy: reason });
+    } else this.#apply('invalidate', { staleBy: reason });
   }
 }

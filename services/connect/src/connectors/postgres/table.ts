@@ -223,7 +223,7 @@ export class CapturedTable {
   #refuse({ op, before, after }: Change, cause: DataError): void {
     const { connector, errors, repairs, warnOnce } = this.#capture;
     const { name: table, memory } = this.state;
-    if (op !== 'r' && memory.repair === 'due') {
+    if (op !== 'r' && this.state.repair === 'due') {
       warnOnce(`the repair of ${table} replaces a change without an event: ${cause.message}`);
       return;
     }
