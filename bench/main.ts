@@ -13,6 +13,7 @@ import { benchAccess } from './workloads/access.ts';
 import { benchAged } from './workloads/aged.ts';
 import { benchAuthentication } from './workloads/authentication.ts';
 import { benchCapture } from './workloads/capture.ts';
+import { benchCaptureLocks } from './workloads/capture-locks.ts';
 import { benchCaptureMemory } from './workloads/capture-memory.ts';
 import { benchConnect } from './workloads/connect.ts';
 import { benchConsole } from './workloads/console.ts';
@@ -144,6 +145,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'sql-sink': () => benchSqlSink(loadOptions),
   verify: () => benchVerify(scale),
   'repair-memory': () => benchRepairMemory(scale),
+  'capture-locks': () => benchCaptureLocks(scale),
   'capture-memory': () => benchCaptureMemory(scale),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),

@@ -1,11 +1,13 @@
 import { type Capture, isRefusal } from './capture.ts';
 import { sqlName } from './catalog.ts';
-import { quoteName } from './client.ts';
+import { quoteName, quoteText } from './client.ts';
 import { positionOf, type Versions } from './keys.ts';
 import type { Tuple } from './pgoutput.ts';
 import type { TableState } from './table-state.ts';
 
 const asText = { getTypeParser: () => String };
+const lockWaitMs = 200;
+const literal = (text: Tuple[number]): string => (typeof text === 'string' ? quoteText(text) : 'NULL');
 
 /**
  * Reads values that a change lacks from the table. They can be newer than the change, but then a later change has
@@ -57,13 +59,30 @@ export class RowReader {
       return 'the table has been altered since';
     if (!(await this.#capture.untilVisible(xid))) return 'its transaction still waits for a synchronous standby';
     const types = positions.map((at) => `pg_typeof(${names.get(at)})::oid = ${relation.columns[at]?.type}`);
-    const key = this.#key.map((at, i) => `${names.get(at)} = $${i + 1}`);
+    const key = this.#key.map((at) => `${names.get(at)} = ${literal(tuple[at])}`);
     const text = `SELECT ${positions.map((at) => names.get(at))}, ${types.join(' AND ')} FROM ${sqlName(current)}
       WHERE ${key.join(' AND ')} AND (${this.#state.surveyed?.filter ?? true})`;
-    const query = { text, values: this.#key.map((at) => tuple[at]), rowMode: 'array' as const, types: asText };
-    const [row] = (await this.#capture.withCatalog((client) => client.query<Tuple>(query))).rows;
+    const row = await this.#firstRow(text);
     if (row === undefined) return null;
     if (row.at(-1) !== 't') return 'the table has been altered since';
     return tuple.map((value, at) => (positions.includes(at) ? row[positions.indexOf(at)] : value));
+  }
+
+  /** A query holds the lock of its table while it waits for a partition or an index, which can deadlock a migration. */
+  async #firstRow(select: string): Promise<Tuple | undefined> {
+    const { withCatalog, clock, warnOnce } = this.#capture;
+    const query = {
+      text: `SET LOCAL lock_timeout = ${lockWaitMs}; ${select}`,
+      rowMode: 'array' as const,
+      types: asText,
+    };
+    for (; ; await clock.sleep(4 * lockWaitMs)) {
+      try {
+        return [await withCatalog((client) => client.query<Tuple>(query))].flat().at(-1)?.rows[0];
+      } catch (error) {
+        if (!isRefusal(error) || error.code !== '55P03') throw error;
+        warnOnce(`changes wait while ${this.#state.name} is locked, because a value must be read from it`);
+      }
+    }
   }
 }

@@ -1,62 +1,59 @@
-import { isDeepStrictEqual } from 'node:util';
 import type pg from 'pg';
 import type { SourceItem } from '../../api/connector.ts';
 import { type Capture, isRefusal } from './capture.ts';
-import { indexed, readDefinitions, sqlName } from './catalog.ts';
-import { quoteName, quoteText } from './client.ts';
-import { copyOut } from './copy.ts';
+import { readDefinitions, sqlName } from './catalog.ts';
 import { checkEarlyRows } from './early-check.ts';
 import type { Origin } from './envelope.ts';
-import { parseLsn, type Tuple } from './pgoutput.ts';
+import type { Tuple } from './pgoutput.ts';
 import { beginRepair } from './repair.ts';
 import type { Roster } from './roster.ts';
+import { SnapshotSessions } from './snapshot-sessions.ts';
 import type { SurveyedTable } from './survey.ts';
 import { type CapturedTable, describeTable } from './table.ts';
+import { TableScan } from './table-scan.ts';
 import type { TableState } from './table-state.ts';
-import { parseCopyRow } from './text.ts';
 
-/**
- * Only the creation of a slot ties a snapshot to a position in the log. A temporary slot is used, so that the
- * connector's slot keeps its changes. It waits for each running transaction, for at most `waitMs` unless that is 0.
- */
+/** Work that an interruption undoes must end some time, however many migrations there are. */
+const interruptionsMax = { comparison: 10, keyless: 3 };
+
+/** An `unfinished` table has made progress, and a `postponed` one has not. */
+type Outcome = 'complete' | 'unfinished' | 'postponed';
+
+interface Part {
+  readonly origin: Origin;
+  readonly endMs: number;
+}
+
+/** It waits at most `waitMs` for each running transaction and each locked table, unless that is 0. */
 export async function openSnapshot(capture: Capture, roster: Roster, waitMs: number): Promise<Snapshot> {
-  const exporter = await capture.connect({ replication: 'database' });
-  try {
-    await exporter.query(`SET lock_timeout = ${waitMs}`);
-    const [{ pid }] = (await exporter.query('SELECT pg_backend_pid() AS pid')).rows;
-    const create = `CREATE_REPLICATION_SLOT naru_snapshot_${Number(pid)} TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT`;
-    const [slot] = (await exporter.query(create)).rows;
-    const client = await capture.connect();
-    // A sort would read the rest of the table for each part of it.
-    await client.query(`BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
-      SET TRANSACTION SNAPSHOT ${quoteText(slot.snapshot_name)};
-      SET lock_timeout = ${waitMs}; SET enable_sort = off; SAVEPOINT unlocked`);
-    return new Snapshot(capture, roster, client, parseLsn(slot.consistent_point));
-  } finally {
-    await exporter.end();
-  }
+  return new Snapshot(capture, roster, await SnapshotSessions.open(capture, waitMs), waitMs);
 }
 
 /**
- * A transaction that sees exactly the transactions that committed before `lsn`. Its rows are written at that position
+ * A view of exactly the transactions that committed before `lsn`. Its rows are written at that position
  * of the stream, so a table can be read in parts from different snapshots: the changes in between cover all keys.
  */
 export class Snapshot {
   readonly lsn: number;
   readonly #capture: Capture;
   readonly #roster: Roster;
-  readonly #client: pg.Client;
+  readonly #sessions: SnapshotSessions;
+  readonly #waitMs: number;
+  /** Without a slot, no changes would make the parts from different snapshots consistent. */
+  readonly #isAlone: boolean;
   readonly #items: SourceItem[] = [];
   /** Each row waits for the next one, because the last row of the initial snapshot is marked. */
   #held: { readonly table: CapturedTable; readonly after: Tuple; readonly order: readonly number[] } | undefined;
   /** The tables that are complete as soon as that row is written. */
   readonly #finished: TableState[] = [];
 
-  constructor(capture: Capture, roster: Roster, client: pg.Client, lsn: number) {
-    this.lsn = lsn;
+  constructor(capture: Capture, roster: Roster, sessions: SnapshotSessions, waitMs: number) {
+    this.lsn = sessions.lsn;
     this.#capture = capture;
     this.#roster = roster;
-    this.#client = client;
+    this.#sessions = sessions;
+    this.#waitMs = waitMs;
+    this.#isAlone = capture.config['snapshot.mode'] === 'initial_only';
   }
 
   /** Yields the rows that the tables still lack, and ends the snapshot. Returns whether it has made progress. */
@@ -65,44 +62,91 @@ export class Snapshot {
     const snapshot = isInitial ? 'true' : 'incremental';
     const origin: Origin = { timeUs: clock.wallMs() * 1_000, xid: null, snapshot, commitLsn: null };
     const endMs = isInitial ? Number.POSITIVE_INFINITY : clock.monotonicMs() + config['incremental.snapshot.part.ms'];
-    let begun = 0;
+    let complete = 0;
+    let hasProgress = false;
     for (const state of states) {
-      const table = state.surveyed;
-      if (table === undefined || !state.isPending || !(await this.#lock(table))) continue;
-      const early =
-        state.memory.hasEarlyRows &&
-        (yield* checkEarlyRows(this.#client, await this.#describe(state, table), table, this.lsn, origin));
-      if (early === 'postponed') continue;
-      begun++;
-      if (
-        early === 'complete' ||
-        (await this.#isStreamed(state, table)) ||
-        (yield* this.#readTable(state, table, origin, endMs))
-      )
+      if (state.surveyed === undefined || !state.isPending) continue;
+      const scan = new TableScan(state.surveyed);
+      const outcome = yield* this.#readTable(state, scan, { origin, endMs });
+      this.#sessions.isPinned &&= this.#isAlone;
+      if (outcome === 'postponed') continue;
+      hasProgress = true;
+      if (outcome === 'complete') {
+        complete++;
         this.#finished.push(state);
+      } else if (scan.order.length === 0) {
+        state.abandonedScans++;
+        if (!(await this.#describe(state, scan.surveyed)).hasKey)
+          state.invalidate('it has no key, and a migration has made its snapshot start again');
+      }
       if (clock.monotonicMs() >= endMs) break;
     }
-    await this.#client.end();
-    this.#release(isInitial && begun === states.length ? { ...origin, snapshot: 'last' } : origin);
+    await this.#sessions.end();
+    this.#release(isInitial && complete === states.length ? { ...origin, snapshot: 'last' } : origin);
     yield this.#items;
-    return begun > 0;
+    return hasProgress;
   }
 
-  /**
-   * Locks one table at a time, which cannot deadlock with a migration. Returns false if the table must wait for the
-   * next survey: one that has been rewritten, for example, appears empty to an older snapshot.
-   */
-  async #lock({ definition }: SurveyedTable): Promise<boolean> {
+  /** Continues after each migration that it has given way to, as far as the table allows that. */
+  async *#readTable(state: TableState, scan: TableScan, part: Part): AsyncGenerator<SourceItem[], Outcome> {
+    let table: CapturedTable | undefined;
+    for (let interruptions = 0; ; interruptions++) {
+      const client = await this.#sessions.reader();
+      this.#capture.isSurveyDue ||= client === undefined;
+      if (client === undefined) break;
+      try {
+        if (!(await this.#lock(client, scan))) break;
+        if (table === undefined) {
+          const outcome = yield* this.#compare(client, state, scan.surveyed, part.origin);
+          if (outcome !== undefined) return outcome;
+          table = yield* this.#begin(state, scan, part.origin);
+        }
+        return yield* this.#readRows(client, table, scan, part);
+      } catch (error) {
+        if (!(await this.#sessions.hasGivenWay(client, error))) throw error;
+      }
+      if (table === undefined && interruptions === interruptionsMax.comparison) {
+        if (state.memory.hasEarlyRows) state.invalidate('migrations have kept its first rows from being compared');
+        state.forgetStreamed();
+      }
+    }
+    return scan.count > 0 ? 'unfinished' : 'postponed';
+  }
+
+  /** Locks one table at a time. Returns false if the table must wait for the next survey. */
+  async #lock(client: pg.Client, scan: TableScan): Promise<boolean> {
+    const capture = this.#capture;
+    const { definition } = scan.surveyed;
+    const cannotLeave = scan.order.length === 0 && scan.count > 0;
+    await client.query(`ROLLBACK TO unlocked; SET LOCAL lock_timeout = ${cannotLeave ? 0 : this.#waitMs}`);
+    const [then] =
+      scan.count > 0
+        ? [definition]
+        : await readDefinitions(client, [definition.id], capture.config['publication.name']);
     try {
-      await this.#client.query(`ROLLBACK TO unlocked; SELECT FROM ${sqlName(definition)} LIMIT 0`);
+      await client.query(`SELECT FROM ${sqlName(definition)} LIMIT 0`);
     } catch (error) {
       // The table or its schema is gone, or it stays locked.
       if (isRefusal(error) && /^(?:42P01|3F000|55P03)$/.test(error.code ?? '')) return false;
       throw error;
     }
-    const [then] = await readDefinitions(this.#client, [definition.id], this.#capture.config['publication.name']);
-    const now = await this.#capture.definitionOf(definition.id);
-    return isDeepStrictEqual(then, definition) && isDeepStrictEqual(now, definition);
+    const isAsSurveyed = scan.matches(then) && scan.survives(await capture.definitionOf(definition.id));
+    capture.isSurveyDue ||= !isAsSurveyed;
+    return isAsSurveyed;
+  }
+
+  /** Compares the table with the events that it has had. Returns undefined if its rows must be read. */
+  async *#compare(
+    client: pg.Client,
+    state: TableState,
+    surveyed: SurveyedTable,
+    origin: Origin,
+  ): AsyncGenerator<SourceItem[], Outcome | undefined> {
+    if (state.memory.hasEarlyRows) {
+      const early = yield* checkEarlyRows(client, await this.#describe(state, surveyed), surveyed, this.lsn, origin);
+      if (early !== 'checked') return early;
+    }
+    return (await this.#isStreamed(client, state, surveyed)) ? 'complete' : undefined;
   }
 
   #describe(state: TableState, { definition, columns }: SurveyedTable): Promise<CapturedTable> {
@@ -114,11 +158,11 @@ export class Snapshot {
   }
 
   /** A table that was published while it was empty has as many rows as its events have left, and needs no snapshot. */
-  async #isStreamed(state: TableState, { definition, filter }: SurveyedTable): Promise<boolean> {
+  async #isStreamed(client: pg.Client, state: TableState, { definition, filter }: SurveyedTable): Promise<boolean> {
     const { streamedRows } = state;
     if (state.after !== null || state.isInRepair || streamedRows <= 0) return false;
     const rows = `SELECT FROM ${sqlName(definition)} WHERE ${filter} LIMIT ${streamedRows + 1}`;
-    const count = Number((await this.#client.query(`SELECT count(*) FROM (${rows}) t`)).rows[0].count);
+    const count = Number((await client.query(`SELECT count(*) FROM (${rows}) t`)).rows[0].count);
     if (count < streamedRows) state.invalidate('it has fewer rows than its events have left');
     const isAsCreated =
       !state.hadOtherColumns &&
@@ -127,40 +171,40 @@ export class Snapshot {
     return state.snapshot === 'new' && isAsCreated && count === streamedRows;
   }
 
-  /** Returns whether the table is complete. One without a key has no place to continue from, and is read whole. */
-  async *#readTable(
-    state: TableState,
-    surveyed: SurveyedTable,
-    origin: Origin,
-    endMs: number,
-  ): AsyncGenerator<SourceItem[], boolean> {
-    const { definition, columns, filter } = surveyed;
-    const table = await this.#describe(state, surveyed);
-    const key = indexed(definition, 'orderIndex', columns);
-    const order = key.map((column) => columns.indexOf(column));
-    const names = key.map(({ name }) => quoteName(name));
-    if (state.repair === 'due' || (!table.hasKey && this.#mustReplaceRows(state))) {
+  async *#begin(state: TableState, scan: TableScan, origin: Origin): AsyncGenerator<SourceItem[], CapturedTable> {
+    const table = await this.#describe(state, scan.surveyed);
+    const replacesRows = !table.hasKey && this.#mustReplaceRows(state);
+    if (state.repair === 'due' || replacesRows) {
       this.#release(origin);
       yield this.#items.splice(0);
       yield* beginRepair(this.#capture, this.#roster, state);
     }
-    const last: string[] = JSON.parse(state.after ?? '[]');
-    const bounds = last.map((text, i) => `${quoteText(text)}::${key[i]?.sqlType}`);
-    const select = `SELECT ${columns.map(({ name }) => quoteName(name))} FROM ${sqlName(definition)} WHERE (${filter})
-      ${last.length > 0 ? `AND (${names}) > (${bounds})` : ''} ${key.length > 0 ? `ORDER BY ${names}` : ''}`;
-    let rows = 0;
-    for await (const tuples of copyOut(this.#client, `COPY (${select}) TO STDOUT`, parseCopyRow)) {
+    const mayRestart = (table.hasKey || replacesRows) && state.abandonedScans < interruptionsMax.keyless;
+    this.#sessions.isPinned = this.#isAlone || (scan.order.length === 0 && !mayRestart);
+    return table;
+  }
+
+  /** A table without a key is read whole, because the next snapshot would have no place to continue from. */
+  async *#readRows(
+    client: pg.Client,
+    table: CapturedTable,
+    scan: TableScan,
+    { origin, endMs }: Part,
+  ): AsyncGenerator<SourceItem[], Outcome> {
+    const { state } = table;
+    const { order } = scan;
+    for await (const tuples of scan.rows(client, state.after)) {
       // A further batch shows that the table has more rows.
-      if (rows > 0 && key.length > 0 && this.#capture.clock.monotonicMs() >= endMs) return false;
+      if (this.#held?.table === table && order.length > 0 && this.#capture.clock.monotonicMs() >= endMs)
+        return 'unfinished';
       for (const after of tuples) {
         if (state.snapshot === 'new' && state.earlyRows?.takeEqual(table, after)) continue;
-        rows++;
         this.#release(origin);
         this.#held = { table, after, order };
       }
       yield this.#items.splice(0);
     }
-    return true;
+    return 'complete';
   }
 
   /** Without a key, a sink cannot tell the rows of a snapshot from those that it has already received. */

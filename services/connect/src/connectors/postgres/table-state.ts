@@ -83,6 +83,8 @@ export class TableState {
   route = '';
   surveyed: SurveyedTable | undefined;
   missedSurveys = 0;
+  /** How often a migration has made the pending snapshot of a table without a key start again. */
+  abandonedScans = 0;
   /** The inserts minus the deletes that this task has read while the table waits for its snapshot. */
   streamedRows = 0;
   /** Whether those events had other columns than the table has now. */
@@ -245,6 +247,7 @@ export class TableState {
 
   completeSnapshot(): void {
     this.#apply('completeSnapshot', { snapshot: 'done' });
+    this.abandonedScans = 0;
   }
 
   /** A repair that has begun starts again. */
