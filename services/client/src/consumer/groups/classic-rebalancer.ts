@@ -79,6 +79,8 @@ export class ClassicRebalancer implements Rebalancer {
     if (membership.isLost) await this.#removeLost();
     else await handover.revoke(this.#partitionsToRevoke());
     if (!signal.aborted) await handover.announceJoin();
+    // This join answers all requests to rejoin so far, so it must include the changes during the revocation.
+    while (topics.isStale && !signal.aborted) await topics.resolve();
     if (signal.aborted || membership.isLost) return;
     this.#rejoinReason = undefined;
     const outcome = await membership.join(() => this.#plan());

@@ -34,6 +34,7 @@ export class SubscribedTopics {
   #topics: readonly string[] = [];
   /** The numbers of partitions in the current assignment; undefined unless this member is the leader. */
   #watched: PartitionCounts | undefined;
+  #isStale = false;
   #isReportingMissing = false;
   #timer: Timer | undefined;
   #patternTimer: Timer | undefined;
@@ -48,7 +49,13 @@ export class SubscribedTopics {
     return this.#topics;
   }
 
+  /** Whether the subscription or its matches have changed since `resolve`, which must then be called again. */
+  get isStale(): boolean {
+    return this.#isStale;
+  }
+
   set(subscription: readonly string[] | TopicFilter): void {
+    this.#isStale = true;
     this.#watched = undefined;
     if (subscription instanceof RegExp) {
       // With the flags g and y, `test` would continue where the last match ended.
@@ -70,11 +77,16 @@ export class SubscribedTopics {
 
   /** Looks up the topics that match the pattern. Retries forever. */
   async resolve(): Promise<void> {
-    if (this.#pattern === undefined) {
+    const pattern = this.#pattern;
+    if (pattern === undefined) {
+      this.#isStale = false;
       void this.#reportMissing();
       return;
     }
-    this.#topics = await this.#matching(this.#pattern);
+    const found = await this.#matching(pattern);
+    if (pattern !== this.#pattern) return this.resolve();
+    this.#topics = found;
+    this.#isStale = false;
     if (this.#topics.length > 0) this.#cluster.problems.clear(missing);
     else this.#reportProblem(`no topic matches ${this.#pattern}; the group waits for one`);
     this.#scheduleMatch();
@@ -82,6 +94,7 @@ export class SubscribedTopics {
 
   #scheduleMatch(): void {
     this.#patternTimer?.cancel();
+    if (this.#options.signal.aborted) return;
     this.#patternTimer = this.#cluster.runtime.timers.after(this.#options.maxAgeMs, () => void this.#matchAgain());
   }
 
@@ -178,9 +191,11 @@ export class SubscribedTopics {
       const found = await this.#matching(pattern);
       if (pattern !== this.#pattern) return;
       const isSame = found.length === this.#topics.length && found.every((topic) => this.#topics.includes(topic));
-      if (!isSame) this.#options.onChange('the topics that match the pattern have changed');
-      else this.#scheduleMatch();
+      if (isSame) return this.#scheduleMatch();
+      this.#isStale = true;
+      this.#options.onChange('the topics that match the pattern have changed');
     } catch (error) {
+      this.#scheduleMatch();
       if (!this.#options.signal.aborted)
         this.#cluster.logger.warn({ err: error }, 'could not look up the topics that match the pattern');
     }
