@@ -33,10 +33,18 @@ export const workerMutants: readonly Mutant[] = [
   {
     name: 'blame-a-job-without-a-success',
     file: `${worker}outage-detector.ts`,
-    line: 'const isAtFault = this.#record(job, serial).doubts === 0;',
+    line: 'const isAtFault = doubts === 0;',
     wrong: 'const isAtFault = true;',
     guard: 'pauseOnOutage',
     test: outages,
+  },
+  {
+    name: 'blame-a-job-for-a-partial-outage',
+    file: `${worker}failure-period.ts`,
+    line: 'this.#transientFailures += earlierFailures;',
+    wrong: '',
+    guard: 'pauseOnOutage',
+    test: `${worker}outage-detector.test.ts`,
   },
   {
     name: 'blame-a-job-for-two-outages',
@@ -44,6 +52,6 @@ export const workerMutants: readonly Mutant[] = [
     line: 'doubts = this.#outages > last.outages ? Math.max(0, doubts - 1) : 0;',
     wrong: 'doubts = 0;',
     guard: 'pauseOnOutage',
-    test: outages,
+    test: `${worker}outage-detector.test.ts`,
   },
 ];

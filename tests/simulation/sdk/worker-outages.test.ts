@@ -72,6 +72,18 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
     await eventually(stage, () => assert.equal(worker.counters.accepted, sent));
   });
 
+  for (const percent of [75, 90]) {
+    scenario(`only the jobs that always fail die while ${percent} % of the calls fail`, async (stage, { client }) => {
+      await createQueue(stage, 'q', ['bad', ...numbers(60), 'bad']);
+      const { worker } = startWorker(stage, 'q', { ...patient, concurrency: 10 }, (job) => {
+        if (job.value === 'bad' || client.runtime.random.nextInt(100) < percent) throw new Error('the call failed');
+      });
+      const { counters } = worker;
+      await eventually(stage, () => assert.equal(counters.accepted + counters.rejected, 62));
+      expect(counters.accepted).toBe(60);
+    });
+  }
+
   scenario('the rate limit holds in every period, and is reached', async (stage, { sim }) => {
     await createQueue(stage, 'q', numbers(50));
     const starts: number[] = [];

@@ -17,7 +17,7 @@ export type Work = (stage: Stage, cluster: SimulatedCluster) => Promise<void>;
 
 export async function play(brokers: number, work: Work, protocol: 'naru' | 'kafka' = 'naru'): Promise<void> {
   const cluster = await SimulatedCluster.start({ seed: 1, brokers, coordinators: 1, brokerConfig });
-  await cluster.sim.complete(work(stageOf(protocol, cluster), cluster));
+  await cluster.sim.complete(work(stageOf(protocol, cluster), cluster), 120_000);
 }
 
 /** Returns a stage with a new client in the process of this node. */

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { backoffMs, sleep } from '@naru/runtime';
+import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { KafkaError } from '../errors.ts';
 import type { Producer } from '../producer/producer.ts';
@@ -159,6 +160,7 @@ export class RecordRunner<K, V> {
   readonly #stop = new AbortController();
   /** The failed attempts of records that were put back between two attempts. */
   readonly #failedAttempts = new WeakMap<object, number>();
+  readonly #inContext = captureContext();
   #openCount = 0;
   #runningCount = 0;
   #failure: { readonly error: unknown } | undefined;
@@ -363,7 +365,9 @@ export class RecordRunner<K, V> {
     const attemptsMax = Math.max(1, this.#options.retry?.attempts ?? 1);
     for (let attempt = 1 + (this.#failedAttempts.get(record) ?? 0); ; attempt++) {
       try {
-        await callingEntry.run(entry, this.#handler, record, { attempt, signal: work.lost.signal });
+        await this.#inContext(() =>
+          callingEntry.run(entry, this.#handler, record, { attempt, signal: work.lost.signal }),
+        );
         return true;
       } catch (error) {
         if (work.lost.signal.aborted) return false;
@@ -391,7 +395,7 @@ export class RecordRunner<K, V> {
    */
   async #writeDeadLetter(record: ConsumerRecord<K, V>, error: unknown, ended: AbortSignal): Promise<boolean> {
     try {
-      await this.#parts.deadLetter?.(record, error, ended);
+      await this.#inContext(() => this.#parts.deadLetter?.(record, error, ended));
       return true;
     } catch (failure) {
       if (ended.aborted && failure === ended.reason) return false;

@@ -1,6 +1,7 @@
 import { ackTypes } from '@naru/rpc';
 import { backoffMs, formatMs, sleep } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
+import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerRecord, Deserializers } from '../consumer/consumer-record.ts';
 import { type DeadLetterWriter, describeError, placeOf } from '../consumer/record-runner.ts';
@@ -29,6 +30,7 @@ export class FailedJobs<K, V> {
   readonly #parts: FailedJobsParts<K, V>;
   /** Ends the waits of the jobs that are `delayed` or `dead`, which have a lock but no handler. */
   readonly #waits = new Map<Job, AbortController>();
+  readonly #inContext = captureContext();
   #isClosing = false;
 
   constructor(parts: FailedJobsParts<K, V>) {
@@ -127,7 +129,8 @@ export class FailedJobs<K, V> {
     const { job } = attempt;
     for (let tries = 1; !signal.aborted; tries++) {
       try {
-        await this.#withTimeLimit(abortable(this.#writeOnce(attempt, error, signal), signal));
+        const written = this.#inContext(() => this.#writeOnce(attempt, error, signal));
+        await this.#withTimeLimit(abortable(written, signal));
         cluster.problems.clear('dead letter');
         return ackTypes.deadLettered;
       } catch (cause) {

@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { ackTypes } from '@naru/rpc';
 import { formatMs } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
+import { captureContext } from '../async-context.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { RecordHandler } from '../consumer/record-runner.ts';
 import { DeliveryLimitError, JobTimeoutError, type KafkaError, UnrecoverableError } from '../errors.ts';
@@ -22,6 +23,7 @@ export class JobRunner<K, V> {
   readonly #parts: JobRunnerParts<K, V>;
   readonly #attempts = new Map<Job, Attempt>();
   readonly #failed: FailedJobs<K, V>;
+  readonly #inContext = captureContext();
   #isAborted = false;
 
   constructor(parts: JobRunnerParts<K, V>) {
@@ -47,7 +49,7 @@ export class JobRunner<K, V> {
         this.#attempts.delete(job);
         timer.cancel();
         // A handler may also return because its signal has aborted, which says nothing about its dependencies.
-        if (failure === undefined && !job.isEnded) outages?.onSuccess(serial);
+        if (failure === undefined && !job.isEnded) outages?.onSuccess(`${job}`, serial);
         if (failure === undefined) job.acknowledge(ackTypes.accept);
         else if (this.#isAborted) job.acknowledge(ackTypes.return);
         else if (!job.isEnded) this.#failed.add(attempt, failure);
@@ -61,7 +63,7 @@ export class JobRunner<K, V> {
       const fail = (error: unknown): void => end({ error, isFinal: error instanceof UnrecoverableError });
       this.#attempts.set(job, attempt);
       if (this.#isAborted) attempt.abort(undefined);
-      else this.#call(attempt, isAlone).then(end, fail);
+      else this.#inContext(() => this.#call(attempt, isAlone)).then(end, fail);
     });
   }
 

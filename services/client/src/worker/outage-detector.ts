@@ -1,6 +1,7 @@
 import { formatMs } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { describeError } from '../consumer/record-runner.ts';
+import { FailurePeriod } from './failure-period.ts';
 import { delayMsMax } from './postpone-error.ts';
 import { RateLimit } from './rate-limit.ts';
 import type { OutageOptions } from './worker-options.ts';
@@ -13,6 +14,9 @@ interface History {
   readonly outages: number;
   /** The successes of other jobs that must still separate its failures before the job is considered at fault. */
   readonly doubts: number;
+  readonly period: FailurePeriod;
+  /** The job's failures since the first success of that period. */
+  readonly failures: number;
 }
 
 /** A healthy job can fail in two outages, so a success that ends an outage removes only one of these doubts. */
@@ -24,6 +28,8 @@ const firstIntervalsMax = 20;
 /** Later, the delay is this part of the outage, up to `intervalsMax`. */
 const outagePart = 0.1;
 const intervalsMax = 300;
+/** The delay in a partial outage does not grow, because only further runs can show that a job is at fault. */
+const partialIntervals = 2;
 
 /**
  * Implements `pauseOnOutage`. A failure alone does not show whether the job or a dependency is at fault, so the
@@ -33,6 +39,8 @@ const intervalsMax = 300;
  *    use no attempt. Any success ends the outage.
  * 2. The failure of a last attempt counts only if a later job has succeeded between two failures of this job. This
  *    protects the first jobs of an outage, and queues with too few jobs for the first rule.
+ * 3. In a partial outage, a success proves little. While chance explains the failures of a job (`FailurePeriod`), the
+ *    job keeps its last attempt, and all its attempts if most jobs fail.
  *
  * Attempts are identified by serial numbers, in the order of their starts.
  */
@@ -45,6 +53,7 @@ export class OutageDetector {
   readonly #histories = new Map<string, History>();
   /** The jobs that have failed since the last success. */
   #streak: { readonly sinceMs: number; readonly jobs: Set<string> } | undefined;
+  #period: FailurePeriod | undefined;
   #successes = 0;
   /** The number of outages that have ended. */
   #outages = 0;
@@ -64,7 +73,9 @@ export class OutageDetector {
     return ++this.#startedSerial;
   }
 
-  onSuccess(serial: number): void {
+  onSuccess(job: string, serial: number): void {
+    this.#period?.onSuccess(this.#failuresOf(job));
+    this.#histories.delete(job);
     const streak = this.#streak;
     this.#successes++;
     this.#succeededSerial = Math.max(this.#succeededSerial, serial);
@@ -83,7 +94,8 @@ export class OutageDetector {
   onFailure(job: string, serial: number, error: unknown, isLastAttempt: boolean): number | undefined {
     if (serial <= this.#recoveredSerial) return this.#probeIntervalMs;
     const nowMs = this.#cluster.nowMs();
-    const isAtFault = this.#record(job, serial).doubts === 0;
+    const { doubts, period, failures } = this.#record(job, serial);
+    const isAtFault = doubts === 0;
     this.#streak ??= { sinceMs: nowMs, jobs: new Set() };
     const { sinceMs, jobs } = this.#streak;
     if (jobs.size < Math.max(this.#failedJobs, firstIntervalsMax)) jobs.add(job);
@@ -92,6 +104,8 @@ export class OutageDetector {
       this.probes.onStart(nowMs);
     }
     if (this.probes === undefined && (isAtFault || !isLastAttempt)) {
+      const doMostFail = period.failedJobs >= this.#failedJobs && period.firstRunRate > 0.5;
+      if ((isLastAttempt || doMostFail) && period.explains(failures)) return this.#excuseByChance(error);
       // A dead job that is retried starts without a history.
       if (isLastAttempt) this.#histories.delete(job);
       return undefined;
@@ -122,11 +136,27 @@ export class OutageDetector {
     if (last !== undefined && this.#successes > last.successes && this.#succeededSerial > last.serial) {
       doubts = this.#outages > last.outages ? Math.max(0, doubts - 1) : 0;
     }
-    const history = { serial, successes: this.#successes, outages: this.#outages, doubts };
+    if (this.#period === undefined || this.#period.hasEndedBefore(serial)) this.#period = new FailurePeriod();
+    const period = this.#period;
+    period.onFailure(serial, last !== undefined);
+    const failures = period.hasSuccess ? this.#failuresOf(job) + 1 : 0;
+    const history = { serial, successes: this.#successes, outages: this.#outages, doubts, period, failures };
     this.#histories.delete(job);
     this.#histories.set(job, history);
     if (this.#histories.size > historiesMax) this.#histories.delete(this.#histories.keys().next().value as string);
     return history;
+  }
+
+  #failuresOf(job: string): number {
+    const last = this.#histories.get(job);
+    return last !== undefined && last.period === this.#period ? last.failures : 0;
+  }
+
+  #excuseByChance(error: unknown): number {
+    const delayMs = Math.min(partialIntervals * this.#probeIntervalMs, delayMsMax);
+    const problem = `many jobs fail, so they are repeated without using an attempt: ${describeError(error).message}`;
+    this.#cluster.problems.report('partial outage', () => problem, { logAfterMs: 0, expiryMs: 2 * delayMs });
+    return delayMs;
   }
 
   #report(job: string, error: unknown, delayMs: number): void {

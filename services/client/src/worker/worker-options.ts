@@ -44,7 +44,8 @@ export interface WorkerOptions<K, V> extends WorkerConfigInput {
   readonly deadLetter?: string | DeadLetterFunction<K | Buffer, V | Buffer> | undefined;
   /**
    * Pauses the worker while all its jobs fail, and tries single jobs until one succeeds. These failures use no attempt,
-   * and a job uses its last attempt only if another job has succeeded since it first failed. Default: `false`.
+   * and a job uses its last attempt only if another job has succeeded since it first failed. In a partial outage, it
+   * must also have failed more often than chance explains. Default: `false`.
    */
   readonly pauseOnOutage?: boolean | OutageOptions | undefined;
   /** Limits the attempts that this worker starts; default: no limit. */

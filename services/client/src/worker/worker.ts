@@ -1,4 +1,5 @@
 import { Alarm, formatMs, randomUuid } from '@naru/runtime';
+import { captureContext } from '../async-context.ts';
 import type { ConsumerConfig } from '../config.ts';
 import { closeTimeoutMs } from '../consumer/consumer-lifecycle.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
@@ -69,6 +70,7 @@ export class Worker<K = Buffer, V = Buffer> {
   readonly #counters = { accepted: 0, released: 0, rejected: 0, unconfirmed: 0 };
   /** The reasons of the locks that were lost since the last check. */
   readonly #losses: KafkaError[] = [];
+  readonly #inContext = captureContext();
   #lockDurationMs = Number.POSITIVE_INFINITY;
   #tickedMs: number;
   #isAwake = false;
@@ -239,7 +241,7 @@ export class Worker<K = Buffer, V = Buffer> {
       this.#losses.push(error);
       this.#runner.onLockLost(job, error);
     }
-    if (this.#parts.options.onSettled !== undefined) void this.#announce(job, outcome);
+    if (this.#parts.options.onSettled !== undefined) void this.#inContext(() => this.#announce(job, outcome));
   }
 
   async #announce({ record }: Job, outcome: JobOutcome): Promise<void> {

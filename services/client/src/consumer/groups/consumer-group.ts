@@ -1,4 +1,5 @@
 import { sleep } from '@naru/runtime';
+import { captureContext, type InContext } from '../../async-context.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import type { ConsumerConfig } from '../../config.ts';
@@ -38,6 +39,7 @@ interface Session {
   readonly stop: AbortController;
   readonly application: ApplicationMember | undefined;
   listener: RebalanceListener;
+  inListenerContext: InContext;
   /** Whether the application has polled since it subscribed. */
   hasPolled: boolean;
   /** Topics of earlier subscriptions. Their partitions stay assigned until the next rebalance. */
@@ -151,7 +153,8 @@ export class ConsumerGroup {
 
   subscribe(subscription: readonly string[] | RegExp, listener: RebalanceListener | undefined): void {
     if (this.#isEnding) {
-      this.#subscribeNext = () => this.subscribe(subscription, listener);
+      const inContext = captureContext();
+      this.#subscribeNext = () => inContext(() => this.subscribe(subscription, listener));
       return;
     }
     const isNew = this.#session === undefined;
@@ -159,6 +162,7 @@ export class ConsumerGroup {
     if (!session.hasPolled) this.#warnOfReplacedTopics(session.topics.topics, subscription);
     this.#session = session;
     session.listener = listener ?? session.listener;
+    if (listener !== undefined) session.inListenerContext = captureContext();
     const former = [...session.droppedTopics, ...session.topics.topics];
     session.topics.set(subscription);
     session.droppedTopics = new Set(former.filter((topic) => !session.topics.matches(topic)));
@@ -358,6 +362,7 @@ export class ConsumerGroup {
       signal,
       membership: () => rebalancer.membership,
       listener: () => session.listener,
+      inListenerContext: (call) => session.inListenerContext(call),
       onAssigned: () => this.loadCommitted(),
       onFailure: (error) => {
         this.#failure ??= error;
@@ -374,6 +379,7 @@ export class ConsumerGroup {
       stop,
       application,
       listener: {},
+      inListenerContext: captureContext(),
       hasPolled: false,
       droppedTopics: new Set(),
     };

@@ -1,3 +1,4 @@
+import type { InContext } from '../../async-context.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { ConsumerConfig } from '../../config.ts';
 import type { KafkaError } from '../../errors.ts';
@@ -15,6 +16,7 @@ export interface HandoverParts {
   readonly signal: AbortSignal;
   readonly membership: () => GroupMembership;
   readonly listener: () => RebalanceListener;
+  readonly inListenerContext: InContext;
   /** Called when partitions were assigned and are waiting for their committed offsets. */
   readonly onAssigned: () => void;
   /** Called with an error that the listener has thrown. */
@@ -90,10 +92,11 @@ export class Handover {
    * Lets the listener commit before the generation changes. Without such a listener, a join does not wait for a poll.
    */
   async announceJoin(): Promise<void> {
-    if (this.#parts.listener().onJoining === undefined) return;
+    const { listener, inListenerContext } = this.#parts;
+    if (listener().onJoining === undefined) return;
     await this.enter();
     try {
-      if (!this.#parts.membership().isLost) await this.#parts.listener().onJoining?.();
+      if (!this.#parts.membership().isLost) await inListenerContext(() => listener().onJoining?.());
     } catch (cause) {
       this.#parts.onFailure(errorFromRpc(cause));
     } finally {
@@ -137,9 +140,11 @@ export class Handover {
   async callListener(what: 'assigned' | 'revoked' | 'lost', partitions: readonly TopicPartition[]): Promise<void> {
     const listener = this.#parts.listener();
     try {
-      if (what === 'assigned') await listener.onPartitionsAssigned?.(partitions);
-      else if (what === 'lost' && listener.onPartitionsLost !== undefined) await listener.onPartitionsLost(partitions);
-      else await listener.onPartitionsRevoked?.(partitions);
+      await this.#parts.inListenerContext(() => {
+        if (what === 'assigned') return listener.onPartitionsAssigned?.(partitions);
+        if (what === 'lost' && listener.onPartitionsLost !== undefined) return listener.onPartitionsLost(partitions);
+        return listener.onPartitionsRevoked?.(partitions);
+      });
     } catch (cause) {
       this.#parts.onFailure(errorFromRpc(cause));
     }
