@@ -14,6 +14,14 @@ const target = 'node20';
 /** Besides the workspace packages, a bundle contains these small JavaScript packages without dependencies. */
 export const bundledPackages = ['@bufbuild/protobuf', 'croner', 'fzstd', 'jose', 'preact', 'uplot'];
 
+const realTime = join(root, 'packages/runtime/src/node/real-time.ts');
+/** The globals that sources use without the runtime, and that an application's tests may fake. */
+const unfakedGlobals: Record<string, [module: string, name: string]> = {
+  queueMicrotask: [realTime, 'queueMicrotask'],
+  'process.nextTick': [realTime, 'nextTick'],
+  'performance.now': [realTime, 'monotonicMs'],
+};
+
 export interface Bundling {
   /** The service's folder. */
   readonly service: string;
@@ -49,7 +57,7 @@ export async function writeBundles(bundling: Bundling): Promise<void> {
       isProgram && lazyBuiltIns(),
       hasOptionalFormats && optionalPeers(manifest),
     ],
-    transform: { target },
+    transform: { target, ...(!isProgram && { inject: unfakedGlobals }) },
     // Loading a Naru module has no side effects, except for the entry points of programs.
     treeshake: { moduleSideEffects: false },
     onLog: (_level, log) => {

@@ -1,6 +1,4 @@
 import type { Clock } from '../clock.ts';
+import { monotonicMs, wallMs } from './real-time.ts';
 
-export const nodeClock: Clock = {
-  monotonicMs: () => performance.now(),
-  wallMs: () => Date.now(),
-};
+export const nodeClock: Clock = { monotonicMs, wallMs };

@@ -18,6 +18,7 @@ import { toTlsError } from '../tls-error.ts';
 import { bind, unbind } from './bind.ts';
 import { NodeConnection } from './connection.ts';
 import { toNetworkError } from './network-error.ts';
+import { setImmediate } from './real-time.ts';
 import { acceptWithReusedReads, withReusedReads } from './socket-reads.ts';
 import { nodeTimers } from './timers.ts';
 import { routeByProtocol } from './tls/protocol-detection.ts';

@@ -1,6 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import type { Call, Reply } from '../workers/messages.ts';
 import { WorkerError } from '../workers/task.ts';
+import { clearTimeout, setTimeout } from './real-time.ts';
 
 export interface ThreadLimits {
   /** A thread without a task exits after this time. */

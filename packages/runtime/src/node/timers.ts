@@ -1,4 +1,5 @@
 import type { Timer, Timers } from '../clock.ts';
+import { clearImmediate, clearTimeout, monotonicMs, setImmediate, setTimeout } from './real-time.ts';
 
 /** The limit of setTimeout (2^31 − 1 ms). With a longer delay, setTimeout fires immediately. */
 const timeoutMsMax = 2_147_483_647;
@@ -21,7 +22,7 @@ class NodeTimer implements Timer {
   #timeout: NodeJS.Timeout;
 
   constructor(delayMs: number, callback: () => void) {
-    this.#deadlineMs = performance.now() + delayMs;
+    this.#deadlineMs = monotonicMs() + delayMs;
     this.#callback = callback;
     this.#timeout = this.#arm(delayMs);
   }
@@ -36,7 +37,7 @@ class NodeTimer implements Timer {
   }
 
   readonly #onTimeout = (): void => {
-    const leftMs = this.#deadlineMs - performance.now();
+    const leftMs = this.#deadlineMs - monotonicMs();
     if (leftMs > 0) this.#timeout = this.#arm(leftMs);
     else this.#callback();
   };

@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os';
 import { Lanes } from '../workers/lanes.ts';
 import { type Call, execute, type Reply } from '../workers/messages.ts';
 import { type Lane, type Task, WorkerError, type Workers } from '../workers/task.ts';
+import { monotonicMs, setImmediate } from './real-time.ts';
 import { TaskThread, type ThreadLimits } from './task-thread.ts';
 
 export interface PoolOptions extends ThreadLimits {
@@ -34,14 +35,14 @@ class ThreadPool {
     } catch (error) {
       if (error instanceof WorkerError || (error as Error).name === 'DataCloneError') throw error;
       if (this.#mayStart) this.#options.onStartFailure(error as Error);
-      this.#startsFromMs = performance.now() + startBackoffMs;
+      this.#startsFromMs = monotonicMs() + startBackoffMs;
     }
     await new Promise((resolve) => setImmediate(resolve));
     return execute(task, call);
   }
 
   get #mayStart(): boolean {
-    return performance.now() >= this.#startsFromMs;
+    return monotonicMs() >= this.#startsFromMs;
   }
 
   /** Prefers the oldest of the least loaded threads, so that the others become idle and exit. */

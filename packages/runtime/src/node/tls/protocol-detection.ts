@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { handshakeTimeoutMs } from '../../tls.ts';
+import { clearTimeout, setImmediate, setTimeout } from '../real-time.ts';
 
 /** The type of the first record that a TLS client sends. No other protocol of a node begins with this byte. */
 const handshakeRecord = 0x16;

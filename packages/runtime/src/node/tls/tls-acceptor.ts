@@ -6,6 +6,7 @@ import { handshakeTimeoutMs, type TlsSettings, type TlsSource } from '../../tls.
 import { toTlsError } from '../../tls-error.ts';
 import { nodeClock } from '../clock.ts';
 import { NodeConnection, remoteOf } from '../connection.ts';
+import { clearTimeout, setTimeout } from '../real-time.ts';
 import { nodeTimers } from '../timers.ts';
 import { routeByProtocol } from './protocol-detection.ts';
 import { allowPartialTrustChain, contextOptions } from './tls-context.ts';
