@@ -1,6 +1,6 @@
 import type { Api, Decoded, Encodable, Fields } from '@naru/kafka-protocol';
 import { BatchBuilder } from '@naru/record';
-import type { RpcChannel, StreamMethod } from '@naru/rpc';
+import { type RpcChannel, type StreamMethod, scheduleMethods } from '@naru/rpc';
 import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';
 import type { KafkaDependencies } from '../../../services/broker/src/requests/kafka/kafka-dependencies.ts';
 import { kafkaRegistry } from '../../../services/broker/src/requests/kafka/registry.ts';
@@ -58,6 +58,18 @@ export class AccessWorld {
     const id = this.peer.send(api, version, request);
     await this.cluster.sim.runUntil(() => this.peer.isClosed || this.peer.answered.includes(id));
     return this.peer.response(api, version, id);
+  }
+
+  /** Leaves a waiting record. The request is repeated while its coordinator starts. */
+  async schedule(topic: string): Promise<void> {
+    const schedule = { partition: 0, content: { headers: [] }, delayMs: 24 * hourMs, recurrence: undefined };
+    const request = { topic, sender: 'world', sequence: 1, changes: [{ id: 'waiting', schedule, sendNow: false }] };
+    for (let attempt = 0; attempt < 50; attempt++) {
+      const { results } = await this.cluster.sim.complete(this.channel.call(scheduleMethods.alterSchedules, request));
+      if (results[0]?.errorCode === 0) return;
+      await this.cluster.sim.runFor(100);
+    }
+    throw new Error(`no record can be scheduled for ${topic}`);
   }
 
   /** Sends one message on a new stream and returns the first response. */

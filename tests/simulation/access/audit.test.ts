@@ -3,6 +3,7 @@ import {
   brokerMethods,
   groupMethods,
   rebalancerMethods,
+  scheduleMethods,
   shareMethods,
   transactionMethods,
 } from '@naru/rpc';
@@ -22,6 +23,7 @@ const methods = {
   ...brokerMethods,
   ...groupMethods,
   ...rebalancerMethods,
+  ...scheduleMethods,
   ...shareMethods,
   ...transactionMethods,
 };
@@ -100,6 +102,7 @@ const changes: readonly (readonly [name: keyof typeof methods, request: object, 
   ],
   ['deleteShareGroupOffsets', { groupId: names.queue, topics: [topic] }, { group: names.queue, topic }],
   ['clearGroupLosses', { groupId: names.offsets }, { group: names.offsets }],
+  ['clearScheduleLosses', { topic: names.topic }, { topic: names.topic }],
   ['deleteGroups', { groupIds: [names.offsets] }, { group: names.offsets }],
   ['deleteTopics', { names: [topic], timeoutMs }, { topic }],
 ];
@@ -139,6 +142,7 @@ let world: AccessWorld;
 beforeAll(async () => {
   world = await AccessWorld.start();
   await world.acls.set(everything);
+  await world.schedule(names.topic);
   await call('findCoordinator', { keyType: 0, keys: [names.offsets] });
   const commit = { groupId: names.offsets, generationId: -1, offsets: [offset, { ...offset, partition: 1 }] };
   const isCommitted = async () => !/"errorCode":[^0]/.test(JSON.stringify(await call('offsetCommit', commit)));

@@ -1,6 +1,13 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { BatchBuilder } from '@naru/record';
-import { brokerMethods, controllerMethods, RpcError, replicationMethods, type StreamMethod } from '@naru/rpc';
+import {
+  brokerMethods,
+  controllerMethods,
+  peerMethods,
+  RpcError,
+  replicationMethods,
+  type StreamMethod,
+} from '@naru/rpc';
 import { beforeAll, expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { Acls, everything, everythingBut, type Rule } from './acls.ts';
@@ -51,7 +58,7 @@ test('brokers replicate with ClusterAction alone', async () => {
   expect(await produced()).toBe(0);
 });
 
-test('without ClusterAction, a client can neither act as a follower nor send requests to the controller', async () => {
+test('without ClusterAction, a client can neither act as a broker nor send requests to the controller', async () => {
   await acls.set(everythingBut([action]));
   const channel = await cluster.sim.complete(cluster.rpc.connect(cluster.addressOf(1)));
   const denied = { code: 'permission-denied', message: 'User:ANONYMOUS needs ClusterAction on Cluster.' };
@@ -59,6 +66,9 @@ test('without ClusterAction, a client can neither act as a follower nor send req
   await expect(cluster.sim.complete(channel.call(controllerMethods.deleteTopics, request))).rejects.toMatchObject(
     denied,
   );
+  const { deliverScheduled } = peerMethods;
+  const delivery = channel.call(deliverScheduled, deliverScheduled.request.decode(new Uint8Array()));
+  await expect(cluster.sim.complete(delivery)).rejects.toMatchObject(denied);
   const follower = channel.open(replicationMethods.fetch as StreamMethod<unknown, unknown>);
   let error: RpcError | undefined;
   const fetch = replicationMethods.fetch.request.decode(new Uint8Array());

@@ -1,14 +1,5 @@
 import { type Api, apis, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
-import {
-  backupMethods,
-  brokerMethods,
-  groupMethods,
-  permissionMethods,
-  RpcError,
-  rebalancerMethods,
-  shareMethods,
-  transactionMethods,
-} from '@naru/rpc';
+import { brokerMethods, RpcError, shareMethods } from '@naru/rpc';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Needs, Permission } from '../../../services/broker/src/requests/authorization/required-acls.ts';
 import { clientApis } from '../../../services/broker/src/requests/client-apis.ts';
@@ -21,11 +12,7 @@ import { grpcSamples } from './grpc-samples.ts';
 import { kafkaSamples } from './kafka-samples.ts';
 import { names, type Sample } from './samples.ts';
 
-const methodOf = new Map(
-  [backupMethods, brokerMethods, groupMethods, permissionMethods, rebalancerMethods, shareMethods, transactionMethods]
-    .flatMap((methods) => Object.values(methods))
-    .map((one) => [one.path, one]),
-);
+const methodOf = new Map(clientApis.map(({ method }) => [method.path, method]));
 
 const refusals: ReadonlySet<unknown> = new Set([
   errorCodes.TOPIC_AUTHORIZATION_FAILED,
@@ -39,6 +26,7 @@ let world: AccessWorld;
 
 beforeAll(async () => {
   world = await AccessWorld.start();
+  await world.schedule(names.topic);
   const [commit] = kafkaSamples(world.topicId, batch).OffsetCommit ?? [];
   await untilDone(apis.offsetCommit, commit?.request);
   const member = { groupId: names.group, memberId: 'member', subscribedTopicNames: [names.topic], topicPartitions: [] };

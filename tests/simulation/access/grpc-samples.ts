@@ -138,6 +138,10 @@ export const grpcSamples: Samples = {
   ListDeadJobs: [{ request: { groupId: names.queue, topic, maxJobs: 1 } }],
   RetryDeadJobs: [{ request: { groupId: names.queue, topic, offsets: [0] } }],
   DeleteShareGroupOffsets: [{ request: { groupId: names.queue, topics: [topic] } }],
+  AlterSchedules: [{ request: { topic, sender: 'sample', changes: [{ id: 'absent', sendNow: false }] } }],
+  ListSchedules: [{ request: { topic, maxRecords: 1 } }],
+  DescribeSchedules: [{ request: {}, shows: topic }],
+  ClearScheduleLosses: [{ request: { topic } }],
   StreamsGroupHeartbeat: [
     { request: { groupId: group, memberId: 'unknown', memberEpoch: 5 } },
     {

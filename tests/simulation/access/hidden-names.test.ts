@@ -45,6 +45,7 @@ beforeAll(async () => {
   secretId = world.cluster.broker(1).publisher.image.topics.get(secret.topic)?.id ?? '';
   for (const keyType of [0, 1]) await untilDone(apis.findCoordinator, { keyType, coordinatorKeys: ['any'] });
   const both = [names.topic, secret.topic];
+  for (const topic of both) await world.schedule(topic);
   const topics = both.map((name) => ({
     name,
     partitions: [{ partitionIndex: 0, startOffset: 0, committedOffset: 0, committedMetadata: '' }],
@@ -200,7 +201,12 @@ async function leaks(isDenied = true): Promise<Map<string, string>> {
 
 test('the samples reach the secret resources', () => {
   const listing = ['Metadata', 'OffsetFetch', 'ListGroups', 'ListTransactions', 'DescribeShareGroupOffsets'];
-  const described = ['ConsumerGroupDescribe', 'ShareGroupDescribe', ...Object.keys(indirectSamples())];
+  const described = [
+    'ConsumerGroupDescribe',
+    'ShareGroupDescribe',
+    'DescribeSchedules',
+    ...Object.keys(indirectSamples()),
+  ];
   expect([...listing, ...described].filter((name) => !revealing.includes(name))).toEqual([]);
 });
 
