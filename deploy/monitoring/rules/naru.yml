@@ -156,7 +156,8 @@ groups:
             condition!~"racks-not-spread|reassignment-blocked|throttle-too-low|move-behind|consumers-lagging",
             condition!~"disk-filling|broker-busy|requests-waiting|compaction-failed|transactions-hanging",
             condition!~"backup-overdue|backup-suspended|backup-damaged|address-shared|memory-filling|memory-full",
-            condition!~"certificate-expiring|certificate-expired|records-lost|jobs-discarded"
+            condition!~"certificate-expiring|certificate-expired|records-lost|jobs-discarded",
+            condition!~"scheduled-overdue|scheduled-lost"
           } == 1
         for: 2m
         labels: { severity: warning }

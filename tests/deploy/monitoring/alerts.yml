@@ -234,6 +234,30 @@ tests:
         eval_time: 8m
         exp_samples: []
 
+  - name: Overdue and lost scheduled records raise one alert for each topic, and a short delay raises none
+    interval: 15s
+    input_series:
+      - { series: 'naru_scheduled_overdue_records{instance="broker-1",topic="reminders"}', values: "40x8 stale" }
+      # The coordinator moves, which must not restart the wait.
+      - { series: 'naru_scheduled_overdue_records{instance="broker-2",topic="reminders"}', values: "_x8 40x52 0x20" }
+      - { series: 'naru_scheduled_overdue_records{instance="broker-1",topic="brief"}', values: "0x7 5x5 0x66" }
+      - { series: 'naru_scheduled_lost_records{instance="broker-1",topic="deleted"}', values: "3x60 stale" }
+      - { series: 'naru_scheduled_lost_records{instance="broker-1",topic="brief"}', values: "0x80" }
+      - { series: 'naru_condition{instance="broker-2",condition="scheduled-overdue"}', values: "0x7 1x52 0x20" }
+      - { series: 'naru_condition{instance="broker-1",condition="scheduled-lost"}', values: "1x60 0x20" }
+    promql_expr_test:
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: &scheduled
+          - { labels: '{alertname="NaruScheduledOverdue",topic="reminders"}', value: 1 }
+          - { labels: '{alertname="NaruScheduledLost",topic="deleted"}', value: 1 }
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: *scheduled
+      - expr: ALERTS
+        eval_time: 18m
+        exp_samples: []
+
   - name: An overdue backup raises one alert with its age, which ends with the next point
     interval: 15s
     input_series:
