@@ -43,6 +43,7 @@ export const commands: CommandTable = {
     load: () => import('./commands/share-groups.ts'),
   },
   'dead-jobs': { summary: 'List and retry the dead jobs of a queue', load: () => import('./commands/dead-jobs.ts') },
+  scheduled: { summary: 'List, cancel and send scheduled records', load: () => import('./commands/scheduled.ts') },
   losses: { summary: 'List and clear the losses of groups', load: () => import('./commands/losses.ts') },
   'streams-groups': { summary: 'List and describe streams groups', load: () => import('./commands/streams-groups.ts') },
   'streams-application-reset': {

@@ -1,5 +1,7 @@
 type Rows = readonly (readonly string[])[];
 
+const excerptBytesMax = 100;
+
 function widthOf(rows: Rows, column: number): number {
   return rows.reduce((width, row) => Math.max(width, row[column]?.length ?? 0), 0);
 }
@@ -21,4 +23,16 @@ export function tabbedTable(rows: Rows): string {
 export function printTable(rows: Rows, widths: readonly number[]): void {
   const resolved = widths.map((width, i) => (width <= 0 ? -width : Math.max(width, widthOf(rows.slice(1), i))));
   process.stdout.write(`\n${tableLines(rows, ' ', resolved).join('\n')}\n`);
+}
+
+/** Control characters could break the table or control the terminal. */
+export function printable(text: string): string {
+  return text.replace(/\p{Cc}/gu, ' ');
+}
+
+/** The beginning of a key or value, as a cell. */
+export function excerpt(bytes: Uint8Array | null): string {
+  if (bytes === null) return '-';
+  const text = printable(Buffer.from(bytes.subarray(0, excerptBytesMax)).toString());
+  return bytes.length > excerptBytesMax ? `${text}...` : text;
 }

@@ -3,7 +3,7 @@ import type { Command } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { type FlagValues, parseFlags, remark, UsageError, wholeNumber } from '../flags.ts';
 import { Output } from '../output.ts';
-import { tableLines } from '../table.ts';
+import { excerpt, tableLines } from '../table.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -27,7 +27,6 @@ type Values = FlagValues<typeof flags>;
 
 const actions = ['list', 'retry'];
 const columns = ['TOPIC', 'PARTITION', 'OFFSET', 'DIED', 'CAUSE', 'DELIVERIES', 'LETTER'];
-const shownBytesMax = 100;
 
 export const command: Command<typeof flags> = {
   name: 'dead-jobs',
@@ -96,15 +95,9 @@ async function list(admin: Admin, selection: DeadJobSelection, values: Values): 
 
 function rowOf({ topic, partition, offset, diedAt, cause, deliveryCount, hasLetter, record }: DeadJob): string[] {
   const died = new Date(diedAt).toISOString().replace('.000', '');
-  const content = record === undefined ? ['-', '(removed or undecodable)'] : [shown(record.key), shown(record.value)];
+  const content =
+    record === undefined ? ['-', '(removed or undecodable)'] : [excerpt(record.key), excerpt(record.value)];
   return [topic, `${partition}`, `${offset}`, died, cause, `${deliveryCount}`, hasLetter ? 'yes' : 'no', ...content];
-}
-
-/** Control characters could break the table or control the terminal. */
-function shown(bytes: Buffer | null): string {
-  if (bytes === null) return '-';
-  const text = bytes.toString('utf8', 0, shownBytesMax).replace(/\p{Cc}/gu, ' ');
-  return bytes.length > shownBytesMax ? `${text}...` : text;
 }
 
 async function retry(admin: Admin, selection: DeadJobSelection, { group }: Values): Promise<number> {

@@ -1,4 +1,4 @@
-import { type Admin, AuthorizationError } from '@naru/client';
+import { type Admin, AuthorizationError, UnsupportedVersionError } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { type FlagValues, parseFlags, UsageError } from '../flags.ts';
@@ -12,7 +12,8 @@ const flags = {
 
 export const command: Command<typeof flags> = {
   name: 'losses',
-  summary: 'Lists the records that were deleted before a group had processed them, and discarded jobs.',
+  summary:
+    'Lists the records that were deleted before a group had processed them, discarded jobs, and lost scheduled records.',
   usage: 'naru losses --bootstrap-server <host:port> [--group <id> [--clear]]',
   flags,
   run: async (argv) => {
@@ -38,7 +39,24 @@ async function printLosses(admin: Admin, { group: named, clear }: FlagValues<typ
     }
   }
   const table = tableLines([['GROUP', 'TOPIC', 'PARTITION', 'LOST', 'DISCARDED', 'LAST-LOSS'], ...rows], '  ');
-  const lines = rows.length === 0 ? ['No losses.'] : [...table, ...(clear ? ['These losses were cleared.'] : [])];
-  process.stdout.write(lines.map((line) => `${line.trimEnd()}\n`).join(''));
+  if (rows.length > 0) print([...table, ...(clear ? ['These losses were cleared.'] : [])]);
+  // Asked last, so that an unavailable coordinator of scheduled records does not hide the losses of groups.
+  const scheduled = named.length > 0 ? [] : await scheduledLosses(admin);
+  print(rows.length + scheduled.length === 0 ? ['No losses.'] : scheduled);
   return 0;
+}
+
+async function scheduledLosses(admin: Admin): Promise<string[]> {
+  const topics = await admin.listScheduledTopics().catch((error: unknown) => {
+    if (error instanceof UnsupportedVersionError) return [];
+    throw error;
+  });
+  return topics.flatMap(({ topic, lost }) => {
+    const records = `${lost} scheduled ${lost === 1 ? 'record' : 'records'}`;
+    return lost === 0 ? [] : `The topic ${topic} has lost ${records}. 'naru scheduled' shows the cause.`;
+  });
+}
+
+function print(lines: readonly string[]): void {
+  process.stdout.write(lines.map((line) => `${line.trimEnd()}\n`).join(''));
 }

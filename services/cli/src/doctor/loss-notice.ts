@@ -27,6 +27,11 @@ export async function announceDeletion(
     }
     return count === 0 ? '' : `Deleting up to ${count} records of ${topic}.\n`;
   });
+  const scheduled = targets === undefined ? await admin.listScheduledTopics({ timeoutMs }).catch(() => []) : [];
+  for (const { topic, waiting } of scheduled) {
+    if (waiting > 0 && topics.includes(topic))
+      process.stderr.write(`Deleting ${waiting} scheduled records of ${topic}.\n`);
+  }
   process.stderr.write((await Promise.all(notices)).join(''));
 }
 
