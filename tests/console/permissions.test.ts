@@ -40,6 +40,10 @@ const inputs: ChangeInputs = {
   'clear-losses': { group },
   'retry-dead-job': { group, topic, partition: 0, offset: 0 },
   'retry-dead-jobs': { group },
+  'cancel-scheduled': { topic, id: secret },
+  'send-scheduled': { topic, id: secret },
+  'send-failed-scheduled': { topic },
+  'clear-scheduled-losses': { topic },
   'create-acls': { acls: [acl] },
   'delete-acls': { acls: [acl] },
   'set-user': { user: 'admin', password: 'x' },
@@ -69,6 +73,7 @@ beforeAll(async () => {
   const transaction = await client.producer({ transactionalId: secret }).transaction();
   for (const name of names) await transaction.send({ topic: name, value: name });
   await transaction.commit();
+  await client.producer().schedule({ topic, value: secret }, { id: secret, delayMs: 86_400_000 });
   const offsets = names.map((name) => ({ topic: name, partition: 0, offset: 0n }));
   for (const name of names) await client.admin().alterGroupOffsets(name, offsets).orThrow();
   [admin, reader, nobody] = await Promise.all([
@@ -130,10 +135,28 @@ test('no route shows a restricted user the names of other resources, even with D
     }
     return paths;
   };
-  const expected = ['timeline', 'topics', 'groups', 'group', 'transactions', 'brokers/:id/directories'];
+  const expected = ['timeline', 'topics', 'groups', 'group', 'scheduled', 'transactions', 'brokers/:id/directories'];
   expect(await revealing(admin)).toEqual(expect.arrayContaining(expected));
   expect(await revealing(reader)).toEqual([]);
   expect(await reader.get('overview')).toMatchObject({ topics: 1, partitions: { healthy: 1 } });
+});
+
+test('a wildcard does not reveal scheduled records through their internal topic', async () => {
+  const entry = { principal: 'User:nobody', operation: 'all' } as const;
+  await grant(
+    { pattern: { type: 'topic', name: '*' }, entry },
+    { pattern: { type: 'topic', name: secret }, entry: { ...entry, permissionType: 'deny' } },
+  );
+  const internal = '__naru_schedules';
+  expect(await admin.get(`topics/${internal}/records`)).toHaveProperty('records.0');
+  expect(await nobody.get(`permissions?type=topic&name=${internal}`)).toEqual(expect.arrayContaining(['describe']));
+  for (const route of routes.filter(({ method }) => method === 'GET')) {
+    const { status, text } = await call(nobody, route, internal);
+    expect(text, route.path).not.toContain(secret);
+    if (route.needs[0] === 'read') expect(status, route.path).toBe(403);
+  }
+  const copy = await nobody.request('POST', `topics/${internal}/resend?partition=0&offset=0`, {});
+  expect(copy.status, copy.text).toBe(403);
 });
 
 test('a restricted user sees the lag in permitted topics only, and no sizes', async () => {

@@ -5,6 +5,7 @@ export * from './api/cluster.ts';
 export * from './api/groups.ts';
 export * from './api/history.ts';
 export * from './api/records.ts';
+export * from './api/scheduled.ts';
 export * from './api/security.ts';
 export * from './api/session.ts';
 export * from './api/topics.ts';

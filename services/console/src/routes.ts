@@ -12,6 +12,7 @@ import { clusterHistory, topicHistory } from './cluster/history.ts';
 import { describeNodes } from './cluster/nodes.ts';
 import { overviewOf } from './cluster/overview.ts';
 import { reassignmentsOf } from './cluster/reassignments.ts';
+import { scheduledPage, scheduledTopics } from './cluster/scheduled.ts';
 import { settingsOf } from './cluster/settings.ts';
 import { topicDetail, topicNamed, topicPage } from './cluster/topics.ts';
 import { HangingTransactions, transactionPage } from './cluster/transactions.ts';
@@ -65,6 +66,8 @@ export function apiRoutes(broker: BrokerView, clients: ClientPool): ApiRoute[] {
     get('topics/:topic/settings', ['describe-configs', 'topic'], ({ view, access, topic }) => {
       return settingsOf(view, access.admin, { type: 'topic', name: topicNamed(view, topic).name });
     }),
+    get('topics/:topic/scheduled', ['read', 'topic'], scheduledPage),
+    get('scheduled', 'per-item', scheduledTopics),
     get('groups', 'per-item', groupPage),
     // The group id is a query parameter, because it can be any string, including `..`, which a path cannot contain.
     get('group', describeGroup, groupDetail),

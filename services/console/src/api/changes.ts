@@ -25,6 +25,11 @@ export interface ChangeInputs {
   'retry-dead-job': { group: string; topic: string; partition: number; offset: number };
   /** Retries the dead jobs in all topics that the user may read. */
   'retry-dead-jobs': { group: string };
+  'cancel-scheduled': { topic: string; id: string };
+  'send-scheduled': { topic: string; id: string };
+  /** Sends up to 1,000 records that could not be delivered and do not repeat. */
+  'send-failed-scheduled': { topic: string };
+  'clear-scheduled-losses': { topic: string };
   'create-acls': { acls: readonly Acl[] };
   'delete-acls': { acls: readonly Acl[] };
   /** Creates a user or replaces the password. By default, it sets the credentials of the enabled mechanisms. */

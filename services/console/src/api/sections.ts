@@ -5,6 +5,7 @@ export const sections = [
   'timeline',
   'topics',
   'groups',
+  'scheduled',
   'transactions',
   'schemas',
   'flow',

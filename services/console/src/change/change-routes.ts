@@ -12,6 +12,7 @@ import { deleteGroup, resetOffsets } from './group-changes.ts';
 import { clearLosses, retryDeadJob, retryDeadJobs } from './loss-changes.ts';
 import { cancelReassignments, drain, rebalance } from './placement-changes.ts';
 import type { Plan, Planner } from './plan.ts';
+import { changeScheduled, clearScheduledLosses, sendFailedScheduled } from './schedule-changes.ts';
 import { deleteSchema, registerSchema } from './schema-changes.ts';
 import { addPartitions, alterTopic, createTopic, deleteRecords, deleteTopic } from './topic-changes.ts';
 import { abortHangingTransaction, abortTransaction } from './transaction-changes.ts';
@@ -55,6 +56,10 @@ export function changeRoutes(
     'clear-losses': clearLosses,
     'retry-dead-job': retryDeadJob,
     'retry-dead-jobs': retryDeadJobs,
+    'cancel-scheduled': changeScheduled('cancelScheduled'),
+    'send-scheduled': changeScheduled('sendScheduled'),
+    'send-failed-scheduled': sendFailedScheduled,
+    'clear-scheduled-losses': clearScheduledLosses,
     'create-acls': createAcls,
     'delete-acls': deleteAcls,
     'set-user': setUser,

@@ -179,12 +179,19 @@ export const deleteTopic: Planner = async (input, request) => {
       groups.length === 0 ? [] : [`These groups read the topic: ${groups.map((one) => one.id).join(', ')}.`],
     () => ['The groups that read the topic could not be determined.'],
   );
+  const scheduled = request.access.admin.listScheduledTopics().then(
+    (topics) =>
+      topics
+        .filter((row) => row.topic === topic && row.waiting > 0)
+        .map(({ waiting }) => `${counted(waiting, 'scheduled record')} will never be delivered.`),
+    () => ['The scheduled records of the topic could not be counted.'],
+  );
   const [firsts, ends] = await Promise.all([list('earliest'), list('latest')]);
   return {
     summary: `Delete the topic ${topic} with all its records.`,
     columns: ['Partition', 'Records'],
     rows: partitions.map((_, i) => [i, ends.has(i) ? (ends.get(i) ?? 0) - (firsts.get(i) ?? 0) : 'unknown']),
-    warnings: ['A deleted topic cannot be restored.', ...(await readers)],
+    warnings: ['A deleted topic cannot be restored.', ...(await readers), ...(await scheduled)],
     confirmation: topic,
     basis: id,
     apply: async (admin) => {

@@ -29,6 +29,7 @@ const texts: Readonly<Record<string, (change: Fields) => string>> = {
   deleteGroups: ({ group }) => `deleted the group ${group}`,
   offsetDelete: ({ group, topic }) => `deleted the offsets of ${group} in ${topic}`,
   clearGroupLosses: ({ group }) => `cleared the losses of ${group}`,
+  clearScheduleLosses: ({ topic }) => `cleared the losses of scheduled records of ${topic}`,
   retryDeadJobs: ({ group, topic }) => `retried dead jobs of ${group} in ${topic}`,
   writeMarkers: ({ topic }) => `ended a transaction in ${topic}`,
 };

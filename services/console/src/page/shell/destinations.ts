@@ -9,6 +9,7 @@ import { Cluster } from '../views/cluster.tsx';
 import { Groups } from '../views/groups.tsx';
 import { Quotas } from '../views/quotas.tsx';
 import { Rebalance } from '../views/rebalance.tsx';
+import { ScheduledTopics } from '../views/scheduled.tsx';
 import { FullTimeline } from '../views/timeline.tsx';
 import { Topics } from '../views/topics.tsx';
 import { Transactions } from '../views/transactions.tsx';
@@ -32,6 +33,7 @@ export const destinations: Readonly<Record<Section | '', Destination>> = {
   timeline: { area: 'Operations', title: 'Timeline', View: FullTimeline, needs: 'describe', shortcut: '4' },
   topics: { area: 'Data', title: 'Topics', View: Topics, shortcut: '2' },
   groups: { area: 'Data', title: 'Groups', View: Groups, shortcut: '3' },
+  scheduled: { area: 'Data', title: 'Scheduled', View: ScheduledTopics },
   transactions: { area: 'Data', title: 'Transactions', View: Transactions },
   schemas: { area: 'Data', title: 'Schemas', View: Schemas },
   flow: { area: 'Applications', title: 'Flow', View: Flow },

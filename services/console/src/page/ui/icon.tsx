@@ -11,6 +11,7 @@ const paths = {
   timeline: `${ring}M10 6v4l3 2`,
   topics: 'M10 3l7 3.5-7 3.5-7-3.5zM3 10l7 3.5 7-3.5M3 13.5l7 3.5 7-3.5',
   groups: 'M7.5 4a2.5 2.5 0 1 0 .01 0zM2.5 16c0-5.5 10-5.5 10 0M13 4c3 .5 3 4.5 0 5M15 12q2.5 1 2.5 4',
+  scheduled: 'M3 4.5h14V17H3zM3 8.5h14M7 2.5v3M13 2.5v3',
   transactions: 'M6 3H3v14h3M14 3h3v14h-3M7 10l2 2 4-4',
   schemas: 'M7 3C3 3 7 10 3 10c4 0 0 7 4 7M13 3c4 0 0 7 4 7-4 0 0 7-4 7',
   flow: 'M2 8h4v4H2zM14 3h4v4h-4zM14 13h4v4h-4zM6 10h4M14 5h-4v10h4',

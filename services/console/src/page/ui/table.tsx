@@ -137,3 +137,26 @@ export function Pager({ total, size }: { readonly total: number; readonly size: 
     </div>
   );
 }
+
+interface CursorPagerProps {
+  readonly of: string;
+  /** The cursors that have led to the current page. */
+  readonly cursors: readonly string[];
+  readonly next: string | null;
+  readonly onChange: (cursors: readonly string[]) => void;
+}
+
+/** Pages through a list whose length is unknown. */
+export function CursorPager({ of, cursors, next, onChange }: CursorPagerProps): VNode | null {
+  if (next === null && cursors.length === 0) return null;
+  return (
+    <nav class="pager" aria-label={`Pages of ${of}`}>
+      <button type="button" disabled={cursors.length === 0} onClick={() => onChange(cursors.slice(0, -1))}>
+        Previous
+      </button>
+      <button type="button" disabled={next === null} onClick={() => onChange([...cursors, next ?? ''])}>
+        Next
+      </button>
+    </nav>
+  );
+}

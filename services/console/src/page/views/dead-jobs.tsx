@@ -4,7 +4,7 @@ import type { DeadJobPage, DeadJobView } from '../../api-types.ts';
 import { queryOf } from '../api.ts';
 import { numberText } from '../format.ts';
 import { topicHref } from '../router.ts';
-import { Card, type Column, Loaded, Name, Table, Text, Time } from '../ui/index.ts';
+import { Card, type Column, CursorPager, Loaded, Name, Table, Text, Time } from '../ui/index.ts';
 import { useApi } from '../use-api.ts';
 import { Change } from './change.tsx';
 
@@ -65,16 +65,7 @@ export function DeadJobs({ group, count, mayRetry }: DeadJobsProps): VNode {
               columns={[...columns, mayRetry && { title: '', cell: retry }]}
               empty="No further dead jobs."
             />
-            {(next !== null || cursors.length > 0) && (
-              <nav class="pager" aria-label="Pages of dead jobs">
-                <button type="button" disabled={cursors.length === 0} onClick={() => setCursors(cursors.slice(0, -1))}>
-                  Previous
-                </button>
-                <button type="button" disabled={next === null} onClick={() => setCursors([...cursors, next ?? ''])}>
-                  Next
-                </button>
-              </nav>
-            )}
+            <CursorPager of="dead jobs" cursors={cursors} next={next} onChange={setCursors} />
           </>
         )}
       </Loaded>

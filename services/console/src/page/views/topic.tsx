@@ -9,6 +9,7 @@ import { GroupTable } from './groups.tsx';
 import { HealthCounts } from './health.tsx';
 import { Partitions } from './partitions.tsx';
 import { PositionFields, positionIn } from './position.tsx';
+import { ScheduledRecords } from './scheduled.tsx';
 import { Settings } from './settings.tsx';
 
 export function Topic({ name }: { readonly name: string }): VNode {
@@ -43,6 +44,7 @@ export function Topic({ name }: { readonly name: string }): VNode {
         tabs={[
           ['Partitions', base],
           may('read') && ['Messages', `${base}/messages`],
+          may('read') && !data?.isInternal && ['Scheduled', `${base}/scheduled`],
           ['Groups', `${base}/groups`],
           may('describe-configs') && ['Settings', `${base}/settings`],
         ]}
@@ -50,6 +52,7 @@ export function Topic({ name }: { readonly name: string }): VNode {
       <Loaded from={topic}>
         {(detail) => {
           if (tab === 'messages') return <Messages topic={name} />;
+          if (tab === 'scheduled') return <ScheduledRecords key={name} topic={name} mayChange={may('write')} />;
           if (tab === 'groups') return <Readers path={`${path}/groups`} />;
           if (tab === 'settings') return <Settings path={`${path}/settings`} editable={may('alter-configs') && name} />;
           return <Partitions topic={detail} path={path} />;
