@@ -14,7 +14,8 @@ export class PostponeError extends KafkaError {
   constructor(delayMs: number, options: { readonly cause?: unknown } = {}) {
     super(`the job is postponed by ${delayMs} ms`, options);
     const isValid = Number.isFinite(delayMs) && delayMs >= 0 && delayMs <= delayMsMax;
-    mustBe(isValid, 'PostponeError takes a delay of at most 12 hours, in milliseconds: new PostponeError(30_000)');
+    const usage = 'PostponeError takes a delay of at most 12 hours, in milliseconds: new PostponeError(30_000)';
+    mustBe(isValid, `${usage}. For a longer delay, call producer.schedule(record, { delayMs })`);
     this.delayMs = Math.ceil(delayMs);
   }
 }

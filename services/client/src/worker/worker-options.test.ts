@@ -32,7 +32,7 @@ test.each([
 });
 
 test.each([-1, Number.NaN, 13 * 3_600_000, '5'])('a job cannot be postponed by %o', (delayMs) => {
-  expect(() => new PostponeError(delayMs as number)).toThrow(/at most 12 hours/);
+  expect(() => new PostponeError(delayMs as number)).toThrow(/at most 12 hours.*producer\.schedule/);
 });
 
 test('a worker fails on a release without share groups', async () => {
