@@ -43,7 +43,7 @@ import {
   listenerTlsSettings,
   separateListenerTls,
 } from './tls-config.ts';
-import { supportedSettings } from './unsupported-settings.ts';
+import { supportedSettings, withWrittenName } from './unsupported-settings.ts';
 
 /**
  * All settings of a broker, with the names and defaults of Kafka 4 where Kafka has them. The reference page and
@@ -163,7 +163,7 @@ export function parseBrokerConfig(
   const { settings: general, ofListeners } = separateListenerTls(rest);
   const { settings, remarks, refused } = supportedSettings(general, ownKeys);
   const { values: parsed, problems: wrong, remarks: listRemarks } = checkSettings(settings);
-  problems.add([...refused, ...wrong]);
+  problems.add([...refused, ...wrong.map((problem) => withWrittenName(problem, general))]);
   const id = problems.concerns(['broker.id', 'node.id']) ? undefined : problems.attempt(() => brokerIdOf(parsed));
   for (const name of boundedGroupSettings) problems.attempt(() => checkGroupBounds(name, parsed));
   // If a listener setting is invalid, further errors about listeners would be misleading.

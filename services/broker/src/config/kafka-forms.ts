@@ -1,4 +1,5 @@
 import type { ConfigInput } from '@naru/config';
+import { coordinatorSettings } from './settings/coordinator-settings.ts';
 import { rackAwareSelector } from './settings/replication-settings.ts';
 
 /** Settings, and one line for each change that their author should know about. */
@@ -47,6 +48,12 @@ export function withKafkaForms(input: ConfigInput): Rewritten {
   if (!/^[\w.-]{0,100}$/.test(textOf(input, 'cluster.id'))) {
     delete settings['cluster.id'];
     remarks.push("without effect: cluster.id (an id consists of up to 100 letters, digits, '.', '_' and '-')");
+  }
+  const { min } = coordinatorSettings['session.timeout.ms'];
+  const timeout = textOf(input, 'broker.session.timeout.ms');
+  if (/^\d+$/.test(timeout) && Number(timeout) < min && input['session.timeout.ms'] === undefined) {
+    settings['broker.session.timeout.ms'] = min;
+    remarks.push(`broker.session.timeout.ms=${timeout} is below the minimum of ${min}, which is used instead`);
   }
   const selector = textOf(input, 'replica.selector.class');
   if (selector !== '' && selector !== rackAwareSelector) {

@@ -145,7 +145,11 @@ export const unsupportedKeys: readonly UnsupportedKeys[] = [
     reason: 'flush.before.ack and log.flush.offset.checkpoint.interval.ms control flushing',
   },
   {
-    keys: 'log.roll.jitter.* log.initial.task.delay.ms producer.id.expiration.check.interval.ms',
+    keys: 'producer.id.expiration.check.interval.ms',
+    reason: 'producers expire with the retention check; set log.retention.check.interval.ms instead',
+  },
+  {
+    keys: 'log.roll.jitter.* log.initial.task.delay.ms',
     dynamic: {
       'log.cleaner.io.buffer.load.factor': { type: 'double' },
       'log.cleaner.io.buffer.size': count,

@@ -100,6 +100,18 @@ test('older names apply where the newer ones are not given', () => {
   expect(parseBrokerConfig({ ...older, 'log.dirs': 'new' })['log.dirs']).toBe('new');
 });
 
+test.each(['broker.session.timeout.ms', 'log.message.timestamp.difference.max.ms'])('an invalid %s is named', (key) => {
+  expect(() => parseBrokerConfig({ 'broker.id': 1, [key]: 'soon' })).toThrow(key);
+});
+
+test("the short times of Kafka's tests start a broker, with remarks that say what applies", () => {
+  const short = { 'broker.session.timeout.ms': '300', 'producer.id.expiration.check.interval.ms': '500' };
+  const { 'session.timeout.ms': timeoutMs, remarks } = parseBrokerConfig({ 'broker.id': 1, ...short });
+  expect(timeoutMs).toBe(500);
+  expect(remarks.join()).toContain('broker.session.timeout.ms=300 is below the minimum of 500');
+  expect(remarks.join()).toContain('set log.retention.check.interval.ms');
+});
+
 test('the timestamp limit of Kafka 3 sets both newer ones', () => {
   const [before, after] = ['log.message.timestamp.before.max.ms', 'log.message.timestamp.after.max.ms'] as const;
   const older = { 'broker.id': 1, 'log.message.timestamp.difference.max.ms': '5000' };

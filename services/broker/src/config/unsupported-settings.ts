@@ -1,5 +1,5 @@
 import {
-  type ConfigError,
+  ConfigError,
   type ConfigInput,
   cannotBeUsed,
   closest,
@@ -56,6 +56,13 @@ export function supportedSettings(input: ConfigInput, ownKeys: readonly string[]
     remarks: Array.from(unused, ([reason, keys]) => `without effect: ${keys.join(', ')} (${reason})`),
     refused: refused.problems,
   };
+}
+
+/** Makes a problem name the key that the user wrote, if its value came from an older name. */
+export function withWrittenName(problem: ConfigError, input: ConfigInput): ConfigError {
+  const { key, message } = problem;
+  const [older] = [...olderNames].find(([name, newer]) => name in input && newer.includes(key)) ?? [];
+  return older === undefined || key in input ? problem : new ConfigError(older, message.replaceAll(key, older));
 }
 
 export function unsupportedKeyOf(key: string): UnsupportedKeys | undefined {
