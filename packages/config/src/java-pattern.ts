@@ -69,6 +69,11 @@ const asciiLetters = lettersBelow(0x80);
 let allLetters: string | undefined;
 const otherCases = new Map<string, string>();
 const otherCasesMax = 4_096;
+/**
+ * V8's compiler follows every path through consecutive optional parts, which takes minutes for a hundred of them. It
+ * stops at a backreference, so an empty one is inserted after this many quantifiers and groups.
+ */
+const branchesMax = 16;
 
 /** Returns the characters that have another case. */
 function lettersBelow(length: number): string {
@@ -86,6 +91,7 @@ class Translator {
   /** All groups receive names, because those that imitate atomic groups would shift the numbers. */
   readonly #groups: string[] = [];
   #atomicGroups = 0;
+  #branches = 0;
 
   constructor(pattern: string, options: PatternOptions) {
     this.#flags = options.flags ?? '';
@@ -122,6 +128,7 @@ class Translator {
       const [, count, mode] = (atom !== '|' && this.#take(/([*+?]|\{\d+(?:,\d*)?\})([?+]?)/y)) || [];
       const repeated = `${/^[\w.]$/.test(atom) ? atom : `(?:${atom})`}${count}`;
       source += !count ? atom : mode === '+' ? this.#atomic(repeated) : repeated + mode;
+      if ((count || atom.startsWith('(')) && ++this.#branches % branchesMax === 0) source += this.#atomic('');
     }
     return source;
   }
