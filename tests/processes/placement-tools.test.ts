@@ -150,6 +150,8 @@ test('kafka-cluster.sh prints the cluster id and its brokers, and does not unreg
   const tool = cluster.tool('kafka-cluster.sh');
   expect((await tool('cluster-id')).stdout).toMatch(/^Cluster ID: [\w-]{22}\n$/);
   expect((await tool('list-endpoints')).stdout.match(/^[123] +localhost +\d+ +null +broker/gm)).toHaveLength(3);
+  const { stdout } = await tool('list-endpoints', '--include-fenced-brokers');
+  expect(stdout.match(/^[123] +localhost +\d+ +null +unfenced +broker/gm)).toHaveLength(3);
   expect(await tool('unregister', '--id', '2')).toMatchObject({ status: 1, stdout: '' });
   expect((await tool('unregister')).stderr).toContain('unregister needs --id');
 }, 60_000);

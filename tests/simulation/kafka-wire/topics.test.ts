@@ -32,7 +32,7 @@ describe('automatic topic creation', () => {
     expect([...(found?.partitions[0]?.isrNodes ?? [])].sort()).toEqual([1, 2]);
   });
 
-  test('an unregistered broker receives no replica', async () => {
+  test('an unregistered broker receives no replica, and is no longer listed as fenced', async () => {
     await start({ 'default.replication.factor': 3 }, 3);
     const peer = await connect(1);
     const unregister = (brokerId: number) => call(apis.unregisterBroker, 0, { brokerId }, peer);
@@ -40,7 +40,14 @@ describe('automatic topic creation', () => {
     expect(await unregister(9)).toMatchObject({ errorCode: errorCodes.BROKER_ID_NOT_REGISTERED });
     cluster.crashBroker(3);
     await cluster.sim.runUntil(() => !cluster.broker(1).publisher.image.brokers.has(3));
+    const fenced = async (includeFencedBrokers: boolean) => {
+      const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers };
+      return (await call(apis.describeCluster, 2, request, peer)).brokers.filter(({ isFenced }) => isFenced);
+    };
+    expect(await fenced(false)).toEqual([]);
+    expect(await fenced(true)).toMatchObject([{ brokerId: 3, ...cluster.addressOf(3) }]);
     expect(await unregister(3)).toMatchObject({ errorCode: errorCodes.NONE, errorMessage: null });
+    expect(await fenced(true)).toEqual([]);
     expect((await call(apis.metadata, 12, requested('new'), peer)).topics[0]?.partitions).toEqual([]);
     await cluster.restartBroker(3);
     expect((await call(apis.metadata, 12, requested('new'), peer)).topics[0]?.partitions).toHaveLength(1);

@@ -20,6 +20,7 @@ import {
   decodeDeletedTopic,
   decodeDeleteTopic,
   decodeDirectory,
+  decodeLocation,
   decodeTopic,
 } from './znode-codecs.ts';
 import { ZnodeDecodeError } from './znode-fields.ts';
@@ -113,13 +114,10 @@ class ImageBuilder {
         this.#fields.controllerEpochVersion = stat.version;
         return;
       case 'broker':
-        this.#putBroker(subject.brokerId, path, data, stat);
-        return;
       case 'broker-directory':
-        this.#map('directories').set(subject.brokerId, { ...decodeDirectory(path, data), since: stat.mzxid });
-        return;
       case 'broker-away':
-        this.#map('absences').set(subject.brokerId, decodeAbsence(path, data));
+      case 'broker-location':
+        this.#putOfBroker(subject, { path, data, stat });
         return;
       case 'broker-config':
         this.#map('brokerConfigs').set(subject.name, decodeConfig(path, data));
@@ -170,6 +168,13 @@ class ImageBuilder {
     draft.configVersion = stat.version;
   }
 
+  #putOfBroker({ kind, brokerId }: Extract<ZnodeSubject, { brokerId: number }>, { path, data, stat }: Znode): void {
+    if (kind === 'broker') this.#putBroker(brokerId, path, data, stat);
+    else if (kind === 'broker-away') this.#map('absences').set(brokerId, decodeAbsence(path, data));
+    else if (kind === 'broker-location') this.#map('locations').set(brokerId, decodeLocation(path, data));
+    else this.#map('directories').set(brokerId, { ...decodeDirectory(path, data), since: stat.mzxid });
+  }
+
   #putBroker(brokerId: number, path: string, data: Uint8Array, stat: Stat): void {
     const broker = { id: brokerId, epoch: stat.czxid, version: stat.version, ...decodeBroker(path, data) };
     const old = this.#previous.brokers.get(brokerId);
@@ -200,13 +205,10 @@ class ImageBuilder {
         this.#fields.controllerEpochVersion = -1;
         return;
       case 'broker':
-        this.#map('brokers').delete(subject.brokerId);
-        return;
       case 'broker-directory':
-        this.#map('directories').delete(subject.brokerId);
-        return;
       case 'broker-away':
-        this.#map('absences').delete(subject.brokerId);
+      case 'broker-location':
+        this.#map(brokerMaps[subject.kind]).delete(subject.brokerId);
         return;
       case 'broker-config':
         this.#map('brokerConfigs').delete(subject.name);
@@ -282,13 +284,14 @@ class ImageBuilder {
         this.#fields.controllerEpochVersion = previous.controllerEpochVersion;
         return;
       case 'broker':
-        keep(this.#map('brokers'), previous.brokers, subject.brokerId);
-        return;
       case 'broker-directory':
-        keep(this.#map('directories'), previous.directories, subject.brokerId);
-        return;
       case 'broker-away':
-        keep(this.#map('absences'), previous.absences, subject.brokerId);
+      case 'broker-location':
+        keep<number, unknown>(
+          this.#map(brokerMaps[subject.kind]),
+          previous[brokerMaps[subject.kind]],
+          subject.brokerId,
+        );
         return;
       case 'broker-config':
         keep(this.#map('brokerConfigs'), previous.brokerConfigs, subject.name);
@@ -392,10 +395,18 @@ class ImageBuilder {
   }
 }
 
+const brokerMaps = {
+  broker: 'brokers',
+  'broker-directory': 'directories',
+  'broker-away': 'absences',
+  'broker-location': 'locations',
+} as const;
+
 type MapField =
   | 'brokers'
   | 'directories'
   | 'absences'
+  | 'locations'
   | 'topicNames'
   | 'deletedTopicIds'
   | 'brokerConfigs'

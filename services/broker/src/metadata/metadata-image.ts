@@ -8,6 +8,7 @@ import { SharedMap } from './shared-map.ts';
 import type { UserImage } from './user-image.ts';
 import type {
   BrokerAbsence,
+  BrokerLocation,
   BrokerRegistration,
   DeletedTopic,
   DeletionMark,
@@ -34,6 +35,8 @@ export interface MetadataImage {
    * has no more urgent work.
    */
   readonly absences: ReadonlyMap<number, BrokerAbsence>;
+  /** Includes brokers that are down. Releases before 0.6.0 do not write their location. */
+  readonly locations: ReadonlyMap<number, BrokerLocation>;
   readonly topics: SharedMap<TopicImage>;
   /** Topic names by topic id; see `topicById`. */
   readonly topicNames: ReadonlyMap<string, string>;
@@ -148,6 +151,7 @@ export const emptyImage: MetadataImage = {
   brokers: new Map(),
   directories: new Map(),
   absences: new Map(),
+  locations: new Map(),
   topics: SharedMap.empty(),
   topicNames: new Map(),
   deletedTopicIds: new Map(),

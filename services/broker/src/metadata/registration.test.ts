@@ -42,6 +42,16 @@ describe('registration', () => {
     expect(cluster.epoch(1)).toBe(second);
   });
 
+  it('keeps the last location of a broker that is down, without changing the age of its directory', async () => {
+    const cluster = await ClusterModel.create([]);
+    const first = await cluster.start(1, { rack: 'a' });
+    cluster.kill(1);
+    await cluster.start(1, { rack: 'b' });
+    cluster.kill(1);
+    expect(cluster.image.locations.get(1)).toEqual({ endpoints: identityOf(1).endpoints, rack: 'b' });
+    expect(cluster.image.directories.get(1)?.since).toBe(first);
+  });
+
   it('R7: a new directory starts with the epoch of this registration', async () => {
     const cluster = await ClusterModel.create([]);
     await cluster.start(1);

@@ -12,6 +12,7 @@ import {
   encodeBroker,
   encodeClusterId,
   encodeDirectory,
+  encodeLocation,
 } from './znode-codecs.ts';
 import { paths, rootPaths } from './znode-paths.ts';
 
@@ -105,7 +106,8 @@ export async function registerBroker(session: CoordinatorSession, identity: Brok
       data: encodeBroker({ ...identity, stopping: false, features: supportedFeatures }),
       ephemeral: true,
     });
-    operations.push(...(await directoryWrites(session, identity)));
+    const records = await Promise.all([directoryWrites(session, identity), locationWrites(session, identity)]);
+    operations.push(...records.flat());
     try {
       return (await session.write(operations)).zxid;
     } catch (error) {
@@ -157,6 +159,16 @@ export async function directoryWrites(
     return [{ kind: 'check', path, version: existing.stat.version }];
   }
   return [{ kind: 'set-data', path, data, version: existing.stat.version }];
+}
+
+/** The location has its own znode, because a write to that of the directory would make the directory appear new. */
+async function locationWrites(
+  session: CoordinatorSession,
+  identity: BrokerIdentity,
+): Promise<readonly WriteOperation[]> {
+  const path = paths.brokerLocation(identity.brokerId);
+  const kind = (await session.exists(path)) === undefined ? 'create' : 'set-data';
+  return [{ kind, path, data: encodeLocation(identity) }];
 }
 
 /** An unreadable directory id is treated as a different directory, so earlier ISR memberships are not trusted. */

@@ -15,6 +15,7 @@ import {
   decodeDeletedTopic,
   decodeDeleteTopic,
   decodeDirectory,
+  decodeLocation,
   decodeTopic,
   encodeAbsence,
   encodeBroker,
@@ -25,6 +26,7 @@ import {
   encodeDeletedTopic,
   encodeDeleteTopic,
   encodeDirectory,
+  encodeLocation,
   encodeTopic,
   replicaKey,
 } from './znode-codecs.ts';
@@ -112,6 +114,12 @@ const codecs: readonly {
 }[] = [
   { name: 'partition state', value: state, encode: encodePartitionState, decode: decodePartitionState },
   { name: 'broker', value: broker, encode: encodeBroker, decode: decodeBroker },
+  {
+    name: 'location',
+    value: broker.map(({ endpoints, rack }) => ({ endpoints, rack })),
+    encode: encodeLocation,
+    decode: decodeLocation,
+  },
   { name: 'directory', value: directory, encode: encodeDirectory, decode: decodeDirectory },
   { name: 'topic', value: topic, encode: encodeTopic, decode: decodeTopic },
   {

@@ -5,11 +5,15 @@ import { decodeLogEnds, encodeLogEnds, type LogEnds } from './log-ends.ts';
 import { decodeReplicaList, encodeReplicaList } from './replica-list.ts';
 import { encodeJson, textLengthMax, ZnodeDecodeError, ZnodeFields } from './znode-fields.ts';
 
-/** `/brokers/ids/N`: the registration of a broker; exists as long as its session. */
-export interface BrokerRegistration {
+/** `/brokers/locations/N`: the part of a broker's last registration that remains while the broker is down. */
+export interface BrokerLocation {
   /** Its advertised addresses, by listener. */
   readonly endpoints: readonly Endpoint[];
   readonly rack: string | undefined;
+}
+
+/** `/brokers/ids/N`: the registration of a broker; exists as long as its session. */
+export interface BrokerRegistration extends BrokerLocation {
   /** `host.id`. Earlier releases register none, so read it with `hostsOf`. */
   readonly hostId?: string | undefined;
   /** Identifies the data rather than the machine. A broker that has lost all its data directories receives a new id. */
@@ -82,11 +86,7 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
   const offline = [...broker.damaged].filter(([, { isOffline }]) => isOffline).map(([key]) => key);
   const data = encodeJson({
     version: brokerVersion,
-    endpoints: broker.endpoints.map(formatEndpointUri),
-    listener_security_protocol_map: Object.fromEntries(
-      broker.endpoints.map(({ listener, protocol }) => [listener, protocol]),
-    ),
-    rack: broker.rack ?? null,
+    ...locationFields(broker),
     host_id: broker.hostId,
     directory_id: broker.directoryId,
     damaged: encodeDamaged(broker.damaged),
@@ -135,6 +135,23 @@ function decodeOffline(registration: ZnodeFields): DamagedReplicas {
 
 function decodeRefusals(fields: ZnodeFields): TruncationRefusals {
   return new Map(fields.names().map((key) => [key, fields.integer(key)]));
+}
+
+export function encodeLocation(location: BrokerLocation): Uint8Array {
+  return encodeJson({ version: 1, ...locationFields(location) });
+}
+
+export function decodeLocation(path: string, data: Uint8Array): BrokerLocation {
+  const fields = ZnodeFields.parse(path, data);
+  return { endpoints: endpointsIn(fields), rack: fields.optionalText('rack') };
+}
+
+function locationFields({ endpoints, rack }: BrokerLocation): Record<string, unknown> {
+  return {
+    endpoints: endpoints.map(formatEndpointUri),
+    listener_security_protocol_map: Object.fromEntries(endpoints.map(({ listener, protocol }) => [listener, protocol])),
+    rack: rack ?? null,
+  };
 }
 
 function endpointsIn(fields: ZnodeFields): readonly Endpoint[] {

@@ -12,6 +12,7 @@ export const paths = {
   brokerIds: '/brokers/ids',
   brokerDirectories: '/brokers/directories',
   brokersAway: '/brokers/away',
+  brokerLocations: '/brokers/locations',
   topics: '/brokers/topics',
   topicConfigs: '/config/topics',
   brokerConfigs: '/config/brokers',
@@ -28,6 +29,7 @@ export const paths = {
   broker: (brokerId: number): string => `/brokers/ids/${brokerId}`,
   brokerDirectory: (brokerId: number): string => `/brokers/directories/${brokerId}`,
   brokerAway: (brokerId: number): string => `/brokers/away/${brokerId}`,
+  brokerLocation: (brokerId: number): string => `/brokers/locations/${brokerId}`,
   topic: (topic: string): string => `/brokers/topics/${topic}`,
   partitions: (topic: string): string => `/brokers/topics/${topic}/partitions`,
   partition: (topic: string, partition: number): string => `/brokers/topics/${topic}/partitions/${partition}`,
@@ -64,7 +66,10 @@ export const rootPaths: readonly string[] = [
   paths.acls,
   paths.clientQuotas,
   paths.users,
+  paths.brokerLocations,
 ];
+
+type BrokerZnode = 'broker' | 'broker-directory' | 'broker-away' | 'broker-location';
 
 /** The meaning of a path. `other`: a parent without content, or a znode that is not Naru's. */
 export type ZnodeSubject =
@@ -78,7 +83,7 @@ export type ZnodeSubject =
         | 'backup'
         | 'other';
     }
-  | { readonly kind: 'broker' | 'broker-directory' | 'broker-away'; readonly brokerId: number }
+  | { readonly kind: BrokerZnode; readonly brokerId: number }
   | { readonly kind: 'topic' | 'topic-config' | 'delete-topic'; readonly topic: string }
   | { readonly kind: 'partition-state'; readonly topic: string; readonly partition: number }
   | { readonly kind: 'broker-config' | 'user'; readonly name: string }
@@ -112,6 +117,8 @@ function leafSubject(parent: string, name: string): ZnodeSubject {
       return brokerSubject('broker-directory', name);
     case paths.brokersAway:
       return brokerSubject('broker-away', name);
+    case paths.brokerLocations:
+      return brokerSubject('broker-location', name);
     case paths.topics:
       return { kind: 'topic', topic: name };
     case paths.topicConfigs:
@@ -135,7 +142,7 @@ function leafSubject(parent: string, name: string): ZnodeSubject {
   }
 }
 
-function brokerSubject(kind: 'broker' | 'broker-directory' | 'broker-away', name: string): ZnodeSubject {
+function brokerSubject(kind: BrokerZnode, name: string): ZnodeSubject {
   const brokerId = decimalOf(name);
   return brokerId === undefined ? other : { kind, brokerId };
 }

@@ -8,6 +8,7 @@ const flags = {
   ...bootstrapFlags,
   config: { kind: 'value', value: 'file', doc: 'Former name of --command-config' },
   id: { kind: 'value', value: 'broker', doc: 'With unregister: id of the stopped broker that will not return' },
+  'include-fenced-brokers': { kind: 'switch', doc: 'With list-endpoints: also list the brokers that are down' },
   ...controllerFlag,
 } as const;
 
@@ -31,7 +32,7 @@ export const command: Command<typeof flags> = {
     return withClient(connection, {}, async (client) => {
       const admin = client.admin();
       if (action === 'unregister') await unregister(admin, wholeNumber('id', values.id as string, 0));
-      else if (action === 'list-endpoints') await listEndpoints(admin);
+      else if (action === 'list-endpoints') await listEndpoints(admin, values['include-fenced-brokers'] === true);
       else process.stdout.write(`Cluster ID: ${(await admin.describeCluster()).clusterId}\n`);
       return 0;
     });
@@ -74,8 +75,13 @@ function remainingReplicas(id: number, topics: readonly TopicDescription[]): str
   ];
 }
 
-async function listEndpoints(admin: Admin): Promise<void> {
-  const { brokers } = await admin.describeCluster();
-  const rows = brokers.map(({ id, host, port, rack }) => [String(id), host, String(port), rack ?? 'null', 'broker']);
-  printTable([['ID', 'HOST', 'PORT', 'RACK', 'ENDPOINT_TYPE'], ...rows], [10, 20, 10, 10, 15]);
+async function listEndpoints(admin: Admin, includeFencedBrokers: boolean): Promise<void> {
+  const { brokers } = await admin.describeCluster({ includeFencedBrokers });
+  // Scripts rely on the columns that are printed without the flag.
+  const state = <T>(cell: T): T[] => (includeFencedBrokers ? [cell] : []);
+  const rows = brokers.map(({ id, host, port, rack, isFenced }) => {
+    return [String(id), host, String(port), rack ?? 'null', ...state(isFenced ? 'fenced' : 'unfenced'), 'broker'];
+  });
+  const header = ['ID', 'HOST', 'PORT', 'RACK', ...state('STATE'), 'ENDPOINT_TYPE'];
+  printTable([header, ...rows], [10, 20, 10, 10, ...state(10), 15]);
 }

@@ -76,6 +76,8 @@ export interface ClusterDescription {
     readonly rack: string | undefined;
     /** Equal for the brokers of one machine (`host.id`). Absent for Kafka, and for Naru before 0.5.0. */
     readonly hostId?: string;
+    /** Whether the broker is down. Present only with `includeFencedBrokers`. */
+    readonly isFenced?: boolean;
   }[];
 }
 

@@ -41,6 +41,28 @@ export class ClusterAdmin {
     };
   }
 
+  async describeWithFenced(limit: TimeLimit): Promise<ClusterDescription> {
+    const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true };
+    const response = await this.#cluster.calls.sendKafka(toAnyBroker, apis.describeCluster, request, {
+      deadlineMs: limit.deadlineMs(),
+      versions: { min: 2, feature: "the option 'includeFencedBrokers'" },
+      check: ({ errorCode, errorMessage }) => toError(errorCode, errorMessage ?? ''),
+    });
+    return {
+      clusterId: response.clusterId,
+      controller: response.controllerId < 0 ? undefined : response.controllerId,
+      brokers: response.brokers
+        .map(({ brokerId, host, port, rack, isFenced }) => ({
+          id: brokerId,
+          host,
+          port,
+          rack: rack ?? undefined,
+          isFenced,
+        }))
+        .sort((a, b) => a.id - b.id),
+    };
+  }
+
   async describeConditions(query: ConditionsQuery, limit: TimeLimit): Promise<ConditionsDescription> {
     const at = query?.broker;
     mustBe(

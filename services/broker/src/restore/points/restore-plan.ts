@@ -89,7 +89,7 @@ export async function planRestore(selected: SelectedPoint, options: PlanOptions)
 }
 
 function describesFormerBrokers(path: string): boolean {
-  return ['broker-directory', 'broker-away', 'rebalance'].includes(subjectOf(path).kind);
+  return ['broker-directory', 'broker-away', 'broker-location', 'rebalance'].includes(subjectOf(path).kind);
 }
 
 function* topicContents(

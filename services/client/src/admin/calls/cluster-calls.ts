@@ -16,10 +16,17 @@ import type { Outcomes } from '../outcomes.ts';
 
 /** The calls of `Admin` for the cluster, its features and its settings. */
 export abstract class ClusterCalls {
-  /** Returns the cluster id, the controller and the live brokers. */
-  describeCluster(options: AdminCallOptions = {}): Promise<ClusterDescription> {
+  /**
+   * Returns the cluster id, the controller and the live brokers. `includeFencedBrokers` adds the brokers that are down
+   * and have not been unregistered, and omits `hostId`.
+   */
+  describeCluster(
+    options: AdminCallOptions & { readonly includeFencedBrokers?: boolean | undefined } = {},
+  ): Promise<ClusterDescription> {
     const { calls, clusterAdmin } = partsOf(this);
-    return calls.run('describeCluster', options, (limit) => clusterAdmin.describe(limit));
+    return calls.run('describeCluster', options, (limit) =>
+      options?.includeFencedBrokers ? clusterAdmin.describeWithFenced(limit) : clusterAdmin.describe(limit),
+    );
   }
 
   /**

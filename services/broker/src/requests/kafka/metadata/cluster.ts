@@ -1,4 +1,6 @@
-import { apis, errorCodes } from '@naru/kafka-protocol';
+import { apis, errorCodes, type ResponseOf } from '@naru/kafka-protocol';
+import { addressOf } from '../../../metadata/endpoint.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { Access } from '../../authorization/access.ts';
 import { nothing } from '../../authorization/required-acls.ts';
 import { controllerOf, metadataApi } from '../../metadata.ts';
@@ -20,15 +22,27 @@ export function describeClusterApi(deps: KafkaDependencies): KafkaApi {
         request.endpointType === controllersEndpoint ? 'MISMATCHED_ENDPOINT_TYPE' : 'UNSUPPORTED_ENDPOINT_TYPE';
       return { errorCode: errorCodes[error], errorMessage: message, clusterId: '', brokers: [] };
     }
+    const fenced = request.includeFencedBrokers ? fencedBrokers(deps.admin.publisher.image, caller.listener) : [];
     const found = await metadataApi.call(deps, { topics: [], allTopics: false }, caller);
+    const running = found.brokers.map(({ id, host, port, rack }) => ({ brokerId: id, host, port, rack: rack || null }));
     return {
       errorCode: errorCodes.NONE,
       clusterId: found.clusterId,
       controllerId: controllerOf(found),
-      brokers: found.brokers.map(({ id, host, port, rack }) => ({ brokerId: id, host, port, rack: rack || null })),
+      brokers: [...running, ...fenced],
       ...(request.includeClusterAuthorizedOperations
         ? { clusterAuthorizedOperations: clusterOperations(new Access(deps.authorizer, caller)) }
         : {}),
     };
+  });
+}
+
+/** The brokers that are down and have not been unregistered (KIP-1073), unless they lack the client's listener. */
+function fencedBrokers(image: MetadataImage, listener: string): ResponseOf<typeof apis.describeCluster>['brokers'] {
+  return [...image.directories.keys()].flatMap((brokerId) => {
+    if (image.brokers.has(brokerId) || image.absences.get(brokerId)?.unregistered) return [];
+    const location = image.locations.get(brokerId);
+    const address = location === undefined ? { host: '', port: -1 } : addressOf(location, listener);
+    return address === undefined ? [] : { brokerId, ...address, rack: location?.rack || null, isFenced: true };
   });
 }
