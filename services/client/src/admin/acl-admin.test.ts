@@ -2,6 +2,7 @@ import { errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods, unary } from '@naru/rpc';
 import { expect, test } from 'vitest';
 import { TimeoutError } from '../errors.ts';
+import { type ClientLogger, silentLogger } from '../logger.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import type { NewAcl } from './acl-results.ts';
 
@@ -38,7 +39,9 @@ async function setUp() {
     }),
     unary(brokerMethods.deleteAcls, () => ({ results: [{ ...later, acls: [stored] }] })),
   ]);
-  return { cluster, requests, admin: cluster.client().admin({ defaultApiTimeoutMs: 5_000 }) };
+  const warnings: string[] = [];
+  const logger: ClientLogger = { ...silentLogger, warn: (_, text) => void warnings.push(text) };
+  return { cluster, requests, warnings, admin: cluster.client({ logger }).admin({ defaultApiTimeoutMs: 5_000 }) };
 }
 
 test('an ACL with defaults allows for a literal name from all hosts, and is described with all fields', async () => {
@@ -47,6 +50,49 @@ test('an ACL with defaults allows for a literal name from all hosts, and is desc
   expect(requests).toEqual([{ acls: [stored], timeoutMs: 4_000 }]);
   expect(await cluster.run(admin.describeAcls())).toEqual([binding]);
   expect(requests[1]).toEqual({ filter: {} });
+});
+
+const withEntry = (fields: object): NewAcl => ({ ...short, entry: { ...short.entry, ...fields } });
+
+test.each([
+  ['permission', withEntry({ permission: 'deny' })],
+  ['effect', withEntry({ effect: 'DENY' })],
+  ['permissionType', { ...short, permissionType: 2 }],
+  ['deny', { ...short, deny: true }],
+  ['hosts', { ...short, hosts: ['10.0.0.1'] }],
+  ['clientHost', withEntry({ clientHost: '::1' })],
+  ['patternType', withEntry({ permissionType: 'deny', patternType: 'prefixed' })],
+])('no ACL is created if ignoring the field %s would permit more', async (name, acl) => {
+  const { cluster, requests, admin } = await setUp();
+  await expect(cluster.run(admin.createAcls([short, acl]))).rejects.toThrow(`would ignore '${name}'`);
+  expect(requests).toEqual([]);
+});
+
+test('other unknown fields and values are ignored with a warning', async () => {
+  const { cluster, requests, warnings, admin } = await setUp();
+  await cluster.run(admin.createAcls([binding, withEntry({ permission: 'allow', comment: 'deny later' })]));
+  expect(requests).toMatchObject([{ acls: [stored, stored] }]);
+  for (const options of [
+    { isolationLevel: 'read_committed' },
+    { isolationLevel: 1 },
+    { isolation: 'read_committed' },
+  ]) {
+    await cluster.run(admin.listOffsets([], options as never));
+  }
+  expect(warnings.map((text) => text.split(';')[0])).toEqual([
+    'createAcls ignores permission, comment',
+    'listOffsets ignores the isolationLevel 1',
+    'listOffsets ignores isolation',
+  ]);
+});
+
+test('a change that cannot be validated is not made with validateOnly', async () => {
+  const { cluster, requests, admin } = await setUp();
+  const options = { validateOnly: true };
+  await expect(cluster.run(admin.createAcls([short], options))).rejects.toThrow('does not support validateOnly');
+  await expect(cluster.run(admin.deleteTopics(['orders'], options))).rejects.toThrow('does not support validateOnly');
+  expect(requests).toEqual([]);
+  expect(await cluster.run(admin.describeAcls({}, options))).toEqual([binding]);
 });
 
 test('without an authorizer, describing fails', async () => {

@@ -13,6 +13,7 @@ import type {
 import { checkAclFilters, checkAcls } from './admin-usage.ts';
 import { sendToAnyBroker, type TimeLimit } from './call-runner.ts';
 import { toError } from './conversions.ts';
+import { checkUnknownAclFields } from './ignored-arguments.ts';
 
 /** The share of the timeout that is passed to the broker, so that its response arrives before the call times out. */
 const brokerShare = 0.8;
@@ -40,6 +41,7 @@ export class AclAdmin {
 
   async create(acls: readonly NewAcl[], limit: TimeLimit): Promise<AclOutcome[]> {
     checkAcls(acls);
+    checkUnknownAclFields(this.#cluster.logger, acls);
     const request = { acls: acls.map(toWireAcl), timeoutMs: Math.floor(limit.timeoutMs() * brokerShare) };
     const { results } = await sendToAnyBroker(this.#cluster, brokerMethods.createAcls, request, limit);
     return results.map(({ errorCode, errorMessage }, i) => {

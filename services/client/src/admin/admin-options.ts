@@ -2,7 +2,7 @@
 export interface AdminCallOptions {
   /** Time limit of the whole call in milliseconds, retries included; default: `default.api.timeout.ms`. */
   readonly timeoutMs?: number | undefined;
-  /** Validates the request without changing anything; default: false. */
+  /** Validates the request without changing anything; default: false. A change that cannot do so throws. */
   readonly validateOnly?: boolean | undefined;
   /** Aborting rejects the call with the signal's reason. The broker may still carry out the request. */
   readonly signal?: AbortSignal | undefined;

@@ -4,6 +4,7 @@ import { toAnyBroker } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { checkOptions } from '../usage.ts';
 import type { AdminCallOptions } from './admin-options.ts';
+import { checkCanValidate } from './ignored-arguments.ts';
 import { type MayFail, type Outcomes, outcomesOf } from './outcomes.ts';
 import { UncheckedFailures } from './unchecked-failures.ts';
 
@@ -32,6 +33,7 @@ export class CallRunner {
 
   /** Runs a call that has a single result. */
   async run<Result>(name: string, options: AdminCallOptions, call: Call<Result>): Promise<Result> {
+    if (options?.validateOnly) checkCanValidate(name);
     return abortable(call(this.#limitOf(name, options)), options?.signal);
   }
 

@@ -25,6 +25,7 @@ import type {
   ShareGroupDescription,
   StreamsGroupDescription,
 } from './group-results.ts';
+import { callOptions, warnOfUnknownFields } from './ignored-arguments.ts';
 import { retried } from './retried.ts';
 import { commonState, describedStreamsGroup, inputsOf, withPartitions } from './streams-group-description.ts';
 
@@ -68,6 +69,7 @@ export class GroupAdmin {
       if (ids.length === 0) throw errorFromCode(errorCodes.COORDINATOR_NOT_AVAILABLE, 'No broker is registered.', {});
       return ids;
     });
+    warnOfUnknownFields(this.#cluster.logger, 'listGroups', [filter], ['states', 'types', ...callOptions]);
     const { states = [], types = [] } = filter;
     const request = { states: [...states], types: [...types] };
     const responses = await Promise.all(

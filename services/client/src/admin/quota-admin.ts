@@ -4,6 +4,7 @@ import { isListOf, isObject, isText, mustBe } from '../usage.ts';
 import type { AdminCallOptions } from './admin-options.ts';
 import { sendToAnyBroker, type TimeLimit } from './call-runner.ts';
 import { toError } from './conversions.ts';
+import { warnOfUnknownFields } from './ignored-arguments.ts';
 import type {
   ClientQuota,
   ClientQuotaAlteration,
@@ -51,6 +52,12 @@ export class QuotaAdmin {
     const isValid = (one: unknown): boolean => isObject(one) && isObject(one.entity) && isObject(one.set ?? {});
     const form = "[{ entity: { user: 'alice' }, set: { producer_byte_rate: 1_048_576 } }]";
     mustBe(isListOf(isValid, alterations), `alterClientQuotas takes a list of changes: ${form}`);
+    warnOfUnknownFields(
+      this.#cluster.logger,
+      'alterClientQuotas',
+      alterations.map(({ entity }) => entity),
+      parts,
+    );
     const request = { alterations: alterations.map(toWire), validateOnly: options.validateOnly ?? false };
     const { results } = await sendToAnyBroker(this.#cluster, brokerMethods.alterClientQuotas, request, limit);
     return alterations.map(({ entity }, i) => {

@@ -13,6 +13,7 @@ import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions, isCount, isListOf, isObject, isPartition, isText, mustBe } from '../usage.ts';
 import type { TimeLimit } from './call-runner.ts';
+import { callOptions, warnOfUnknownFields } from './ignored-arguments.ts';
 import { retried } from './retried.ts';
 import type {
   ActiveProducer,
@@ -46,6 +47,12 @@ export class TransactionAdmin {
     const { states = [], producerIds = [], durationMs = -1, pattern = '' } = filter;
     const isValid = isListOf(isText, states) && isListOf(isCount, producerIds) && isText(pattern);
     mustBe(isValid, "listTransactions takes filters: listTransactions({ states: ['Ongoing'], durationMs: 60_000 })");
+    warnOfUnknownFields(
+      this.#cluster.logger,
+      'listTransactions',
+      [filter],
+      ['states', 'producerIds', 'durationMs', 'pattern', ...callOptions],
+    );
     const request = { states: [...states], producerIds: [...producerIds], durationMs, pattern };
     await this.#cluster.metadata.fetchWithRetries({ topics: [], allTopics: false }, deadlineMs);
     const listed = [...this.#cluster.metadata.image.brokers.keys()].map((coordinator) =>
