@@ -53,3 +53,19 @@ describe('automatic topic creation', () => {
     expect((await call(apis.metadata, 12, requested('new'), peer)).topics[0]?.partitions).toHaveLength(1);
   });
 });
+
+test('partitions that are added during a reassignment have the replication factor of its target', async () => {
+  await start({}, 2);
+  cluster.crashBroker(2);
+  await cluster.sim.runUntil(() => !cluster.broker(1).publisher.image.brokers.has(2));
+  const [peer, name, timeoutMs] = [await connect(1), 'moving', 10_000];
+  const partitions = () => cluster.broker(1).publisher.image.topics.get(name)!.partitions;
+  await call(apis.createTopics, 4, { topics: [{ name, numPartitions: 1, replicationFactor: 1 }], timeoutMs }, peer);
+  const move = { topics: [{ name, partitions: [{ partitionIndex: 0, replicas: [2] }] }] };
+  await call(apis.alterPartitionReassignments, 0, move, peer);
+  await call(apis.createPartitions, 3, { topics: [{ name, count: 2 }], timeoutMs, validateOnly: false }, peer);
+  expect(partitions()).toMatchObject([{ adding: [2], removing: [1] }, { replicas: [1] }]);
+  await cluster.restartBroker(2);
+  await cluster.sim.runUntil(() => partitions()[0]!.adding.length === 0);
+  expect(partitions()).toMatchObject([{ replicas: [2] }, { replicas: [1] }]);
+});

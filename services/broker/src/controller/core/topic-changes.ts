@@ -222,12 +222,6 @@ export function planAddPartitions(
   if (requestId !== undefined && topic.grownBy === requestId) {
     return { ok: true, topicId: topic.id, replicas: topic.partitions.map(({ replicas }) => replicas), multis: [] };
   }
-  if (topic.partitions.some(({ adding, removing }) => adding.length + removing.length > 0)) {
-    return refuse(
-      'REASSIGNMENT_IN_PROGRESS',
-      `Partitions of topic ${topic.name} are being reassigned; add partitions after the reassignment completes.`,
-    );
-  }
   if (count === existing)
     return refuse('INVALID_PARTITIONS', `Topic ${topic.name} already has ${existing} partition(s).`);
   if (count < existing) {
