@@ -9,7 +9,8 @@ const introduction = `# Differences in responses
 
 \`npm run generate\` writes this page from \`tests/conformance/administration/differences.ts\`.
 
-Generated sequences of admin, group and offset requests are sent to one broker of Naru and one of Apache Kafka 4.4. This
+Generated sequences of admin, group and offset requests are sent to one broker of Naru and one of Apache Kafka 4.4. Other
+sequences write records and move partitions on three brokers of each, which are stopped or killed and restarted in turn. This
 page lists where their error codes, fields or resulting states differ. The texts of messages and the order of results are
 not compared. [Kafka compatibility](../concepts/kafka-compatibility.md) describes the differences that affect applications.`;
 

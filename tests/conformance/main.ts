@@ -53,7 +53,7 @@ const all: readonly (Suite | OwnSuite)[] = [
   ...[kcat, ...scriptClients, javaClient(newest)].map(asSuite),
   sdkOnKafka('4.4.0'),
   shareGroups(new KafkaRelease('4.4.0')),
-  administration,
+  ...administration,
   ...suitesOf(newest),
   ...connectSuites(newest.version, '3.7.1.Final'),
   nearestReplica(newest),

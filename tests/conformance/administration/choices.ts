@@ -75,7 +75,7 @@ export class Choices extends Dice {
   sender(
     { name, versions }: Pick<Api, 'name' | 'versions'>,
     min = oldestVersions[name] ?? versions.min,
-  ): Required<Sender> {
+  ): Required<Omit<Sender, 'broker'>> {
     const version = this.flag() ? versions.max : min + this.nextInt(versions.max - min + 1);
     return { version, user: this.pick<User>(['root', 'root', 'alice', 'bob']) };
   }

@@ -1,6 +1,5 @@
 import { differences } from './differences.ts';
-import type { Transcripts } from './sequences.ts';
-import type { Exchange } from './session.ts';
+import type { Exchange, Transcripts } from './session.ts';
 
 export interface Comparison {
   /** The number of requests whose responses were compared. */
@@ -11,7 +10,7 @@ export interface Comparison {
 
 /** The fields that identify an item of a list. Clients look results up by them, so the order is not compared. */
 const identifiers =
-  'resourceType resourceName patternType name topicName topic groupId memberId user key transactionalId entity entityType partitionIndex partitionId principal operation permissionType mechanism'.split(
+  'resourceType resourceName patternType name topicName topic groupId memberId user key transactionalId entity entityType partitionIndex partitionId principal operation permissionType mechanism brokerId'.split(
     ' ',
   );
 
@@ -44,6 +43,8 @@ function byIdentity(items: readonly Struct[]): Struct {
 
 /** Returns lines of the form `PATH: NARU instead of KAFKA`. Below different error codes, nothing else is compared. */
 function mismatches(path: string, naru: unknown, kafka: unknown): string[] {
+  // The first replica is the preferred leader.
+  if (/\.(replicaNodes|replicas)$/.test(path)) return mismatches(`${path} in order`, String(naru), String(kafka));
   if (Array.isArray(naru) && Array.isArray(kafka) && [...naru, ...kafka].every(isStruct)) {
     if (path.endsWith('.synonyms')) return mismatches(path, naru.map(textOf).join(), kafka.map(textOf).join());
     return mismatches(path, byIdentity(naru), byIdentity(kafka));

@@ -10,11 +10,11 @@ import {
 } from '@naru/kafka-protocol';
 import type { Address, Connection, Runtime } from '@naru/runtime';
 
-/** The only broker of a cluster of Apache Kafka or of Naru, with the `brokerSettings`. */
+/** A cluster of Apache Kafka or of Naru, with the `brokerSettings`. */
 export interface Target {
   readonly runtime: Pick<Runtime, 'network' | 'timers'>;
-  /** The SASL_PLAINTEXT listener. */
-  readonly address: Address;
+  /** The SASL_PLAINTEXT listeners of the running brokers, by id. */
+  readonly brokers: ReadonlyMap<number, Address>;
 }
 
 /** `root` is a super user. Each sequence gives the others new permissions. */
@@ -56,12 +56,14 @@ export const brokerSettings: Readonly<Record<string, string>> = {
 /** An authenticated connection that has one request in flight. */
 export class UserConnection {
   readonly #target: Target;
+  readonly #broker: number;
   readonly #user: User;
   #connection: Connection | undefined;
   #onFrame: (frame: Uint8Array | undefined) => void = () => {};
 
-  constructor(target: Target, user: User) {
+  constructor(target: Target, broker: number, user: User) {
     this.#target = target;
+    this.#broker = broker;
     this.#user = user;
   }
 
@@ -86,7 +88,7 @@ export class UserConnection {
   }
 
   async #open(): Promise<Connection> {
-    const connection = await this.#target.runtime.network.connect(this.#target.address);
+    const connection = await this.#target.runtime.network.connect(this.#target.brokers.get(this.#broker)!);
     const splitter = new FrameSplitter(16 * 1024 * 1024);
     connection.handle({
       onData: (bytes) => {

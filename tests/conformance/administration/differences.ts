@@ -55,6 +55,12 @@ const behaviour: readonly Difference[] = [
     subject: 'Eligible leader replicas (KIP-966)',
     naru: 'Always enabled. A partition without a leader keeps its ISR, and LastKnownElr is always empty',
     kafka: 'An optional feature',
+    mismatches: [/^Metadata.*isrNodes: \[\d\] instead of \[\]$/],
+  },
+  {
+    subject: 'A reassignment removes replicas, and keeps one that is not in sync',
+    naru: 'Completes when the added replicas are in sync, if enough replicas remain for `min.insync.replicas`',
+    kafka: 'Also waits for the kept replica if the replication factor decreases, and ignores `min.insync.replicas`',
   },
   {
     subject: 'Requests to a newly elected leader',
@@ -91,6 +97,7 @@ const behaviour: readonly Difference[] = [
 ];
 
 const accepted: readonly Difference[] = [
+  { subject: 'CreateTopics for `__cluster_metadata`', naru: 'Creates an ordinary topic', kafka: 'INVALID_REQUEST' },
   {
     subject: 'A member that leaves names an unknown assignor',
     naru: 'Removes the member',
@@ -337,6 +344,11 @@ const settings: readonly Difference[] = [
 
 const groups: readonly Difference[] = [
   {
+    subject: 'A share consumer with `read_committed` passes the marker of an aborted transaction',
+    naru: 'The broker completes the offset of the marker, so the acknowledgement callback does not receive it',
+    kafka: 'The callback receives the offset',
+  },
+  {
     subject: 'Concurrent deletions of a group',
     naru: 'Can all succeed',
     kafka: 'One succeeds',
@@ -393,6 +405,46 @@ const groups: readonly Difference[] = [
     mismatches: [
       /^StreamsGroupHeartbeat.(acceptableRecoveryLag: -1|taskOffsetIntervalMs: 0|partitionsByUserEndpoint: \[\]) /,
     ],
+  },
+];
+
+const replicas: readonly Difference[] = [
+  {
+    subject: 'The replicas that a reassignment will remove',
+    naru: 'Keep their order',
+    kafka: 'Are sorted by id',
+    mismatches: [/ in order: (\d),(\d),(\d) instead of \1,\3,\2$/],
+    received: /"replicaNodes":\[(\d),\d,\d\][^}]*"offlineReplicas":\[\1\]/,
+    diverges: true,
+  },
+  {
+    subject: 'A reassignment leaves fewer replicas than `min.insync.replicas`',
+    naru: 'The removed replicas cannot become leaders',
+    kafka: 'Lists them as eligible leader replicas',
+  },
+  {
+    subject: 'DescribeTopicPartitions for a partition without a leader',
+    naru: 'LEADER_NOT_AVAILABLE with all fields, as in Metadata',
+    kafka: 'No error',
+    mismatches: [code('DescribeTopicPartitions', 'LEADER_NOT_AVAILABLE', 'NONE')],
+    received: /"leaderId":-1/,
+  },
+  {
+    subject: 'Produce to a partition without a leader',
+    naru: 'Omits the current leader',
+    kafka: 'Names the leader -1 with its epoch',
+    mismatches: [/^Produce.*currentLeader: null instead of \{-1,\d+\}$/],
+  },
+  {
+    subject: 'DescribeCluster lists a fenced broker that has never run Naru 0.6.0 or later',
+    naru: 'Its host is empty, and its port is -1',
+    kafka: 'Has the address of every fenced broker',
+  },
+  {
+    subject: 'The response to a repeated batch of an idempotent producer, in a topic with `CreateTime`',
+    naru: 'Has no log append time, like the first response',
+    kafka: 'Has the timestamp of the batch as its log append time',
+    mismatches: [/^Produce.*logAppendTimeMs: -1 instead of set$/],
   },
 ];
 
@@ -459,6 +511,7 @@ export const sections = {
   'Topics that the user may not describe': hiddenNames,
   'Descriptions of settings': settings,
   Groups: groups,
+  'Brokers and replicas': replicas,
   'Other responses': others,
 } as const;
 

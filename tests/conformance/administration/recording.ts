@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
-import { sequenceIds, type Transcripts } from './sequences.ts';
+import { sequenceIds } from './sequences.ts';
+import type { Transcripts } from './session.ts';
 
 const file = new URL('kafka.json.br', import.meta.url);
 

@@ -1,16 +1,14 @@
 import { apis } from '@naru/kafka-protocol';
 import { BatchBuilder } from '@naru/record';
 import { type Action, Choices } from './choices.ts';
+import type { Scenario } from './clusters.ts';
 import { configActions, resourceTypes, settingNames } from './config-actions.ts';
-import type { Target } from './connection.ts';
+import { brokerSettings, type Target } from './connection.ts';
 import { beginTransaction, examples } from './examples.ts';
 import { groupActions } from './group-actions.ts';
 import { securityActions, validAcl } from './security-actions.ts';
-import { anyAcl, type Exchange, Session } from './session.ts';
+import { anyAcl, type Exchange, Session, type Transcripts } from './session.ts';
 import { createPartitions, deleteTopics, topicActions } from './topic-actions.ts';
-
-/** The exchanges of each sequence, by its seed or by the name of its example. */
-export type Transcripts = Readonly<Record<string, readonly Exchange[]>>;
 
 const actionsPerSequence = 40;
 
@@ -27,6 +25,10 @@ const subjects: readonly (readonly Action[])[] = [
 /** The names of all examples, and `count` seeds. */
 export function sequenceIds(firstSeed: number, count: number): string[] {
   return [...Object.keys(examples), ...Array.from({ length: count }, (_, i) => String(firstSeed + i))];
+}
+
+export function onOneBroker(ids: readonly string[]): Scenario {
+  return { nodes: 1, settings: brokerSettings, run: (cluster) => runSequences(cluster, ids) };
 }
 
 /** Runs the sequences on a new cluster. */

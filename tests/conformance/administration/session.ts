@@ -1,14 +1,5 @@
 import { hash } from 'node:crypto';
-import {
-  type Api,
-  apis,
-  type Decoded,
-  type Encodable,
-  errorCodes,
-  type Fields,
-  kafkaError,
-  zeroUuid,
-} from '@naru/kafka-protocol';
+import { type Api, apis, type Decoded, type Encodable, type Fields, kafkaError, zeroUuid } from '@naru/kafka-protocol';
 import { sleep } from '@naru/runtime';
 import { type Target, type User, UserConnection } from './connection.ts';
 
@@ -22,9 +13,14 @@ export interface Exchange {
   readonly response: unknown;
 }
 
+/** The exchanges of each sequence, by its seed or by the name of its example. */
+export type Transcripts = Readonly<Record<string, readonly Exchange[]>>;
+
 export interface Sender {
   readonly user?: User;
   readonly version?: number;
+  /** By default, the running broker with the lowest id receives the request. */
+  readonly broker?: number;
 }
 
 export const anyAcl = {
@@ -40,9 +36,17 @@ export const anyAcl = {
 /** Texts for people, and properties of the machine. */
 const omitted = /^(errorMessage|documentation|throttleTimeMs|clusterId|clientHost|logDir|totalBytes|usableBytes)$/;
 /** Only the presence of these values is compared. */
-const masked = /^(port|producerId|transactionStartTimeMs|logAppendTimeMs)$/;
-const changesMetadata = /^(Create|Alter|Incremental|DeleteTopics|DeleteAcls|Elect)/;
-const attemptsMax = 400;
+const masked = /^(port|producerId|coordinatorEpoch|transactionStartTimeMs|logAppendTimeMs)$/;
+const changesMetadata = /^(Create|Alter|Incremental|DeleteTopics|DeleteAcls|Elect|Unregister)/;
+const attemptsMax = 500;
+
+/** Records are an hour old, so that their timestamps differ from every time that a broker takes from its clock. */
+export const recordTimeMs = Date.now() - 3_600_000;
+export const keyTypes = { group: 0, transaction: 1 } as const;
+
+export function hasNoError(response: unknown): boolean {
+  return !/"errorCode":[^0]/.test(JSON.stringify(response));
+}
 
 /** Sends one sequence of requests and keeps its transcript. Its names end with a suffix of their own. */
 export class Session {
@@ -53,11 +57,18 @@ export class Session {
   readonly #topicIds = new Map<string, string[]>();
   /** The stable names of the ids that the cluster has chosen. */
   readonly #aliases = new Map([[zeroUuid, 'no id']]);
+  /** The times that brokers have reported from their clocks, in the order of their first appearance. */
+  readonly #times = new Set<number>();
   #marks = 0;
 
   constructor(target: Target, id: string) {
     this.#target = target;
     this.#suffix = `--${id}--`;
+  }
+
+  /** The ids of the running brokers, in ascending order. */
+  get brokers(): number[] {
+    return [...this.#target.brokers.keys()].sort();
   }
 
   name(base: string): string {
@@ -88,13 +99,14 @@ export class Session {
   async race<Request extends Fields, Response extends Fields>(
     api: Api<Request, Response>,
     requests: readonly Encodable<Request>[],
-    { user = 'root', version = api.versions.max }: Sender = {},
+    { user = 'root', version = api.versions.max, broker }: Sender = {},
   ): Promise<(Decoded<Response> | undefined)[]> {
     const responses = await Promise.all(
-      requests.map((request, i) => this.#connection(user, i).call(api, request, version)),
+      requests.map((request, i) => this.#connection(user, broker, i).call(api, request, version)),
     );
-    if (changesMetadata.test(api.name)) await this.#settle();
-    if (/^Create(Topics|Partitions)/.test(api.name)) await this.#learnTopics();
+    const isChange = changesMetadata.test(api.name) && !Object(requests[0]).validateOnly;
+    if (isChange) await this.settle();
+    if (isChange && /^Create(Topics|Partitions)/.test(api.name)) await this.#learnTopics();
     const texts = responses.map((response) => this.#stableText(response ?? { errorCode: 'closed' })).sort();
     for (const [i, text] of texts.entries()) {
       const request = JSON.parse(this.#stableText(requests[i]));
@@ -115,32 +127,36 @@ export class Session {
     api: Api<Request, Response>,
     request: Encodable<Request>,
     isExpected: (response: Decoded<Response>) => boolean,
-  ): Promise<void> {
-    for (let attempt = 1; attempt <= attemptsMax; attempt++) {
-      const response = await this.#connection('root').call(api, request);
-      if (response !== undefined && isExpected(response)) return;
+    broker?: number,
+  ): Promise<Decoded<Response>> {
+    for (let attempt = 1; ; attempt++) {
+      // A broker that is starting refuses connections.
+      const response = await this.#connection('root', broker).call(api, request).catch(String);
+      if (typeof response === 'object' && isExpected(response)) return response;
+      if (attempt === attemptsMax) throw new Error(`${api.name} keeps returning ${JSON.stringify(response)}`);
       await sleep(this.#target.runtime.timers, attempt);
     }
-    throw new Error(`${api.name} did not return the expected response`);
+  }
+
+  /** Returns the id of a coordinator when it has loaded its state. */
+  async coordinator(keyType: number, key: string): Promise<number> {
+    const { coordinators } = await this.until(apis.findCoordinator, { keyType, coordinatorKeys: [key] }, (found) =>
+      this.brokers.includes(found.coordinators[0]!.nodeId),
+    );
+    const { nodeId } = coordinators[0]!;
+    const isLoaded = (response: unknown): boolean => !/COORDINATOR|"Prepare/.test(this.#stableText(response));
+    if (keyType === keyTypes.group) await this.until(apis.describeGroups, { groups: [key] }, isLoaded, nodeId);
+    else await this.until(apis.describeTransactions, { transactionalIds: [key] }, isLoaded, nodeId);
+    return nodeId;
   }
 
   async awaitCoordinators(): Promise<void> {
-    for (const keyType of [0, 1]) {
-      await this.until(
-        apis.findCoordinator,
-        { keyType, coordinatorKeys: ['any'] },
-        ({ coordinators }) => coordinators[0]?.errorCode === 0,
-      );
-    }
-    await this.until(
-      apis.describeGroups,
-      { groups: ['any'] },
-      ({ groups }) => groups[0]?.errorCode === errorCodes.GROUP_ID_NOT_FOUND,
-    );
+    await this.coordinator(keyTypes.group, 'any');
     await this.until(
       apis.initProducerId,
       { transactionalId: '--start--', transactionTimeoutMs: 1_000 },
       ({ errorCode }) => errorCode === 0,
+      await this.coordinator(keyTypes.transaction, 'any'),
     );
   }
 
@@ -158,13 +174,13 @@ export class Session {
       { resourceType: 4, resourceName: '', configs: [{ name: 'min.insync.replicas', value: '1' }] },
     ];
     await root.call(apis.alterConfigs, { resources, validateOnly: false });
-    await this.#settle();
+    await this.settle();
     for (const connection of this.#connections.values()) connection.close();
   }
 
-  #connection(user: User, index = 0): UserConnection {
-    const key = `${user} ${index}`;
-    const connection = this.#connections.get(key) ?? new UserConnection(this.#target, user);
+  #connection(user: User, broker = this.brokers[0]!, index = 0): UserConnection {
+    const key = `${user} ${broker} ${index}`;
+    const connection = this.#connections.get(key) ?? new UserConnection(this.#target, broker, user);
     this.#connections.set(key, connection);
     return connection;
   }
@@ -173,15 +189,15 @@ export class Session {
    * Kafka responds before its broker has applied a change, and shows a batch of changes before all of its components
    * have applied that batch. The second of two further changes is certain to be in a later batch.
    */
-  async #settle(): Promise<void> {
+  async settle(): Promise<void> {
     const resource = { resourceType: 16, resourceName: '--mark--' };
     for (let i = 0; i < 2; i++) {
       const value = this.name(String(this.#marks++));
       const resources = [{ ...resource, configs: [{ name: 'metrics', value }] }];
-      await this.#connection('root').call(apis.alterConfigs, { resources, validateOnly: false });
-      await this.until(apis.describeConfigs, { resources: [resource] }, (found) =>
-        JSON.stringify(found).includes(value),
-      );
+      await this.until(apis.alterConfigs, { resources, validateOnly: false }, hasNoError);
+      const isMarked = (found: unknown): boolean => JSON.stringify(found).includes(value);
+      for (const broker of this.brokers)
+        await this.until(apis.describeConfigs, { resources: [resource] }, isMarked, broker);
     }
   }
 
@@ -190,14 +206,20 @@ export class Session {
     const found = await this.#connection('root').call(apis.metadata, { topics: null });
     for (const { name, topicId, partitions } of found?.topics ?? []) {
       if (name === null) continue;
-      const topics = [
-        { name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, timestamp: -1 })) },
-      ];
-      await this.until(apis.listOffsets, { topics }, (listed) => !/"errorCode":[^0]/.test(JSON.stringify(listed)));
+      for (const broker of this.brokers) {
+        const led = partitions.filter(({ leaderId }) => leaderId === broker);
+        const topics = [{ name, partitions: led.map(({ partitionIndex }) => ({ partitionIndex, timestamp: -1 })) }];
+        if (led.length > 0) await this.until(apis.listOffsets, { topics }, hasNoError, broker);
+      }
       if (this.#aliases.has(topicId)) continue;
       this.#aliases.set(topicId, `id ${this.idsOf(name).length + 1} of ${name}`);
       if (name.endsWith(this.#suffix)) this.#topicIds.set(name, [...this.idsOf(name), topicId]);
     }
+  }
+
+  #stableTime(timeMs: number): string {
+    if (timeMs < recordTimeMs + 60_000) return `time of record ${timeMs - recordTimeMs}`;
+    return `time ${[...this.#times.add(timeMs)].indexOf(timeMs)} of a broker`;
   }
 
   #stableText(message: unknown): string {
@@ -208,6 +230,9 @@ export class Session {
     const text = JSON.stringify(message, (key, value) => {
       if (omitted.test(key)) return undefined;
       if (masked.test(key)) return value < 0 ? value : 'set';
+      // Kafka names a random running broker.
+      if (key === 'controllerId') return this.brokers.includes(value) ? this.brokers[0] : value;
+      if (/timestamp$/i.test(key) && value >= recordTimeMs) return this.#stableTime(value);
       if (/errorCode$/i.test(key) && typeof value === 'number') return kafkaError(value).name;
       if (value instanceof Uint8Array || value?.type === 'Buffer') return Buffer.from(value).toString('hex');
       if (Array.isArray(value)) return value.filter(isOwn);

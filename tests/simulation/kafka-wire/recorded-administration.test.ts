@@ -10,7 +10,7 @@ const recording = readRecording();
 test('admin, group and offset requests have the results of Apache Kafka, except for the listed differences', async () => {
   const brokerConfig = { ...brokerSettings, listeners: 'PLAINTEXT://b1:9092,SASL_PLAINTEXT://b1:9093' };
   const cluster = await SimulatedCluster.start({ seed: 7, brokers: 1, coordinators: 1, brokerConfig });
-  const target = { runtime: cluster.client.runtime, address: { host: 'b1', port: 9093 } };
+  const target = { runtime: cluster.client.runtime, brokers: new Map([[1, { host: 'b1', port: 9093 }]]) };
   const { unlisted, requests } = compare(
     await cluster.sim.complete(runSequences(target, recordedIds), 600_000),
     recording,
