@@ -9,7 +9,7 @@ import { Streams } from '@naru/streams';
 import { topologyOf } from './topologies.ts';
 import { restoringId, type StreamsWorkload } from './workloads.ts';
 
-export interface Load extends Pick<StreamsWorkload, 'topology' | 'count' | 'cacheMaxBytes'> {
+export interface Load extends Pick<StreamsWorkload, 'topology' | 'count' | 'cacheMaxBytes' | 'processingGuarantee'> {
   /** The application id and the output topic. */
   readonly name: string;
   readonly servers: string;
@@ -47,6 +47,7 @@ async function run(id: string, output: string, limitMs: number): Promise<Measure
     bootstrapServers: load.servers,
     stateDir: join(load.directory, id),
     cacheMaxBytes: load.cacheMaxBytes,
+    processingGuarantee: load.processingGuarantee,
     producer: { batchSize: 262_144, lingerMs: 100 },
     consumer: { fetchMaxWaitMs: 50 },
   });

@@ -11,7 +11,7 @@ export interface Marks {
 const texts = { key: serdes.string(), value: serdes.string() };
 const halves = (left: string, right: string): string => left.slice(50) + right.slice(50);
 
-/** StreamsLoad.java has the same topologies. */
+/** StreamsLoad.java has the same topologies, except for `regrouped-counts`. */
 export function topologyOf(name: StreamsWorkload['topology'], output: string, { begin, count }: Marks): Topology {
   const builder = new StreamsBuilder();
   const stream = (topic: string, mark: () => void) => builder.stream(topic, texts).peek(mark);
@@ -50,6 +50,18 @@ export function topologyOf(name: StreamsWorkload['topology'], output: string, { 
       break;
     case 'final-counts':
       counts('left', 0).suppress({ until: 'window-closes' }).toStream().to(output);
+      break;
+    case 'regrouped-counts':
+      stream('left', begin)
+        .selectKey(({ value }) => value.slice(-3).replace(/\D/g, '0'))
+        .repartition(texts)
+        .peek(count)
+        .groupByKey()
+        .windowedBy(windows.tumbling({ size: '10s', grace: 0 }))
+        .count()
+        .suppress({ until: 'window-closes' })
+        .toStream()
+        .to(output);
       break;
     case 'window-join':
       // With a shorter grace period, release 0.4.0 would skip most of the work by losing windows.

@@ -9,6 +9,7 @@ export interface StreamsWorkload {
     | 'stream-join'
     | 'left-join'
     | 'final-counts'
+    | 'regrouped-counts'
     | 'window-join'
     | 'table-join'
     | 'restore';
@@ -16,6 +17,9 @@ export interface StreamsWorkload {
   readonly unit: 'record' | 'word';
   readonly count: number;
   readonly cacheMaxBytes: number;
+  /** The partitions of the input. Java runs only workloads without this, because it would drop records as late. */
+  readonly partitions?: number;
+  readonly processingGuarantee?: 'exactly_once_v2' | undefined;
   /** The target rate, as a fraction of the rate of Kafka Streams. */
   readonly aim: number;
   input(count: number): Iterable<InputRecord>;
@@ -37,6 +41,16 @@ export const restoredTopic = `${restoringId}-rows-changelog`;
 
 const defaults = { unit: 'record', cacheMaxBytes: 10 * 1_048_576 } as const;
 const wordsPerLine = 10;
+const regroupedCounts: StreamsWorkload = {
+  ...defaults,
+  title: 'repartition and windowed count, 4 partitions',
+  topology: 'regrouped-counts',
+  count: 500_000,
+  partitions: 4,
+  aim: 0.5,
+  input: (count) => records('left', count, scattered),
+  output: (count) => [count / 10 - 1_000, count / 10 + 1_000],
+};
 
 export const streamsWorkloads: Readonly<Record<string, StreamsWorkload>> = {
   'filter-map': {
@@ -101,6 +115,12 @@ export const streamsWorkloads: Readonly<Record<string, StreamsWorkload>> = {
     input: (count) => records('left', count, (n) => scattered(n % 1_000)),
     // A window has ten records of each key, and the last window stays open.
     output: (count) => [count / 10 - 1_000, count / 10 + 1_000],
+  },
+  'regrouped-counts': regroupedCounts,
+  'regrouped-counts-exactly-once': {
+    ...regroupedCounts,
+    title: `${regroupedCounts.title}, exactly once`,
+    processingGuarantee: 'exactly_once_v2',
   },
   'window-join': {
     ...defaults,

@@ -57,10 +57,15 @@ export async function benchStreams(options: StreamsBenchOptions = {}): Promise<F
   try {
     const figures: Figure[] = [];
     for (const workload of workloads) {
-      const results = await measure(workload, sides, scale);
+      const results = await measure(
+        workload,
+        sides.filter(({ name }) => name !== 'java' || workload.partitions === undefined),
+        scale,
+      );
       const of = (name: Side['name']): Measured | undefined =>
         medianOf(results.filter((_, i) => sides[i]?.name === name));
       figures.push(...figuresOf(workload, of('naru') as Measured, of('baseline'), of('java')));
+      if (workload.topology === 'regrouped-counts') figures.push(...(await delayFigures(workload, pair)));
     }
     return figures;
   } finally {
@@ -86,7 +91,8 @@ async function compileJava(): Promise<string | undefined> {
 async function measure(workload: StreamsWorkload, sides: readonly Side[], scale: number): Promise<Measured[]> {
   await using cluster = await startLocalCluster({ brokers: 1, coordinators: 1, brokerSettings });
   await using client = new Client({ bootstrapServers: cluster.bootstrapServers });
-  for (const name of ['left', 'right', 'warm-up']) await createTopic(client, { name, partitions: 1 });
+  for (const name of ['left', 'right', 'warm-up'])
+    await createTopic(client, { name, partitions: workload.partitions ?? 1 });
   await createTopic(client, { name: restoredTopic, partitions: 1, configs: { 'cleanup.policy': 'compact' } });
   const count = 10 * Math.ceil((workload.count * scale) / 10);
   await write(client, workload.input(count));
@@ -95,6 +101,7 @@ async function measure(workload: StreamsWorkload, sides: readonly Side[], scale:
     directory: join(cluster.dataDirectory, 'state'),
     topology: workload.topology,
     cacheMaxBytes: workload.cacheMaxBytes,
+    processingGuarantee: workload.processingGuarantee,
     count,
     warmUpMs: warmUpMs * Math.min(1, scale),
   };
@@ -117,6 +124,46 @@ async function measure(workload: StreamsWorkload, sides: readonly Side[], scale:
   return results;
 }
 
+/** Each side gets an empty cluster, and receives current traffic. */
+async function delayFigures(
+  { topology, partitions = 1, processingGuarantee }: StreamsWorkload,
+  sides: readonly Side[],
+): Promise<Figure[]> {
+  const figures: Figure[] = [];
+  for (const { name, program, argv } of sides) {
+    await using cluster = await startLocalCluster({ brokers: 1, coordinators: 1, brokerSettings });
+    await using client = new Client({ bootstrapServers: cluster.bootstrapServers });
+    await createTopic(client, { name: 'left', partitions });
+    await createTopic(client, { name, partitions: 1 });
+    const load = {
+      name,
+      servers: cluster.bootstrapServers,
+      directory: join(cluster.dataDirectory, 'state'),
+      topology,
+      processingGuarantee,
+    };
+    const { status, stdout, stderr } = await run(
+      program,
+      [...argv.with(-1, join(sources, 'result-delay.ts')), JSON.stringify(load)],
+      { timeoutMs },
+    );
+    if (status !== 0) throw new Error(`the delay of a final result: ${name} failed: ${stderr}`);
+    const delays: number[] = JSON.parse(stdout);
+    figures.push({
+      name: `  delay of a final result, ${name}`,
+      value: median(delays),
+      unit: 'ms',
+      note: `median; at most ${Math.round(Math.max(...delays))} ms`,
+    });
+  }
+  const [naru, baseline] = figures;
+  if (naru === undefined || baseline === undefined) return figures;
+  return [
+    ...figures,
+    { name: '  added delay', value: naru.value - baseline.value, unit: 'ms', aim: { value: 1_000, bound: 'at most' } },
+  ];
+}
+
 async function write(client: Client, records: Iterable<InputRecord>): Promise<void> {
   await using producer = client.producer({ batchSize: 262_144, lingerMs: 100 });
   const startMs = Date.now() - 12 * 3_600_000;
@@ -131,7 +178,7 @@ async function write(client: Client, records: Iterable<InputRecord>): Promise<vo
 }
 
 function figuresOf(
-  { title, unit, aim }: StreamsWorkload,
+  { title, unit, aim, partitions }: StreamsWorkload,
   naru: Measured,
   baseline?: Measured,
   java?: Measured,
@@ -154,7 +201,7 @@ function figuresOf(
   ];
   return [
     rate(`streams: ${title}`, naru),
-    ...(baseline ? beside(baseline, 'baseline', "of the baseline's", 0.95) : []),
+    ...(baseline ? beside(baseline, 'baseline', "of the baseline's", partitions === undefined ? 0.95 : 0.9) : []),
     ...(java ? beside(java, `Kafka Streams ${release.version}`, "of Java's", aim) : []),
   ];
 }

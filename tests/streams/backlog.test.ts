@@ -9,7 +9,7 @@ import { orderPlan } from '../../services/streams/src/order/order-plan.ts';
 import { StateDirectory } from '../../services/streams/src/stores/engine/state-directory.ts';
 import { Supervisor } from '../../services/streams/src/threads/supervisor.ts';
 import { Worker } from '../../services/streams/src/worker/worker.ts';
-import { text, World } from './simulated-world.ts';
+import { type Instance, text, World } from './simulated-world.ts';
 
 type Text = KStream<string, string>;
 type Shape = (stream: Text, builder: StreamsBuilder, pause: () => Promise<void>) => Text;
@@ -52,6 +52,24 @@ const shapes = {
         ...text,
         windows: windows.join({ difference: 0, grace: '2s' }),
       }),
+  'a lookup in a table that is repartitioned twice': (stream, builder) =>
+    builder
+      .stream('other', { ...text, timestamp: ({ timestamp }) => timestamp + 1 })
+      .join(
+        byValue(stream)
+          .repartition(text)
+          .flatMap(({ timestamp }) => [
+            { key: `t${timestamp}`, value: 'current' },
+            { key: `t${timestamp - 1_000}`, value: 'outdated' },
+          ])
+          .toTable(text),
+        (_, row) => row,
+      )
+      .filter(({ value }) => value === 'current'),
+  'a topic of the user instead of a repartition topic': (stream, builder) => {
+    byValue(stream).to('through', text);
+    return counted(builder.stream('through', text));
+  },
 } satisfies Record<string, Shape>;
 
 function topologyOf(shape: Shape, pause = async (): Promise<void> => {}): Topology {
@@ -62,7 +80,7 @@ function topologyOf(shape: Shape, pause = async (): Promise<void> => {}): Topolo
 
 /** The input has a dense partition, a sparse one, one that ends early, and an empty one. */
 async function withBacklog(): Promise<World> {
-  const world = await World.start(['out']);
+  const world = await World.start(['out', 'through']);
   for (const topic of ['in', 'other']) await world.cluster.createTopic(topic, 4, 1);
   const times = Array.from({ length: total }, (_, i) => ({ i, timestamp: i * 1_000 }));
   const partitionOf = (i: number): number => (i % 9 === 0 ? 1 : i < 100 && i % 2 === 0 ? 2 : 0);
@@ -81,21 +99,27 @@ function launch(world: World, shape: Shape, options: Partial<StreamsOptions>) {
   );
 }
 
-/** The time is too short for a lane that gives up waiting. */
+function warningsOf(instances: readonly Instance[]): string[] {
+  return instances.flatMap(({ warnings }) => warnings).filter((warning) => !warning.includes('is rebalancing'));
+}
+
 async function resultsOf(world: World): Promise<number> {
   let count = 0;
-  for (let second = 0; second < 24 && count < total; second += 2) {
-    await world.sim.runFor(2_000);
+  for (let second = 0; second < 24 && count < total; second++) {
+    await world.sim.runFor(1_000);
     count = (await world.read('out')).length;
   }
   return count;
 }
 
-describe.each(['at_least_once', 'exactly_once_v2'] as const)('%s', (processingGuarantee) => {
+describe.each(['at_least_once', 'exactly_once_v2'] as const)('two instances with %s', (processingGuarantee) => {
   test.each(Object.entries(shapes))('%s', async (_, shape) => {
     const world = await withBacklog();
-    const { warnings } = launch(world, shape, { processingGuarantee });
-    expect({ results: await resultsOf(world), warnings }).toEqual({ results: total, warnings: [] });
+    const instances = [1, 2].map(() => launch(world, shape, { processingGuarantee }));
+    expect({ results: await resultsOf(world), warnings: warningsOf(instances) }).toEqual({
+      results: total,
+      warnings: [],
+    });
   });
 });
 
@@ -148,24 +172,125 @@ test('without the order, the dropped records are logged with their operator, pla
   expect(warnings.length).toBeLessThan(40);
 });
 
-test('a promise that never settles holds up the other tasks only for a while', async () => {
+test('a stuck task is named until it continues, and the records that wait for it may exceed the memory', async () => {
   const world = await withBacklog();
+  const { promise, resolve } = Promise.withResolvers<void>();
   const hangs: Shape = (stream) =>
-    counted(byValue(stream.peek(({ timestamp }) => (timestamp === 9_000 ? new Promise(() => {}) : undefined))));
-  const { warnings } = launch(world, hangs, { processingGuarantee: 'at_least_once' });
-  await world.sim.runFor(35_000);
-  expect(warnings[0]).toContain('continuing without timestamp order');
-  expect((await world.read('out')).length).toBeGreaterThan(total / 2);
+    shapes['two repartitions'](stream.peek(({ timestamp }) => (timestamp === 9_000 ? promise : undefined)));
+  const { app, warnings } = launch(world, hangs, {
+    processingGuarantee: 'at_least_once',
+    bufferedRecordsPerPartition: 1,
+  });
+  await world.sim.runFor(16_000);
+  expect(app.health()).toMatchObject({ status: 'degraded', stuckTasks: ['0_1'] });
+  resolve();
+  expect(await resultsOf(world)).toBe(total);
+  expect(app.health()).toEqual({ status: 'running', stuckTasks: [], reasons: [] });
+  expect(warnings).toEqual([expect.stringContaining('records are waiting for task 0_1')]);
 });
 
-test('only the tasks before a time-sensitive operator are ordered', () => {
-  const plans = (shape: Shape) =>
-    orderPlan(topologyOf(shape), 'app').map(({ writes, epochMs }) => [writes.size, epochMs]);
-  expect(plans((stream) => byValue(stream).groupByKey(text).count().toStream().mapValues(String))).toEqual([]);
-  expect(plans(counted)).toEqual([]);
-  expect(plans(shapes['two repartitions'])).toEqual([
-    [1, 10_000],
-    [1, 10_000],
-    [0, Number.POSITIVE_INFINITY],
-  ]);
+test('an offline input partition is reported, and awaited until it returns', async () => {
+  const world = await World.start(['out'], 1, 3);
+  await world.cluster.createTopic('in', 3, 1);
+  const { app } = await world.run(() => topologyOf(shapes['one repartition']), {
+    processingGuarantee: 'at_least_once',
+  });
+  const partitions = await world.sim.complete(world.client.producer().partitionsFor('in'));
+  world.cluster.crashBroker(partitions[0]!.leaderId);
+  await world.write('in', { key: 'k', value: 'v', partition: 1 });
+  await world.sim.runUntil(() => app.health().status === 'degraded');
+  expect(app.health().reasons).toEqual([expect.stringMatching(/the progress of upstream tasks is unknown.*in-0/)]);
+  await world.cluster.restartBroker(partitions[0]!.leaderId);
+  await world.sim.runUntil(() => app.health().status === 'running');
+  await world.sim.runFor(2_000);
+  expect(await world.read('out')).toContain('v=1');
+});
+
+test.each(['at_least_once', 'exactly_once_v2'] as const)(
+  'with %s, partitions that are idle, filtered or on a slow clock delay no record by a second',
+  async (processingGuarantee) => {
+    const world = await World.start(['out']);
+    await world.cluster.createTopic('in', 4, 1);
+    const { clock } = world.cluster.client.runtime;
+    const delays: number[] = [];
+    const shape: Shape = (stream) =>
+      counted(
+        byValue(stream.filter(({ key }) => key !== '1').repartition(text))
+          .repartition(text)
+          .peek(({ value }) => void delays.push(clock.wallMs() - Number(value))),
+      );
+    await world.run(() => topologyOf(shape), { processingGuarantee });
+    const producer = world.client.producer(text);
+    for (let i = 0; i < 60; i++) {
+      const [now, partition] = [Math.floor(clock.wallMs()), i % 3];
+      void producer.send({
+        topic: 'in',
+        partition,
+        key: `${partition}`,
+        value: `${now}`,
+        timestamp: now - partition * 60_000,
+      });
+      await world.sim.runFor(30);
+    }
+    await world.sim.runUntil(() => delays.length === 40);
+    expect(Math.max(...delays)).toBeLessThan(1_000);
+  },
+);
+
+test('the records of a partition keep their order and their headers if their timestamps decrease', async () => {
+  const world = await World.start(['in', 'out']);
+  const seen: string[] = [];
+  const shape: Shape = (stream) =>
+    counted(
+      stream
+        .repartition(text)
+        .repartition(text)
+        .peek(({ timestamp, headers }) => void seen.push(`${timestamp} ${headers}`)),
+    );
+  const records = [
+    [5, 3, 9, 1],
+    [4, 7, 2],
+  ].flatMap((times, partition) =>
+    times.map((timestamp) => ({ key: 'k', value: 'v', timestamp, partition, headers: { h: 'x' } })),
+  );
+  await world.write('in', ...records);
+  launch(world, shape, {});
+  await world.sim.runUntil(() => seen.length === records.length);
+  expect(seen).toEqual([4, 5, 3, 7, 2, 9, 1].map((timestamp) => `${timestamp} h,x`));
+});
+
+test('a second window receives the suppressed results of all tasks', async () => {
+  const world = await withBacklog();
+  const shape: Shape = (stream) =>
+    counted(
+      byValue(stream)
+        .groupByKey(text)
+        .windowedBy(windows.tumbling({ size: '10s', grace: '7s' }))
+        .count()
+        .suppress({ until: 'window-closes' })
+        .toStream()
+        .map(() => ({ key: 'all', value: 'v' })),
+    );
+  const instances = [1, 2].map(() => launch(world, shape, {}));
+  await world.sim.runFor(7_000);
+  expect(warningsOf(instances)).toEqual([]);
+  expect((await world.read('out')).filter((result) => result === 'all=5').length).toBeGreaterThanOrEqual(28);
+});
+
+test("'maxTaskIdle' waits for an empty partition, and the records of another producer need no progress", async () => {
+  const world = await World.start(['in', 'out', 'through']);
+  await world.run(() => topologyOf(shapes['a topic of the user instead of a repartition topic']), {
+    maxTaskIdle: '2s',
+  });
+  await world.write('through', { key: 'v', value: 'v', timestamp: 90_000 });
+  await world.write('in', { key: 'k', value: 'v', timestamp: 0 });
+  await world.sim.runFor(2_000);
+  expect(await world.read('out')).toEqual(['v=1', 'v=1']);
+});
+
+test('only the topics before a time-sensitive operator are merged', () => {
+  const writers = (shape: Shape) => [...orderPlan(topologyOf(shape), 'app').values()];
+  expect(writers((stream) => byValue(stream).groupByKey(text).count().toStream().mapValues(String))).toEqual([]);
+  expect(writers(counted)).toEqual([]);
+  expect(writers(shapes['two repartitions'])).toEqual([[0], [1]]);
 });

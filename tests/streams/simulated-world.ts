@@ -1,4 +1,4 @@
-import { Client, type ProducerRecord, silentLogger } from '@naru/client';
+import { Client, type ConsumerRecord, type ProducerRecord, silentLogger } from '@naru/client';
 import type { SimulatedNode, Simulation } from '@naru/runtime/simulated';
 import { Streams, type StreamsOptions, serdes, type Topology } from '@naru/streams';
 import { SimulatedCluster } from '../simulation/simulated-cluster.ts';
@@ -41,11 +41,15 @@ export class World {
   }
 
   /** Starts an instance without waiting for it. */
-  launch(build: (node: SimulatedNode) => Topology, options: Partial<StreamsOptions> = {}): Instance {
+  launch(
+    build: (node: SimulatedNode) => Topology,
+    options: Partial<StreamsOptions> = {},
+    Application = Streams,
+  ): Instance {
     const node = this.sim.addNode(`instance-${this.sim.nodes.length}`);
     const warnings: string[] = [];
     const warn = (fields: object, message: string) => warnings.push(`${message}: ${Object.values(fields).join(' ')}`);
-    const app = new Streams(build(node), {
+    const app = new Application(build(node), {
       applicationId: 'app',
       bootstrapServers: this.#bootstrapServers,
       runtime: node.runtime,
@@ -82,12 +86,33 @@ export class World {
 
   /** The committed records as `key=value`, partition by partition. */
   async read(topic: string): Promise<string[]> {
+    return (await this.records(topic)).map(({ key, value }) => `${key}=${value}`);
+  }
+
+  /** Runs until the application has committed the records of all topics except `out` and the changelogs. */
+  async settle(): Promise<void> {
+    const admin = this.client.admin();
+    const isSettled = async (): Promise<boolean> => {
+      const topics = (await admin.describeTopics()).filter(({ name }) => !/^__|^out$|-changelog$/.test(name));
+      const partitions = topics.flatMap((one) =>
+        'partitions' in one ? one.partitions.map((_, partition) => ({ topic: one.name, partition })) : [],
+      );
+      const committed = await admin.listGroupOffsets('app', { partitions });
+      const ends = await admin.listOffsets(partitions.map((one) => ({ ...one, spec: 'latest' })));
+      return committed.every(({ offset = 0n }, index) => offset === ends[index]?.offset);
+    };
+    for (let second = 0; !(await this.sim.complete(isSettled())); second++) {
+      if (second === 90) throw new Error('the application has not processed its input');
+      await this.sim.runFor(1_000);
+    }
+  }
+
+  async records(topic: string): Promise<ConsumerRecord<string, string>[]> {
     const consumer = this.client.consumer({ ...text, autoOffsetReset: 'earliest' });
-    const partitions: string[][] = [[], []];
+    const partitions: ConsumerRecord<string, string>[][] = [[], []];
     consumer.assign([0, 1].map((partition) => ({ topic, partition })));
     while (consumer.lag().some(({ lag }) => lag !== 0n))
-      for (const { partition, key, value } of await this.sim.complete(consumer.poll(50)))
-        partitions[partition]?.push(`${key}=${value}`);
+      for (const record of await this.sim.complete(consumer.poll(50))) partitions[record.partition]?.push(record);
     await this.sim.complete(consumer.close());
     return partitions.flat();
   }

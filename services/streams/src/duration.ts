@@ -13,8 +13,3 @@ export function milliseconds(duration: Duration): number {
     `'${duration}' is not a valid duration: use whole milliseconds, or a string such as '30s', '5m' or '2h'`,
   );
 }
-
-/** Returns the longest duration that divides both. */
-export function commonDivisor(a: number, b: number): number {
-  return b === 0 ? a : commonDivisor(b, a % b);
-}

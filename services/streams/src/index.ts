@@ -10,6 +10,7 @@ export {
   Streams,
   type StreamsCloseOptions,
   type StreamsEvents,
+  type StreamsHealth,
   type StreamsState,
 } from './application/streams.ts';
 export { ApplicationStoppedError } from './assignment/errors.ts';

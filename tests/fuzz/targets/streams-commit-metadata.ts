@@ -4,8 +4,12 @@ import type { FuzzTarget } from '../target.ts';
 
 /** The metadata that a Streams application stores with its committed offsets. */
 export const target: FuzzTarget = {
-  seeds: [new Map(), new Map(Object.entries({ revenue: 60_000, visits: -1 }))].map((processors) =>
-    Buffer.from(encodeCommitMetadata({ partitionTime: 5, processors }), 'base64'),
+  seeds: [
+    {},
+    { processors: new Map(Object.entries({ revenue: 60_000, visits: -1 })) },
+    { progress: 7, merged: new Map([['t', [{ end: 9, time: 5, offset: 3 }]]]) },
+  ].map((fields) =>
+    Buffer.from(encodeCommitMetadata({ partitionTime: 5, processors: new Map(), ...fields }), 'base64'),
   ),
   check: (input) => {
     const metadata = decodeCommitMetadata(Buffer.from(input).toString('base64'));

@@ -6,6 +6,8 @@ import { type Case, functions, type Plan, typeOf } from './plan.ts';
 type Key = string | Windowed<string>;
 type Stream = KStream<string, string>;
 type Table = KTable<Key, string>;
+/** Partitions the records of an input topic by their keys. */
+type Gather = (source: Stream) => Stream;
 
 const { added, groupOf, joined, mapped, passes, rekeyed, weightOf } = functions;
 const plain = (key: Key): string => (typeof key === 'string' ? key : key.key);
@@ -13,8 +15,8 @@ const nameOf = (key: Key): string =>
   typeof key === 'string' ? key : `${key.key}[${key.window.start},${key.window.end}]`;
 
 /** The results are written to the topic `out`. */
-export function topologyOf({ plan, optimize }: Case, retention?: number): Topology {
-  const translation = new Translation(retention);
+export function topologyOf({ plan, optimize }: Case, retention?: number, gather?: Gather): Topology {
+  const translation = new Translation(retention, gather);
   if (typeOf(plan) === 'stream') translation.stream(plan).to('out', texts);
   else
     translation
@@ -28,9 +30,12 @@ export function topologyOf({ plan, optimize }: Case, retention?: number): Topolo
 class Translation {
   readonly builder = new StreamsBuilder();
   readonly #retention: number | undefined;
+  readonly #gather: Gather | undefined;
+  readonly #gathered = new Map<string, Stream>();
   #stores = 0;
 
-  constructor(retention: number | undefined) {
+  constructor(retention: number | undefined, gather: Gather | undefined) {
+    this.#gather = gather;
     this.#retention = retention;
   }
 
@@ -38,7 +43,7 @@ class Translation {
     const [first, second] = plan.of as [Plan, Plan];
     switch (plan.op) {
       case 'stream':
-        return this.builder.stream(plan.topic, texts);
+        return this.#source(plan.topic);
       case 'rekey':
         return this.stream(first).selectKey(({ key }) => rekeyed(key));
       case 'merge':
@@ -59,7 +64,8 @@ class Translation {
   }
 
   table(plan: Plan): Table {
-    if (plan.op === 'table') return this.builder.table(plan.topic, texts) as Table;
+    if (plan.op === 'table')
+      return (this.#gather ? this.#source(plan.topic).toTable(texts) : this.builder.table(plan.topic, texts)) as Table;
     if (plan.op === 'aggregate') return this.#aggregate(plan) as Table;
     const [first, second] = plan.of.map((parent) => this.table(parent)) as [Table, Table];
     const stored = 'isStored' in plan && plan.isStored ? { store: `store${this.#stores++}`, value: text } : {};
@@ -87,6 +93,12 @@ class Translation {
       default:
         throw new TypeError(`${plan.op} is not a table`);
     }
+  }
+
+  #source(topic: string): Stream {
+    if (this.#gather === undefined) return this.builder.stream(topic, texts);
+    if (!this.#gathered.has(topic)) this.#gathered.set(topic, this.#gather(this.builder.stream(topic, texts)));
+    return this.#gathered.get(topic)!;
   }
 
   #aggregate({ of, windows, isFinal, isUncached }: Plan & { op: 'aggregate' }): unknown {

@@ -1,6 +1,7 @@
 import { parseOptions, runCommand, wholeNumber } from '../../harness/command-line.ts';
 import { check } from './check.ts';
 import { hasDefinition } from './definitions.ts';
+import { checkDistributed } from './distributed.ts';
 import { caseOf } from './generate.ts';
 import { compareWithJava } from './java.ts';
 import { report } from './shrink.ts';
@@ -12,6 +13,7 @@ Runs generated topologies, and compares their results with the definitions and b
   --seeds N      the number of seeds (default 20000)
   --from SEED    the first seed (default 1)
   --reports N    the number of failures to print (default 5)
+  --distributed  run them with several partitions, instances and faults instead, which takes a second for each seed
   --java         compare with Kafka Streams instead, which needs Java and Maven`;
 
 await runCommand(async () => {
@@ -19,6 +21,7 @@ await runCommand(async () => {
     seeds: { type: 'string', default: '20000' },
     from: { type: 'string', default: '1' },
     reports: { type: 'string', default: '5' },
+    distributed: { type: 'boolean' },
     java: { type: 'boolean' },
     help: { type: 'boolean' },
   });
@@ -35,6 +38,14 @@ await runCommand(async () => {
     return Number(differences.length > 0);
   }
   let [defined, failed] = [0, 0];
+  if (values.distributed) {
+    for (const seed of seeds) {
+      const difference = await checkDistributed(seed);
+      if (difference !== undefined && failed++ < reports) console.log(`seed ${seed}: ${difference}\n`);
+    }
+    console.log(`${seeds.length} seeds, ${failed} failed`);
+    return Number(failed > 0);
+  }
   for (const seed of seeds) {
     const given = caseOf(seed);
     const failure = check(given);

@@ -95,7 +95,7 @@ async function applicationOf(
     .sort((a, b) => byNumber.compare(a.id, b.id));
   return {
     id,
-    ...summaryOf(streams?.state ?? group.state, tasks),
+    ...summaryOf(streams?.state ?? group.state, tasks, threads.find(({ stuckTask }) => stuckTask)?.stuckTask),
     instances: new Set(threads.map(({ process }) => process)).size,
     threads: threads.length,
     inputs: external([...parts.flatMap(({ inputs }) => inputs), ...(await topicsReadBy(request, group))]),
@@ -141,10 +141,16 @@ function threadsOfStreamsGroup({ groupId, members, subtopologies: parts }: Strea
   }));
 }
 
-function summaryOf(state: string, tasks: readonly StreamsTask[]): Pick<StreamsApplication, 'summary' | 'condition'> {
+function summaryOf(
+  state: string,
+  tasks: readonly StreamsTask[],
+  stuckTask: string | undefined,
+): Pick<StreamsApplication, 'summary' | 'condition'> {
   if (state === 'Empty' || state === 'Dead') return { summary: 'Stopped', condition: 'idle' };
   if (state === 'NotReady') return { summary: 'Waiting for topics', condition: 'error' };
   if (state !== 'Stable') return { summary: 'Rebalancing', condition: 'warning' };
   const isRestoring = tasks.some((task) => task.state === 'restoring');
+  if (!isRestoring && stuckTask !== undefined)
+    return { summary: `Waiting for task ${stuckTask}`, condition: 'warning' };
   return isRestoring ? { summary: 'Restoring', condition: 'warning' } : { summary: 'Running', condition: 'good' };
 }

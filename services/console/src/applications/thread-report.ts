@@ -10,6 +10,8 @@ export interface ThreadReport {
   readonly name: string;
   readonly subtopologies: readonly Subtopology[];
   readonly tasks: readonly ReportedTask[];
+  /** A task of any thread that holds up this one. */
+  readonly stuckTask?: string;
 }
 
 const text = (value: unknown): string => (typeof value === 'string' ? value : '');
@@ -20,11 +22,12 @@ const texts = (value: unknown): string[] => list(value).map(text);
 /** Returns undefined if there is no valid report. */
 export function parseReport(json: string | undefined): ThreadReport | undefined {
   try {
-    const { process, name, subtopologies, tasks } = JSON.parse(json ?? '{}');
+    const { process, name, subtopologies, tasks, stuckTask } = JSON.parse(json ?? '{}');
     if (typeof process !== 'string') return undefined;
     return {
       process,
       name: text(name).slice(0, 200),
+      ...(/^\d{1,9}_\d{1,9}$/.test(text(stuckTask)) && { stuckTask }),
       subtopologies: list(subtopologies).map(({ id, inputs, outputs, stores }) => {
         return { id: text(id), inputs: texts(inputs), outputs: texts(outputs), stores: texts(stores) };
       }),

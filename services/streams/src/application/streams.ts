@@ -33,6 +33,16 @@ export interface InstanceTasks {
   readonly isRebalancing: boolean;
 }
 
+/** The result of `Streams.health`. */
+export interface StreamsHealth {
+  /** The state of the application, or `degraded` if it is running and there are `reasons`. */
+  readonly status: StreamsState | 'degraded';
+  /** The ids of the tasks that hold up this instance. They may belong to other instances. */
+  readonly stuckTasks: readonly string[];
+  /** Why results are delayed or may be incomplete. */
+  readonly reasons: readonly string[];
+}
+
 /** The events of an application, with the arguments of their listeners. */
 export interface StreamsEvents {
   /** `state` has changed. */
@@ -101,6 +111,16 @@ export class Streams {
     };
   }
 
+  /** Reports what delays the results of this instance. It sends no request. */
+  health(): StreamsHealth {
+    const problems = this.#threads.flatMap(({ status }) => status.problems);
+    return {
+      status: this.#state === 'running' && problems.length > 0 ? 'degraded' : this.#state,
+      stuckTasks: [...new Set(problems.flatMap(({ taskId }) => taskId ?? []))].sort(),
+      reasons: [...new Set(problems.map(({ reason }) => reason))],
+    };
+  }
+
   /** Registers a listener for an event. */
   on<Event extends keyof StreamsEvents>(event: Event, listener: (...argv: StreamsEvents[Event]) => void): this {
     this.#events.on(event, listener as () => void);
@@ -160,6 +180,7 @@ export class Streams {
   async metrics(): Promise<Metric[]> {
     const values = {
       running: Number(this.#supervisor?.isRunning === true),
+      degraded: Number(this.health().status === 'degraded'),
       'alive-stream-threads': this.#threads.length,
       'failed-stream-threads': this.#supervisor?.failedThreads ?? 0,
     };

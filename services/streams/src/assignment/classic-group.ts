@@ -39,6 +39,8 @@ export class ClassicGroup implements GroupProtocol {
   #deliveredAtMs: number | undefined;
   /** Warm-up tasks that have reached the end of their changelogs. */
   #warm = new Set<string>();
+  /** The initial assignment, or that of a previous run. Neither describes the present members. */
+  #unconfirmed = this.#received;
   #joins = 0;
   #isStopping = false;
   #isClosed = false;
@@ -79,6 +81,7 @@ export class ClassicGroup implements GroupProtocol {
     // A static member receives the assignment of its previous run without a rebalance, so it may be stale.
     const mayBeOld = this.#deliveredAtMs === undefined && this.#consumer.groupMetadata().groupInstanceId !== '';
     this.#deliveredAtMs = this.#options.runtime.clock.monotonicMs();
+    if (mayBeOld) this.#unconfirmed = this.#received;
     const { userData } = this.#received;
     const info = userData === null ? emptyAssignmentInfo : decodeAssignmentInfo(userData);
     const active = tasksOf(this.#options, this.#consumer.assignment());
@@ -95,6 +98,12 @@ export class ClassicGroup implements GroupProtocol {
     const assignment = { active, standby: new Set(standby.map(([id]) => id)), hosts };
     await this.#handover.assign(assignment);
     if (mayBeOld) void this.#renewIfOld(assignment);
+  }
+
+  async isMixed(): Promise<boolean> {
+    if (this.#received === this.#unconfirmed) return false;
+    const info = this.#received.userData === null ? emptyAssignmentInfo : decodeAssignmentInfo(this.#received.userData);
+    return info.errorCode === assignorErrors.none && info.merges !== true;
   }
 
   caughtUp(taskId: string): void {
@@ -127,6 +136,7 @@ export class ClassicGroup implements GroupProtocol {
       errorCode: this.#isStopping ? assignorErrors.shutdown : assignorErrors.none,
       standby: [...this.#info.standby.keys()],
       incoming: this.#info.incoming,
+      merges: this.#options.merges,
     });
   }
 
@@ -144,6 +154,8 @@ export class ClassicGroup implements GroupProtocol {
     const { endpoint } = this.#options;
     const { userData, isLeader } = this.#received;
     if (userData === null) this.#rebalance('the group may no longer need the eager assignor');
+    else if (Boolean(this.#options.merges) !== Boolean(this.#info.merges))
+      this.#rebalance('the members may have changed their release');
     else if (endpoint !== undefined && !hosts.has(endpoint)) this.#rebalance('the endpoint has changed');
     // If the check fails, the rebalance finds the cause and reports it.
     else if (isLeader && !(await this.#leader.isAssignmentComplete().catch(() => false)))

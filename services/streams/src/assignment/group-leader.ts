@@ -123,7 +123,8 @@ export class GroupLeader {
           ? [{ ...endpoint, partitions: threads.flatMap((one) => partitionsOf(givenTo(one)[role])) }]
           : [];
       });
-    const common = { ...emptyAssignmentInfo, activeByHost: byHost('active'), standbyByHost: byHost('standby') };
+    const merges = members.every(({ info }) => info.merges);
+    const common = { ...emptyAssignmentInfo, merges, activeByHost: byHost('active'), standbyByHost: byHost('standby') };
     const probeAtMs = this.#options.runtime.clock.wallMs() + settingsOf(this.#options).probingRebalanceIntervalMs;
     return new Map(
       members.map((member) => {

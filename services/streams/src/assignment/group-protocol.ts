@@ -8,6 +8,7 @@ export interface GroupProtocol {
   readonly isStopKnown: boolean;
   /** Delivers the assignment to the thread. Called inside poll, once the consumer has its new partitions. */
   deliver(): Promise<void>;
+  isMixed(): Promise<boolean>;
   caughtUp(taskId: string): void;
   requestStop(): void;
   close(): Promise<void>;

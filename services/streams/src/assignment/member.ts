@@ -71,6 +71,8 @@ export interface MembershipOptions {
   readonly offsetSums: () => ReadonlyMap<string, number>;
   /** Describes the thread for the console. */
   readonly report?: () => string;
+  /** Whether the thread reports the progress of its tasks, and merges repartition topics by it. */
+  readonly merges?: boolean;
   readonly listener: MembershipListener;
 }
 
@@ -84,6 +86,8 @@ export interface Membership {
    * safe. In a streams group it is true only before the first assignment and after `onLost`.
    */
   readonly isRebalancing: boolean;
+  /** Whether the group has a member without `merges`. In `onRevoked`, this includes the next owners of the tasks. */
+  isMixed(): Promise<boolean>;
   /** Reports that a standby task has caught up. If it is a warm-up, the active task now migrates to this thread. */
   caughtUp(taskId: string): void;
   /**

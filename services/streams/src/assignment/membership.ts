@@ -59,6 +59,10 @@ class ThreadMembership implements Membership {
     return this.#isRebalancing;
   }
 
+  isMixed(): Promise<boolean> {
+    return this.#protocol.isMixed();
+  }
+
   caughtUp(taskId: string): void {
     this.#protocol.caughtUp(taskId);
   }

@@ -1,4 +1,11 @@
-import type { Consumer, StreamsAssignment, StreamsProtocol, StreamsSubtopology, StreamsTopic } from '@naru/client';
+import type {
+  Admin,
+  Consumer,
+  StreamsAssignment,
+  StreamsProtocol,
+  StreamsSubtopology,
+  StreamsTopic,
+} from '@naru/client';
 import type { Timer } from '@naru/runtime';
 import { type RepartitionTopic, type TaskGroup, taskGroups } from '../application/plan.ts';
 import { TopologyError } from '../errors.ts';
@@ -11,6 +18,9 @@ import { tasksByHost, tasksOf } from './task-layout.ts';
 
 /** The coordinator's metadata may lag after topics change. A topic problem that it reports is fatal after this time. */
 const topicsGraceMs = 5_000;
+/** Marks the process id of a member that merges, because every broker shows this id to the other members. */
+const mergesSuffix = '+merges';
+const describeTimeoutMs = 2_000;
 
 /** A thread in a streams group (KIP-1071), where the coordinator assigns the tasks. */
 export class StreamsGroup implements GroupProtocol {
@@ -18,6 +28,7 @@ export class StreamsGroup implements GroupProtocol {
   readonly #options: MembershipOptions;
   readonly #consumer: Consumer;
   readonly #handover: TaskHandover;
+  #admin: Admin | undefined;
   #received: StreamsAssignment | undefined;
   #hasStarted = false;
   #isStopping = false;
@@ -34,7 +45,7 @@ export class StreamsGroup implements GroupProtocol {
       subtopologies: taskGroups(options.topology, options.applicationId).map((group) =>
         subtopologyOf(group, Math.max(0, options.replicationFactor ?? 0)),
       ),
-      processId: options.processId,
+      processId: options.processId + (options.merges ? mergesSuffix : ''),
       endpoint: parseEndpoint(options.endpoint ?? ''),
       offsetSums: () => (this.#isStopping ? new Map() : options.offsetSums()),
       isStopping: () => this.#isStopping,
@@ -60,6 +71,13 @@ export class StreamsGroup implements GroupProtocol {
     await this.#handover.assign({ active, standby: new Set(standby), hosts });
   }
 
+  async isMixed(): Promise<boolean> {
+    const { client, applicationId } = this.#options;
+    this.#admin ??= client.admin();
+    const groups = await this.#admin.describeStreamsGroups([applicationId], { timeoutMs: describeTimeoutMs }).orThrow();
+    return groups.some(({ members }) => members.some(({ processId }) => !processId.endsWith(mergesSuffix)));
+  }
+
   /** The coordinator assigns no warm-ups. */
   caughtUp(): void {}
 
@@ -70,6 +88,7 @@ export class StreamsGroup implements GroupProtocol {
 
   async close(): Promise<void> {
     this.#grace?.cancel();
+    await this.#admin?.close();
   }
 
   #topicsError(status: StreamsAssignment['status']): Error | undefined {

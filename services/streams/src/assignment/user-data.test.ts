@@ -63,6 +63,7 @@ test('every subscription is read as it was written', () => {
     errorCode: fc.nat(4),
     standby: fc.array(id),
     incoming: fc.array(id),
+    merges: fc.constantFrom(true, undefined),
   });
   fc.assert(
     fc.property(infos, (info) => void expect(decodeSubscriptionInfo(encodeSubscriptionInfo(info))).toEqual(info)),
@@ -80,6 +81,7 @@ test('every assignment is read as it was written', () => {
     errorCode: fc.nat(4),
     nextRebalanceMs: fc.maxSafeNat(),
     incoming: fc.array(id),
+    merges: fc.constantFrom(true, undefined),
     errorMessage: text,
   });
   fc.assert(fc.property(infos, (info) => void expect(decodeAssignmentInfo(encodeAssignmentInfo(info))).toEqual(info)));

@@ -25,6 +25,8 @@ export interface SubscriptionInfo {
   readonly standby: readonly string[];
   /** A Naru extension; see `ThreadTasks.incoming`. */
   readonly incoming: readonly string[];
+  /** A Naru extension; see `MembershipOptions.merges`. */
+  readonly merges?: boolean | undefined;
 }
 
 export interface HostPartitions extends Endpoint {
@@ -44,6 +46,8 @@ export interface AssignmentInfo {
   readonly incoming: readonly string[];
   /** A Naru extension that carries the cause of the error, so that every instance can report it. */
   readonly errorMessage: string;
+  /** A Naru extension. It is true if the subscriptions of all members have it. */
+  readonly merges?: boolean | undefined;
 }
 
 export const emptyAssignmentInfo: AssignmentInfo = {
@@ -63,6 +67,7 @@ export function encodeSubscriptionInfo(info: SubscriptionInfo): Buffer {
   out.list(info.offsetSums, ([id, sum]) => out.taskId(id).long(sum).int(2, noTopologyName));
   out.int(1, info.uniqueField).int(4, info.errorCode).int(4, noClientTags);
   for (const ids of [info.standby, info.incoming]) out.list(ids, (id) => out.taskId(id));
+  if (info.merges) out.int(1, 1);
   return out.finish();
 }
 
@@ -75,7 +80,16 @@ export function decodeSubscriptionInfo(bytes: Uint8Array | null): SubscriptionIn
   const [uniqueField, errorCode] = [input.int(1), input.int(4)];
   // Client tags are not used.
   input.list(() => [input.text(4), input.text(4)]);
-  return { processId, endpoint, offsetSums, uniqueField, errorCode, standby: ownIds(input), incoming: ownIds(input) };
+  return {
+    processId,
+    endpoint,
+    offsetSums,
+    uniqueField,
+    errorCode,
+    standby: ownIds(input),
+    incoming: ownIds(input),
+    ...mergesOf(input),
+  };
 }
 
 export function encodeAssignmentInfo(info: AssignmentInfo): Buffer {
@@ -97,7 +111,9 @@ export function encodeAssignmentInfo(info: AssignmentInfo): Buffer {
   }
   out.int(4, info.errorCode).long(info.nextRebalanceMs);
   out.list(info.incoming, (id) => out.taskId(id));
-  return out.text(4, info.errorMessage).finish();
+  out.text(4, info.errorMessage);
+  if (info.merges) out.int(1, 1);
+  return out.finish();
 }
 
 /** Throws `UserDataError`. */
@@ -125,6 +141,7 @@ export function decodeAssignmentInfo(bytes: Uint8Array | null): AssignmentInfo {
     nextRebalanceMs: input.long(),
     incoming: ownIds(input),
     errorMessage: input.isAtEnd ? '' : input.text(4),
+    ...mergesOf(input),
   };
 }
 
@@ -144,6 +161,10 @@ function reader(bytes: Uint8Array | null): FieldReader {
 function unnamed<T>(value: T, topologyNameLength: number): T {
   if (topologyNameLength > 0) throw new UserDataError('named topologies are not supported');
   return value;
+}
+
+function mergesOf(input: FieldReader): { readonly merges?: boolean } {
+  return !input.isAtEnd && input.int(1) === 1 ? { merges: true } : {};
 }
 
 function ownIds(input: FieldReader): string[] {

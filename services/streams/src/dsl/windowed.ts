@@ -1,4 +1,3 @@
-import { commonDivisor } from '../duration.ts';
 import { TopologyError } from '../errors.ts';
 import { aggregateSlidingWindows } from '../operators/sliding-windows.ts';
 import { aggregateSessions, aggregateTimeWindows } from '../operators/window-aggregates.ts';
@@ -45,8 +44,12 @@ export function inWindows<K>(
 function byWindow<K>(windows: TimeWindows | SlidingWindows, emitsFinal: boolean): Layout<K, Windowed<K>> {
   const { grace } = windows;
   const size = windows.kind === 'time' ? windows.size : windows.difference;
-  const timing = { grace, ...(windows.kind === 'time' && { step: commonDivisor(size, windows.advance) }) };
-  const rules = { windows, emitsFinal, timing, retentionMin: (windows.kind === 'time' ? size : 2 * size) + grace };
+  const rules = {
+    windows,
+    emitsFinal,
+    timing: { grace },
+    retentionMin: (windows.kind === 'time' ? size : 2 * size) + grace,
+  };
   return <A>(
     store: string,
     serdes: KnownSerdes<K, A>,

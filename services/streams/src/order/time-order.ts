@@ -1,200 +1,158 @@
-import { isDeepStrictEqual } from 'node:util';
+import type { Admin } from '@naru/client';
+import { sleep } from '@naru/runtime';
+import type { Membership } from '../assignment/member.ts';
 import type { ActiveTask } from '../worker/active-task.ts';
-import type { TaskInput } from '../worker/task-input.ts';
-import type { TaskManager } from '../worker/task-manager.ts';
-import type { ThreadContext, ThreadProgress } from '../worker/thread-context.ts';
-import { Lane, type Surroundings, waitMaxMs } from './lane.ts';
-import { type GroupOrder, orderPlan } from './order-plan.ts';
-import { OrderedWrites } from './ordered-writes.ts';
+import type { Problem, ThreadContext } from '../worker/thread-context.ts';
+import type { OrderPlan } from './order-plan.ts';
+import { ProgressLookup } from './progress-lookup.ts';
+import { Watermarks } from './watermarks.ts';
 
-const [unknown, idle] = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY];
-/** How long a thread waits for another thread to report a task that has moved. The task may have left the instance. */
-const handoverMs = 10_000;
-/** Progress is repeated, because a thread that replaces a failed thread has not seen it. */
-const repeatMs = 1_000;
+/** The pause between two lookups grows with the partitions, so that a thread's load on the brokers does not. */
+const lookupMs = { min: 100, perPartition: 0.25, afterProblem: 500 };
+const membersMs = 5_000;
+const stuckMs = 10_000;
+/** The merged inputs of a thread share this memory for each of `bufferedRecordsPerPartition`, 64 MB by default. */
+const bytesPerBufferedRecord = 64_000;
+/** With a smaller share, an input would discard most of each fetch. */
+const sharesMax = 32;
 
-/** A sub-topology that writes ordered topics, with those of its tasks that this thread runs. */
-export interface Stage {
-  readonly plan: GroupOrder;
-  writes: OrderedWrites;
-  lane: Lane;
-  /** The assigned tasks, including those that are restoring. */
-  taskIds: readonly string[];
-  /** The tasks that have left this thread, with the timestamp that they had reached. */
-  moved: { readonly taskIds: readonly string[]; readonly time: number; readonly untilMs: number } | undefined;
-  /** The last result of `#timeOf`. */
-  time: number;
+const mixedGroup: Problem = {
+  reason:
+    "records may become late in repartition topics, because an instance runs a release before 0.6.0 or has 'maxTaskIdle' " +
+    '-1. Tasks wait for each other again when it has left the group',
+};
+
+export interface OrderParts {
+  readonly plan: OrderPlan;
+  readonly admin: Admin;
+  readonly membership: Membership;
+  readonly wake: () => void;
 }
 
 /**
- * Keeps the records of an instance in timestamp order on their way through repartition topics. Otherwise, one task
- * could run hours ahead of another in a backlog, and close the windows that the records of the other belong to.
+ * Supplies the merged inputs of a thread with watermarks. Without them, a task that runs ahead of another, in a backlog
+ * or after a crash, would close the windows that the records of the other belong to.
  */
 export class TimeOrder {
-  readonly stages: readonly Stage[];
   readonly #context: ThreadContext;
-  readonly #tasks: TaskManager;
-  readonly #wake: () => void;
-  readonly #plans: readonly GroupOrder[];
-  /** The latest reports of the other threads, by their numbers. */
-  readonly #others = new Map<number, ThreadProgress>();
-  /** The tasks for which the lanes were made. */
-  #running: readonly ActiveTask[] = [];
-  #lanes: readonly Lane[] = [];
-  #separate: readonly ActiveTask[] = [];
-  /** The inputs of the lanes that read ordered topics, with their positions at the start of the turn. */
-  #positions = new Map<TaskInput, number>();
-  #reported: { readonly progress: ThreadProgress; readonly atMs: number } | undefined;
+  readonly #parts: OrderParts;
+  readonly #lookup: ProgressLookup;
+  readonly #watermarks: Watermarks;
+  readonly #isEnabled: boolean;
+  #isMixed = false;
+  #waits: readonly Problem[] = [];
+  /** Both are infinite during their request. */
+  #lookupAtMs = 0;
+  #membersAtMs = 0;
+  #failingSinceMs: number | undefined;
 
-  constructor(context: ThreadContext, tasks: TaskManager, wake: () => void) {
-    const { topology, settings } = context;
+  constructor(context: ThreadContext, parts: OrderParts) {
+    const { maxTaskIdle, isExactlyOnce, commitInterval } = context.settings;
     this.#context = context;
-    this.#tasks = tasks;
-    this.#wake = wake;
-    this.#plans = settings.maxTaskIdle < 0 ? [] : orderPlan(topology, settings.applicationId);
-    this.stages = this.#plans
-      .filter(({ writes }) => writes.size > 0)
-      .map((plan) => ({ plan, ...this.#partsOf(plan, [], new Map()), taskIds: [], moved: undefined, time: unknown }));
+    this.#parts = parts;
+    this.#lookup = new ProgressLookup(context, parts.admin, parts.plan);
+    this.#watermarks = new Watermarks(
+      parts.plan,
+      maxTaskIdle,
+      Math.max(stuckMs, isExactlyOnce ? 4 * commitInterval : 0),
+    );
+    this.#isEnabled = parts.plan.size > 0 && maxTaskIdle >= 0;
   }
 
-  /** Lets each task process records for its share of this time. Returns the number of records that they started. */
-  takeTurns(turnMs: number): number {
-    const share = turnMs / this.#running.length;
-    let count = 0;
-    for (const active of this.#separate) count += active.takeTurn(share);
-    for (const lane of this.#lanes) count += lane.takeTurn(share * lane.tasks.length);
-    return count;
+  get problems(): readonly Problem[] {
+    return this.#isMixed ? [mixedGroup] : this.#waits;
   }
 
-  /** Call this before the turns. It follows the assignment, and looks up how far the ordered topics have been read. */
-  async prepare(): Promise<void> {
-    this.#follow();
-    for (const input of this.#positions.keys()) this.#positions.set(input, await input.fetchedUntil());
+  onAssigned(): void {
+    this.#lookup.forgetWriters();
+    void this.#checkMembers();
   }
 
-  /** Adapts the lanes to the tasks that are assigned and running. */
-  #follow(): void {
-    const { running, active } = this.#tasks;
-    for (const stage of this.stages)
-      this.#followAssignment(
-        stage,
-        [...active.keys()].filter((id) => isOf(stage.plan, id)),
-      );
-    if (running === this.#running) return;
-    this.#running = running;
-    const lanes = this.#plans.flatMap((plan) => {
-      const tasks = running.filter(({ id }) => isOf(plan, id));
-      const stage = this.stages.find((one) => one.plan === plan);
-      // A task with a single input has nothing to wait for, unless its records are merged with those of other tasks.
-      if (stage === undefined) return tasks.flatMap((one) => (one.inputs.length > 1 ? this.#laneOf(plan, [one]) : []));
-      const { lane } = stage;
-      if (tasks.length !== lane.tasks.length || tasks.some((one) => !lane.tasks.includes(one))) {
-        const { writes, lane: fresh } = this.#partsOf(plan, tasks, stage.writes.ends);
-        // After a rollback, the records in flight belong to a producer that is being replaced.
-        if (tasks.some((one) => lane.tasks.includes(one))) stage.writes.acknowledgedUntil = unknown;
-        else stage.writes = writes;
-        stage.lane = fresh;
-      }
-      return stage.lane;
-    });
-    const inputs = lanes.flatMap(({ tasks }) => tasks.flatMap((one) => one.inputs));
-    const isOrdered = ({ place }: TaskInput): boolean => this.#plans.some(({ reads }) => reads.has(place.topic));
-    this.#lanes = lanes;
-    this.#separate = running.filter((one) => !lanes.some(({ tasks }) => tasks.includes(one)));
-    this.#positions = new Map(inputs.filter(isOrdered).map((input) => [input, -1]));
+  /** Call this between a poll and the turns of the tasks. */
+  async prepare(running: readonly ActiveTask[]): Promise<void> {
+    if (this.#parts.plan.size === 0) return;
+    const readers = running.filter(({ mergedInputs }) => mergedInputs.length > 0);
+    for (const { mergedInputs } of readers) for (const input of mergedInputs) await input.advance();
+    if (this.#nowMs() >= this.#membersAtMs) void this.#checkMembers();
+    const hasRecords = readers.some(({ inputs }) => inputs.some(({ length }) => length > 0));
+    if (!this.#isEnabled || this.#isMixed || !hasRecords) this.#waits = [];
+    else if (this.#nowMs() >= this.#lookupAtMs) void this.#observe(readers);
   }
 
-  /** Tells the other threads how far this thread has come. */
-  report(): void {
-    const { settings, onProgress } = this.#context;
-    if (settings.threads === 1 || this.stages.length === 0) return;
-    const progress: ThreadProgress = {
-      taskIds: [...this.#tasks.active.keys()],
-      times: new Map(this.stages.map((stage) => [stage.plan.id, this.#timeOf(stage)])),
-      ends: new Map(this.stages.flatMap(({ writes }) => [...writes.ends])),
-      isCatchingUp: this.#isCatchingUp(),
-    };
-    const atMs = this.#nowMs();
-    const last = this.#reported;
-    if (last !== undefined && atMs - last.atMs < repeatMs && isDeepStrictEqual(last.progress, progress)) return;
-    this.#reported = { progress, atMs };
-    onProgress(progress);
+  /** Call this before the tasks receive the records of a poll. */
+  configure(running: readonly ActiveTask[]): void {
+    const shares = Math.min(
+      sharesMax,
+      running.reduce((count, { mergedInputs }) => count + mergedInputs.length, 0),
+    );
+    const bytesMax = (this.#context.settings.bufferedRecordsPerPartition * bytesPerBufferedRecord) / shares;
+    const isWaiting = this.#isEnabled && !this.#isMixed;
+    // A store that is restored from its input must contain exactly the records before the committed offset.
+    for (const { mergedInputs, changelogs } of running)
+      for (const input of mergedInputs)
+        input.configure({ isWaiting, isSorting: !changelogs.has(input.place.topic), bytesMax });
   }
 
-  observe(thread: number, progress: ThreadProgress): void {
-    this.#others.set(thread, progress);
-    if (this.#lanes.some(({ tasks }) => tasks.some(({ task }) => task.nextTimestamp !== undefined))) this.#wake();
-  }
-
-  #partsOf(plan: GroupOrder, tasks: readonly ActiveTask[], ends: Map<string, number>): Pick<Stage, 'writes' | 'lane'> {
-    for (const active of tasks) active.orderedTopics = plan.writes;
-    const isAwaited = (): boolean => this.#context.settings.threads > 1 || this.#positions.size > 0;
-    return { writes: new OrderedWrites(ends, () => isAwaited() && this.#wake()), lane: this.#laneOf(plan, tasks) };
-  }
-
-  #laneOf(plan: GroupOrder, tasks: readonly ActiveTask[]): Lane {
-    const around: Surroundings = {
-      limit: () => this.#limitOf(plan),
-      upstreamTime: (input) => this.#upstreamTime(plan, input),
-      isCatchingUp: () => this.#isCatchingUp() || [...this.#others.values()].some((one) => one.isCatchingUp),
-    };
-    return new Lane(this.#context, tasks, around);
-  }
-
-  #followAssignment(stage: Stage, taskIds: readonly string[]): void {
-    const gone = this.#context.settings.threads === 1 ? [] : stage.taskIds.filter((id) => !taskIds.includes(id));
-    stage.taskIds = taskIds;
-    if (gone.length > 0) {
-      const time = Math.min(stage.time, stage.moved?.time ?? idle);
-      stage.moved = { taskIds: [...gone, ...(stage.moved?.taskIds ?? [])], time, untilMs: this.#nowMs() + handoverMs };
+  /**
+   * An earlier release resumes at the committed offset, and would repeat the processed records after it. Tasks that
+   * may move to such a member therefore process the records that they hold first, for up to `waitMs`.
+   */
+  async handOver(leaving: readonly ActiveTask[], waitMs: number): Promise<void> {
+    const holding = () => leaving.filter(({ mergedInputs }) => mergedInputs.some(({ length }) => length > 0));
+    if (holding().length > 0) await this.#checkMembers();
+    if (!this.#isMixed) return;
+    this.configure(leaving);
+    for (const deadlineMs = this.#nowMs() + waitMs; holding().length > 0 && this.#nowMs() < deadlineMs; ) {
+      for (const active of holding()) active.processBuffered(10);
+      await sleep(this.#context.runtime.timers, 1);
     }
-    if (stage.moved === undefined) return;
-    const placed = [...taskIds, ...[...this.#others.values()].flatMap((other) => other.taskIds)];
-    if (this.#nowMs() >= stage.moved.untilMs || stage.moved.taskIds.every((id) => placed.includes(id)))
-      stage.moved = undefined;
+    for (const { id: taskId, mergedInputs } of holding())
+      for (const input of mergedInputs) {
+        const { offset, cuts = [] } = await input.checkpoint();
+        if (cuts.length === 0) continue;
+        const fields = { taskId, ...input.place, offset: Number(offset) };
+        this.#context.logger.warn(
+          fields,
+          'if an earlier release takes over this task, it repeats records after the offset',
+        );
+      }
   }
 
-  /** Threads cannot merge their records, so they all finish one epoch before any of them starts the next. */
-  #limitOf({ id, epochMs }: GroupOrder): number {
-    const stage = this.stages.find(({ plan }) => plan.id === id);
-    if (stage === undefined) return idle;
-    if (stage.lane.tasks.length < stage.taskIds.length) return unknown;
-    if (!Number.isFinite(epochMs)) return idle;
-    const time = Math.min(this.#timeOfOthers(id), stage.moved?.time ?? idle);
-    return Number.isFinite(time) ? (Math.floor(time / epochMs) + 1) * epochMs - 1 : time;
+  async #checkMembers(): Promise<void> {
+    if (!this.#isEnabled) return;
+    this.#membersAtMs = Number.POSITIVE_INFINITY;
+    const isMixed = await this.#parts.membership.isMixed().catch(() => this.#isMixed);
+    if (isMixed && !this.#isMixed) this.#context.logger.warn({}, mixedGroup.reason);
+    this.#isMixed = isMixed;
+    this.#membersAtMs = this.#nowMs() + membersMs;
   }
 
-  #upstreamTime({ reads }: GroupOrder, input: TaskInput): number {
-    const { topic, partition } = input.place;
-    const writers = this.stages.filter(({ plan }) => reads.get(topic)?.includes(plan.id));
-    const ends = [...writers.map(({ writes }) => writes.ends), ...Array.from(this.#others.values(), (one) => one.ends)];
-    const position = this.#positions.get(input) ?? idle;
-    if (ends.some((one) => (one.get(`${topic}-${partition}`) ?? -1) > position)) return unknown;
-    return Math.min(idle, ...writers.flatMap((stage) => [this.#timeOf(stage), this.#timeOfOthers(stage.plan.id)]));
+  async #observe(readers: readonly ActiveTask[]): Promise<void> {
+    const startMs = this.#nowMs();
+    let pauseMs = lookupMs.afterProblem;
+    this.#lookupAtMs = Number.POSITIVE_INFINITY;
+    try {
+      const seen = await this.#lookup.observe(readers.flatMap(({ inputs }) => inputs.map(({ place }) => place)));
+      const watermarks = this.#watermarks.observe(this.#lookup.writers, seen);
+      for (const input of readers.flatMap(({ mergedInputs }) => mergedInputs))
+        input.observe(seen.ends.get(input.name)!, watermarks.get(input.place.topic)!);
+      this.#failingSinceMs = undefined;
+      this.#setWaits(Array.from(this.#watermarks.stuckTasks, stuckWriter));
+      pauseMs = Math.max(this.#waits.length > 0 ? pauseMs : lookupMs.min, seen.ends.size * lookupMs.perPartition);
+      this.#parts.wake();
+    } catch (error) {
+      this.#lookup.forgetWriters();
+      this.#failingSinceMs ??= startMs;
+      const reason = `records are waiting, because the progress of upstream tasks is unknown: ${(error as Error).message}`;
+      if (this.#nowMs() - this.#failingSinceMs >= stuckMs) this.#setWaits([{ reason }]);
+    }
+    this.#lookupAtMs = startMs + pauseMs;
   }
 
-  /** Returns the lowest timestamp that this thread may still append to the topics of a stage. */
-  #timeOf(stage: Stage): number {
-    const { lane, writes, taskIds, moved } = stage;
-    if (lane.tasks.length < taskIds.length) stage.time = unknown;
-    else if (!lane.isOrdered) stage.time = idle;
-    else
-      stage.time = Math.max(
-        writes.acknowledgedUntil,
-        Math.min(lane.nextTimestamp, writes.pendingTimestamp(lane.tasks)),
-      );
-    return Math.min(stage.time, moved?.time ?? idle);
-  }
-
-  #timeOfOthers(id: number): number {
-    if (this.#others.size < this.#context.settings.threads - 1) return unknown;
-    return Math.min(idle, ...Array.from(this.#others.values(), ({ times }) => times.get(id) ?? unknown));
-  }
-
-  #isCatchingUp(): boolean {
-    const nowMs = this.#nowMs();
-    const isRestoring = this.stages.some(({ lane, taskIds }) => lane.tasks.length < taskIds.length);
-    return isRestoring || this.#lanes.some(({ backlogAtMs }) => nowMs - backlogAtMs < waitMaxMs / 10);
+  #setWaits(waits: readonly Problem[]): void {
+    for (const { taskId, reason } of waits)
+      if (!this.#waits.some((one) => one.taskId === taskId)) this.#context.logger.warn({ taskId }, reason);
+    this.#waits = waits;
   }
 
   #nowMs(): number {
@@ -202,6 +160,10 @@ export class TimeOrder {
   }
 }
 
-function isOf({ id }: GroupOrder, taskId: string): boolean {
-  return taskId.startsWith(`${id}_`);
+function stuckWriter(taskId: string): Problem {
+  const causes = 'Its instance may be down, restoring its stores or waiting for a promise';
+  return {
+    taskId,
+    reason: `records are waiting for task ${taskId}, which has input but commits none of it. ${causes}`,
+  };
 }

@@ -85,8 +85,6 @@ export type StoreKind = 'key-value' | 'versioned' | 'window' | 'session';
 export interface Timing {
   /** A record that is late by at most this time has the same effect as a punctual record. */
   readonly grace: number;
-  /** If set, windows end only at multiples of this time, so the order between two multiples does not matter. */
-  readonly step?: number;
 }
 
 /** The definition of a store. Each task opens its own instance. */

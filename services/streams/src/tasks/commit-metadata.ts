@@ -1,16 +1,34 @@
 // The metadata that is committed with each offset. It has Java's format, so stream time survives a restart in either
 // language.
 
+/** States that the records before the offset `end` are processed, up to this time and, at this time, this offset. */
+export interface Cut {
+  readonly end: number;
+  readonly time: number;
+  readonly offset: number;
+}
+
 export interface CommitMetadata {
   readonly partitionTime: number;
   /** The metadata of processors, such as the last window that they emitted. */
   readonly processors: ReadonlyMap<string, number>;
+  /** The progress of the task, if it is ahead of its stream time. */
+  readonly progress?: number | undefined;
+  /** The processed records after the committed offset of a merged topic. */
+  readonly merged?: ReadonlyMap<string, readonly Cut[]> | undefined;
 }
 
 const version = 2;
 const nothing: CommitMetadata = { partitionTime: -1, processors: new Map() };
+/** Naru's own fields are stored as entries of processors, which Java and earlier releases keep but ignore. */
+const progressName = 'naru progress';
+const cutsName = /^naru cuts (\S+)((?: \d{1,16},-?\d{1,16},\d{1,16})+)$/;
 
-export function encodeCommitMetadata({ partitionTime, processors }: CommitMetadata): string {
+export function encodeCommitMetadata({ partitionTime, progress, merged, ...rest }: CommitMetadata): string {
+  const processors = new Map(rest.processors);
+  if (progress !== undefined) processors.set(progressName, progress);
+  for (const [topic, cuts] of merged ?? [])
+    processors.set(`naru cuts ${topic} ${cuts.map(({ end, time, offset }) => [end, time, offset]).join(' ')}`, 0);
   const parts = [Buffer.of(version), int64(partitionTime)];
   if (processors.size > 0) parts.push(int32(processors.size));
   for (const [name, value] of processors) parts.push(int32(Buffer.byteLength(name)), Buffer.from(name), int64(value));
@@ -29,7 +47,26 @@ export function decodeCommitMetadata(text: string): CommitMetadata {
     processors.set(bytes.toString('utf8', position + 4, nameEnd), Number(bytes.readBigInt64BE(nameEnd)));
     position = nameEnd + 8;
   }
-  return [partitionTime, ...processors.values()].every(Number.isSafeInteger) ? { partitionTime, processors } : nothing;
+  return [partitionTime, ...processors.values()].every(Number.isSafeInteger)
+    ? withOwnFields(partitionTime, processors)
+    : nothing;
+}
+
+function withOwnFields(partitionTime: number, entries: ReadonlyMap<string, number>): CommitMetadata {
+  const [processors, merged] = [new Map<string, number>(), new Map<string, Cut[]>()];
+  const cutOf = (text: string): Cut => {
+    const [end = 0, time = 0, offset = 0] = text
+      .split(',')
+      .map((one) => Math.min(Number(one), Number.MAX_SAFE_INTEGER) || 0);
+    return { end, time: Math.max(-1, time), offset };
+  };
+  for (const [name, value] of entries) {
+    const [, topic, cuts = ''] = cutsName.exec(name) ?? [];
+    if (topic !== undefined) merged.set(topic, cuts.trim().split(' ').map(cutOf));
+    else if (name !== progressName) processors.set(name, value);
+  }
+  const progress = entries.get(progressName);
+  return { partitionTime, processors, ...(progress !== undefined && { progress }), ...(merged.size > 0 && { merged }) };
 }
 
 /** The value may be negative, unlike the timestamps in keys. */

@@ -7,7 +7,10 @@ import type { SourceNode } from '../topology/node.ts';
 import { Pending, serdeCallsMax } from './pending.ts';
 
 /** A record as it was read from its topic. */
-export type SourceRecord = Omit<ConsumerRecord, 'timestampType' | 'leaderEpoch' | 'error'>;
+export type SourceRecord = Omit<ConsumerRecord, 'timestampType' | 'leaderEpoch' | 'error'> & {
+  /** The progress of the task that wrote the record to a merged topic, if it differs from the timestamp. */
+  readonly progress?: number | undefined;
+};
 
 type AnyRecord = StreamRecord<unknown, unknown>;
 

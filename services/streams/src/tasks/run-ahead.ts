@@ -43,6 +43,6 @@ function concurrencyOf(node: TopologyNode): number {
   return node.kind === 'processor' ? (node.concurrency ?? 1) : 1;
 }
 
-function sharesStore(one: TopologyNode, other: TopologyNode): boolean {
+export function sharesStore(one: TopologyNode, other: TopologyNode): boolean {
   return one.kind === 'processor' && other.kind === 'processor' && [...one.stores].some((s) => other.stores.has(s));
 }

@@ -11,6 +11,7 @@ import type { ProcessorContext } from '../topology/processor.ts';
 import type { Topology } from '../topology/topology.ts';
 import { DropLog } from './drop-log.ts';
 import { FailureHandling } from './failure-handling.ts';
+import { withProgressHeader } from './progress-header.ts';
 import { Punctuations } from './punctuations.ts';
 import { type RunAhead, runAheadRules, stepsMaxOf } from './run-ahead.ts';
 import { SendQueue } from './send-queue.ts';
@@ -38,6 +39,8 @@ export class RunningTopology {
   /** Committed with the offsets. */
   readonly metadata: Map<string, number>;
   streamTime: number;
+  /** The highest of the stream time and the progress that upstream tasks had when they wrote the processed records. */
+  progress = -1;
   isCommitRequested = false;
   readonly #parts: TaskParts;
   readonly #children = new Map<string, RunningNode[]>();
@@ -143,7 +146,7 @@ export class RunningTopology {
       const first = clock === 'wall-clock' ? (ms: number) => this.#parts.host.now() + ms : () => 0;
       const node: RunningNode = { ...running, runAhead: undefined, process: ({ timestamp }) => call(timestamp) };
       return this.punctuations[clock].add(interval, first, (timestamp) => {
-        const cause = { origin: undefined, streamTime: this.streamTime };
+        const cause = { origin: undefined, streamTime: this.streamTime, progress: this.progress };
         this.stepQueue.beginAlone(node, { key: null, value: null, timestamp, headers: [] }, cause);
       });
     };
@@ -156,12 +159,14 @@ export class RunningTopology {
       topic: this.fullName(topic),
       isReadBack: topology.internalTopics.has(topic),
     };
+    const isMerged = fixed && host.isMerged?.(fixed.topic);
     return (record) => {
       const cause = this.stepQueue.cause as Cause;
       const target = fixed || { topic: chosenTopic(topic as TopicOf<unknown, unknown>, record), isReadBack: false };
-      const written = sinkRecord(node, target, record, cause.origin);
+      const sent = isMerged ? withProgressHeader(record, cause.progress) : record;
+      const written = sinkRecord(node, target, sent, cause.origin);
       if (this.sends.isIdle && !isPromise(written)) host.send(written);
-      else this.sends.add(written, record.timestamp, (error) => running.onError(error, record, cause));
+      else this.sends.add(written, (error) => running.onError(error, record, cause));
     };
   }
 
@@ -230,7 +235,11 @@ export class RunningTopology {
 
   #as({ topic, partition, offset, timestamp, headers }: CurrentRecord, call: () => void): void {
     const record = { topic, partition, offset, timestamp, headers, key: null, value: null };
-    const cause: Cause = { origin: topic === noOrigin.topic ? undefined : record, streamTime: this.streamTime };
+    const cause: Cause = {
+      origin: topic === noOrigin.topic ? undefined : record,
+      streamTime: this.streamTime,
+      progress: this.progress,
+    };
     this.stepQueue.within(record, cause, call);
   }
 }

@@ -5,7 +5,6 @@ import type { TaskHost, TaskRecord } from './task-host.ts';
 
 interface Waiting {
   readonly result: Pick<Pending<TaskRecord>, 'outcome'>;
-  readonly timestamp: number;
   readonly onError: (error: unknown) => void;
 }
 
@@ -31,16 +30,11 @@ export class SendQueue {
     return this.#waiting.length >= serdeCallsMax;
   }
 
-  /** The timestamp of the first record that has not been sent. */
-  get firstTimestamp(): number | undefined {
-    return this.#waiting.first?.timestamp;
-  }
-
   /** `onError` is called by `advance` if the promise rejects. */
-  add(record: Awaitable<TaskRecord>, timestamp: number, onError: Waiting['onError']): void {
+  add(record: Awaitable<TaskRecord>, onError: Waiting['onError']): void {
     this.isAsynchronous ||= isPromise(record);
     const result = isPromise(record) ? new Pending(record, () => this.#host.wake()) : { outcome: { value: record } };
-    this.#waiting.push({ result, timestamp, onError });
+    this.#waiting.push({ result, onError });
   }
 
   /** Sends the leading records that are serialized. */

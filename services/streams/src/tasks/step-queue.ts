@@ -23,6 +23,8 @@ export interface RunningNode {
 export interface Cause {
   readonly origin: SourceRecord | undefined;
   readonly streamTime: number;
+  /** See `RunningTopology.progress`. */
+  readonly progress: number;
 }
 
 /** The processing of one record by one node. */
@@ -95,11 +97,6 @@ export class StepQueue {
   /** The operator that is processing `record`. */
   get operator(): string | undefined {
     return (this.#cause === undefined ? this.#openCall()?.node : this.#node)?.name;
-  }
-
-  /** The timestamp of the first unfinished record. */
-  get firstTimestamp(): number | undefined {
-    return this.#steps[0]?.record.timestamp;
   }
 
   get cause(): Cause | undefined {

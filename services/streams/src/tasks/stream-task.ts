@@ -32,6 +32,7 @@ export class StreamTask {
       for (const [name, value] of processors) metadata.set(name, Math.max(value, metadata.get(name) ?? value));
     const streamTime = Math.max(-1, ...Array.from(committed.values(), ({ partitionTime }) => partitionTime));
     this.running = new RunningTopology(parts, streamTime, metadata);
+    this.running.progress = Math.max(streamTime, ...Array.from(committed.values(), ({ progress = -1 }) => progress));
     for (const [topic, { partitionTime }] of committed) this.queueOf(topic).partitionTime = partitionTime;
   }
 
@@ -60,15 +61,9 @@ export class StreamTask {
     return this.running.stepQueue.awaitedOperator ?? [...this.#reading][0]?.source.name;
   }
 
-  /** The timestamp of the next record, or undefined if none is buffered. */
-  get nextTimestamp(): number | undefined {
-    return this.isReading ? Number.NEGATIVE_INFINITY : this.#order.first?.first?.record.timestamp;
-  }
-
-  /** The lowest timestamp of the records that are waiting for a promise. */
-  get unfinishedTimestamp(): number {
-    const { stepQueue, sends } = this.running;
-    return sends.firstTimestamp ?? stepQueue.firstTimestamp ?? Number.POSITIVE_INFINITY;
+  /** The buffered record that is processed next. */
+  get next(): QueuedRecord | undefined {
+    return this.#order.first?.first;
   }
 
   /** Whether a source of the task reads this topic. */
@@ -163,15 +158,16 @@ export class StreamTask {
       const place = { operator: source.name, source: origin, record: undefined };
       running.failures.handle('onDeserializationError', failure, place);
     } else if (timestamp < 0) {
-      const cause = { origin, streamTime: running.streamTime };
+      const cause = { origin, streamTime: running.streamTime, progress: running.progress };
       running.drops.add(source.name, "the option 'timestamp' returned a negative time", timestamp, cause);
     } else {
       const streamTime = Math.max(running.streamTime, timestamp);
       running.streamTime = streamTime;
+      running.progress = Math.max(running.progress, streamTime, origin.progress ?? -1);
       this.latenessMax = Math.max(this.latenessMax, streamTime - timestamp);
       this.timestampMin = Math.min(this.timestampMin, timestamp);
       this.#hasProcessed = true;
-      running.stepQueue.begin(source, record, { origin, streamTime });
+      running.stepQueue.begin(source, record, { origin, streamTime, progress: running.progress });
       this.#punctuate('stream-time', streamTime);
     }
   }

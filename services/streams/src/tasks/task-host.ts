@@ -30,6 +30,8 @@ export interface TaskHost {
   readonly handlers: ErrorHandlers;
   /** In milliseconds, or -1 for no limit. By default, the limit depends on the operators. */
   readonly maxTimestampAhead?: number | undefined;
+  /** Whether the readers of a topic merge the records of its writers by time. */
+  isMerged?(topic: string): boolean;
   /** Accepts a record for a topic without blocking. */
   send(record: TaskRecord): void;
   /** Undefined if there is no global store with this name. */

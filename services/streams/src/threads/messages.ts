@@ -5,7 +5,7 @@ import * as assignmentErrors from '../assignment/errors.ts';
 import * as topologyErrors from '../errors.ts';
 import * as storageErrors from '../stores/engine/errors.ts';
 import type { SharedStateDirectory } from '../stores/engine/state-directory.ts';
-import type { RestoreProgress, ThreadProgress, ThreadStatus } from '../worker/thread-context.ts';
+import type { RestoreProgress, ThreadStatus } from '../worker/thread-context.ts';
 import type { StreamThread } from './stream-thread.ts';
 
 export interface ThreadStart {
@@ -26,7 +26,6 @@ export type ThreadMessage =
   | { readonly kind: 'result'; readonly id: number; readonly result: unknown }
   | { readonly kind: 'error'; readonly id: number; readonly error: PackedError }
   | { readonly kind: 'status'; readonly status: ThreadStatus }
-  | { readonly kind: 'progress'; readonly progress: ThreadProgress }
   | { readonly kind: 'restore'; readonly progress: RestoreProgress }
   | {
       readonly kind: 'log';

@@ -3,7 +3,7 @@ import { ConfigError } from '@naru/client';
 import type { Settings } from '../application/settings.ts';
 import type { Metric } from '../metrics/metric.ts';
 import type { Query, QueryResult } from '../queries/query.ts';
-import type { ThreadContext, ThreadProgress } from '../worker/thread-context.ts';
+import type { ThreadContext } from '../worker/thread-context.ts';
 import { type Call, type ThreadMessage, type ThreadStart, unpackError } from './messages.ts';
 import type { StreamThread } from './stream-thread.ts';
 import { threadProgram } from './thread-main.ts';
@@ -51,10 +51,6 @@ export class RemoteThread implements StreamThread {
     return this.#ask([], 'metrics');
   }
 
-  observe(thread: number, progress: ThreadProgress): Promise<void> {
-    return this.#ask(undefined, 'observe', thread, progress);
-  }
-
   /** Only `run` reports that the thread has died. */
   #ask<T>(withoutThread: T, method: Call['method'], ...argv: readonly unknown[]): Promise<T> {
     return this.#call<T>(method, argv).catch((error) =>
@@ -72,9 +68,8 @@ export class RemoteThread implements StreamThread {
   }
 
   #onMessage(message: ThreadMessage): void {
-    const { logger, onStatus, onProgress, onRestore } = this.#context;
+    const { logger, onStatus, onRestore } = this.#context;
     if (message.kind === 'status') onStatus(message.status);
-    else if (message.kind === 'progress') onProgress(message.progress);
     else if (message.kind === 'restore') onRestore(message.progress);
     else if (message.kind === 'log')
       logger[message.level]({ ...message.fields, err: message.err && unpackError(message.err) }, message.message);

@@ -2,14 +2,14 @@ import { sleep } from '@naru/runtime';
 import type { ErrorAction } from '../application/options.ts';
 import { ApplicationStoppedError } from '../assignment/errors.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
-import type { ThreadContext, ThreadProgress, ThreadStatus } from '../worker/thread-context.ts';
+import type { ThreadContext, ThreadStatus } from '../worker/thread-context.ts';
 import type { StreamThread } from './stream-thread.ts';
 
 /** The minimum interval between replacements of a thread that fails immediately. */
 const replaceMs = 1_000;
 export const closeTimeoutMs = 30_000;
 
-export interface SupervisorParts extends Omit<ThreadContext, 'thread' | 'onStatus' | 'onProgress'> {
+export interface SupervisorParts extends Omit<ThreadContext, 'thread' | 'onStatus'> {
   readonly createThread: (context: ThreadContext) => StreamThread;
   /** The status of a thread has changed. */
   readonly onChange: () => void;
@@ -74,13 +74,9 @@ export class Supervisor {
       live.status = status;
       onChange();
     };
-    const onProgress = (progress: ThreadProgress): void => {
-      // A thread that cannot be reached has failed, and its `run` reports the cause.
-      for (const other of this.live) if (other !== live) other.thread.observe(number, progress).catch(() => {});
-    };
     const live: LiveThread = {
-      thread: createThread({ ...shared, thread: number, onStatus, onProgress }),
-      status: { state: 'rebalancing', active: [], standby: [], hosts: new Map() },
+      thread: createThread({ ...shared, thread: number, onStatus }),
+      status: { state: 'rebalancing', active: [], standby: [], hosts: new Map(), problems: [] },
     };
     this.live.add(live);
     return live;

@@ -33,7 +33,6 @@ async function serve({ module, settings, thread, directory }: ThreadStart, loade
         runtime: createClientRuntime(),
         logger: { debug: logAs('debug'), info: logAs('info'), warn: logAs('warn'), error: logAs('error') },
         onStatus: (status) => post({ kind: 'status', status }),
-        onProgress: (progress) => post({ kind: 'progress', progress }),
         onRestore: (progress) => post({ kind: 'restore', progress }),
       });
       post({ kind: 'result', id, result: await Reflect.apply(worker[method], worker, argv) });

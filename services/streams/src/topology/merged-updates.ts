@@ -33,7 +33,9 @@ export function mayMergeUpdates(topology: Topology, writer: TopologyNode): boole
     nodes.some((node) => {
       if (!feeds(from, node) || visited.has(`${flow} ${node.name}`)) return false;
       visited.add(`${flow} ${node.name}`);
-      const arriving = flow === 'final' && nodes.some((one) => one !== from && feeds(one, node)) ? 'mixed' : flow;
+      // A topic also has the results of the other tasks.
+      const meetsOthers = node.kind === 'source' || nodes.some((one) => one !== from && feeds(one, node));
+      const arriving = flow === 'final' && meetsOthers ? 'mixed' : flow;
       if (node.kind !== 'processor') return isNoticedAfter(node, arriving);
       const leaving = roles.get(node.supplier) === 'finalizes' ? 'final' : arriving;
       return notices(topology, node, arriving) || isNoticedAfter(node, leaving);

@@ -1,5 +1,6 @@
 import type { Consumer, OffsetToCommit } from '@naru/client';
 import { Sensor } from '../metrics/sensor.ts';
+import { MergedInput } from '../order/merged-input.ts';
 import type { TaskState } from '../stores/task-state.ts';
 import { decodeCommitMetadata, encodeCommitMetadata } from '../tasks/commit-metadata.ts';
 import { StreamTask } from '../tasks/stream-task.ts';
@@ -10,7 +11,7 @@ import { TaskInput } from './task-input.ts';
 import type { ThreadContext } from './thread-context.ts';
 
 /** Reading the clock costs as much as a simple record. */
-export const recordsBetweenClockReads = 16;
+const recordsBetweenClockReads = 16;
 
 export interface ActiveTaskParts {
   readonly nodes: readonly TopologyNode[];
@@ -28,14 +29,14 @@ export class ActiveTask {
   readonly task: StreamTask;
   readonly state: TaskState;
   readonly inputs: readonly TaskInput[];
+  readonly mergedInputs: readonly MergedInput[];
+  /** Whether the task writes a merged topic, whose readers wait for its commits. */
+  readonly isAwaited: boolean;
   /** The changelogs by topic. Their positions advance as changes are acknowledged. */
   readonly changelogs: ReadonlyMap<string, ReadChangelog>;
   readonly sensors: Readonly<Record<'process' | 'lateness' | 'endToEnd', Sensor>>;
   /** The records that the task has written and that have not been passed to the producer yet. */
   outbox: TaskRecord[] = [];
-  /** The same for `orderedTopics`, whose records are merged with those of other tasks. */
-  orderedOutbox: TaskRecord[] = [];
-  orderedTopics: ReadonlySet<string> | undefined;
   /** True if records of this task were passed to the producer since the task's last commit. */
   hasSent = false;
   /** True while a commit waits for the task's promises. The task starts no new records in that time. */
@@ -43,7 +44,8 @@ export class ActiveTask {
   readonly #context: ThreadContext;
   #progressAtMs: number;
   #isWarned = false;
-  #cachedSince = Number.NEGATIVE_INFINITY;
+  /** A merged input can advance without a change of its offset. */
+  #hasProcessed = false;
 
   constructor(context: ThreadContext, { nodes, partition, restoration, consumer, host }: ActiveTaskParts) {
     const { topology, settings, runtime } = context;
@@ -60,12 +62,22 @@ export class ActiveTask {
       this.#progressAtMs = runtime.clock.monotonicMs();
       host.wake();
     };
-    const send = (record: TaskRecord): void =>
-      void (this.orderedTopics?.has(record.topic) ? this.orderedOutbox : this.outbox).push(record);
+    const send = (record: TaskRecord): void => void this.outbox.push(record);
     const own: TaskHost = { ...host, taskId: this.id, wake, send };
     const metadata = new Map(committed.map((one) => [one.topic, decodeCommitMetadata(one.metadata)]));
     this.task = new StreamTask({ topology, nodes, state: this.state, host: own }, metadata);
-    this.inputs = committed.map((one) => new TaskInput(one, this.task.queueOf(one.topic), consumer, settings));
+    this.inputs = committed.map(
+      (one) => new (host.isMerged?.(one.topic) ? MergedInput : TaskInput)(one, this.task, consumer, settings),
+    );
+    this.mergedInputs = this.inputs.filter((input) => input instanceof MergedInput);
+    this.isAwaited =
+      settings.maxTaskIdle >= 0 &&
+      nodes.some(
+        (node) =>
+          node.kind === 'sink' &&
+          typeof node.topic === 'string' &&
+          host.isMerged?.(this.task.running.fullName(node.topic)),
+      );
   }
 
   /** For how long the task has been waiting for a promise without any of them settling. */
@@ -78,39 +90,25 @@ export class ActiveTask {
     return this.awaitingMs >= Number(this.#context.settings.consumer.maxPollIntervalMs ?? 300_000);
   }
 
-  /** The timestamp of the first record that `processNext` has started since the record caches were empty. */
-  get cachedSince(): number {
-    return this.state.cacheBytes > 0 ? this.#cachedSince : Number.POSITIVE_INFINITY;
-  }
-
   /** Processes records for approximately this long at most. Returns the number of records that it started. */
   takeTurn(turnMs: number): number {
     const { clock } = this.#context.runtime;
     const startMs = clock.monotonicMs();
-    const count = this.beginTurn(startMs) ? this.#process(startMs, turnMs) : 0;
-    this.endTurn(count, (clock.monotonicMs() - startMs) / count);
+    const { task, inputs } = this;
+    if (!task.isBusy && !task.isReading) this.#progressAtMs = startMs;
+    task.advance();
+    const mayStart = !this.isDraining && task.punctuate(clock.wallMs());
+    const count = mayStart ? this.#process(startMs, turnMs, inputs.length > 1 ? inputs : []) : 0;
+    for (const input of inputs) input.regulate();
+    if (count > 0) this.#measure(count, (clock.monotonicMs() - startMs) / count);
+    this.#warnIfStuck();
     return count;
   }
 
-  /** Continues the work of earlier turns. Returns whether the task may start records. */
-  beginTurn(nowMs: number): boolean {
-    const { task } = this;
-    if (!task.isBusy && !task.isReading) this.#progressAtMs = nowMs;
-    task.advance();
-    return !this.isDraining && task.punctuate(this.#context.runtime.clock.wallMs());
-  }
-
-  /** Starts one record, for a caller that interleaves several tasks between `beginTurn` and `endTurn`. */
-  processNext(): boolean {
-    if (this.state.cacheBytes === 0) this.#cachedSince = this.task.nextTimestamp ?? this.#cachedSince;
-    return this.task.processNext();
-  }
-
-  /** `count` is the number of records that were started, and `recordMs` their average time. */
-  endTurn(count: number, recordMs: number): void {
-    for (const input of this.inputs) input.regulate();
-    if (count > 0) this.#measure(count, recordMs);
-    this.#warnIfStuck();
+  /** Takes a turn in which no partition waits for the unfetched records of another. */
+  processBuffered(turnMs: number): void {
+    this.task.advance();
+    this.#process(this.#context.runtime.clock.monotonicMs(), turnMs, []);
   }
 
   /**
@@ -118,14 +116,17 @@ export class ActiveTask {
    * the group reject the transaction of an instance that has lost the task.
    */
   async offsets(): Promise<OffsetToCommit[]> {
-    const next = await Promise.all(this.inputs.map((input) => input.next()));
-    if (!this.hasSent && this.inputs.every(({ committed }, index) => committed === next[index])) return [];
-    const processors = this.task.running.metadata;
+    const next = await Promise.all(this.inputs.map((input) => input.checkpoint()));
+    const hasMoved = this.inputs.some(({ committed }, index) => committed !== next[index]!.offset);
+    if (!this.hasSent && !this.#hasProcessed && !hasMoved) return [];
+    const { metadata: processors, streamTime, progress } = this.task.running;
+    const common = { processors, progress: progress > streamTime ? progress : undefined };
     return this.inputs.flatMap(({ place, queue: { partitionTime } }, index) => {
-      const offset = next[index];
+      const { offset, cuts = [] } = next[index]!;
+      const merged = cuts.length === 0 ? undefined : new Map([[place.topic, cuts]]);
       return offset === undefined
         ? []
-        : [{ ...place, offset, metadata: encodeCommitMetadata({ partitionTime, processors }) }];
+        : [{ ...place, offset, metadata: encodeCommitMetadata({ ...common, partitionTime, merged }) }];
     });
   }
 
@@ -143,18 +144,26 @@ export class ActiveTask {
     if (offsets.length > 0 || this.state.uncommittedBytes > 0)
       this.state.commit(Array.from(this.changelogs.values(), positionOf));
     this.hasSent = false;
+    this.#hasProcessed = false;
   }
 
-  #process(startMs: number, turnMs: number): number {
+  #process(startMs: number, turnMs: number, synchronized: readonly TaskInput[]): number {
     const { clock } = this.#context.runtime;
+    const { task, mergedInputs } = this;
+    for (const input of mergedInputs) input.refill();
     if (this.inputs.every(isEmpty)) {
       for (const input of this.inputs) input.rest();
       return 0;
     }
-    const awaited = this.inputs.length > 1 ? this.inputs.filter((input) => input.expectsRecords(startMs)) : [];
+    const awaited = synchronized.filter((input) => input.expectsRecords(startMs));
+    const blocks = (input: TaskInput): boolean =>
+      input.isEmpty && (task.next === undefined || input.mayPrecede(task.next));
     let count = 0;
-    while (!awaited.some(isEmpty) && this.task.processNext())
+    while (!awaited.some(blocks) && task.processNext()) {
+      this.#hasProcessed = true;
+      for (const input of mergedInputs) input.refill();
       if (count++ % recordsBetweenClockReads === 0 && clock.monotonicMs() - startMs >= turnMs) break;
+    }
     return count;
   }
 

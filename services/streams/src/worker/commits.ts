@@ -2,7 +2,6 @@ import type { Client, Consumer } from '@naru/client';
 import { sleep } from '@naru/runtime';
 import { nameOf } from '../application/plan.ts';
 import { Sensor } from '../metrics/sensor.ts';
-import type { Stage } from '../order/time-order.ts';
 import type { ActiveTask } from './active-task.ts';
 import { Output } from './output.ts';
 import { Purge } from './purge.ts';
@@ -14,6 +13,10 @@ const outboxRecordsMax = 100_000;
 /** The minimum interval at which an idle thread flushes its caches. */
 const idleFlushMs = 100;
 const drainPollMs = 5;
+/** How often an awaited task commits with at-least-once. In a backlog, it depends on a commit's duration. */
+const reportMs = { min: 100, max: 5_000, perCommitMs: 20 };
+/** A partition with this lag has a backlog, rather than a fetch in progress. */
+const backlogMin = 100;
 
 /**
  * Decides when the output of a thread's tasks is sent and committed. The order is always caches, records, offsets, and
@@ -25,7 +28,8 @@ export class Commits {
   readonly #client: Client;
   readonly #consumer: Consumer;
   readonly #purge: Purge;
-  readonly #stages: readonly Stage[];
+  /** When the last commit of an awaited task began and ended. It begins with the wait for the task's promises. */
+  readonly #reports = new WeakMap<ActiveTask, { readonly startMs: number; readonly endMs?: number }>();
   /** Tasks that have used a promise. They send only when they commit, so that the transaction never waits for them. */
   readonly #asynchronous = new Set<string>();
   #output: Output;
@@ -33,7 +37,7 @@ export class Commits {
   #committedAtMs: number;
   #flushedAtMs = 0;
 
-  constructor(context: ThreadContext, client: Client, consumer: Consumer, stages: readonly Stage[]) {
+  constructor(context: ThreadContext, client: Client, consumer: Consumer) {
     const { topology, settings } = context;
     const repartitionTopics = Array.from(topology.internalTopics, (one) =>
       nameOf(topology, one, settings.applicationId),
@@ -41,7 +45,6 @@ export class Commits {
     this.#context = context;
     this.#client = client;
     this.#consumer = consumer;
-    this.#stages = stages;
     this.#purge = new Purge(client.admin(), new Set(repartitionTopics), () => this.#nowMs());
     this.#output = new Output(context, client);
     this.#committedAtMs = this.#nowMs();
@@ -75,28 +78,27 @@ export class Commits {
     await this.#output.check();
     for (const active of tasks) {
       if (isFlushDue && active.state.cacheBytes > 0 && !active.task.flush() && isFull) active.isDraining = true;
-      if (isExactlyOnce && active.task.isAsynchronous)
-        for (const { id } of this.#mergedWith(active)) this.#asynchronous.add(id);
+      if (isExactlyOnce && active.task.isAsynchronous) this.#asynchronous.add(active.id);
     }
     const sending = tasks.filter(({ id }) => !this.#asynchronous.has(id));
-    await this.#writeOrdered(sending);
     for (const active of sending) if (active.outbox.length > 0) await this.#output.write(active);
   }
 
   async commitIfDue(tasks: readonly ActiveTask[]): Promise<void> {
-    const { commitInterval } = this.#context.settings;
+    const { commitInterval, isExactlyOnce } = this.#context.settings;
     const isLarge =
       sum(tasks, ({ state, isDraining }) => (isDraining ? 0 : state.uncommittedBytes)) > uncommittedBytesMax;
     const isDue = isLarge || this.#nowMs() - this.#committedAtMs >= commitInterval;
     for (const active of tasks) {
-      const isOverfull = active.outbox.length + active.orderedOutbox.length > outboxRecordsMax;
+      const isOverfull = active.outbox.length > outboxRecordsMax;
       active.isDraining ||= isDue || active.task.running.isCommitRequested || isOverfull;
     }
-    for (const { lane } of this.#stages)
-      if (lane.isOrdered && lane.tasks.some(({ isDraining }) => isDraining))
-        for (const active of lane.tasks) active.isDraining = true;
+    if (!isExactlyOnce) this.#requestReports(tasks.filter(({ isAwaited }) => isAwaited));
+    const ready = tasks.filter(({ isDraining, task }) => isDraining && !task.isBusy);
+    // The frequent commits of awaited tasks must not flush the caches of the others.
+    const isReport = !isExactlyOnce && ready.every(({ isAwaited }) => isAwaited);
     try {
-      if (tasks.some((active) => active.isDraining && !this.#isHeld(active))) await this.#commit(tasks, false);
+      if (ready.length > 0) await this.#commit(isReport ? ready : tasks);
     } finally {
       // Measure the interval from the end of the commit, so that slow commits still leave time for records.
       if (isDue) this.#committedAtMs = this.#nowMs();
@@ -108,27 +110,38 @@ export class Commits {
    * transaction has records of a task that is still busy.
    */
   async commitNow(tasks: readonly ActiveTask[], leaving: readonly ActiveTask[], waitMs: number): Promise<boolean> {
-    const awaited = tasks.filter(
-      (active) => this.#mergedWith(active).some((one) => leaving.includes(one)) || this.#isInTransaction(active),
-    );
+    const awaited = tasks.filter((active) => leaving.includes(active) || this.#isInTransaction(active));
     const deadlineMs = this.#nowMs() + waitMs;
     while (awaited.filter(({ task }) => !task.flush()).length > 0 && this.#nowMs() < deadlineMs)
       await sleep(this.#context.runtime.timers, drainPollMs);
-    return this.#commit(tasks, true);
+    return this.#commit(tasks);
   }
 
   close(): Promise<void> {
     return this.#output.close();
   }
 
-  /** With `isUrgent`, a task does not wait for the tasks whose records are merged with its own. */
-  async #commit(tasks: readonly ActiveTask[], isUrgent: boolean): Promise<boolean> {
+  /** The readers of merged topics learn the progress of these tasks from their commits. */
+  #requestReports(awaited: readonly ActiveTask[]): void {
+    const nowMs = this.#nowMs();
+    const isDue = (active: ActiveTask): boolean => {
+      const { startMs, endMs = startMs } = this.#reports.get(active) ?? { startMs: 0 };
+      if (active.isDraining || nowMs - endMs < reportMs.min) return false;
+      const isEarly = nowMs - endMs < Math.min(reportMs.max, (endMs - startMs) * reportMs.perCommitMs);
+      return !isEarly || !active.inputs.some(({ lag = 0 }) => lag >= backlogMin);
+    };
+    for (const active of awaited.filter(isDue)) {
+      active.isDraining = true;
+      this.#reports.set(active, { startMs: nowMs });
+    }
+  }
+
+  async #commit(tasks: readonly ActiveTask[]): Promise<boolean> {
     const startMs = this.#nowMs();
-    const ready = tasks.filter(({ task }) => task.flush()).filter((active) => isUrgent || !this.#isHeld(active));
+    const ready = tasks.filter(({ task }) => task.flush());
     const holding = tasks.filter((active) => !ready.includes(active) && this.#isInTransaction(active));
     for (const active of holding) active.isDraining = true;
     if (holding.length > 0) return false;
-    await this.#writeOrdered(ready);
     for (const active of ready) {
       active.isDraining = false;
       active.task.running.isCommitRequested = false;
@@ -140,27 +153,10 @@ export class Commits {
       this.sensor.record(this.#nowMs() - startMs);
     }
     for (const [index, active] of ready.entries()) active.committed(offsets[index] ?? []);
+    const endMs = this.#nowMs();
+    for (const active of ready) this.#reports.set(active, { startMs, endMs, ...this.#reports.get(active) });
     this.#purge.committed(offsets.flat());
     return true;
-  }
-
-  /** Sends the records for ordered topics, except those that a pending promise of these tasks may precede. */
-  async #writeOrdered(tasks: readonly ActiveTask[]): Promise<void> {
-    for (const { lane, writes } of this.#stages) {
-      const own = lane.tasks.filter((active) => tasks.includes(active));
-      const unfinished = lane.isOrdered ? own.map(({ task }) => task.unfinishedTimestamp) : [];
-      const delivery = writes.take(own, Math.min(...unfinished));
-      if (delivery !== undefined) await this.#output.deliver(delivery);
-    }
-  }
-
-  /** Returns the task and the tasks whose records are merged with its own. They are committed together. */
-  #mergedWith(active: ActiveTask): readonly ActiveTask[] {
-    return this.#stages.find(({ lane }) => lane.isOrdered && lane.tasks.includes(active))?.lane.tasks ?? [active];
-  }
-
-  #isHeld(active: ActiveTask): boolean {
-    return this.#mergedWith(active).some(({ task }) => task.isBusy);
   }
 
   #isInTransaction({ hasSent }: ActiveTask): boolean {

@@ -6,7 +6,7 @@ import type { ThreadContext } from './thread-context.ts';
 export function join(
   { topology, settings, thread, directory, runtime }: ThreadContext,
   client: Client,
-  tasks: Pick<MembershipOptions, 'offsetSums' | 'report' | 'listener'>,
+  tasks: Pick<MembershipOptions, 'offsetSums' | 'report' | 'merges' | 'listener'>,
 ): Membership {
   const { instanceId, isExactlyOnce } = settings;
   return joinApplication({

@@ -1,12 +1,16 @@
 import type { TaskGroup } from '../application/plan.ts';
 import type { TaskManager } from './task-manager.ts';
-import type { ThreadContext } from './thread-context.ts';
+import type { Problem, ThreadContext } from './thread-context.ts';
 
 /**
  * Describes a thread in its heartbeats. The brokers know neither the outputs of an application nor the progress of a
  * restoration, and the console shows both.
  */
-export function memberReport({ topology, directory, settings, thread }: ThreadContext, tasks: TaskManager): string {
+export function memberReport(
+  { topology, directory, settings, thread }: ThreadContext,
+  tasks: TaskManager,
+  problems: readonly Problem[],
+): string {
   const outputsOf = ({ nodes }: TaskGroup): unknown[] =>
     nodes
       .map((node) => node.kind === 'sink' && node.topic)
@@ -14,6 +18,7 @@ export function memberReport({ topology, directory, settings, thread }: ThreadCo
   return JSON.stringify({
     process: directory.processId,
     name: `${settings.instanceId ?? directory.processId.slice(0, 8)}, thread ${thread}`,
+    stuckTask: problems.find(({ taskId }) => taskId !== undefined)?.taskId,
     subtopologies: tasks.groups.map((group) => ({
       id: String(group.id),
       inputs: group.topics,

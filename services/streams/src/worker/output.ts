@@ -4,7 +4,6 @@ import {
   type KafkaError,
   type OffsetToCommit,
   type Producer,
-  type RecordMetadata,
   RecordTooLargeError,
   UnknownTopicOrPartitionError,
 } from '@naru/client';
@@ -19,14 +18,6 @@ const transactionTimeoutMs = 10_000;
 /** An upper bound on the overhead of a single-record batch, excluding key, value and headers. */
 const overheadBytes = 128;
 const abortMs = 1_000;
-
-/** Records of one or more tasks, in the order in which they are sent. */
-export interface Delivery {
-  readonly records: readonly TaskRecord[];
-  readonly writerOf: (index: number) => ActiveTask;
-  /** Called once for each record, with its place unless it was rejected. */
-  readonly onSettled?: (written: RecordMetadata | undefined) => void;
-}
 
 interface Rejection {
   readonly task: ActiveTask;
@@ -73,26 +64,20 @@ export class Output {
     if (records.length === 0) return;
     task.outbox = [];
     task.hasSent = true;
-    await this.deliver({ records, writerOf: () => task });
-    // Write the dead letters of the rejected records.
-    await this.write(task);
-  }
-
-  /** Passes records to the producer. Waits while the producer's buffer is full. */
-  async deliver(delivery: Delivery): Promise<void> {
-    const { records, writerOf, onSettled } = delivery;
     await this.#begin();
-    for (let index = this.#send(delivery, 0); index < records.length; index = this.#send(delivery, index)) {
+    for (let index = this.#send(task, records, 0); index < records.length; index = this.#send(task, records, index)) {
       const record = records[index] as TaskRecord;
       try {
         this.#partitions.set(record.topic, (await this.#producer.partitionsFor(record.topic)).length);
       } catch (error) {
         if (isRecoverable(error) && !(error instanceof UnknownTopicOrPartitionError)) throw error;
-        onSettled?.(undefined);
-        handleRejection(writerOf(index++), record, error);
+        handleRejection(task, record, error);
+        index++;
       }
     }
     await this.#producer.ready();
+    // Write the dead letters of the rejected records.
+    await this.write(task);
   }
 
   /** Handles the records that the brokers have rejected. */
@@ -141,22 +126,21 @@ export class Output {
   }
 
   /** Sends records up to the first one whose topic is not known yet, and returns its index. */
-  #send({ records, writerOf, onSettled }: Delivery, from: number): number {
+  #send(task: ActiveTask, records: readonly TaskRecord[], from: number): number {
     for (let index = from; index < records.length; index++) {
       const record = records[index] as TaskRecord;
       const partitions = this.#partitions.get(record.topic);
       if (partitions === undefined) return index;
       try {
-        this.#sendOne(writerOf(index), record, partitions, onSettled);
+        this.#sendOne(task, record, partitions);
       } catch (error) {
-        onSettled?.(undefined);
-        handleRejection(writerOf(index), record, error);
+        handleRejection(task, record, error);
       }
     }
     return records.length;
   }
 
-  #sendOne(task: ActiveTask, record: TaskRecord, partitions: number, onSettled: Delivery['onSettled']): void {
+  #sendOne(task: ActiveTask, record: TaskRecord, partitions: number): void {
     const { topic, key, value, headers } = record;
     // A record may have failed because of its timestamp, which the dead letter topic would reject as well.
     const timestamp = record.kind === 'dead-letter' ? Math.min(record.timestamp, this.#now()) : record.timestamp;
@@ -169,7 +153,6 @@ export class Output {
     const partition = changelog === undefined ? record.partitionOf?.(partitions) : task.partition;
     const sent = { topic, partition, key, value, timestamp, headers: headers.length === 0 ? undefined : headers };
     this.#producer.send(sent, (error, metadata) => {
-      onSettled?.(error === null ? (metadata ?? undefined) : undefined);
       if (error !== null) this.#rejections.push({ task, record, error });
       else if (changelog !== undefined) changelog.position = Math.max(changelog.position, Number(metadata?.offset) + 1);
     });

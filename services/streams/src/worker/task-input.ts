@@ -1,39 +1,44 @@
-import type { CommittedOffset, Consumer, TopicPartition } from '@naru/client';
+import type { CommittedOffset, Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
 import type { Settings } from '../application/settings.ts';
-import type { RecordQueue } from '../tasks/record-queue.ts';
+import type { Cut } from '../tasks/commit-metadata.ts';
+import type { QueuedRecord, RecordQueue } from '../tasks/record-queue.ts';
+import type { StreamTask } from '../tasks/stream-task.ts';
+
+/** Where a task resumes a partition. */
+export interface Checkpoint {
+  readonly offset: bigint | undefined;
+  readonly cuts?: readonly Cut[];
+}
 
 /** One input partition of an active task. Tracks the consumer's position, and whether the task must wait for it. */
 export class TaskInput {
   readonly place: TopicPartition;
   readonly queue: RecordQueue;
   committed: bigint | undefined;
-  readonly #consumer: Consumer;
-  readonly #settings: Settings;
-  #isPaused = true;
+  protected readonly task: StreamTask;
+  protected readonly consumer: Consumer;
+  protected readonly settings: Settings;
+  #isPaused = false;
   #hadRecordsAtMs: number | undefined;
 
   /** Moves the consumer to the committed offset. */
-  constructor(
-    { topic, partition, offset }: CommittedOffset,
-    queue: RecordQueue,
-    consumer: Consumer,
-    settings: Settings,
-  ) {
+  constructor({ topic, partition, offset }: CommittedOffset, task: StreamTask, consumer: Consumer, settings: Settings) {
     this.place = { topic, partition };
-    this.queue = queue;
+    this.task = task;
+    this.queue = task.queueOf(topic);
     this.committed = offset;
-    this.#consumer = consumer;
-    this.#settings = settings;
+    this.consumer = consumer;
+    this.settings = settings;
     if (offset !== undefined) consumer.seek(this.place, offset);
-    else if ((queue.source.offsetReset ?? settings.consumer.autoOffsetReset) === 'latest')
+    else if ((this.queue.source.offsetReset ?? settings.consumer.autoOffsetReset) === 'latest')
       consumer.seekToEnd([this.place]);
     else consumer.seekToBeginning([this.place]);
-    this.regulate();
+    consumer.resume([this.place]);
   }
 
   /** The number of unprocessed records, or undefined before the first fetch. */
   get lag(): number | undefined {
-    const unfetched = this.#consumer.currentLag(this.place);
+    const unfetched = this.consumer.currentLag(this.place);
     return unfetched === undefined ? undefined : Number(unfetched) + this.queue.length;
   }
 
@@ -41,17 +46,26 @@ export class TaskInput {
     return this.queue.length === 0;
   }
 
-  /** Returns the offset after the records that the task has received, or -1 before the first fetch. */
-  async fetchedUntil(): Promise<number> {
-    return this.lag === undefined ? -1 : Number(await this.#consumer.position(this.place));
+  /** The number of unprocessed records that have been fetched. */
+  get length(): number {
+    return this.queue.length;
+  }
+
+  add(record: ConsumerRecord): void {
+    this.task.add(record);
+  }
+
+  /** Whether the records that this partition expects may be earlier than a record of another partition. */
+  mayPrecede(_: QueuedRecord): boolean {
+    return true;
   }
 
   /** Whether other partitions must wait while this queue is empty, because an earlier record may still arrive. */
   expectsRecords(nowMs: number): boolean {
-    const { maxTaskIdle } = this.#settings;
+    const { maxTaskIdle } = this.settings;
     if (maxTaskIdle < 0) return false;
     if (this.queue.length > 0 || this.#hadRecordsAtMs === undefined) this.#hadRecordsAtMs = nowMs;
-    return this.#consumer.currentLag(this.place) !== 0n || nowMs - this.#hadRecordsAtMs < maxTaskIdle;
+    return this.consumer.currentLag(this.place) !== 0n || nowMs - this.#hadRecordsAtMs < maxTaskIdle;
   }
 
   /** Called when no partition of the task has records. The wait restarts with the next record. */
@@ -61,20 +75,24 @@ export class TaskInput {
 
   /** Pauses the partition while enough of its records are buffered. */
   regulate(): void {
-    const isFull = this.queue.length >= this.#settings.bufferedRecordsPerPartition;
+    const { isFull } = this;
     if (isFull === this.#isPaused) return;
     this.#isPaused = isFull;
-    if (isFull) this.#consumer.pause([this.place]);
-    else this.#consumer.resume([this.place]);
+    if (isFull) this.consumer.pause([this.place]);
+    else this.consumer.resume([this.place]);
   }
 
   /**
    * Returns the offset of the next record to process. It skips transaction markers, so that the group's lag reaches 0.
    */
-  async next(): Promise<bigint | undefined> {
+  async checkpoint(): Promise<Checkpoint> {
     const { firstOffset, last } = this.queue;
-    if (firstOffset !== undefined) return firstOffset;
-    if (this.lag !== undefined) return this.#consumer.position(this.place);
-    return last === undefined ? this.committed : last.offset + 1n;
+    if (firstOffset !== undefined) return { offset: firstOffset };
+    if (this.lag !== undefined) return { offset: await this.consumer.position(this.place) };
+    return { offset: last === undefined ? this.committed : last.offset + 1n };
+  }
+
+  protected get isFull(): boolean {
+    return this.queue.length >= this.settings.bufferedRecordsPerPartition;
   }
 }

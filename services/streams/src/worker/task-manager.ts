@@ -7,6 +7,7 @@ import { ActiveTask, type ActiveTaskParts } from './active-task.ts';
 import type { ChangelogReader } from './changelog-reader.ts';
 import { openState } from './open-state.ts';
 import { Restoration } from './restoration.ts';
+import type { TaskInput } from './task-input.ts';
 import type { ThreadContext } from './thread-context.ts';
 
 /** A task whose stores are open. It is between two roles, restoring, on standby, or running. */
@@ -80,13 +81,13 @@ export class TaskManager {
   /** Drops the records of tasks that are not running. Those tasks fetch them again when they start. */
   add(records: readonly ConsumerRecord[]): void {
     let last: TopicPartition | undefined;
-    let reader: ActiveTask | undefined;
+    let reader: TaskInput | undefined;
     for (const record of records) {
       if (last?.topic !== record.topic || last.partition !== record.partition) {
         last = record;
         reader = this.#readerOf(record);
       }
-      reader?.task.add(record);
+      reader?.add(record);
     }
   }
 
@@ -105,10 +106,10 @@ export class TaskManager {
     this.revoke(this.open.keys());
   }
 
-  #readerOf({ topic, partition }: TopicPartition): ActiveTask | undefined {
-    return this.running.find(
-      (one) => one.partition === partition && one.inputs.some(({ place }) => place.topic === topic),
-    );
+  #readerOf({ topic, partition }: TopicPartition): TaskInput | undefined {
+    return this.running
+      .flatMap((one) => (one.partition === partition ? one.inputs : []))
+      .find(({ place }) => place.topic === topic);
   }
 
   /** Returns undefined while another thread still has the task open. */

@@ -11,7 +11,7 @@ export function activeTaskMetrics(thread: Metric['tags'], active: ActiveTask): M
       'record-lateness-max': sensors.lateness.read().max,
       'record-e2e-latency-max': sensors.endToEnd.read().max,
       'dropped-records-total': task.droppedRecords,
-      'active-buffer-count': inputs.reduce((sum, { queue }) => sum + queue.length, 0),
+      'active-buffer-count': inputs.reduce((sum, { length }) => sum + length, 0),
       'records-lag': inputs.reduce((sum, { lag = 0 }) => sum + lag, 0),
       'restore-remaining-records-total': 0,
       stuck: Number(isStuck),

@@ -25,16 +25,14 @@ export interface ThreadStatus {
   readonly active: readonly string[];
   readonly standby: readonly string[];
   readonly hosts: ReadonlyMap<string, HostTasks>;
+  readonly problems: readonly Problem[];
 }
 
-/** What the threads of an instance tell each other in order to write repartition topics in timestamp order. */
-export interface ThreadProgress {
-  readonly taskIds: readonly string[];
-  /** Sub-topology → the lowest timestamp that the thread may still append. */
-  readonly times: ReadonlyMap<number, number>;
-  /** `topic-partition` → the offset after the last record that the thread has appended. */
-  readonly ends: ReadonlyMap<string, number>;
-  readonly isCatchingUp: boolean;
+/** A reason why results are delayed or may be incomplete. */
+export interface Problem {
+  readonly reason: string;
+  /** The task that is stuck, which may belong to another instance. */
+  readonly taskId?: string;
 }
 
 /** The dependencies that all components of a stream thread share. */
@@ -47,6 +45,5 @@ export interface ThreadContext {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;
   readonly logger: ClientLogger;
   readonly onStatus: (status: ThreadStatus) => void;
-  readonly onProgress: (progress: ThreadProgress) => void;
   readonly onRestore: (progress: RestoreProgress) => void;
 }

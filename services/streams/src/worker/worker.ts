@@ -3,6 +3,7 @@ import { sleep, type Timer } from '@naru/runtime';
 import type { Membership, MembershipListener, TaskAssignment } from '../assignment/member.ts';
 import { type Metric, metricsOf, timings } from '../metrics/metric.ts';
 import { Sensor } from '../metrics/sensor.ts';
+import { orderPlan } from '../order/order-plan.ts';
 import { TimeOrder } from '../order/time-order.ts';
 import { type Query, type QueryResult, runQuery } from '../queries/query.ts';
 import { ChangelogReader } from './changelog-reader.ts';
@@ -14,7 +15,7 @@ import { memberReport } from './member-report.ts';
 import { isGroupError, isRecoverable } from './recoverable-errors.ts';
 import { TaskManager } from './task-manager.ts';
 import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
-import type { ThreadContext, ThreadProgress, ThreadStatus } from './thread-context.ts';
+import type { Problem, ThreadContext } from './thread-context.ts';
 
 /** The maximum wait of a poll, because timed work is due even when no records arrive. */
 const pollMs = 50;
@@ -39,7 +40,7 @@ export class Worker implements MembershipListener {
   readonly #checkClock: () => void;
   #hosts: TaskAssignment['hosts'] = new Map();
   /** Undefined if the tasks have changed since the last report. */
-  #reportedState: ThreadStatus['state'] | undefined;
+  #reportedState: string | undefined;
   /** True if the next poll must not block. */
   #hasWork = false;
   #wait: AbortController | undefined;
@@ -52,10 +53,12 @@ export class Worker implements MembershipListener {
   constructor(context: ThreadContext) {
     const { settings, runtime, logger } = context;
     const wake = (): void => this.#wake();
+    const plan = orderPlan(context.topology, settings.applicationId);
     const host = {
       applicationId: settings.applicationId,
       handlers: settings,
       maxTimestampAhead: settings.maxTimestampAhead,
+      isMerged: (topic: string) => plan.has(topic),
       globalStore: (name: string) => this.#globals.state?.store(name),
       now: () => runtime.clock.wallMs(),
       wake,
@@ -65,14 +68,15 @@ export class Worker implements MembershipListener {
     this.#client = new Client({ ...settings.client, logger });
     this.#membership = join(context, this.#client, {
       offsetSums: () => this.#tasks.offsetSums(),
-      report: () => memberReport(context, this.#tasks),
+      report: () => memberReport(context, this.#tasks, this.#problems()),
+      merges: plan.size > 0 && settings.maxTaskIdle >= 0,
       listener: this,
     });
     const reader = new ChangelogReader(context, this.#client, { wake, onError: (error) => this.onError(error) });
     this.#globals = new GlobalStores(context, reader, host);
     this.#tasks = new TaskManager(context, reader, this.#membership.consumer, host);
-    this.#order = new TimeOrder(context, this.#tasks, wake);
-    this.#commits = new Commits(context, this.#client, this.#membership.consumer, this.#order.stages);
+    this.#order = new TimeOrder(context, { plan, admin: this.#client.admin(), membership: this.#membership, wake });
+    this.#commits = new Commits(context, this.#client, this.#membership.consumer);
     this.#checkClock = watchClock(runtime.clock, logger);
     this.#processed = new Sensor(() => runtime.clock.monotonicMs());
   }
@@ -139,11 +143,6 @@ export class Worker implements MembershipListener {
     ];
   }
 
-  /** Receives the progress of another thread of the instance. */
-  async observe(thread: number, progress: ThreadProgress): Promise<void> {
-    this.#order.observe(thread, progress);
-  }
-
   async onRevoked(taskIds: readonly string[]): Promise<void> {
     await this.#commitNow(taskIds, drainMs.revoked).catch((error) => this.#recover(error));
     this.#tasks.revoke(taskIds);
@@ -158,6 +157,7 @@ export class Worker implements MembershipListener {
 
   onAssigned(assignment: TaskAssignment): void {
     this.#hosts = assignment.hosts;
+    this.#order.onAssigned();
     this.#reportedState = undefined;
     try {
       this.#tasks.assign(assignment);
@@ -176,7 +176,9 @@ export class Worker implements MembershipListener {
     const { settings, runtime } = this.#context;
     if (!this.#globals.isReady) return sleep(runtime.timers, turnMs);
     if (!this.#commits.isReady) await this.#startCommits();
-    this.#tasks.add(await this.#poll());
+    const records = await this.#poll();
+    this.#order.configure(this.#tasks.running);
+    this.#tasks.add(records);
     if (!this.#commits.isReady || this.#failure !== undefined) return;
     this.#tasks.reconcile();
     this.#report();
@@ -184,11 +186,10 @@ export class Worker implements MembershipListener {
     this.#globals.punctuate();
     // A rebalance can take longer than the transaction timeout.
     if (settings.isExactlyOnce && this.#membership.isRebalancing) return this.#holdTasks();
-    await this.#order.prepare();
+    await this.#order.prepare(this.#tasks.running);
     const count = this.#takeTurns();
-    await this.#commits.send(this.#tasks.running, count === 0);
+    await this.#commits.send(this.#tasks.running, count === 0 && records.length === 0);
     if (this.#membership.isRebalancing) return;
-    this.#order.report();
     await this.#commits.commitIfDue(this.#tasks.running);
   }
 
@@ -221,7 +222,8 @@ export class Worker implements MembershipListener {
   #takeTurns(): number {
     const { clock } = this.#context.runtime;
     const startMs = clock.monotonicMs();
-    const count = this.#order.takeTurns(turnMs);
+    const { running } = this.#tasks;
+    const count = running.reduce((sum, active) => sum + active.takeTurn(turnMs / running.length), 0);
     if (count === 0) return 0;
     this.#hasWork = true;
     this.#processed.record((clock.monotonicMs() - startMs) / count, count);
@@ -236,6 +238,7 @@ export class Worker implements MembershipListener {
     const { running } = this.#tasks;
     if (running.length === 0 || this.#isOverdue) return;
     const awaited = running.filter(({ id }) => leaving.includes(id));
+    await this.#order.handOver(awaited, waitMs);
     if (!(await this.#commits.commitNow(running, awaited, waitMs))) this.#rollBack();
   }
 
@@ -259,8 +262,19 @@ export class Worker implements MembershipListener {
     for (const id of standby) if (open.get(id)?.restoration?.isCaughtUp) this.#membership.caughtUp(id);
     const isReady = this.#commits.isReady && !this.#membership.isRebalancing && running.length === active.size;
     const state = isReady ? 'running' : 'rebalancing';
-    if (state === this.#reportedState) return;
-    this.#reportedState = state;
-    this.#context.onStatus({ state, active: [...active.keys()], standby: [...standby], hosts: this.#hosts });
+    const problems = this.#problems();
+    const summary = [state, ...problems.map(({ reason }) => reason)].join();
+    if (summary === this.#reportedState) return;
+    this.#reportedState = summary;
+    this.#context.onStatus({ state, active: [...active.keys()], standby: [...standby], hosts: this.#hosts, problems });
+  }
+
+  #problems(): Problem[] {
+    const stuck = this.#tasks.running.filter(({ isStuck }) => isStuck);
+    const cause = 'a promise has not settled for max.poll.interval.ms';
+    return [
+      ...stuck.map(({ id }) => ({ taskId: id, reason: `task ${id} is stuck: ${cause}` })),
+      ...this.#order.problems,
+    ];
   }
 }
