@@ -7,6 +7,7 @@ import type { SinkPlan } from '../plugins/plan.ts';
 import { messageOf } from '../plugins/secrets.ts';
 import { topicRouter } from '../repairs/routes.ts';
 import { SinkClaims } from './sink-claims.ts';
+import { SinkPartition } from './sink-partition.ts';
 import { SinkRepairs } from './sink-repairs.ts';
 import { isRetriable, RecordFailure, sinkGroupId, type TaskScope } from './task.ts';
 
@@ -28,23 +29,13 @@ export interface Reader {
   applyPause(): void;
 }
 
-interface Partition extends AssignedPartition {
-  /** The repair that was known at the last claim, or 0. Undefined before the first claim. */
-  repairId?: number;
-  isClaimed?: boolean;
-  isRepairing?: boolean;
-  finishAtMs?: number;
-  /** The record that the target has refused, the end of the pause for it, and its error after a retry. */
-  hold?: { readonly offset: bigint; untilMs: number | undefined; readonly trace: string | undefined } | undefined;
-}
-
 /** Serves a sink that replaces rows: it claims partitions, follows repairs, and holds up refused records. */
 export class KeyedDelivery {
   readonly #scope: TaskScope<SinkPlan>;
   readonly #reader: Reader;
   readonly #claims: SinkClaims;
   readonly #repairs: SinkRepairs;
-  readonly #partitions = new Map<string, Partition>();
+  readonly #partitions = new Map<string, SinkPartition>();
   /** The records that the sink has left out, and since when. */
   #postponed = new Map<SinkRecord, number>();
   #task!: KeyedTask;
@@ -91,7 +82,8 @@ export class KeyedDelivery {
   /** The longest time for which a poll may delay `maintain`. */
   get pollMs(): number {
     const isBusy =
-      this.#postponed.size > 0 || [...this.#partitions.values()].some((one) => one.isRepairing || one.hold);
+      this.#postponed.size > 0 ||
+      [...this.#partitions.values()].some((one) => one.state === 'repairing' || one.state === 'released' || one.hold);
     return isBusy ? busyMs : quietMs;
   }
 
@@ -101,7 +93,7 @@ export class KeyedDelivery {
   }
 
   open(partitions: readonly AssignedPartition[]): void {
-    for (const one of partitions) this.#partitions.set(partitionKey(one), { ...one });
+    for (const one of partitions) this.#partitions.set(partitionKey(one), new SinkPartition(one));
   }
 
   close(partitions: readonly TopicPartition[]): void {
@@ -132,29 +124,25 @@ export class KeyedDelivery {
     const hadSteps = this.#task.stepsForRepairs !== undefined;
     const outcomes = await this.#claims.claim(this.#task, requests);
     // The target has begun to store claims, and lacks those of the other partitions.
-    if (hadSteps && !this.#task.stepsForRepairs) for (const one of this.#partitions.values()) one.isClaimed = false;
+    if (hadSteps && !this.#task.stepsForRepairs) for (const one of this.#partitions.values()) one.release();
     const isFirst = partitions.some(({ repairId }) => repairId === undefined);
     for (const [i, outcome] of outcomes.entries()) {
-      const [one, repairId] = [partitions[i]!, repairs[i]?.id ?? 0];
       const moves = outcome.offset !== positions[i]!.offset;
       this.#dropPostponed({ ...outcome, offset: 0n });
       if (moves) this.#reader.moveTo(outcome, false);
-      if (moves || one.repairId !== repairId) one.hold = undefined;
-      Object.assign(one, { isClaimed: true, repairId, isRepairing: outcome.grant?.isRepairing });
+      partitions[i]!.onClaimed(repairs[i]?.id ?? 0, outcome.grant?.isRepairing ?? false, moves);
     }
     this.#reader.applyPause();
-    const { copyOf, stepsForRepairs } = this.#task;
     if (isFirst && (!this.#isUnfenced || outcomes[0]?.grant)) await this.#scope.context.warnings?.clear('fencing');
-    if (copyOf === undefined) return;
-    for (const [i, outcome] of outcomes.entries())
-      await this.#repairs.onClaimed(outcome, repairs[i], copyOf(outcome.topic), stepsForRepairs);
+    if (this.#task.copyOf === undefined) return;
+    await this.#repairs.onClaimed(outcomes, repairs, this.#task);
     for (const [i, outcome] of outcomes.entries())
       if (outcome.offset < positions[i]!.offset) await this.#repairs.checkRetained(outcome);
-    await this.#repairs.review(outcomes);
   }
 
   /** Returns false if nothing was written, and the reader's records must be claimed and delivered again. */
   async write(records: readonly SinkRecord[], ends: readonly TopicOffset[]): Promise<boolean> {
+    if (!this.#withPostponed(ends).every(({ isClaimed }) => isClaimed)) return false;
     if (this.#task.write === undefined) {
       if (records.length > 0) await this.#task.put(records);
       return true;
@@ -173,9 +161,8 @@ export class KeyedDelivery {
     }
     for (const end of records.length + waiting.size > 0 ? notBeyond(all, [...this.#postponed.keys()]) : []) {
       const one = this.#partitions.get(partitionKey(end))!;
-      if (one.hold !== undefined && end.offset <= one.hold.offset) continue;
-      one.hold = undefined;
-      await this.#repairs.clear(end.topic, `held-${end.partition}`);
+      one.onWritten(end.offset);
+      if (one.hold === undefined) await this.#repairs.clear(end.topic, `held-${end.partition}`);
     }
     return true;
   }
@@ -184,18 +171,17 @@ export class KeyedDelivery {
   async maintain(): Promise<void> {
     if (this.#nowMs() < this.#maintainAtMs) return;
     const partitions = [...this.#partitions.values()];
-    for (const { hold } of partitions)
-      if (hold?.untilMs !== undefined && hold.untilMs <= this.#nowMs()) hold.untilMs = undefined;
+    for (const one of partitions) one.endPause(this.#nowMs());
     this.#reader.applyPause();
     // An outage of the topic of repairs must not delay the records of the others.
     if (this.#task.copyOf) void this.#repairs.refresh();
-    if (this.#repairs.hasAny && (await this.#task.needsClaims?.())) for (const one of partitions) one.isClaimed = false;
-    await this.claim(partitions.filter((one) => one.isRepairing || one.isClaimed === false || this.#hasNewRepair(one)));
-    const repairing = partitions.filter(({ isRepairing }) => isRepairing);
+    if (this.#repairs.hasAny && (await this.#task.needsClaims?.())) for (const one of partitions) one.release();
+    await this.claim(partitions.filter((one) => one.state === 'released' || this.#hasNewRepair(one)));
+    const repairing = partitions.filter(({ state }) => state === 'repairing');
     // The write stores the positions after transaction markers, and fails if another task has restarted the repair.
     if (repairing.length + this.#postponed.size > 0 && (await this.write([], await this.#positionsOf(repairing))))
       for (const one of repairing)
-        if (one.isRepairing && (one.finishAtMs ?? 0) <= this.#nowMs()) await this.#finish(one);
+        if (one.state === 'repairing' && one.finishAtMs <= this.#nowMs()) await this.#finish(one);
     this.#showTrace(partitions.find(({ hold }) => hold?.trace)?.hold?.trace);
     this.#maintainAtMs = this.#nowMs() + this.pollMs;
   }
@@ -212,13 +198,13 @@ export class KeyedDelivery {
     }
   }
 
-  async #finish(own: Partition): Promise<void> {
+  async #finish(own: SinkPartition): Promise<void> {
     const { topic } = own;
     const repair = this.#repairs.of(own);
     const siblings = [...this.#partitions.values()].filter((one) => one.topic === topic);
     try {
       if (repair === undefined || !(await this.#task.finishRepair?.(own, repair))) return;
-      for (const one of siblings) one.isRepairing = false;
+      for (const one of siblings) if (one.state === 'repairing') one.onRepaired();
       await this.#repairs.clear(topic, 'repair');
     } catch (error) {
       if (error instanceof FencedError) return this.#release(error);
@@ -246,7 +232,7 @@ export class KeyedDelivery {
     else await this.#repairs.notify(topic, id, `${message}; the sink waits for a repair by the source`);
     const trace = isRepeated ? `${message}; ${this.#repairs.advice(origin, error.steps)}` : undefined;
     if (isRepeated && !mayLast) throw new RecordFailure(trace);
-    one.hold = { offset, untilMs: this.#nowMs() + holdMs, trace };
+    one.onRefused({ offset, untilMs: this.#nowMs() + holdMs, trace });
     this.#dropPostponed(origin);
     this.#reader.moveTo({ topic, partition, offset }, true);
     this.#reader.applyPause();
@@ -254,15 +240,15 @@ export class KeyedDelivery {
 
   #release({ partitions }: FencedError): void {
     const topics = new Set(partitions.map(({ topic }) => topic));
-    for (const one of this.#partitions.values()) if (topics.has(one.topic)) one.isClaimed = false;
+    for (const one of this.#partitions.values()) if (topics.has(one.topic)) one.release();
   }
 
-  #hasNewRepair(one: Partition): boolean {
+  #hasNewRepair(one: SinkPartition): boolean {
     return (this.#repairs.of(one)?.id ?? 0) > (one.repairId ?? 0);
   }
 
   /** Returns these partitions in their order, and then the others that have postponed records. */
-  #withPostponed(partitions: readonly TopicPartition[]): Partition[] {
+  #withPostponed(partitions: readonly TopicPartition[]): SinkPartition[] {
     const keys = new Set(
       [...partitions, ...Array.from(this.#postponed.keys(), ({ origin }) => origin)].map(partitionKey),
     );
@@ -275,7 +261,7 @@ export class KeyedDelivery {
         this.#postponed.delete(record);
   }
 
-  async #positionsOf(partitions: readonly Partition[]): Promise<(AssignedPartition & TopicOffset)[]> {
+  async #positionsOf(partitions: readonly SinkPartition[]): Promise<(AssignedPartition & TopicOffset)[]> {
     const positions = [];
     for (const { topic, topicId, partition } of partitions)
       positions.push({ topic, topicId, partition, offset: await this.#reader.positionOf({ topic, partition }) });

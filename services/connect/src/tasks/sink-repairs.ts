@@ -1,6 +1,6 @@
 import type { Consumer, TopicPartition } from '@naru/client';
 import type { AssignedPartition } from '../api/connector.ts';
-import type { Difference } from '../api/keyed-sink.ts';
+import type { Difference, KeyedTask } from '../api/keyed-sink.ts';
 import type { TopicOffset } from '../api/record.ts';
 import { type Repair, repairCommand } from '../api/repairs.ts';
 import type { RepairStep } from '../api/warnings.ts';
@@ -8,6 +8,20 @@ import type { SinkPlan } from '../plugins/plan.ts';
 import { RepairLog } from '../repairs/repair-log.ts';
 import type { Outcome } from './sink-claims.ts';
 import type { TaskScope } from './task.ts';
+
+/** How a claimed partition relates to the latest repair of its topic. */
+type Standing =
+  /** It has applied or begun that repair, or needs none. */
+  | 'following'
+  /** Retention has deleted records of the repair. */
+  | 'too-late'
+  /** The target cannot remove stale rows. */
+  | 'unable';
+
+function standingOf({ partition, grant, repairId }: Outcome, repair: Repair | undefined): Standing {
+  if (!repair?.start[partition] || repairId >= repair.id) return 'following';
+  return grant?.repairId === undefined ? 'unable' : 'too-late';
+}
 
 /** The repairs that a sink task knows of, and its warnings about copies. Each warning ends with the next repair. */
 export class SinkRepairs {
@@ -60,24 +74,37 @@ export class SinkRepairs {
     return firsts.every(({ partition, offset }) => offset <= start[partition]!);
   }
 
-  /** Says in the status whether a claimed partition takes part in the repair of its topic. */
+  /** Says in the status whether claimed partitions take part in the repairs of their topics. */
   async onClaimed(
-    { topic, partition, grant, repairId }: Outcome,
-    repair: Repair | undefined,
-    copy: string,
-    steps: readonly RepairStep[] | undefined,
+    outcomes: readonly Outcome[],
+    repairs: readonly (Repair | undefined)[],
+    task: KeyedTask,
   ): Promise<void> {
-    this.#ids.set(topic, Math.max(repairId, repair?.id ?? 0));
-    if (grant?.isRepairing) await this.notify(topic, 'repair', `the copy of ${topic} is being repaired`);
-    if (!repair?.start[partition] || repairId >= repair.id) return;
-    if (grant?.repairId !== undefined)
-      return this.warn(topic, {
-        id: 'stale',
-        message: `records of the repair of ${topic} were deleted before this sink read them`,
-      });
+    for (const [i, outcome] of outcomes.entries()) {
+      const { topic, grant, repairId } = outcome;
+      const standing = standingOf(outcome, repairs[i]);
+      this.#ids.set(topic, Math.max(repairId, repairs[i]?.id ?? 0));
+      if (grant?.isRepairing) await this.notify(topic, 'repair', `the copy of ${topic} is being repaired`);
+      if (standing === 'unable') await this.#warnOfStaleRows(topic, task);
+      if (standing === 'too-late')
+        await this.warn(topic, {
+          id: 'stale',
+          message: `records of the repair of ${topic} were deleted before this sink read them`,
+        });
+    }
+    // Warnings end after the new ones are raised, so that the status is never empty in between.
+    await this.#endOutdated();
+    for (const { topic, grant } of outcomes) {
+      if (grant === undefined || grant.repairId !== this.#ids.get(topic)) continue;
+      await this.clear(topic, 'stale');
+      if (!grant.isRepairing) await this.clear(topic, 'repair');
+    }
+  }
+
+  async #warnOfStaleRows(topic: string, { copyOf, stepsForRepairs: steps }: KeyedTask): Promise<void> {
     const text = steps
       ? 'Restart the tasks of this connector.'
-      : `Stop this connector, delete ${copy}, reset the offsets, and resume the connector.`;
+      : `Stop this connector, delete ${copyOf?.(topic)}, reset the offsets, and resume the connector.`;
     const cause = steps ? ' without tables of its own' : '';
     await this.notify(topic, 'stale', `${topic} was copied again, but this sink cannot remove its stale rows${cause}`, [
       ...(steps ?? []),
@@ -85,21 +112,21 @@ export class SinkRepairs {
     ]);
   }
 
-  /** Ends the warnings of earlier repairs, of finished ones, and of topics that the connector no longer reads. */
-  async review(outcomes: readonly Outcome[]): Promise<void> {
+  /** Ends the warnings of earlier repairs, and of topics that the connector no longer reads. */
+  async #endOutdated(): Promise<void> {
     const {
       context,
       plan: { subscription },
     } = this.#scope;
     for (const { id } of (await context.warnings?.list()) ?? []) {
-      const [, topic, repairId, kind] = /^copy:([^:]+):(\d+):(.*)/s.exec(id) ?? [];
+      const [, topic, repairId] = /^copy:([^:]+):(\d+):/.exec(id) ?? [];
       if (topic === undefined) continue;
       const isRead = subscription instanceof RegExp ? subscription.test(topic) : subscription.includes(topic);
-      const grant = outcomes.find((one) => one.topic === topic)?.grant;
-      const isOver =
-        grant?.repairId === Number(repairId) && (kind === 'stale' || (kind === 'repair' && !grant.isRepairing));
-      if (!isRead || isOver || Number(repairId) < (this.#ids.get(topic) ?? 0)) await context.warnings?.clear(id);
-      else this.#raised.add(id);
+      if (isRead && Number(repairId) >= (this.#ids.get(topic) ?? 0)) this.#raised.add(id);
+      else {
+        this.#raised.delete(id);
+        await context.warnings?.clear(id);
+      }
     }
   }
 
