@@ -73,6 +73,10 @@ export interface KeyedHost {
   hasRepair(topic: string): boolean;
   /** Warns if the worker may not read the repairs, which a topic of change events can have. */
   checkAccess(topic: string): Promise<void>;
+  /** Notes that a record was skipped before its key was known. A running repair then lacks it. */
+  noteUnread?(origin: TopicOffset): Promise<void>;
+  /** Whether the running repair has missed records, so that a row which it has not written may still be valid. */
+  lacksRecords?(topic: string): Promise<boolean>;
   /** Commits the offsets before the current batch. Throws a `RetriableError` if the task may have been replaced. */
   confirm(partitions: readonly TopicPartition[]): Promise<void>;
   /** Shows a warning in the status until a claim is granted, or a task starts without this warning. */

@@ -7,6 +7,7 @@ import type { SinkPlan } from '../plugins/plan.ts';
 import { messageOf } from '../plugins/secrets.ts';
 import { topicRouter } from '../repairs/routes.ts';
 import { SinkClaims } from './sink-claims.ts';
+import { SinkGaps } from './sink-gaps.ts';
 import { SinkPartition } from './sink-partition.ts';
 import { SinkRepairs } from './sink-repairs.ts';
 import { isRetriable, RecordFailure, sinkGroupId, type TaskScope } from './task.ts';
@@ -26,6 +27,8 @@ export interface Reader {
   positionOf(partition: TopicPartition): Promise<bigint>;
   /** Continues at the offset. The polled records before it are delivered only with `keepsEarlier`. */
   moveTo(next: TopicOffset, keepsEarlier: boolean): void;
+  /** Lets the next commit include these positions, before which no record is left to deliver. */
+  pass(positions: readonly TopicOffset[]): void;
   applyPause(): void;
 }
 
@@ -39,6 +42,8 @@ export class KeyedDelivery {
   /** The records that the sink has left out, and since when. */
   #postponed = new Map<SinkRecord, number>();
   #task!: KeyedTask;
+  /** Only for a sink that keeps a copy. */
+  #gaps: SinkGaps | undefined;
   #isUnfenced = false;
   #maintainAtMs = 0;
   #tracedAtMs: number | undefined;
@@ -63,6 +68,8 @@ export class KeyedDelivery {
       hasRepair: (topic) => this.#repairs.of({ topic }) !== undefined,
       checkAccess: (topic) => this.#repairs.checkAccess(topic),
       warn: (topic, difference) => this.#repairs.warn(topic, difference),
+      noteUnread: (origin) => this.noteUnread(origin),
+      lacksRecords: (topic) => this.#repairs.lacksRecords(topic),
       confirm: async (partitions) => this.#claims.confirm(this.stamp(await this.#positionsOf(partitions))),
       warnOfNoFence: async (cause, steps) => {
         this.#isUnfenced = true;
@@ -89,17 +96,31 @@ export class KeyedDelivery {
 
   async start(task: KeyedTask): Promise<void> {
     this.#task = task;
-    if (task.copyOf) await this.#repairs.refresh();
+    if (!task.copyOf) return;
+    const reset = this.#scope.plan.clients.consumer['auto.offset.reset'] ?? 'earliest';
+    this.#gaps = new SinkGaps(this.#reader.consumer, this.#repairs, reset === 'earliest');
+    await this.#repairs.refresh();
   }
 
   open(partitions: readonly AssignedPartition[]): void {
     for (const one of partitions) this.#partitions.set(partitionKey(one), new SinkPartition(one));
   }
 
+  /** The target has the records before this offset, whatever the group has committed. */
+  resumeAt(next: TopicOffset): void {
+    this.#gaps?.reach([next]);
+  }
+
+  async noteUnread(origin: TopicOffset): Promise<void> {
+    if (this.#partitions.get(partitionKey(origin))?.state === 'repairing')
+      await this.#repairs.warnOfUnread(origin.topic);
+  }
+
   close(partitions: readonly TopicPartition[]): void {
     for (const { topic, partition } of partitions) {
       this.#partitions.delete(partitionKey({ topic, partition }));
       this.#claims.forget({ topic, partition });
+      this.#gaps?.forget({ topic, partition });
       this.#dropPostponed({ topic, partition, offset: 0n });
     }
   }
@@ -117,7 +138,8 @@ export class KeyedDelivery {
     const readable = new Set();
     for (const repair of new Set(repairs)) if (repair && (await this.#repairs.isReadable(repair))) readable.add(repair);
     const positions = await this.#positionsOf(partitions);
-    const requests = notBeyond(positions, [...this.#postponed.keys()]).map((one, i) => ({
+    const starts = (await this.#gaps?.before(positions)) ?? positions;
+    const requests = notBeyond(starts, [...this.#postponed.keys()]).map((one, i) => ({
       ...one,
       repair: readable.has(repairs[i]) ? repairs[i] : undefined,
     }));
@@ -127,7 +149,7 @@ export class KeyedDelivery {
     if (hadSteps && !this.#task.stepsForRepairs) for (const one of this.#partitions.values()) one.release();
     const isFirst = partitions.some(({ repairId }) => repairId === undefined);
     for (const [i, outcome] of outcomes.entries()) {
-      const moves = outcome.offset !== positions[i]!.offset;
+      const moves = outcome.offset !== positions[i]!.offset && outcome.offset !== starts[i]!.offset;
       this.#dropPostponed({ ...outcome, offset: 0n });
       if (moves) this.#reader.moveTo(outcome, false);
       partitions[i]!.onClaimed(repairs[i]?.id ?? 0, outcome.grant?.isRepairing ?? false, moves);
@@ -136,20 +158,23 @@ export class KeyedDelivery {
     if (isFirst && (!this.#isUnfenced || outcomes[0]?.grant)) await this.#scope.context.warnings?.clear('fencing');
     if (this.#task.copyOf === undefined) return;
     await this.#repairs.onClaimed(outcomes, repairs, this.#task);
-    for (const [i, outcome] of outcomes.entries())
-      if (outcome.offset < positions[i]!.offset) await this.#repairs.checkRetained(outcome);
+    await this.#gaps?.onClaimed(outcomes);
   }
 
   /** Returns false if nothing was written, and the reader's records must be claimed and delivered again. */
   async write(records: readonly SinkRecord[], ends: readonly TopicOffset[]): Promise<boolean> {
-    if (!this.#withPostponed(ends).every(({ isClaimed }) => isClaimed)) return false;
+    const partitions = this.#withPostponed(ends);
+    if (!partitions.every(({ isClaimed }) => isClaimed)) return false;
+    const positions = await this.#positionsOf(partitions);
+    await this.#gaps?.check(positions);
     if (this.#task.write === undefined) {
       if (records.length > 0) await this.#task.put(records);
+      this.#gaps?.reach(ends);
       return true;
     }
     const [nowMs, waiting] = [this.#nowMs(), this.#postponed];
     const mayPostpone = waiting.size <= postponedMax && [...waiting.values()].every((ms) => nowMs - ms < postponeMs);
-    const all = [...ends, ...(await this.#positionsOf(this.#withPostponed(ends).slice(ends.length)))];
+    const all = [...ends, ...positions.slice(ends.length)];
     try {
       const postponed = await this.#task.write([...waiting.keys(), ...records], all, mayPostpone);
       this.#postponed = new Map(postponed.map((record) => [record, waiting.get(record) ?? nowMs]));
@@ -159,6 +184,7 @@ export class KeyedDelivery {
       else throw error;
       return false;
     }
+    this.#gaps?.reach(all);
     for (const end of records.length + waiting.size > 0 ? notBeyond(all, [...this.#postponed.keys()]) : []) {
       const one = this.#partitions.get(partitionKey(end))!;
       one.onWritten(end.offset);
@@ -177,6 +203,7 @@ export class KeyedDelivery {
     if (this.#task.copyOf) void this.#repairs.refresh();
     if (this.#repairs.hasAny && (await this.#task.needsClaims?.())) for (const one of partitions) one.release();
     await this.claim(partitions.filter((one) => one.state === 'released' || this.#hasNewRepair(one)));
+    await this.#passGaps(partitions);
     const repairing = partitions.filter(({ state }) => state === 'repairing');
     // The write stores the positions after transaction markers, and fails if another task has restarted the repair.
     if (repairing.length + this.#postponed.size > 0 && (await this.write([], await this.#positionsOf(repairing))))
@@ -184,6 +211,17 @@ export class KeyedDelivery {
         if (one.state === 'repairing' && one.finishAtMs <= this.#nowMs()) await this.#finish(one);
     this.#showTrace(partitions.find(({ hold }) => hold?.trace)?.hold?.trace);
     this.#maintainAtMs = this.#nowMs() + this.pollMs;
+  }
+
+  /** Finds a loss that no record follows. It also passes transaction markers, whose expiry would look like a loss. */
+  async #passGaps(partitions: readonly SinkPartition[]): Promise<void> {
+    // The position of a partition without a lag may be unknown, and waiting for it would delay the others.
+    const known = partitions.filter((one) => this.#reader.consumer.currentLag(one) !== undefined);
+    const gaps = (await this.#gaps?.among(await this.#positionsOf(known))) ?? [];
+    if (gaps.length === 0) return;
+    await this.claim(gaps);
+    const positions = await this.#positionsOf(gaps);
+    if (await this.write([], positions)) this.#reader.pass(positions);
   }
 
   /** With a trace, alerts count the task as failing. It is repeated, because the end of any retry removes it. */
@@ -261,7 +299,7 @@ export class KeyedDelivery {
         this.#postponed.delete(record);
   }
 
-  async #positionsOf(partitions: readonly SinkPartition[]): Promise<(AssignedPartition & TopicOffset)[]> {
+  async #positionsOf(partitions: readonly AssignedPartition[]): Promise<(AssignedPartition & TopicOffset)[]> {
     const positions = [];
     for (const { topic, topicId, partition } of partitions)
       positions.push({ topic, topicId, partition, offset: await this.#reader.positionOf({ topic, partition }) });

@@ -1,7 +1,6 @@
 import type { Consumer, TopicPartition } from '@naru/client';
 import type { AssignedPartition } from '../api/connector.ts';
 import type { Difference, KeyedTask } from '../api/keyed-sink.ts';
-import type { TopicOffset } from '../api/record.ts';
 import { type Repair, repairCommand } from '../api/repairs.ts';
 import type { RepairStep } from '../api/warnings.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
@@ -141,11 +140,23 @@ export class SinkRepairs {
     await this.notify(topic, 'access', `this sink would miss a repair of ${topic}`, [{ kind: 'manual', text }]);
   }
 
-  /** Warns if retention has deleted the next record that the target needs. */
-  async checkRetained({ topic, partition, offset }: TopicOffset): Promise<void> {
-    const [first] = await this.#consumer.beginningOffsets([{ topic, partition }]);
-    if (first!.offset > offset)
-      await this.warn(topic, { id: 'expired', message: `records of ${topic} were deleted before this sink read them` });
+  warnOfExpired(topic: string): Promise<void> {
+    return this.warn(topic, { id: 'expired', message: `records of ${topic} were deleted before this sink read them` });
+  }
+
+  warnOfUnread(topic: string): Promise<void> {
+    return this.warn(topic, {
+      id: 'unread',
+      message: `stale rows of ${topic} remain, because errors.tolerance has skipped records of its repair`,
+      steps: [{ kind: 'manual', text: 'Correct the cause for which the records were skipped.' }],
+    });
+  }
+
+  /** Whether any task has raised one of these two warnings in the current repair, even if it was dismissed. */
+  async lacksRecords(topic: string): Promise<boolean> {
+    const stored = new Set((await this.#scope.context.warnings?.list())?.map(({ id }) => id));
+    const ids = [this.#idOf(topic, 'expired'), this.#idOf(topic, 'unread')];
+    return ids.some((id) => stored.has(id) || this.#raised.has(id));
   }
 
   /** Raises a warning without the advice to repair the topic. */

@@ -28,6 +28,8 @@ const idleMs = 1_000;
 const stallMs = 2_000;
 /** The number of calls into which the records are divided that may have caused a permanent error. */
 const searchSteps = 500;
+/** A pattern is matched again at this age of the metadata. The usual default would delay a new topic by minutes. */
+const patternAgeMs = 10_000;
 
 /** Runs a sink task until it is stopped or fails. */
 export async function runSink(scope: TaskScope<SinkPlan>): Promise<void> {
@@ -61,7 +63,7 @@ class SinkRun {
   #searchStepsLeft = 0;
 
   constructor(scope: TaskScope<SinkPlan>, pipeline: Pipeline, deadLetters: DeadLetters | undefined) {
-    const { client, plan, spec } = scope;
+    const { client, plan, spec, environment } = scope;
     this.#scope = scope;
     this.#deadLetters = deadLetters;
     this.#decode = (raw) => pipeline.decode(raw, new Origin(raw, deadLetters !== undefined));
@@ -69,6 +71,9 @@ class SinkRun {
     this.#consumer = client.consumer({
       'client.id': `connector-consumer-${spec.connector}-${spec.task}`,
       'auto.offset.reset': 'earliest',
+      ...(plan.subscription instanceof RegExp && {
+        'metadata.max.age.ms': environment.connection['metadata.max.age.ms'] ?? patternAgeMs,
+      }),
       ...plan.clients.consumer,
       'group.id': sinkGroupId(spec.connector, plan.clients),
       'enable.auto.commit': false,
@@ -105,6 +110,7 @@ class SinkRun {
       consumer: this.#consumer,
       positionOf: async (partition) => this.#firstOf(partition)?.offset ?? this.#consumer.position(partition),
       moveTo: (next, keepsEarlier) => this.#moveTo(next, keepsEarlier),
+      pass: (positions) => this.#offsets.advance(positions),
       applyPause: () => this.#applyPause(),
     });
     const context: KeyedContext<SinkPlan['config']> = {
@@ -255,6 +261,7 @@ class SinkRun {
           refusal = error;
           break;
         }
+        if (this.#keyed) await this.#keyed.noteUnread(raw);
       } else for (const record of result) records.push(record);
     }
     this.#scope.count(counter.read, count);
@@ -360,7 +367,9 @@ class SinkRun {
       const topicId = added.get(partitionKey(next));
       if (next.topicId && topicId && next.topicId !== topicId) throw recreatedTopic(next);
       this.#consumer.seek(next, next.offset);
-      this.#offsets.set({ topic: next.topic, partition: next.partition, offset: BigInt(next.offset) });
+      const stored = { topic: next.topic, partition: next.partition, offset: BigInt(next.offset) };
+      this.#offsets.set(stored);
+      this.#keyed?.resumeAt(stored);
     }
   }
 

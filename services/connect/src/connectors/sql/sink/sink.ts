@@ -176,7 +176,7 @@ class SqlSinkTask implements KeyedTask {
     mayPostpone: boolean,
   ): Promise<SinkRecord[]> {
     const offsets = this.#offsets();
-    const exactEnds = offsets ? this.#endsOf(records) : [];
+    const exactEnds = offsets ? this.#endsOf(records, ends) : [];
     await this.#fence?.checkClaims(ends);
     const rows = await this.#prepare(records);
     const batch = new Batch(this.#session.database, this.#context.config, this.#refusals, mayPostpone && !offsets);
@@ -208,7 +208,8 @@ class SqlSinkTask implements KeyedTask {
       : undefined;
   }
 
-  #endsOf(records: readonly SinkRecord[]): TopicOffset[] {
+  /** `ends` also pass the offsets that yield no record, whose expiry would otherwise look like a loss. */
+  #endsOf(records: readonly SinkRecord[], ends: readonly TopicOffset[]): TopicOffset[] {
     const last = new Map<string, TopicOffset>();
     for (const { origin } of records) {
       const key = partitionKey(origin);
@@ -218,6 +219,7 @@ class SqlSinkTask implements KeyedTask {
         );
       last.set(key, origin);
     }
+    if (ends.length > 0) return ends.filter((end) => end.offset > (this.#positions.get(partitionKey(end)) ?? 0n));
     return [...last.values()].map(({ topic, partition, offset }) => ({ topic, partition, offset: offset + 1n }));
   }
 
@@ -240,6 +242,7 @@ class SqlSinkTask implements KeyedTask {
       } catch (error) {
         rows.length = length;
         await this.#refusals.ofRecord(record, error);
+        await this.#context.host?.noteUnread?.(record.origin);
       }
     }
     return tables.changes === 0 ? rows : this.#prepare(new Set(rows.map(({ record }) => record)));
