@@ -43,7 +43,14 @@ const debianPackages: Readonly<Record<string, string>> = {
 export const arm64: readonly string[] = ['qemu-aarch64', arm64Library];
 export const java: readonly string[] = ['javac', 'mvn'];
 export const faults: readonly string[] = ['cc', 'ip', 'mkfs.ext4', 'mkfs.xfs'];
-export const connectServers: readonly string[] = ['pg_ctlcluster', 'mariadbd', 'redis-server', 'openssl', ...java];
+export const connectServers: readonly string[] = [
+  'pg_ctlcluster',
+  'pgbouncer',
+  'mariadbd',
+  'redis-server',
+  'openssl',
+  ...java,
+];
 export const deployChecks: readonly string[] = [
   'ansible-playbook',
   'ansible-lint',

@@ -7,7 +7,7 @@ import { readTables, type Table } from './catalog.ts';
 import { differenceOf } from './comparison.ts';
 import { sessionIn } from './sessions.ts';
 import { checkout, type Site } from './site.ts';
-import type { Target, TargetProduct } from './targets.ts';
+import type { Hosting, Target, TargetProduct } from './targets.ts';
 import { isRefusal } from './writes.ts';
 
 export const formats = ['Json', 'Avro', 'Protobuf', 'JsonSchema'] as const;
@@ -19,6 +19,7 @@ export interface Layout {
   readonly name: string;
   readonly format: (typeof formats)[number];
   readonly product: TargetProduct;
+  readonly hosting?: Hosting | undefined;
   readonly partitions: number;
 }
 
@@ -51,7 +52,7 @@ export class Copy {
 
   static async create(site: Site, layout: Layout): Promise<Copy> {
     await site.source.query(`CREATE DATABASE ${layout.name} STRATEGY FILE_COPY`);
-    const copy = new Copy(site, layout, await site.createTarget(layout.product, layout.name));
+    const copy = new Copy(site, layout, await site.createTarget(layout.product, layout.name, layout.hosting));
     await copy.run(`CREATE TABLE ${pulse} (id int PRIMARY KEY, beat int); INSERT INTO ${pulse} VALUES (1, 0)`);
     return copy;
   }

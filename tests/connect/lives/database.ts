@@ -45,7 +45,12 @@ export class Database {
     for (const [feature, share] of Object.entries(shares))
       if (dice.chance(share) && !without.includes(feature)) this.features.add(feature);
     if (!this.features.has('upgrade')) this.features.delete('old-settings');
+    const offered = this.features.has('mysql') ? (number % 2 === 0 ? 'generated-keys' : 'required-keys') : 'pooler';
+    // The earlier release supports none of these, so its databases are the plain ones.
+    const hosting = number % 3 === 0 || without.includes(offered) ? undefined : offered;
+    if (hosting) this.features.add(hosting);
     this.layout = {
+      hosting,
       name: `db${number}`,
       format: formats[number % formats.length] as Layout['format'],
       product: this.features.has('mysql') ? 'MySQL' : 'PostgreSQL',
@@ -88,6 +93,7 @@ export class Database {
 
   async check(): Promise<void> {
     this.repairs.push(...(await settle(this.copy)));
+    if (this.layout.hosting === 'pooler') await this.copy.site.checkPool();
   }
 
   end(): Outcome {

@@ -13,10 +13,13 @@ import { targetProducts } from './targets.ts';
 const options = { timeout: installTimeoutMs };
 
 it('keeps the copies of generated lives equal', options, async ({ skip }) => {
-  const seeds = Array.from({ length: 20 }, (_, i) => i + 1);
+  const seeds = [...Array.from({ length: 20 }, (_, i) => i + 1), 81, 82, 83, 84, 85];
   const outcomes = await ifAvailable(() => runCohort(seeds, isInHistory(releases['0.4.0']) ? [] : ['upgrade']));
   if (outcomes instanceof Unavailable) return skip(outcomes.message);
   expect(outcomes.filter(({ failure }) => failure)).toEqual([]);
+  expect(outcomes.flatMap(({ features }) => features)).toEqual(
+    expect.arrayContaining(['pooler', 'generated-keys', 'required-keys']),
+  );
   expect(outcomes.flatMap(({ repairs }) => repairs)).not.toEqual([]);
 });
 

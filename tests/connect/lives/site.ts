@@ -7,9 +7,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { waitUntil } from '../../harness/wait.ts';
 import { startRegistry } from '../../schema-registry/harness.ts';
 import { products, type TestDatabase } from '../database/databases.ts';
+import { PgBouncer } from '../database/pgbouncer.ts';
 import { PostgresServer } from '../database/postgres-server.ts';
 import { ConnectCluster, type WorkerProcess } from '../harness/worker-process.ts';
-import { mysqlTarget, postgresTarget, type Target, type TargetProduct } from './targets.ts';
+import { type Hosting, keySettings, mysqlTarget, postgresTarget, type Target, type TargetProduct } from './targets.ts';
 
 export const checkout: string = join(import.meta.dirname, '../../..');
 
@@ -49,7 +50,9 @@ export class Site implements AsyncDisposable {
   /** The root of the code that the workers run. */
   code: string = checkout;
   readonly #resources = new AsyncDisposableStack();
-  #mysql: Promise<TestDatabase> | undefined;
+  readonly #mysql = new Map<Hosting | undefined, Promise<TestDatabase>>();
+  #pooler: Promise<PgBouncer> | undefined;
+  #leftovers: Promise<string[]> | undefined;
 
   async start(): Promise<void> {
     this.source = await this.#startPostgres();
@@ -75,10 +78,22 @@ export class Site implements AsyncDisposable {
     this.workers = await Array.fromAsync({ length: count }, () => this.cluster.startWorker(options));
   }
 
-  async createTarget(product: TargetProduct, name: string): Promise<Target> {
+  async createTarget(product: TargetProduct, name: string, hosting?: Hosting): Promise<Target> {
+    if (hosting === 'pooler') {
+      this.#pooler ??= PgBouncer.start(this.target).then((pooler) => this.#resources.use(pooler));
+      return postgresTarget(this.target, name, await this.#pooler);
+    }
     if (product === 'PostgreSQL') return postgresTarget(this.target, name);
-    this.#mysql ??= this.#startMysql();
-    return mysqlTarget(await this.#mysql, name);
+    if (!this.#mysql.has(hosting)) this.#mysql.set(hosting, this.#startMysql(hosting && keySettings[hosting]));
+    return mysqlTarget(await this.#mysql.get(hosting)!, name);
+  }
+
+  /** Fails if another application finds anything that the sinks have left in the connections of their pooler. */
+  async checkPool(): Promise<void> {
+    this.#leftovers ??= this.#pooler!.then((pooler) => pooler.leftovers()).finally(() => {
+      this.#leftovers = undefined;
+    });
+    assert.deepStrictEqual(await this.#leftovers, []);
   }
 
   /** Suspends a worker until the other one has taken over its tasks, and has had time to write. */
@@ -132,9 +147,10 @@ export class Site implements AsyncDisposable {
     return server;
   }
 
-  async #startMysql(): Promise<TestDatabase> {
+  async #startMysql(keySetting: string | undefined): Promise<TestDatabase> {
     const server = this.#resources.use(await products.find(({ product }) => product === 'MySQL')!.start());
     await server.query('SET GLOBAL max_connections = 600');
+    if (keySetting) await server.query(`SET GLOBAL ${keySetting} = ON`);
     return server;
   }
 }

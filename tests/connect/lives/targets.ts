@@ -1,12 +1,20 @@
 // The place of one copy: a schema of PostgreSQL, or a database of MySQL.
 import mysql from 'mysql2/promise';
 import type { TestDatabase } from '../database/databases.ts';
+import type { PgBouncer } from '../database/pgbouncer.ts';
 import type { PostgresServer } from '../database/postgres-server.ts';
 import { literal, quote } from './catalog.ts';
 import { sessionIn } from './sessions.ts';
 
 export const targetProducts = ['PostgreSQL', 'MySQL'] as const;
 export type TargetProduct = (typeof targetProducts)[number];
+/** The settings of MySQL with which providers demand primary keys. */
+export const keySettings = {
+  'generated-keys': 'sql_generate_invisible_primary_key',
+  'required-keys': 'sql_require_primary_key',
+} as const;
+/** How a provider runs the target. */
+export type Hosting = 'pooler' | keyof typeof keySettings;
 type Rows = Record<string, string | null>[];
 
 export interface Target {
@@ -17,11 +25,11 @@ export interface Target {
   read(table: string): Promise<Rows>;
 }
 
-export async function postgresTarget(server: PostgresServer, name: string): Promise<Target> {
+export async function postgresTarget(server: PostgresServer, name: string, pooler?: PgBouncer): Promise<Target> {
   const session = sessionIn(() => server, 'postgres', name);
   const query = async (sql: string): Promise<Rows> => (await (await session()).query(sql)).rows;
   await query(`CREATE SCHEMA ${name}`);
-  const url = `${server.sqlSettings['connection.url']}?currentSchema=${name}`;
+  const url = `${(pooler ?? server).sqlSettings['connection.url']}?currentSchema=${name}`;
   return {
     product: 'PostgreSQL',
     settings: { ...server.sqlSettings, 'connection.url': url },

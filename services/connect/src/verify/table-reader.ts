@@ -42,10 +42,9 @@ export class TableReader {
     while (this.#sessions.length < 2) this.#sessions.push(await openDatabase(connection, 'read', signal));
     const database = this.#sessions[0] as Database;
     // The scan pauses while the copy catches up.
-    if (this.#product === 'mysql') await database.run('SET net_write_timeout = 86400');
+    if (this.#product === 'mysql') await database.set('net_write_timeout = 86400');
     // A policy that would hide rows then causes an error.
-    if (this.#product === 'postgresql')
-      for (const session of this.#sessions) await session.run('SET row_security = off');
+    if (this.#product === 'postgresql') for (const session of this.#sessions) await session.set('row_security = off');
     // The SQL sink can name a table after a topic with dots.
     const [, schema, name = table] = /^([^.]+)\.(.+)$/.exec(table) ?? [];
     for (const candidate of [{ name: table }, { schema, name }]) {

@@ -23,8 +23,15 @@ export interface Login {
 export const connectTimeoutMs = 30_000;
 
 /** Values are parsed from their text, whose format must not depend on the defaults of the server or of the role. */
-const sessionSettings = `SET TimeZone = 'UTC'; SET DateStyle = 'ISO'; SET IntervalStyle = 'iso_8601';
-  SET bytea_output = 'hex'; SET extra_float_digits = 3; SET lc_monetary = 'C'; SET standard_conforming_strings = on`;
+export const formatSettings: readonly string[] = [
+  "TimeZone = 'UTC'",
+  "DateStyle = 'ISO'",
+  "IntervalStyle = 'iso_8601'",
+  "bytea_output = 'hex'",
+  'extra_float_digits = 3',
+  "lc_monetary = 'C'",
+  'standard_conforming_strings = on',
+];
 
 export const quoteName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 export const quoteText = (text: string): string => `'${text.replaceAll("'", "''")}'`;
@@ -39,11 +46,12 @@ export async function tlsOptions(login: Login): Promise<ConnectionOptions> {
   return { ca, cert, key, passphrase, rejectUnauthorized, ...anyName };
 }
 
-/** Opens a session, which ends when the signal is aborted at the latest. */
+/** Opens a session, which ends when the signal is aborted at the latest. Behind a pooler, `settings` must be []. */
 export async function connect(
   login: Login,
   signal: AbortSignal,
   options: pg.ClientConfig & { readonly replication?: 'database' } = {},
+  settings: readonly string[] = formatSettings,
 ): Promise<pg.Client> {
   const { Client } = (await loadDriver<{ default: typeof pg }>('pg')).default;
   const { host, port, database, user, password = '', sslmode } = login;
@@ -68,13 +76,13 @@ export async function connect(
   client.on('error', () => {}).once('end', () => signal.removeEventListener('abort', destroy));
   try {
     await client.connect();
-    await client.query(sessionSettings);
+    if (settings.length > 0) await client.query(settings.map((setting) => `SET ${setting}`).join('; '));
     return client;
   } catch (cause) {
     destroy();
     const { message, code } = cause as pg.DatabaseError;
     if (sslmode === 'prefer' && message.includes('does not support SSL'))
-      return connect({ ...login, sslmode: 'disable' }, signal, options);
+      return connect({ ...login, sslmode: 'disable' }, signal, options, settings);
     const Failure = isTransient(cause) && !/SSL|SASL|certificate/.test(message) ? RetriableError : ConnectError;
     throw new Failure(`cannot connect to PostgreSQL at ${host}:${port}: ${message || code}`, { cause });
   }

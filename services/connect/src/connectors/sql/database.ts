@@ -1,5 +1,5 @@
 // What the sink and the source need from a database. `dialects/` has one implementation for each product.
-import { DataError } from '../../api/errors.ts';
+import { ConnectError, DataError } from '../../api/errors.ts';
 import type { Kind as ValueKind } from '../../data/types.ts';
 
 /** The types in the result of a query. */
@@ -77,6 +77,8 @@ export interface TableColumn {
   readonly generation?: 'identity' | 'expression' | undefined;
   /** Whether a change of the type would discard something else, such as a domain or a comment. */
   readonly isCustom?: boolean | undefined;
+  /** Whether this is the invisible primary key that MySQL needs in place of a real one. */
+  readonly isRowId?: boolean;
   /** Returns the clause of ALTER TABLE that changes the type and nothing else, if there is one. */
   readonly widen?: ((type: ValueType) => string | undefined) | undefined;
   /** The clause after which a key no longer ignores trailing spaces. */
@@ -94,7 +96,7 @@ export interface NewColumn {
   readonly type: ValueType;
 }
 
-/** A change of a table that drops no column. */
+/** A change of a table that drops no column but a row id. */
 export interface Alteration {
   /** The columns that receive another type, or are added. */
   readonly typed: readonly NewColumn[];
@@ -115,6 +117,12 @@ export interface Constraints {
   /** Returns the statements for a change, or none if the database cannot make it. They cast the stored values. */
   statementsFor(table: TableName, columns: readonly TableColumn[], change: Alteration): Promise<string[]>;
 }
+
+/** The role lacks a privilege. */
+export class PrivilegeError extends ConnectError {}
+
+/** MySQL refuses the names or the size of columns, whichever rows the table has. */
+export class DefinitionError extends DataError {}
 
 /** A row refers to a row that is missing, or another row refers to a deleted one. */
 export class ForeignKeyError extends DataError {}
@@ -147,6 +155,8 @@ export interface Database {
   readonly constraints: Constraints;
   /** The zone of the sessions of other clients, as a name or an offset. This session is in UTC. */
   readonly timeZone?: string;
+  /** Applies `NAME = VALUE` to all later statements. It must run outside of a transaction. */
+  set(setting: string): Promise<unknown>;
   /** Returns the number of rows that the statement has matched. */
   run(sql: string, values?: readonly unknown[]): Promise<number>;
   select(sql: string, values?: readonly unknown[]): Promise<unknown[][]>;
@@ -172,6 +182,10 @@ export interface Dialect {
   typeName(type: ValueType, isKey: boolean): string;
   /** The types of the columns of a primary key, if they must share a limited size. */
   keyTypeNames?(types: readonly ValueType[]): string[];
+  /** The column that a table without a key needs, if the server accepts no such table. */
+  readonly rowId?: string | undefined;
+  /** Defines an indexed table for values of these columns, if `CREATE TABLE AS` depends on the server's settings. */
+  tableOfKeys?(keys: readonly TableColumn[]): string;
   /** The clause with which an UPDATE or a DELETE changes only one of the rows that meet a condition. */
   whereFirst(table: string, condition: string): string;
   /** A condition that holds if a column of any type has exactly the value of a parameter. */
@@ -180,7 +194,7 @@ export interface Dialect {
   onConflict(keys: readonly TableColumn[], columns: readonly TableColumn[], isExact: boolean): string;
   /** The words before the rows of an INSERT. */
   readonly values: string;
-  /** Turns off the checks of foreign keys for the session. */
+  /** The setting that turns off the checks of foreign keys. */
   readonly ignoreForeignKeys: string;
   readonly hasNegativeZero: boolean;
   /** Whether a column keeps values of other types than its own. */

@@ -1,5 +1,5 @@
 import { type Constraints, type Database, findColumn, haveSameNames, primaryKeyOf, quoteTable } from '../database.ts';
-import { type Flavor, keyTypeNames, quote, typeName } from './mysql-types.ts';
+import { type Flavor, keyTypeNames, quote, rowId, typeName } from './mysql-types.ts';
 
 const uniqueSql = `SELECT index_name, column_name FROM information_schema.statistics
   WHERE table_schema = COALESCE(?, DATABASE()) AND table_name = ? AND non_unique = 0`;
@@ -30,6 +30,9 @@ export function constraintsOf(flavor: Flavor, select: Database['select']): Const
       const oldKey = primaryKeyOf(columns);
       if (key !== undefined && !haveSameNames(key, oldKey)) {
         if (oldKey.length > 0) clauses.unshift('DROP PRIMARY KEY');
+        for (const { name, isRowId } of oldKey)
+          if (isRowId && !findColumn(key, name)) clauses.push(`DROP COLUMN ${quote(name)}`);
+        if (key.length === 0 && flavor.needsKeys) clauses.push(`ADD COLUMN ${rowId}`);
         if (key.length > 0) clauses.push(`ADD PRIMARY KEY (${key.map(({ name }) => quote(name))})`);
       }
       return [`ALTER TABLE ${quoteTable({ quote }, table)} ${clauses.join(', ')}`];

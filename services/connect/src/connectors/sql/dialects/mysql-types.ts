@@ -8,6 +8,8 @@ export interface Flavor {
   /** A collation that tells all texts apart, also by their trailing spaces. MySQL has one since 8.0.17. */
   readonly exactCollation?: string | undefined;
   readonly isMariaDb: boolean;
+  /** Whether the server refuses a table without a primary key, or adds one. */
+  readonly needsKeys?: boolean;
 }
 
 export const quote = (name: string): string => quoted(name, '`', name.length > 64);
@@ -52,6 +54,26 @@ export function keyTypeNames(types: readonly ValueType[], flavor: Flavor, length
   return names.map((name) => name.replace('(255)', `(${length})`));
 }
 
+const counter = 'BIGINT UNSIGNED NOT NULL AUTO_INCREMENT';
+/** The column that `sql_generate_invisible_primary_key` adds. */
+export const rowId: string = `my_row_id ${counter} INVISIBLE PRIMARY KEY`;
+
+/** A key can be written twice, and can be too long for an index. So the index is not unique, and has prefixes. */
+export function tableOfKeys(keys: readonly TableColumn[]): string {
+  const share = Math.floor(keyBytesMax / 4 / keys.length);
+  const parts = keys.map(({ name, declared, collation, type }) => {
+    // The catalog cannot spell every label of an enum.
+    const ownType = declared.includes('?') ? 'text' : declared;
+    const length = Math.min(share, type.length ?? Math.floor((type.byteLength ?? keyBytesMax) / 4));
+    return {
+      column: `${quote(name)} ${ownType}${collation ? ` COLLATE ${collation}` : ''} NULL`,
+      indexed: quote(name) + (/^\w*(?:char|text|binary|blob)/.test(ownType) ? `(${length})` : ''),
+    };
+  });
+  const [columns, index] = [parts.map((one) => one.column), parts.map((one) => one.indexed)];
+  return `(naru_connect_row ${counter} PRIMARY KEY, ${columns}, KEY (${index}))`;
+}
+
 export const columnsSql = `
   SELECT column_name, column_type, column_key, is_nullable, extra, collation_name, character_maximum_length,
     CONCAT(extra, column_comment, IF(column_default <> 'NULL', 'default', ''))
@@ -79,6 +101,7 @@ export function tableColumn(row: readonly unknown[], flavor: Flavor): TableColum
   const isVarying = declared.startsWith('varchar');
   return {
     ...{ name, declared, collation, type, isKey: key === 'PRI', isRequired, isCustom: attributes !== '' },
+    isRowId: name === 'my_row_id' && key === 'PRI' && /auto_increment.*INVISIBLE/.test(extra),
     generation: /(?:VIRTUAL|STORED) GENERATED/.test(extra) ? 'expression' : undefined,
     widen: (wider) => modify(widerName(wider)),
     unpad:

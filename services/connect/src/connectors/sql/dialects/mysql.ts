@@ -4,16 +4,28 @@ import { loadDriver } from '../../driver.ts';
 import { connectTimeoutMs, type Login, tlsOptions } from '../../postgres/client.ts';
 import {
   type Database,
+  DefinitionError,
   type Dialect,
   ForeignKeyError,
   NullError,
   OtherKeyError,
+  PrivilegeError,
   type Rows,
   UniqueError,
 } from '../database.ts';
 import { batchesOf, timeText } from './common.ts';
 import { constraintsOf } from './mysql-constraints.ts';
-import { columnsSql, type Flavor, keyTypeNames, quote, resultColumn, tableColumn, typeName } from './mysql-types.ts';
+import {
+  columnsSql,
+  type Flavor,
+  keyTypeNames,
+  quote,
+  resultColumn,
+  rowId,
+  tableColumn,
+  tableOfKeys,
+  typeName,
+} from './mysql-types.ts';
 
 /** InnoDB's default for the locks of rows. */
 const lockWaitSeconds = 50;
@@ -32,7 +44,8 @@ const dialect: Omit<Dialect, 'typeName' | 'hasNegativeZero'> = {
     return `ON DUPLICATE KEY UPDATE ${[`${first} = ${guard}`, ...changes]}`;
   },
   values: 'VALUES',
-  ignoreForeignKeys: 'SET foreign_key_checks = 0',
+  ignoreForeignKeys: 'foreign_key_checks = 0',
+  tableOfKeys,
   whereFirst: (_, condition) => `WHERE ${condition} LIMIT 1`,
   identical({ name, type, exact = String }, mark) {
     const cast = type.kind === 'decimal' ? `DECIMAL(65,${type.scale})` : type.kind === 'json' && 'JSON';
@@ -58,12 +71,17 @@ const dialect: Omit<Dialect, 'typeName' | 'hasNegativeZero'> = {
 
 const serverSql = `SELECT VERSION(), TIME_FORMAT(TIMEDIFF(NOW(), UTC_TIMESTAMP()), '%H:%i'), MIN(collation_name)
   FROM information_schema.collations WHERE collation_name IN ('utf8mb4_0900_bin', 'utf8mb4_nopad_bin')`;
+const keySettingsSql = `SHOW VARIABLES WHERE Value = 'ON'
+  AND Variable_name IN ('sql_require_primary_key', 'sql_generate_invisible_primary_key', 'innodb_force_primary_key')`;
 /** Without the strict mode, the server shortens values instead of refusing them. */
 const sessionSql = `SET time_zone = '+00:00', autocommit = 1,
   sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO')`;
 
-/** Refusals without an SQLSTATE of their own: unusable column names, too large rows, invalid values. */
-const refusals = new Set([1060, 1110, 1117, 1118, 1166, 1265, 1300, 1366, 1525, 3819, 3854, 3988, 6136]);
+/** Unusable column names, and too large rows. */
+const definitions = new Set([1060, 1110, 1117, 1118, 1166]);
+const denials = new Set([1044, 1142]);
+/** Invalid values without an SQLSTATE of their own. */
+const refusals = new Set([1265, 1300, 1366, 1525, 3819, 3854, 3988, 6136]);
 /** A full disk, a lack of memory or connections, a lock timeout, a read-only server, a killed query or connection. */
 const transients = new Set([1021, 1114, 1037, 1041, 1203, 1226, 1205, 1290, 1792, 1836, 1317, 1927, 4031]);
 const [exhaustedCounter, duplicate, foreignKeys, nulls] = [167, 1062, [1216, 1217, 1451, 1452], [1048, 1364]];
@@ -75,6 +93,8 @@ function failure(error: unknown): ConnectError {
     return new ConnectError(text);
   if (/^(?:$|08|40)/.test(sqlState) || transients.has(errno)) return new RetriableError(text);
   if (sqlState === '22003' && message.includes("'exp(if(")) return new OtherKeyError(text);
+  if (denials.has(errno)) return new PrivilegeError(text);
+  if (definitions.has(errno)) return new DefinitionError(text);
   if (errno === duplicate) return new UniqueError(text);
   if (foreignKeys.includes(errno)) return new ForeignKeyError(text);
   if (nulls.includes(errno)) return new NullError(text, /'(.*)' /s.exec(message)?.[1]);
@@ -104,7 +124,12 @@ async function connect(login: Login, allowPublicKeyRetrieval: boolean): Promise<
     const [rows] = await connection.promise().query(serverSql);
     const [version = '', offset = '', collation] = (rows as unknown as string[][])[0]!;
     await connection.promise().query(sessionSql);
-    const flavor = { exactCollation: collation, isMariaDb: version.includes('MariaDB') };
+    const [keySettings] = await connection.promise().query<mysql.RowDataPacket[]>(keySettingsSql);
+    const flavor = {
+      exactCollation: collation,
+      isMariaDb: version.includes('MariaDB'),
+      needsKeys: keySettings.length > 0,
+    };
     return { connection, flavor, timeZone: offset.replace(/^(?!-)/, '+') };
   } catch (error) {
     connection.destroy();
@@ -140,11 +165,13 @@ export async function openMysql(
     dialect: {
       ...dialect,
       hasNegativeZero: !flavor.isMariaDb,
+      rowId: flavor.needsKeys ? rowId : undefined,
       typeName: (type, isKey) => typeName(type, isKey, flavor),
       keyTypeNames: (types) => keyTypeNames(types, flavor, 255),
     },
     constraints: constraintsOf(flavor, query),
     timeZone,
+    set: (setting) => query(`SET ${setting}`),
     describe: (sql) =>
       promises.query(sql).then(
         ([, fields]) => fields.map(resultColumn),

@@ -19,10 +19,10 @@ export function typeName({ kind, items }: ValueType, isKey: boolean): string {
 }
 
 /** Follows domains and arrays down to the type of a single value. */
-export const columnsSql = `
+export const columnsSql = (literal: string): string => `
   WITH RECURSIVE step AS (
     SELECT attnum AS number, atttypid AS type, atttypmod AS modifier, false AS is_array, false AS is_domain, 0 AS depth
-    FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0
+    FROM pg_attribute WHERE attrelid = to_regclass(${literal}) AND attnum > 0
     UNION ALL
     SELECT number, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod),
       is_array OR typtype <> 'd', is_domain OR typtype = 'd', depth + 1
@@ -30,7 +30,7 @@ export const columnsSql = `
   SELECT DISTINCT ON (number) attname, format_type(atttypid, atttypmod), typname, modifier, is_array,
     attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]), attnotnull, attidentity = 'a', attgenerated <> '',
     is_domain OR attcollation <> typcollation
-  FROM step JOIN pg_type t ON t.oid = type JOIN pg_attribute ON attrelid = to_regclass($1) AND attnum = number
+  FROM step JOIN pg_type t ON t.oid = type JOIN pg_attribute ON attrelid = to_regclass(${literal}) AND attnum = number
     LEFT JOIN pg_index ON indrelid = attrelid AND indisprimary
   ORDER BY number, depth DESC`;
 

@@ -3,9 +3,18 @@ import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts'
 import { connect, isTransient, type Login } from '../../postgres/client.ts';
 import { readDefaults } from '../../postgres/defaults.ts';
 import { mapArrayText, parseBytes, parseMoney } from '../../postgres/text.ts';
-import { type Database, type Dialect, ForeignKeyError, NullError, quoteTable, UniqueError } from '../database.ts';
+import {
+  type Database,
+  type Dialect,
+  ForeignKeyError,
+  NullError,
+  PrivilegeError,
+  quoteTable,
+  UniqueError,
+} from '../database.ts';
 import { onConflict, quoted, timeText } from './common.ts';
 import { constraintsOf } from './postgresql-constraints.ts';
+import { StatelessSession } from './postgresql-session.ts';
 import { columnsSql, oids, resultColumn, tableColumn, typeName } from './postgresql-types.ts';
 
 const dialect: Dialect = {
@@ -15,7 +24,7 @@ const dialect: Dialect = {
   typeName,
   hasNegativeZero: true,
   values: 'OVERRIDING SYSTEM VALUE VALUES',
-  ignoreForeignKeys: 'SET session_replication_role = replica',
+  ignoreForeignKeys: 'session_replication_role = replica',
   onConflict,
   whereFirst: (table, condition) =>
     `WHERE (tableoid, ctid) = (SELECT tableoid, ctid FROM ${table} WHERE ${condition} LIMIT 1)`,
@@ -60,6 +69,7 @@ function fail(error: pg.DatabaseError): never {
   if (code === '23505' || code === '23P01') throw new UniqueError(text);
   if (code === '23503' || code === '23001') throw new ForeignKeyError(text);
   if (code === '23502') throw new NullError(text, error.column);
+  if (code === '42501') throw new PrivilegeError(text);
   throw refusal.test(code) && !targetFault.test(routine) ? new DataError(text) : new ConnectError(text);
 }
 
@@ -85,22 +95,27 @@ export async function openPostgresql(
 ): Promise<Database> {
   const parsers = new Map<number, (text: string) => unknown>([[oids.bytes, parseBytes]]);
   const getTypeParser = (oid: number) => parsers.get(oid) ?? String;
-  const client = await connect(login, signal, { types: { getTypeParser } as pg.CustomTypesConfig });
-  const query = (text: string, values: readonly unknown[] = []) =>
-    client.query({ text, values: [...values], rowMode: 'array' }).catch(fail);
+  const client = await connect(login, signal, {}, []);
+  const session = new StatelessSession(client, { getTypeParser } as pg.CustomTypesConfig);
+  const query = (text: string, values?: readonly unknown[]) => session.query(text, values).catch(fail);
   const { moneyScale, timeZone } = await readDefaults(client).catch(fail);
   // The locale of the session has two decimal places.
   if (moneyScale !== 2) {
-    await query('RESET lc_monetary');
+    session.beginWith('SET LOCAL lc_monetary TO DEFAULT');
     const amount = (text: string): string => String(parseMoney(text, moneyScale));
     parsers.set(moneyOid, amount).set(moneyArrayOid, (text) => mapArrayText(text, amount));
   }
-  if (searchPath) await query("SELECT set_config('search_path', $1, false)", [searchPath]);
+  if (searchPath) session.beginWith(`SELECT set_config('search_path', ${client.escapeLiteral(searchPath)}, true)`);
   const select: Database['select'] = async (sql, values) => (await query(sql, values)).rows;
   return {
     dialect,
     constraints: constraintsOf(dialect, select),
     timeZone,
+    set(setting) {
+      session.beginWith(`SET LOCAL ${setting}`);
+      // A missing privilege is reported here, and not as the failure of another statement.
+      return query('SELECT 1');
+    },
     describe: async (sql) => (await query(sql)).fields.map(resultColumn),
     run: async (sql, values) => (await query(sql, values)).rowCount ?? 0,
     select,
@@ -115,7 +130,8 @@ export async function openPostgresql(
       await query('COMMIT');
     },
     async columns(table) {
-      const { rows } = await query(columnsSql, [quoteTable(dialect, table)]);
+      // Each batch runs this query, and a parameter would cost two more round trips.
+      const { rows } = await query(columnsSql(client.escapeLiteral(quoteTable(dialect, table))));
       return rows.map((row) => tableColumn(row, moneyScale));
     },
     publicationOfNewTables: (schema) => publicationOfNewTables(select, schema),

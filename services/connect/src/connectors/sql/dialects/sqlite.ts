@@ -47,7 +47,7 @@ const dialect: Dialect = {
   hasNegativeZero: false,
   hasDynamicTypes: true,
   values: 'VALUES',
-  ignoreForeignKeys: 'PRAGMA foreign_keys = OFF',
+  ignoreForeignKeys: 'foreign_keys = OFF',
   onConflict,
   whereFirst: (table, condition) => `WHERE _rowid_ = (SELECT _rowid_ FROM ${table} WHERE ${condition} LIMIT 1)`,
   identical: ({ name }, mark) => `${quoted(name, '"')} = ${mark} COLLATE BINARY`,
@@ -107,6 +107,7 @@ export async function openSqlite(path: string, readOnly: boolean): Promise<Datab
   return {
     dialect,
     constraints: constraintsOf(dialect, select),
+    set: (setting) => select(`PRAGMA ${setting}`),
     run: (sql, values) => attempt(() => Number(prepare(sql).run(...bound(values)).changes)),
     select,
     async *stream(sql, values, batchRows) {

@@ -2,6 +2,7 @@ import { DataError, RetriableError } from '../../../api/errors.ts';
 import { CopyError, FencedError } from '../../../api/keyed-sink.ts';
 import {
   type Alteration,
+  DefinitionError,
   findColumn,
   haveSameNames,
   primaryKeyOf,
@@ -137,30 +138,20 @@ export class Migrations implements TableGuard {
     if ([...altered, ...change.optional].some(({ isCustom }) => isCustom))
       throw new CopyError(`${need}, which would discard other attributes of a column`, steps);
 
-    let failure = await this.#attempt(row, statements);
-    if (failure instanceof DataError && isRepairing) {
-      await this.#staleRows.restart(origin, copy, erasure);
-      failure = await this.#attempt(row, statements);
-    }
+    let failure = await refusalOf(
+      writers.exclusively(origin, async () => {
+        for (const sql of statements) await session.database.run(sql);
+      }),
+    );
+    // If the old values were not the cause, the second failure rolls the erasure back. MySQL commits before a change of
+    // a table, but it checks the definition before the values.
+    if (failure instanceof DataError && !(failure instanceof DefinitionError) && isRepairing)
+      failure = await refusalOf(this.#staleRows.restart(origin, copy, [erasure, ...statements]));
     if (failure !== undefined) throw new CopyError(`${need}: ${failure.message}`, steps);
     log.info({ sql: statements.join('; ') }, 'changed a table');
     if (isRepairing) await this.#staleRows.restart(origin, copy);
     applied.add(String(statements));
     throw new FencedError([origin]);
-  }
-
-  /** Returns the error if the database refuses a statement. */
-  async #attempt({ record }: Row, statements: readonly string[]): Promise<Error | undefined> {
-    const { session, writers } = this.#scope;
-    try {
-      await writers.exclusively(record.origin, async () => {
-        for (const sql of statements) await session.database.run(sql);
-      });
-      return undefined;
-    } catch (error) {
-      if (error instanceof RetriableError || error instanceof FencedError) throw error;
-      return error as Error;
-    }
   }
 
   #describe({ typed, key }: Alteration): string {
@@ -178,6 +169,16 @@ export class Migrations implements TableGuard {
       message: `the column ${name} of ${table.name} has the type ${declared}, but receives values of the type ${type}`,
       steps: config['auto.evolve'] ? [] : [evolveStep],
     });
+  }
+}
+
+/** Returns the error if the database refuses a statement. */
+async function refusalOf(work: Promise<void>): Promise<Error | undefined> {
+  try {
+    return void (await work);
+  } catch (error) {
+    if (error instanceof RetriableError || error instanceof FencedError || error instanceof CopyError) throw error;
+    return error as Error;
   }
 }
 
@@ -211,7 +212,9 @@ function alterationOf(
     hasNewKey || (haveSameNames(row.keys, primaryKeyOf(columns)) && cells.some((cell) => row.keys.includes(cell)));
   return {
     typed: [...cells, ...missing].map((cell) => wanted.get(cell)!),
-    optional: hasNewKey ? primaryKeyOf(columns).filter(({ name }) => !findColumn(row.keys, name)) : [],
+    optional: hasNewKey
+      ? primaryKeyOf(columns).filter(({ name, isRowId }) => !isRowId && !findColumn(row.keys, name))
+      : [],
     key: altersKey ? row.keys.map((cell) => wanted.get(cell)!) : undefined,
   };
 }

@@ -43,9 +43,9 @@ export class Session {
   async #connected<T>(work: () => Promise<T>): Promise<T> {
     const isNew = this.#database === undefined;
     this.#database ??= await openDatabase(this.#config, 'write', this.#signal);
-    const { run, dialect } = this.#database;
+    const { set, dialect } = this.#database;
     try {
-      if (isNew && !this.#config['foreign.key.checks']) await run(dialect.ignoreForeignKeys);
+      if (isNew && !this.#config['foreign.key.checks']) await set(dialect.ignoreForeignKeys);
       return await work();
     } catch (error) {
       if (!(error instanceof FencedError || error instanceof CopyError)) await this.close();
@@ -58,8 +58,8 @@ export class Session {
     const { run, select, close, dialect } = this.database;
     const locks = lockIds.length > 0 ? dialect.locks?.(lockIds) : undefined;
     const { begin, after } = dialect.transaction(this.#config['transaction.idle.timeout.ms']);
-    for (const sql of begin) await run(sql);
     try {
+      for (const sql of begin) await run(sql);
       if (locks && String(await select(locks.take)) !== '1')
         throw new RetriableError('the previous task of a partition has not ended its transaction');
       const result = await work();

@@ -3,7 +3,7 @@ import type { TopicPartition } from '@naru/client';
 import { RetriableError } from '../../../api/errors.ts';
 import { CopyError, FencedError } from '../../../api/keyed-sink.ts';
 import type { Repair } from '../../../api/repairs.ts';
-import { type Database, quoteTable, type TableName } from '../database.ts';
+import { type Database, PrivilegeError, quoteTable, type TableColumn, type TableName } from '../database.ts';
 import { type Copies, type Copy, type CopyScope, tableOf } from './copies.ts';
 import { idOf } from './internal-table.ts';
 import type { Row } from './rows.ts';
@@ -36,26 +36,32 @@ export class StaleRows {
     await this.#begin(
       origin,
       copy,
-      row.keys.map(({ name }) => name),
+      row.keys.map(({ column }) => column!),
     );
     return this.seenTableOf(row);
   }
 
   /** Deletes the rows that the running repair has not written so far. */
   async sweep(own: TopicPartition, table: TableName): Promise<void> {
-    const { session, writers } = this.#scope;
+    const { session, writers, host } = this.#scope;
     const { dialect, run, select, columns } = session.database;
     const copy = await this.#copies.load(own.topic, table);
     if (copy.seen_table === '' || copy.begun_repair < this.#repairIdOf(copy)) return;
     const [target, seen] = [table, this.#named(copy.seen_table)].map((name) => quoteTable(dialect, name));
-    const keys = (await columns(this.#named(copy.seen_table))).map(({ name }) => dialect.quote(name));
+    // A primary key only numbers the rows of this table. The server may have added it to one that 0.5.0 has created.
+    const keys = (await columns(this.#named(copy.seen_table))).flatMap((one) =>
+      one.isKey ? [] : dialect.quote(one.name),
+    );
     const same = keys.map((key) => `${seen}.${key} = ${target}.${key}`).join(' AND ');
     const stale = `FROM ${target} WHERE NOT EXISTS (SELECT 1 FROM ${seen} WHERE ${same})`;
-    const deletes = (await hasRows(session.database, table)) && !(await this.#isShared(copy));
+    const deletes =
+      (await hasRows(session.database, table)) &&
+      !(await host.lacksRecords?.(own.topic)) &&
+      !(await this.#isShared(copy));
     const hasLostKeys = async (): Promise<boolean> =>
       copy.seen_table.endsWith(unlogged) &&
       (await select(`SELECT 1 FROM ${seen} WHERE ${keys[0]} IS NULL`)).length === 0;
-    if (await hasLostKeys()) {
+    if (keys.length === 0 || (await hasLostKeys())) {
       await this.restart(own, copy);
       throw new FencedError([own]);
     }
@@ -70,10 +76,10 @@ export class StaleRows {
     await this.#drop(copy.seen_table);
   }
 
-  /** Starts the running repair again. `erasure` is a statement that discards what the repair will write again. */
-  async restart(own: TopicPartition, copy: Copy, erasure?: string): Promise<void> {
+  /** Starts the running repair again. The statements of `erasure` discard what the repair will write again. */
+  async restart(own: TopicPartition, copy: Copy, erasure: readonly string[] = []): Promise<void> {
     const { session, writers } = this.#scope;
-    if (erasure !== undefined) {
+    if (erasure.length > 0) {
       if (await this.#isShared(copy))
         throw new CopyError(`the rows of ${copy.table_name} do not fit its new key or types`, [ownTable]);
       await this.#checkReferences(copy);
@@ -81,7 +87,7 @@ export class StaleRows {
     await writers.exclusively(own, async () => {
       await writers.rewind(own);
       await this.#copies.forgetRepair(own.topic);
-      if (erasure !== undefined) await session.database.run(erasure);
+      for (const sql of erasure) await session.database.run(sql);
     });
   }
 
@@ -95,8 +101,8 @@ export class StaleRows {
     for (const copy of copies) {
       if (copy.begun_repair >= id) await this.sweep(own, tableOf(copy));
       // The only table of a topic has received nothing if its source is empty. One of several may be an archive.
-      else if (copies.length === 1) await this.#begin(own, copy, []);
-      else isComplete = false;
+      else if (copies.length > 1) isComplete = false;
+      else if (!(await host.lacksRecords?.(own.topic))) await this.#begin(own, copy, []);
     }
     if (!isComplete)
       await host.warn(own.topic, {
@@ -109,7 +115,7 @@ export class StaleRows {
   }
 
   /** Without a key, or without the privilege to create a table, all rows are deleted at once. */
-  async #begin(own: TopicPartition, copy: Copy, keys: readonly string[]): Promise<void> {
+  async #begin(own: TopicPartition, copy: Copy, keys: readonly TableColumn[]): Promise<void> {
     const { session, writers } = this.#scope;
     const table = quoteTable(session.database.dialect, tableOf(copy));
     const mayBeStale = (await hasRows(session.database, tableOf(copy))) && !(await this.#isShared(copy));
@@ -129,23 +135,33 @@ export class StaleRows {
     await this.#drop(copy.seen_table);
   }
 
-  async #createSeenTable(table: string, keys: readonly string[]): Promise<string> {
+  async #createSeenTable(table: string, keys: readonly TableColumn[]): Promise<string> {
     const { dialect, run, publicationOfNewTables } = this.#scope.session.database;
     const isUnlogged = (await publicationOfNewTables?.(this.#scope.schema)) !== undefined;
     const name = `naru_connect_seen_${idOf(randomUUID())}${isUnlogged ? unlogged : ''}`;
-    const [seen, columns] = [quoteTable(dialect, this.#named(name)), keys.map(dialect.quote)];
+    const [seen, columns] = [quoteTable(dialect, this.#named(name)), keys.map((key) => dialect.quote(key.name))];
     try {
-      await run(
-        isUnlogged
-          ? `CREATE UNLOGGED TABLE ${seen} AS SELECT ${columns} FROM (SELECT) one LEFT JOIN ${table} copy ON false`
-          : `CREATE TABLE ${seen} AS SELECT ${columns} FROM ${table} WHERE 1 = 0`,
-      );
-      await run(`CREATE INDEX ${name}_key ON ${seen} (${columns})`);
+      if (dialect.tableOfKeys) await run(`CREATE TABLE ${seen} ${dialect.tableOfKeys(keys)}`);
+      else {
+        await run(
+          isUnlogged
+            ? `CREATE UNLOGGED TABLE ${seen} AS SELECT ${columns} FROM (SELECT) one LEFT JOIN ${table} copy ON false`
+            : `CREATE TABLE ${seen} AS SELECT ${columns} FROM ${table} WHERE 1 = 0`,
+        );
+        await run(`CREATE INDEX ${name}_key ON ${seen} (${columns})`);
+      }
       return name;
     } catch (err) {
       await this.#drop(name);
       if (err instanceof RetriableError) throw err;
-      this.#scope.log.warn({ err, table }, 'the repair cannot collect its keys, so it starts by emptying the table');
+      if (!(err instanceof PrivilegeError))
+        throw new CopyError(`the repair cannot create a table for the keys of ${table}: ${(err as Error).message}`, [
+          { kind: 'manual', text: 'Let the database accept new tables whose names begin with naru_connect_seen_.' },
+        ]);
+      this.#scope.log.warn(
+        { err, table },
+        'the role may not create tables, so the repair starts by emptying the table',
+      );
       return '';
     }
   }

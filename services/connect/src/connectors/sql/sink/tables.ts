@@ -174,7 +174,7 @@ export class Tables {
 
   /** Places each cell in its column, or returns the statement that must run first. */
   #place(table: string, columns: readonly TableColumn[], row: Row, all: readonly Cell[]): string | undefined {
-    const { quote, typeName, keyTypeNames } = this.#database.dialect;
+    const { quote, typeName, keyTypeNames, rowId } = this.#database.dialect;
     const { keys } = row;
     const define = (cell: Cell): string => {
       const inKey = keyTypeNames?.(keys.map(({ encoding }) => encoding!.type))[keys.indexOf(cell)];
@@ -183,8 +183,9 @@ export class Tables {
     if (columns.length === 0) {
       // A null without a schema has no type, so its column is added with its first value.
       const typed = all.filter(({ encoding }) => encoding !== undefined);
-      const key = keys.length === 0 ? '' : `, PRIMARY KEY (${keys.map(({ name }) => quote(name))})`;
-      return typed.length === 0 ? undefined : `CREATE TABLE ${table} (${typed.map(define).join(', ')}${key})`;
+      const key = keys.length === 0 ? rowId : `PRIMARY KEY (${keys.map(({ name }) => quote(name))})`;
+      const parts = [...typed.map(define), ...(key ? [key] : [])];
+      return typed.length === 0 ? undefined : `CREATE TABLE ${table} (${parts.join(', ')})`;
     }
     const scope = { zone: this.#scope.zone, isEvent: row.isEvent };
     // A record that is refused must not change the table, so all cells are checked.
