@@ -60,7 +60,12 @@ function matchColumns(
   for (const column of source.columns.filter((one) => !keys.includes(one))) {
     if (excluded.includes(column)) findings.remark(`--exclude-columns leaves out the column ${column.name}`);
     else if (findColumn(target.columns, column.name) !== undefined) columns.push(column);
-    else findings.difference(`the copy has no column ${column.name}`);
+    else {
+      findings.difference(`the copy has no column ${column.name}`);
+      findings.remark(
+        `if ${column.name} is new, a sink with auto.evolve adds it with the next insert, update or repair`,
+      );
+    }
   }
   for (const { name } of target.columns) {
     if (findColumn(source.columns, name) === undefined) findings.remark(`only the copy has the column ${name}`);

@@ -7,6 +7,7 @@ import { isTableOfSink } from '../sql/own-tables.ts';
 import { type Definition, fullName, type Named, readDefinitions } from './catalog.ts';
 import { connect } from './client.ts';
 import { readDefaults } from './defaults.ts';
+import { checkPooler } from './pooler.ts';
 import { type Config, loginOf, nameFilter, settings } from './settings.ts';
 
 /** What the snapshot and the stream of one task share. */
@@ -59,6 +60,7 @@ export const isRefusal = (error: unknown): error is pg.DatabaseError =>
 
 export async function openCapture(context: SourceContext<Config>): Promise<Capture> {
   const { config, signal, log, clock } = context;
+  await checkPooler(loginOf(config), signal);
   const catalog = await connect(loginOf(config), signal, { query_timeout: queryTimeoutMs });
   const release = Number((await catalog.query('SHOW server_version_num')).rows[0].server_version_num);
   const version = Math.floor(release / 10_000);
