@@ -14,7 +14,7 @@ export const faultyNodeMutants: readonly Mutant[] = [
     guard: 'row 78',
     test: 'tests/simulation/storage/removal.test.ts',
     file: 'services/broker/src/replication/checked-clock.ts',
-    line: 'return hasJumped ? Math.max(ownMs, latestMs) : latestMs;',
+    line: 'return this.hasJumped ? Math.max(ownMs, latestMs) : latestMs;',
     wrong: 'return ownMs;',
   },
   {

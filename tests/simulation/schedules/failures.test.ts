@@ -152,3 +152,22 @@ test('refused records are reported and can be sent again, and a recreated topic 
       0, 0, 0,
     ]);
   }));
+
+test.each([-dayMs, -20_000])('a delay is not shortened while one of only two clocks is wrong by %i ms', (offsetMs) =>
+  withSchedules({}, async ({ cluster, producer, values, pause, nowMs }) => {
+    await producer.schedule({ topic, value: 'cancelled' }, { id: 'c', delayMs: dayMs });
+    cluster.crashBroker(1);
+    cluster.node('b1').setWallOffset(offsetMs);
+    cluster.restartLater(1);
+    expect(await producer.cancelScheduled(topic, 'c')).toBe(true);
+    const dueMs = nowMs() + 30_000;
+    const scheduled = producer.schedule({ topic, value: 'v' }, { delayMs: 30_000 });
+    await pause(3_000);
+    cluster.node('b1').setWallOffset(0);
+    await scheduled;
+    await pause(dueMs - nowMs() - 100);
+    expect(await values()).toEqual([]);
+    await pause(10_000);
+    expect(await values()).toEqual(['v']);
+  }),
+);

@@ -63,6 +63,15 @@ export class CheckedClock implements Clock {
     },
   };
 
+  /** The steady time, or the later median if that may be right. Undefined if the clocks have never agreed. */
+  steadyAtLatestMs(): number | undefined {
+    const steadyMs = this.steady.wallMs();
+    if (this.#offsets === undefined) return steadyMs;
+    if (this.#certainOffsetMs === undefined) return undefined;
+    const latestMs = Math.floor(this.#offsets.latestMs + this.host.monotonicMs());
+    return latestMs - steadyMs < skewMsMax ? Math.max(steadyMs, latestMs) : steadyMs;
+  }
+
   get hostOffsetMs(): number {
     return this.host.wallMs() - this.host.monotonicMs();
   }

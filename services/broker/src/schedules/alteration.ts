@@ -61,8 +61,8 @@ export class Alteration {
     if (before !== undefined && before.sequence > sequence)
       return refuse('INVALID_REQUEST', 'The request is outdated.');
     const repeated = before?.sequence === sequence ? before : undefined;
-    const timeMs = repeated?.timeMs ?? this.#shard.context.time.startMs();
-    if (timeMs === undefined) return retry('No other node has confirmed the clock of the coordinator yet.');
+    const timeMs = repeated?.timeMs ?? this.#timeMs();
+    if (timeMs === undefined) return retry('No other node confirms the clock of the coordinator. Check their clocks.');
     const changes = await this.#prepare(timeMs);
     // Nothing waits between this check and the appends.
     const table = this.#table;
@@ -77,6 +77,15 @@ export class Alteration {
       const wasWaiting = outcomes[index] === outcome.found;
       return { errorCode: errorCodes[error], errorMessage: message, wasWaiting, dueMs: value?.dueMs ?? 0 };
     });
+  }
+
+  /** Cancellations and records for a fixed time need not wait for the clocks to agree. */
+  #timeMs(): number | undefined {
+    const { time, clock } = this.#shard.context;
+    const isRelative = this.#request.changes.some(
+      ({ schedule, sendNow }) => sendNow || (schedule?.delayMs ?? schedule?.recurrence) !== undefined,
+    );
+    return isRelative ? time.startMs() : Math.floor(clock.wallMs());
   }
 
   async #prepare(timeMs: number): Promise<Change[]> {

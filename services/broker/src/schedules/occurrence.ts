@@ -21,8 +21,8 @@ export interface Circumstances {
   readonly nowMs: number;
   readonly config: LogConfig;
   readonly mayWrite: (owner: Owner) => boolean;
-  /** The repeating records of the previous delivery, and the time at which the topic received it. */
-  readonly previous: { readonly ids: ReadonlySet<string>; readonly appendedMs: number } | undefined;
+  /** The repeating records of the previous delivery, and the time of the attempt that appended it. */
+  readonly previous: { readonly ids: ReadonlySet<string>; readonly sentMs: number } | undefined;
 }
 
 export function occurrenceOf(entry: Entry, stored: Schedule | undefined, circumstances: Circumstances): Occurrence {
@@ -30,7 +30,7 @@ export function occurrenceOf(entry: Entry, stored: Schedule | undefined, circums
   if (stored === undefined) return { entry, failure: 'The stored record was damaged.', rest: null };
   const isRegular = stored.recurrence !== undefined && stored.regularMs === undefined;
   // A delivery that has waited for its topic stands for all occurrences during that wait.
-  const coveredMs = previous?.ids.has(entry.id) ? previous.appendedMs : 0;
+  const coveredMs = previous?.ids.has(entry.id) ? previous.sentMs : 0;
   const isCovered = isRegular && stored.dueMs <= coveredMs;
   let rest: Schedule | null = null;
   let failure: string | undefined;

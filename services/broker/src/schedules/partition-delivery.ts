@@ -185,12 +185,13 @@ export class PartitionDelivery {
     const leaderId = this.#leaderId;
     if (leaderId === noLeader) return 'it has no leader';
     const request = { topicId: target.topicId, partition, batch };
+    const sentMs = time.reachedMs();
     const { errorCode, isDuplicate } = await (leaderId === brokerId
       ? appendDelivery(this.#context, request)
       : peers.call(leaderId, peerMethods.deliverScheduled, request, callTimeoutMs));
     if (errorCode !== errorCodes.NONE) return `its leader responds with ${kafkaError(errorCode).name}`;
     if (!isDuplicate && clock.monotonicMs() - this.#takenMs > promptMs) {
-      this.#previous = { ids: new Set(repeatingIds), appendedMs: time.reachedMs() };
+      this.#previous = { ids: new Set(repeatingIds), sentMs };
     }
     if (!shard.append([{ kind: 'delivery', target, name: String(partition), value: null }])) return notStored;
     counts.delivered += count;

@@ -24,10 +24,11 @@ export class ScheduleClock {
     return Math.abs(steadyMs - confirmedMs) < latencyMsMax && this.#witnesses.isOneHost ? steadyMs : confirmedMs;
   }
 
-  /** The time from which a delay counts. Undefined from a jump of the host's clock until the next comparison. */
+  /** The time from which a delay counts. Undefined until the clocks agree, and from a jump to the next comparison. */
   startMs(): number | undefined {
     const { clock } = this.#witnesses;
     const reachedMs = this.reachedMs();
-    return reachedMs === 0 || clock.hasJumped ? undefined : Math.max(reachedMs, Math.ceil(clock.steady.wallMs()));
+    const latestMs = reachedMs === 0 || clock.hasJumped ? undefined : clock.steadyAtLatestMs();
+    return latestMs && Math.max(reachedMs, Math.ceil(latestMs));
   }
 }

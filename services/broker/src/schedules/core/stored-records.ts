@@ -62,7 +62,7 @@ export const scheduleRecords: RecordCodec<ScheduleRecord> = {
     const second = key.indexOf(slash, first + 1);
     if (second < 0) throw malformed(kind, 'its key has no topic');
     // Each part is decoded separately, because a slice of a string would keep the whole key in memory.
-    const target = { topic: key.toString('latin1', 2, first), topicId: key.toString('latin1', first + 1, second) };
+    const target = { topic: key.toString('utf8', 2, first), topicId: key.toString('utf8', first + 1, second) };
     const name = key.toString('utf8', second + 1);
     const record = { kind, target, name, value: value && decodeValue(kind, value) } as ScheduleRecord;
     if (!isComplete(record)) throw malformed(kind, 'a field is missing or invalid');
