@@ -92,6 +92,12 @@ export const invariants: Readonly<Record<string, string>> = {
   Q6: 'no write of share state with an outdated epoch or sequence number is applied',
   Q7: 'below the limits, a waiting member receives any available record, and the lag reaches zero after the faults have healed',
   Q8: 'a rejected or exhausted record remains a dead job until it is deleted, evicted or retried on request, and a confirmed retry has returned it to the queue',
+  // Scheduled records.
+  D1: 'a confirmed scheduled record is delivered, unless a later call reports that it has replaced or cancelled it',
+  D2: 'no scheduled record is in its topic before its time, even if one host has a wrong clock',
+  D3: 'no scheduled record or occurrence is appended twice',
+  D4: 'a record that was reported as refused, replaced or cancelled is not delivered, and any other has the reported due time',
+  D5: 'declarations do not shift a repeating record, and an occurrence is omitted only while an earlier one is late',
   // Backup and tiered storage.
   B1: 'every committed record within retention is on every member of the ISR, or in the committed restore point with the end of its transaction',
   B2: 'the objects of a retained point exist, and equal the committed log apart from compaction; they list the same aborted transactions as a scan',

@@ -11,8 +11,9 @@ const checkers: Readonly<Record<string, readonly string[]>> = {
     'tests/simulation/swarm',
     'tests/simulation/queues',
     'tests/simulation/backup',
+    'tests/harness/schedules',
   ],
-  chaos: ['tests/chaos/checker', 'tests/chaos/run'],
+  chaos: ['tests/chaos/checker', 'tests/chaos/run', 'tests/harness/schedules'],
   raft: ['packages/raft/testing'],
 };
 
@@ -23,7 +24,7 @@ function reportedBy(root: string, folders: readonly string[]): ReadonlySet<strin
     const directory = join(root, folder);
     for (const file of readdirSync(directory).filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts'))) {
       const text = readFileSync(join(directory, file), 'utf8');
-      for (const [, name] of text.matchAll(/'([LRCGZSTAQB]\d+)'/g)) names.add(name as string);
+      for (const [, name] of text.matchAll(/'([LRCGZSTAQBD]\d+)'/g)) names.add(name as string);
       for (const [, name] of text.matchAll(/#violate\(\s*'(\w+)'/g)) names.add(name as string);
     }
   }

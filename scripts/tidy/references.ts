@@ -87,7 +87,7 @@ function namedSection(before: string, after: string): string | undefined {
 }
 
 /** The letters of the invariants, and X, which is not defined anywhere. */
-const label = /(?<![\w./=+[])[LRCGZSTAQBX][1-9]\d?(?![\w/=+])/g;
+const label = /(?<![\w./=+[])[LRCGZSTAQBDX][1-9]\d?(?![\w/=+])/g;
 /** Product names that look like labels. */
 const otherNames = ['S3'];
 

@@ -1,8 +1,12 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'vitest';
+import { createClientRuntime } from '@naru/runtime/node';
+import { SeededRandom } from '@naru/runtime/simulated';
+import { expect, test } from 'vitest';
 import { DeployedCluster, patiently } from '../harness/aged/cluster.ts';
 import { age, checkAged } from '../harness/aged/state.ts';
+import { checkSchedules } from '../harness/schedules/checker.ts';
+import { remindersTopic, ScheduleWorkload } from '../harness/schedules/workload.ts';
 import { Application } from './application.ts';
 
 const size = Number(process.env.NARU_AGED_SIZE ?? 0.1);
@@ -20,6 +24,10 @@ test('an aged cluster loses nothing in a crash, a rolling restart and the loss o
     await cluster.start();
     await age(cluster, size);
     await application.start();
+    await cluster.createTopics([remindersTopic.name], remindersTopic.partitions);
+    const reminders = new ScheduleWorkload(cluster.client, createClientRuntime());
+    const arrivals = reminders.read();
+    reminders.start(new SeededRandom('aged'), 3);
 
     // The crash comes first, because a clean stop writes snapshots that shorten the next recovery.
     await cluster.stop('SIGKILL');
@@ -41,5 +49,7 @@ test('an aged cluster loses nothing in a crash, a rolling restart and the loss o
     await cluster.client.admin().electLeaders('preferred', undefined, patiently).orThrow();
     await check('its return with an empty disk');
     await application.checkFromStart();
+    await reminders.finish();
+    expect(checkSchedules(reminders.calls, await arrivals).slice(0, 3)).toEqual([]);
   });
 }, 3_600_000);

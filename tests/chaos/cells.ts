@@ -101,6 +101,15 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'reassign',
   ],
   'queue-backlog': ['kill-leader'],
+  schedules: [
+    'kill-any',
+    'kill-all-brokers',
+    'pause-leader',
+    'cut-acks-to-clients',
+    'rolling-restart',
+    'power-loss-total',
+    'clock-jump-leader',
+  ],
   kafkajs: ['none', 'kill-leader', 'kill-everything', 'cut-leader', 'pause-leader', 'rolling-restart', 'kill-any'],
   java: ['none', 'kill-leader', 'kill-everything', 'cut-leader', 'pause-leader', 'rolling-restart', 'kill-any'],
 };

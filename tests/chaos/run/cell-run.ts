@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { keepLogs } from '../../harness/logs.ts';
+import { remindersTopic } from '../../harness/schedules/workload.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import type { Mutant } from '../../simulation/mutants/mutant.ts';
 import type { Cell } from '../cells.ts';
@@ -98,6 +99,7 @@ export class CellRun {
   #transactions: TransactionalClients | undefined;
   #streams: StreamsApplication | undefined;
   #queue: QueueWorkers | undefined;
+  #reminders: Agent | undefined;
   #backup: CellBackup | undefined;
   #closed: Promise<void> | undefined;
 
@@ -128,7 +130,7 @@ export class CellRun {
       await this.#finishTransactions(window.toMs);
       await traffic.request({ command: 'stop-producers' });
       window.fullIsrMs = await full;
-      await Promise.all([this.#streams?.finish(), this.#queue?.finish()]);
+      await this.#finishApplications();
       await this.#finalRead(traffic);
       // A complete ISR may still shrink. While all links stall, no write is possible and no ISR shrinks. After the
       // links recover, TCP may take seconds to retransmit on some of them, and a leader then finds that those followers
@@ -185,6 +187,7 @@ export class CellRun {
       await this.#transactions?.close();
       await this.#streams?.close();
       await this.#queue?.close();
+      await this.#reminders?.close();
       await this.#backup?.close();
       await this.#traffic?.close();
       await this.#cluster?.close();
@@ -254,6 +257,7 @@ export class CellRun {
 
   /** The topic whose leaders and replicas the fault aims at. */
   get #faultTopic(): string {
+    if (this.#options.cell.workload.hasSchedules) return remindersTopic.name;
     return this.#options.cell.workload.queue ? jobTopics.plain : topic;
   }
 
@@ -294,6 +298,7 @@ export class CellRun {
     await this.#startTransactions(cluster);
     await this.#startStreams(cluster);
     await this.#startQueue(cluster);
+    await this.#startReminders(cluster);
   }
 
   async #startMembers({ bootstrapServers: servers }: ChaosCluster): Promise<void> {
@@ -331,6 +336,24 @@ export class CellRun {
     const brokersWriteDeadLetters = this.#options.seed % 2 === 1;
     this.#queue = new QueueWorkers({ cluster, shape, partitions, brokersWriteDeadLetters, dice: this.#dice, note });
     await this.#queue.start();
+  }
+
+  async #startReminders({ bootstrapServers: servers }: ChaosCluster): Promise<void> {
+    const { cell, network, directory, seed } = this.#options;
+    if (!cell.workload.hasSchedules) return;
+    this.#reminders = new Agent({
+      script: new URL('../workload/reminders-process.ts', import.meta.url),
+      commandPrefix: network.commandPrefix(client),
+      errorFile: join(directory, 'reminders.txt'),
+      onMessage: (violations) => this.#violations.push(...(violations as Violation[])),
+      onStarted: (pid) => network.started(client, pid),
+    });
+    await this.#reminders.request({ command: 'start', servers, seed });
+  }
+
+  async #finishApplications(): Promise<void> {
+    await Promise.all([this.#streams?.finish(), this.#queue?.finish()]);
+    await this.#reminders?.request({ command: 'finish' });
   }
 
   async #finishTransactions(healedMs: number): Promise<void> {

@@ -28,6 +28,8 @@ export interface Workload {
   readonly hasStreams: boolean;
   /** The workers of a share group process separate topics. Faults then aim at the plain one of those. */
   readonly queue?: QueueShape;
+  /** An application schedules, replaces and cancels records of a separate topic, at which faults then aim. */
+  readonly hasSchedules?: true;
   /**
    * The milliseconds beyond the session timeout for which the client may stall writes, until its request times out and
    * it finds the new leader.
@@ -183,6 +185,15 @@ export const workloads = {
     partitions: 1,
     // Faster jobs would leave a restarting broker too little CPU time on two cores.
     queue: { workers: 32, concurrency: 40, jobMs: 1_000, backlog: 100_000 },
+  },
+  schedules: {
+    ...steady,
+    name: 'schedules',
+    doc: 'single and repeating scheduled records, which are replaced and cancelled as they become due',
+    producers: 1,
+    consumers: 0,
+    recordsPerSecond: 100,
+    hasSchedules: true,
   },
   kafkajs: {
     ...steady,

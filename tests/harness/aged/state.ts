@@ -117,6 +117,31 @@ const deadJobs: Kind = {
   check: async (cluster, size) => assert.deepEqual(await listDead(cluster, size), deadOffsets(size)),
 };
 
+const scheduledAt = (id: string): number => Date.UTC(2100, 0) + 1_000 * numberIn(id);
+
+/** Every second record is cancelled, and leaves a tombstone. */
+const scheduled: Kind = {
+  name: 'scheduled records',
+  async create(cluster, size) {
+    await cluster.createTopics(['scheduled'], 3);
+    await using producer = cluster.client.producer({ deliveryTimeoutMs: patienceMs });
+    for (const ids of chunks(namesOf('reminder', 200_000 * size), 2_000)) {
+      await Promise.all(
+        ids.map((id) => producer.schedule({ topic: 'scheduled', value: id }, { id, at: scheduledAt(id) })),
+      );
+      await Promise.all(ids.map((id) => numberIn(id) % 2 === 1 && producer.cancelScheduled('scheduled', id)));
+    }
+  },
+  async check({ client }, size) {
+    const ids = namesOf('reminder', 200_000 * size).filter((id) => numberIn(id) % 2 === 0);
+    const found = await client.admin().listScheduled('scheduled', { ...patiently, limit: ids.length + 1 });
+    assert.deepEqual(
+      found.map(({ id, value, dueAt }) => `${id} ${value} ${dueAt}`),
+      ids.map((id) => `${id} ${id} ${scheduledAt(id)}`),
+    );
+  },
+};
+
 /** Retention passes every fourth group. */
 function offsetsOf(group: number, size: number): Offsets {
   const offset = 1 + (group % 9);
@@ -201,7 +226,17 @@ const tiered: Kind[] =
   process.env.NARU_AGED_TIERED === '0' ? [] : [{ name: 'tiered partitions', create: createTiered, check: checkTiered }];
 
 /** In the order of their creation. */
-const kinds: readonly Kind[] = [producers, segments, deadJobs, acls, transactionalIds, topics, groups, ...tiered];
+const kinds: readonly Kind[] = [
+  producers,
+  segments,
+  deadJobs,
+  scheduled,
+  acls,
+  transactionalIds,
+  topics,
+  groups,
+  ...tiered,
+];
 
 /** Fills a new cluster. A `size` of 1 stands for a year. */
 export async function age(cluster: DeployedCluster, size: number): Promise<void> {

@@ -9,6 +9,7 @@ import { ReplicaChecker } from '../checkers/replica.ts';
 import { compareReplicas } from '../checkers/replicas-equal.ts';
 import type { CheckedPoint } from '../checkers/restore-points.ts';
 import { Truth } from '../checkers/truth.ts';
+import { Reminders } from '../schedules/reminders.ts';
 import { FaultAtlas } from '../swarm/fault-atlas.ts';
 import { pick } from '../swarm/parameters.ts';
 import type { RunLog } from '../swarm/run-log.ts';
@@ -28,6 +29,7 @@ const outageMs = 120_000;
  */
 export class RestoredRun {
   readonly world: World;
+  readonly reminders: Reminders | undefined;
   readonly #lost: Backup;
   readonly #runLog: RunLog;
   readonly #random: SeededRandom;
@@ -54,15 +56,17 @@ export class RestoredRun {
     this.#backup = new Backup(this.world, this.#truth, runLog, client);
     this.#backup.checker.isSuspended = true;
     this.#applications = new RestoredApplications(this.#backup, this.#truth, client, count);
+    this.reminders = parameters.hasReminders && new Reminders(this.world, this.#truth);
     this.#attachCheckers();
   }
 
   /** Returns the backup of the restored cluster. */
-  async play(): Promise<Backup> {
+  async play(lostReminders: Reminders | undefined): Promise<Backup> {
     const { world } = this;
     const point = this.#choosePoint();
     this.#runLog.write('FAULT', `the cluster is lost, and is restored from ${point.name}`);
     this.#replay(point);
+    this.reminders?.workload.calls.push(...(lostReminders?.callsAt(point.partitions) ?? []));
     await world.sim.complete(
       installPoint(world.node('c1').runtime, world.coordinatorConfig(1), point.round, world.brokerIds),
     );
@@ -71,6 +75,7 @@ export class RestoredRun {
     this.#applications.restored();
     if (this.#random.chance(0.6)) await this.#interrupt();
     await world.sim.runUntil(() => world.brokers.size === world.brokerIds.length);
+    if (this.reminders !== undefined) await this.reminders.check();
     await this.#checkReplicas();
     this.#checkTopics(point);
     await this.#applications.check();

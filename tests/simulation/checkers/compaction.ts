@@ -14,7 +14,12 @@ interface Written {
 }
 
 /** The compacted topics of a run. */
-export const compactedTopics: ReadonlySet<string> = new Set(['table', '__consumer_offsets', '__transaction_state']);
+export const compactedTopics: ReadonlySet<string> = new Set([
+  'table',
+  '__consumer_offsets',
+  '__transaction_state',
+  '__naru_schedules',
+]);
 
 /**
  * Checks L9, and L1, L2, L4 and L5 as far as they apply to a compacted log. The records that a cleaner keeps are

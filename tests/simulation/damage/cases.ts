@@ -10,7 +10,7 @@ export const roles = ['broker', 'coordinator', 'host', 'store'] as const;
  * `alone`: only the victim is killed. `stopped`, `killed`: the whole cluster. `lagging`: the whole cluster is killed
  * after node 3 of the victim's role has missed the last changes, so that only the victim and node 2 have them.
  * `powerless`: like `lagging`, but all unsynced writes are lost, so that the brokers depend on their journals.
- * `working`: like `lagging`, with a share group whose workers have crashed among their jobs.
+ * `working`: like `lagging`, with scheduled records, and a share group whose workers have crashed among their jobs.
  */
 export const outages = ['alone', 'stopped', 'killed', 'lagging', 'powerless', 'working'] as const;
 /** Whether the victim restarts before or after the other nodes. */

@@ -1,3 +1,4 @@
+import type { Call } from '../../harness/schedules/checker.ts';
 import { Violation } from '../swarm/violation.ts';
 import type { PartitionName } from './machines.ts';
 
@@ -32,6 +33,7 @@ export interface Ledger {
   readonly groupOffsets: Map<string, number>;
   producerId: number;
   queue?: QueueLedger;
+  scheduled?: Call[];
 }
 
 /** The value of all records in transactions that are aborted, either immediately or after the outage. */

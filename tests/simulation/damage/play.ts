@@ -18,6 +18,7 @@ import type { Ledger } from './ledger.ts';
 import { brokerHosts, coordinatorHosts, hosts, Machines, type SavedDisks } from './machines.ts';
 import { createQueue, workAndCrash } from './queue.ts';
 import { playRollback, prepareRollbacks, type Rollbacks } from './rollback.ts';
+import { scheduleSome } from './schedules.ts';
 import { playStoreCase, storeCases } from './store-cases.ts';
 import { prepareStore, type StorePast } from './store-history.ts';
 import { checkNothingIsGone, verify } from './verify.ts';
@@ -231,6 +232,7 @@ async function runIntoOutage(machines: Machines, past: Past, situation: Situatio
   if (outage === 'working') {
     ledger.queue = await createQueue(machines);
     await workAndCrash(machines, ledger.queue, 'naru');
+    ledger.scheduled = await scheduleSome(machines);
     older = machines.save();
   }
   if (outage === 'lagging' || outage === 'powerless' || outage === 'working') {
@@ -239,6 +241,7 @@ async function runIntoOutage(machines: Machines, past: Past, situation: Situatio
   }
   await writeLastChanges(machines, ledger);
   if (ledger.queue !== undefined) await workAndCrash(machines, ledger.queue, 'kafka');
+  if (ledger.scheduled !== undefined) await scheduleSome(machines, ledger.scheduled);
   if (outage === 'stopped') await machines.stopAll();
   else machines.kill(outage === 'alone' ? [victim] : hosts);
   if (outage === 'powerless') for (const host of hosts) machines.node(host).losePower({ unsynced: 'lost' });

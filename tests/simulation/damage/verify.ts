@@ -8,6 +8,7 @@ import { lead, leadQuorum, transactionalProducer, victimId } from './history.ts'
 import { checkRecords, type Ledger, type PartitionLedger, type Written } from './ledger.ts';
 import { ids, type Machines, type PartitionName } from './machines.ts';
 import { checkQueue } from './queue.ts';
+import { checkScheduled } from './schedules.ts';
 import { consumed, Writes } from './writes.ts';
 
 /** A broker detects some damage only when it reads. It then resigns as leader and is elected again. */
@@ -29,6 +30,7 @@ export async function verify(machines: Machines, ledger: Ledger, role: Case['rol
     await lead(machines, ledByOthers, victimId);
   }
   await checkWrites(machines, ledger);
+  await checkScheduled(machines, ledger);
   await checkQueue(machines, ledger);
   for (const id of role === 'host' ? [2, 3] : []) {
     await checkReads(machines, ledger);

@@ -12,7 +12,7 @@ import {
 } from '../../harness/command-line.ts';
 import { backupSeedsBase } from '../backup/parameters.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
-import { drawParameters } from '../swarm/parameters.ts';
+import { drawParameters, reminderSeedsBase } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import { limitMsOf, TaskQueue } from '../sweep/task-queue.ts';
 import { playInAnotherProcess, playInWorkers, type SeedTask } from '../sweep/workers.ts';
@@ -64,7 +64,9 @@ function* seedsFor(
   options: Options,
 ): Generator<number, undefined> {
   const { seeds } = options;
-  const from = options.from + ([backupSeedsBase, queueSeedsBase].find((base) => (known?.seed ?? 0) > base) ?? 0);
+  const from =
+    options.from +
+    ([reminderSeedsBase, backupSeedsBase, queueSeedsBase].find((base) => (known?.seed ?? 0) > base) ?? 0);
   const isFresh = options.isFresh || known === undefined;
   if (!isFresh) yield known.seed;
   const all = Array.from({ length: seeds }, (_, index) => from + index);

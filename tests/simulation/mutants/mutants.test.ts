@@ -12,7 +12,7 @@ describe('mutants', () => {
   test('there are at least 20, each with the invariant and a seed that detect it, or with a test file', () => {
     expect(mutants.length).toBeGreaterThanOrEqual(20);
     expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
-    for (const { guard, test } of mutants) expect(guard).toMatch(test === undefined ? /[LRCZGSTQB]\d/ : /\w/);
+    for (const { guard, test } of mutants) expect(guard).toMatch(test === undefined ? /[LRCZGSTQBD]\d/ : /\w/);
     expect(mutants.filter(({ known, test }) => known === undefined && test === undefined)).toEqual([]);
   });
 });

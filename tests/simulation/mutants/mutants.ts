@@ -12,6 +12,7 @@ import type { Mutant } from './mutant.ts';
 import { readMutants } from './read-mutants.ts';
 import { requestMutants } from './request-mutants.ts';
 import { resourceMutants } from './resource-mutants.ts';
+import { scheduleMutants } from './schedule-mutants.ts';
 import { scrubMutants } from './scrub-mutants.ts';
 import { shareMutants } from './share-mutants.ts';
 import { stagedMutants } from './staged-mutants.ts';
@@ -410,6 +411,7 @@ export const mutants: readonly Mutant[] = [
   ...resourceMutants,
   ...electionMutants,
   ...shareMutants,
+  ...scheduleMutants,
   ...workerMutants,
   ...backupMutants,
 ];

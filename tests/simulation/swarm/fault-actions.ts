@@ -14,7 +14,15 @@ import {
   running,
   type Scene,
 } from './scene.ts';
-import type { AmbushKind, BackupKind, FaultKind, HostKind, OperationKind, QueueKind } from './schedule.ts';
+import type {
+  AmbushKind,
+  BackupKind,
+  FaultKind,
+  HostKind,
+  OperationKind,
+  QueueKind,
+  ReminderKind,
+} from './schedule.ts';
 import { damageSmallFile } from './small-files.ts';
 import { coordinatorPort, idOf, type World } from './world.ts';
 
@@ -135,7 +143,7 @@ const calls: readonly (DiskCall | undefined)[] = [
   'batch',
 ];
 
-type PlainKind = Exclude<FaultKind, AmbushKind | HostKind | BackupKind | OperationKind | QueueKind>;
+type PlainKind = Exclude<FaultKind, AmbushKind | HostKind | BackupKind | OperationKind | QueueKind | ReminderKind>;
 
 export const actions: Readonly<Record<PlainKind, Action>> = {
   clog: (scene) => {

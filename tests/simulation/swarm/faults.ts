@@ -2,6 +2,7 @@ import type { Backup } from '../backup/backup.ts';
 import { backupFaults } from '../backup/faults.ts';
 import { queueFaults } from '../queues/faults.ts';
 import type { Queue } from '../queues/queue.ts';
+import { reminderFaults } from '../schedules/faults.ts';
 import { ambushes } from './ambushes.ts';
 import { actions } from './fault-actions.ts';
 import { FaultAtlas } from './fault-atlas.ts';
@@ -20,7 +21,15 @@ import type { World } from './world.ts';
 /** The interval between the disk copies from which older files are restored. */
 const backupMs = 3_000;
 
-const allActions = { ...actions, ...ambushes, ...operations, ...queueFaults, ...hostFaults, ...backupFaults };
+const allActions = {
+  ...actions,
+  ...ambushes,
+  ...operations,
+  ...queueFaults,
+  ...hostFaults,
+  ...backupFaults,
+  ...reminderFaults,
+};
 
 /** Injects the faults of a schedule. */
 export class FaultScript {

@@ -7,6 +7,7 @@ import {
   drawBackupFaults,
   drawHostFaults,
   drawQueueFaults,
+  drawReminderFaults,
   drawSchedule,
   type Fault,
   type LastingKind,
@@ -102,6 +103,8 @@ export interface Parameters {
   readonly transactions: TransactionParameters | undefined;
   readonly queue?: QueueParameters;
   readonly backup?: BackupParameters;
+  /** Whether a client schedules records. */
+  readonly hasReminders?: true;
   readonly brokerSettings: Readonly<Record<string, string | number | boolean>>;
   readonly coordinatorSettings: Readonly<Record<string, string | number | boolean>>;
   readonly networkDelay: Delay;
@@ -122,7 +125,11 @@ export interface Parameters {
  */
 export type RunsWithTransactions = 'all' | 'some';
 
+/** Seeds above this number have scheduled records. */
+export const reminderSeedsBase = 4_000_000_000;
+
 export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'): Parameters {
+  if (seed > reminderSeedsBase) return drawClusterWithReminders(seed);
   if (seed > backupSeedsBase) return drawClusterWithBackup(seed);
   const cluster = seed > queueSeedsBase ? withQueue(drawCluster(seed, 'some')) : drawCluster(seed, runs);
   return runs === 'all' && layoutSeeds.has(seed % 32) ? withLayout(cluster) : cluster;
@@ -151,6 +158,31 @@ function drawClusterWithBackup(seed: number): Parameters {
     brokerSettings: { ...cluster.brokerSettings, 'log.retention.check.interval.ms': between(500, 2_000, random) },
     faultsMs,
     faults: [...kept, ...drawBackupFaults(random, kept.length, faultsMs)].sort((a, b) => a.atMs - b.atMs),
+    lastingFault: undefined,
+  };
+}
+
+/** A third of these runs have a backup. Only one host has a wrong clock, because the majority defines the time. */
+function drawClusterWithReminders(seed: number): Parameters {
+  const random = new SeededRandom(`reminders ${seed}`);
+  const plain = drawCluster(seed, 'some');
+  const cluster = seed % 3 === 1 ? drawClusterWithBackup(seed) : random.chance(0.5) ? withLayout(plain) : plain;
+  const faultsMs = Math.min(cluster.faultsMs, 12_000);
+  const keptShare = pick([0.3, 0.6, 1], random);
+  const kept = cluster.faults
+    .filter(({ kind, atMs }) => kind !== 'clock-jump' && atMs < faultsMs && random.chance(keptShare))
+    .map((fault, id) => ({ ...fault, id }));
+  return {
+    ...cluster,
+    hasReminders: true,
+    producers: cluster.producers.slice(0, 1).map((each) => ({ ...each, meanIntervalMs: 100, burst: 5 })),
+    consumers: 0,
+    group: undefined,
+    transactions: undefined,
+    hasAccess: false,
+    wallDriftMax: 0,
+    faultsMs,
+    faults: [...kept, ...drawReminderFaults(random, kept.length, faultsMs)].sort((a, b) => a.atMs - b.atMs),
     lastingFault: undefined,
   };
 }

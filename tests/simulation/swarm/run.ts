@@ -1,5 +1,6 @@
 import type { Consumer } from '@naru/client';
 import type { Simulation } from '@naru/runtime/simulated';
+import { remindersTopic } from '../../harness/schedules/workload.ts';
 import { Backup, type BackupCounts } from '../backup/backup.ts';
 import { purgedTopic } from '../backup/parameters.ts';
 import { RestoredRun } from '../backup/restored-run.ts';
@@ -22,6 +23,7 @@ import { TransactionalRecords } from '../checkers/transactional-records.ts';
 import { type Replica, Truth } from '../checkers/truth.ts';
 import { lettersTopic } from '../queues/parameters.ts';
 import { Queue } from '../queues/queue.ts';
+import { Reminders } from '../schedules/reminders.ts';
 import { AccessRace } from './access-race.ts';
 import { Churn } from './churn.ts';
 import { Copiers } from './copiers.ts';
@@ -77,6 +79,8 @@ export interface RunReport {
   readonly queue?: ShareCounts;
   /** Only in a run with a backup. */
   readonly backup?: BackupCounts;
+  /** The scheduled records that were delivered, in a run that has them. */
+  readonly reminders?: number;
   readonly faults: Readonly<Record<string, number>>;
   /** Virtual milliseconds from the end of the faults until every ISR is complete. */
   readonly recoveredMs: number;
@@ -145,6 +149,7 @@ class Run {
   readonly #copiers: Copiers | undefined;
   readonly #queue: Queue | undefined;
   readonly #backup: Backup | undefined;
+  readonly #reminders: Reminders | undefined;
   readonly #staleReader: StaleReader;
   readonly #script: FaultScript;
   /** Coordinators that stay down until the end. */
@@ -179,6 +184,7 @@ class Run {
     const resizing = new Resizing(this.world, operator, runLog);
     this.#queue = parameters.queue && new Queue(this.world, this.#truth, runLog, operator, parameters.queue);
     this.#backup = parameters.backup && new Backup(this.world, this.#truth, runLog, operator);
+    this.#reminders = parameters.hasReminders && new Reminders(this.world, this.#truth);
     const actors = { admin: this.#churn, placement: this.#placement, resizing, group: this.#group, queue: this.#queue };
     this.#script = new FaultScript(this.world, runLog, { ...actors, backup: this.#backup });
     this.#replicas = new ReplicaChecker(this.world, this.#truth, this.#script.atlas);
@@ -224,6 +230,7 @@ class Run {
     const { faults, faultsMs, brokers } = this.#parameters;
     this.world.startAll();
     await sim.runUntil(() => this.world.brokers.size === brokers);
+    if (this.#reminders !== undefined) await sim.complete(this.#reminders.start());
     if (this.#backup !== undefined) await sim.complete(this.#backup.enable());
     await sim.complete(this.#workload.createTopics());
     this.#backup?.start();
@@ -231,7 +238,7 @@ class Run {
     this.#workload.start();
     this.#group?.start();
     if (this.#parameters.hasTable) this.#table.start();
-    if (this.#queue === undefined && this.#backup === undefined) this.#registers.start();
+    if ((this.#queue ?? this.#backup ?? this.#reminders) === undefined) this.#registers.start();
     this.#staleReader.start();
     this.#access?.start();
     this.#copiers?.start();
@@ -242,6 +249,7 @@ class Run {
     await sim.runFor(faultsMs);
     await this.#recover();
     await this.#queue?.drain();
+    if (this.#reminders !== undefined) await this.#reminders.check();
     await this.#readEverything();
     if (this.#backup !== undefined) await this.#backup.settle();
     await checkProgress({ sim, brokers: () => this.world.brokers.values() });
@@ -256,8 +264,9 @@ class Run {
   async #restore(): Promise<void> {
     let lost = this.#backup;
     for (let count = 1; lost !== undefined && count <= lost.parameters.restores; count++) {
+      const reminders = this.#restored?.reminders ?? this.#reminders;
       this.#restored = new RestoredRun(lost, count, this.#runLog);
-      lost = await this.#restored.play();
+      lost = await this.#restored.play(reminders);
       this.world.sim.trace(this.sim.traceHash);
     }
   }
@@ -373,7 +382,7 @@ class Run {
   *#partitions(): Iterable<{ readonly topic: string; readonly partition: number }> {
     yield* this.#workload.partitions;
     if (this.world.control.stateOf(copiesTopic, 0) !== undefined) yield* this.#copiers?.partitions ?? [];
-    for (const topic of [guardedTopic, lettersTopic, purgedTopic, ...compactedTopics]) {
+    for (const topic of [guardedTopic, lettersTopic, purgedTopic, remindersTopic.name, ...compactedTopics]) {
       for (let partition = 0; this.world.control.stateOf(topic, partition) !== undefined; partition++) {
         yield { topic, partition };
       }
@@ -576,6 +585,7 @@ class Run {
       transactions: this.#copiers?.counts.commits ?? 0,
       ...(this.#queue && { queue: this.#queue.checker.counts }),
       ...(this.#backup && { backup: this.#backup.counts }),
+      ...(this.#reminders && { reminders: this.#reminders.arrivals.length }),
       faults: Object.fromEntries(this.#script.counts),
       recoveredMs: this.#recoveredMs,
     };

@@ -79,6 +79,10 @@ export const operationKinds = [
 ] as const;
 export type OperationKind = (typeof operationKinds)[number];
 
+/** Faults of scheduled records (`schedules/faults.ts`). */
+export const reminderKinds = ['interrupt-delivery', 'skew-clock'] as const;
+export type ReminderKind = (typeof reminderKinds)[number];
+
 /** Faults of a share group (`queues/faults.ts`). */
 export const queueKinds = [
   'crash-worker',
@@ -129,6 +133,7 @@ export type FaultKind =
   | (typeof fileKinds)[number]
   | OperationKind
   | QueueKind
+  | ReminderKind
   | BackupKind
   | HostKind
   | AmbushKind;
@@ -335,4 +340,13 @@ function draw(weights: ReadonlyMap<FaultKind, number>, random: SeededRandom): Fa
     if (left < 0) return kind;
   }
   return 'crash-broker';
+}
+
+export function drawReminderFaults(random: SeededRandom, firstId: number, durationMs: number): readonly Fault[] {
+  return ([...reminderKinds, ...reminderKinds, 'interrupt-delivery', 'host-clock'] as const).map((kind, index) => ({
+    id: firstId + index,
+    kind,
+    atMs: random.nextInt(durationMs),
+    durationMs: 1 + random.nextInt(kind === 'interrupt-delivery' ? 1_500 : 6_000),
+  }));
 }

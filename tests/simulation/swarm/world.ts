@@ -2,6 +2,7 @@ import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
 import { type Coordinator, type CoordinatorConfig, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { type Runtime, withDescriptorBudget } from '@naru/runtime';
 import { createSimulation, type Delay, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
+import { remindersTopic } from '../../harness/schedules/workload.ts';
 import { Control } from '../checkers/control.ts';
 import { copiesTopic } from '../checkers/copies.ts';
 import { HostSpaces, hostOfNode, type Layout, layouts, onHost, rackSetting } from '../layouts.ts';
@@ -29,7 +30,13 @@ export const dataDirectories = ['/data', '/data2'] as const;
 export const probesTopic = 'probes';
 
 /** Topics with `min.insync.replicas=2` in every run. */
-const alwaysReplicated: ReadonlySet<string> = new Set([copiesTopic, probesTopic, '__transaction_state']);
+const alwaysReplicated: ReadonlySet<string> = new Set([
+  copiesTopic,
+  probesTopic,
+  '__transaction_state',
+  '__naru_schedules',
+  remindersTopic.name,
+]);
 
 /** Is notified when processes start and exit. */
 export interface ProcessObserver {

@@ -2,7 +2,7 @@ import { backupCounts } from '../backup/backup.ts';
 import { backupSeedsBase } from '../backup/parameters.ts';
 import { shareCounts } from '../checkers/shares.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
-import type { RunsWithTransactions } from '../swarm/parameters.ts';
+import { type RunsWithTransactions, reminderSeedsBase } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import {
   addedKinds,
@@ -16,6 +16,7 @@ import {
   latestKinds,
   operationKinds,
   queueKinds,
+  reminderKinds,
 } from '../swarm/schedule.ts';
 
 /** A run with less than this proves nothing. */
@@ -42,6 +43,7 @@ const mustHappenToo = ['epochs', 'protocolChanges', 'denied', 'transactions'] as
 const allAmbushesMin = 300;
 
 export function isVacuous(report: RunReport): boolean {
+  if (report.reminders !== undefined) return report.reminders < least.acked / 5 || faultsOf(report) === 0;
   if (report.backup !== undefined) return report.acked < least.acked / 2 || faultsOf(report) === 0;
   if (report.queue !== undefined) return report.queue.accepted < least.acked || faultsOf(report) < least.faults / 2;
   return report.acked < least.acked || report.elections < least.elections || faultsOf(report) < least.faults;
@@ -72,14 +74,16 @@ export function vacuityOf(
   const tolerated = seeds.length < sweepMin ? Math.max(0, seeds.length - 1) : vacuousShareMax * seeds.length;
   if (vacuous.length > tolerated)
     return `${vacuous.length} of ${seeds.length} runs proved nothing: ${vacuous.join(' ')}`;
-  const backupRuns = seeds.filter((seed) => seed > backupSeedsBase).length;
-  const queueRuns = seeds.filter((seed) => seed > queueSeedsBase).length - backupRuns;
-  const otherRuns = seeds.length - queueRuns - backupRuns;
+  const reminderRuns = seeds.filter((seed) => seed > reminderSeedsBase).length;
+  const backupRuns = seeds.filter((seed) => seed > backupSeedsBase).length - reminderRuns;
+  const queueRuns = seeds.filter((seed) => seed > queueSeedsBase).length - backupRuns - reminderRuns;
+  const otherRuns = seeds.length - queueRuns - backupRuns - reminderRuns;
   const outcomesOfJobs = shareCounts.filter((name) => name !== 'bystanders').map((name) => `jobs ${name}`);
   const allFaults = [...faultKinds, ...addedKinds, ...lateKinds, ...latestKinds, ...fileKinds, ...lastingKinds];
   const missing = [
     ...(queueRuns < sweepMin ? [] : [...outcomesOfJobs, ...queueKinds]),
     ...(backupRuns < sweepMin ? [] : [...backupCounts, ...backupKinds]),
+    ...(reminderRuns < sweepMin ? [] : reminderKinds),
     ...(otherRuns < sweepMin ? [] : mustHappen),
     ...(otherRuns < allFaultsMin ? [] : [...mustHappenToo, ...allFaults]),
     ...(otherRuns < allFaultsMin || runs === 'some' ? [] : hostKinds),
@@ -120,6 +124,7 @@ export class Summary {
       `groups          ${this.#sum((r) => r.generations)} generations, ${this.#sum((r) => r.epochs)} epochs of server-assigned groups, ${this.#sum((r) => r.protocolChanges)} protocol changes, ${this.#sum((r) => r.commits)} offsets committed; ${this.#sum((r) => r.cleaned)} records removed by compaction`,
       `share groups    ${this.#queueSeeds} seeds: ${shareCounts.map((name) => `${this.#sum((r) => r.queue?.[name] ?? 0)} ${name}`).join(', ')}`,
       `backups         ${this.#sum((r) => (r.backup ? 1 : 0))} seeds: ${backupCounts.map((name) => `${this.#sum((r) => r.backup?.[name] ?? 0)} ${name}`).join(', ')}`,
+      `schedules       ${this.#sum((r) => r.reminders ?? 0)} records delivered`,
       `full ISR after  median ${this.#median((r) => r.recoveredMs)} ms, at most ${Math.max(...this.#reports.map((r) => Math.round(r.recoveredMs)))} ms after the end of the faults`,
       `faults          median ${this.#median(faultsOf)} a seed: ${byCount.join(', ')}`,
     ];
