@@ -2,6 +2,7 @@
  * `npm run bench`: starts its own clusters, prints each figure beside its references, and ends with a summary of the
  * figures that have an aim. bench/README.md describes the benchmarks and the flags.
  */
+
 import { writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { type ParseArgsOptionsConfig, parseArgs } from 'node:util';
@@ -37,6 +38,7 @@ import { benchRepairMemory } from './workloads/repair-memory.ts';
 import { benchRequests } from './workloads/requests.ts';
 import { benchRestart } from './workloads/restart.ts';
 import { benchScaling } from './workloads/scaling.ts';
+import { benchSchedules } from './workloads/schedules.ts';
 import { benchScrub } from './workloads/scrub.ts';
 import { benchMemory, benchSdk } from './workloads/sdk.ts';
 import { benchServer } from './workloads/server.ts';
@@ -136,6 +138,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'transactions-beside-kafka': benchTransactionsBesideKafka,
   'share-consumers': () => benchShareConsumers(loadOptions),
   bullmq: () => benchBesideBullMq(loadOptions),
+  schedules: () => benchSchedules(loadOptions),
   workers: () => benchWorkers(loadOptions),
   'dead-jobs': () => benchDeadJobs(loadOptions),
   'backlog-memory': () => benchBacklogMemory(loadOptions),

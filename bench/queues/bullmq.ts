@@ -5,8 +5,21 @@ import { npmPackages } from '../../tests/harness/installed.ts';
 import { Meter, type Reading } from './meter.ts';
 import { payload } from './sdk-jobs.ts';
 
+export interface DelayedJob {
+  readonly dueMs: number;
+  readonly text: string;
+}
+
+/** A server's queues of jobs that run later. */
+export interface DelayedQueues {
+  readonly pid: number;
+  add(queue: string, jobs: readonly DelayedJob[]): Promise<unknown>;
+  listen(queue: string, concurrency: number, handle: (job: DelayedJob) => void): { close(): Promise<void> };
+}
+
 export interface BullMq extends AsyncDisposable {
   readonly versions: string;
+  readonly delayed: DelayedQueues;
   /** Fills a new queue, and measures a worker in this process until Redis has confirmed the last job. */
   work(jobs: number, concurrency: number): Promise<Reading>;
 }
@@ -24,6 +37,18 @@ export async function startBullMq(): Promise<BullMq> {
   const connection = { host, port, password };
   return {
     versions: `BullMQ ${require('bullmq/package.json').version} on Redis ${redisVersion}`,
+    delayed: {
+      pid: redis.pid as number,
+      async add(name, jobs) {
+        const [queue, timestamp] = [new Queue(name, { connection }), Date.now()];
+        const optionsOf = ({ dueMs }: DelayedJob) => ({ timestamp, delay: dueMs - timestamp, removeOnComplete: true });
+        await queue
+          .addBulk(jobs.map((data) => ({ name: 'job', data, opts: optionsOf(data) })))
+          .finally(() => queue.close());
+      },
+      listen: (name, concurrency, handle) =>
+        new Worker(name, async ({ data }: { data: DelayedJob }) => handle(data), { connection, concurrency }),
+    },
     async work(jobs, concurrency) {
       await using stack = new AsyncDisposableStack();
       const queue = stack.adopt(new Queue(randomUUID().slice(0, 8), { connection }), (each) => each.close());
