@@ -333,4 +333,11 @@ export const differences: readonly Difference[] = [
       { probe: 'scripts', key: 'kafka: last timestamp of a producer', before: 'from a clock', after: 'from the log' },
     ],
   },
+  {
+    since: '0.6.0',
+    kind: 'corrected result',
+    summary: 'An admin call that cannot apply `validateOnly` throws a `TypeError` instead of making the change.',
+    wrongBecause: 'Every release documents the option as changing nothing.',
+    claims: ['naru', 'kafka'].map((protocol) => ({ probe: 'scripts', key: `${protocol}: a topic outlasts a deletion with validateOnly`, before: false, after: true })),
+  },
 ];

@@ -25,6 +25,7 @@ it.each([
   const task = await capture(name, { 'database.port': port });
   const passesReplication = Number(/PgBouncer 1\.(\d+)/.exec(pooler.output)?.[1]) >= 23;
   if (passesReplication && setting.includes('session')) return expect(await summary(name, 1)).toBe('r1');
+  if (passesReplication) return stage.until(() => stage.worker.logs().includes(`:${port} is a connection pooler`));
   expect(await stage.failureOf(task)).toContain(`:${port} is a connection pooler that ${problem}`);
   expect(await leftovers()).toEqual(before);
 });

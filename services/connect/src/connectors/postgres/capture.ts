@@ -60,7 +60,8 @@ export const isRefusal = (error: unknown): error is pg.DatabaseError =>
 
 export async function openCapture(context: SourceContext<Config>): Promise<Capture> {
   const { config, signal, log, clock } = context;
-  await checkPooler(loginOf(config), signal);
+  const pooled = await checkPooler(loginOf(config), signal);
+  if (pooled !== undefined) log.warn({}, pooled);
   const catalog = await connect(loginOf(config), signal, { query_timeout: queryTimeoutMs });
   const release = Number((await catalog.query('SHOW server_version_num')).rows[0].server_version_num);
   const version = Math.floor(release / 10_000);
