@@ -109,11 +109,18 @@ const release: readonly Stage[] = [
   },
   {
     name: 'applications',
-    command: 'NARU_POSTGRES_VERSIONS=15 npm run test:slow -- several-instances properties/distributed schedul capture-locks sql-gaps',
+    command:
+      'NARU_POSTGRES_VERSIONS=15 npm run test:slow -- several-instances properties/distributed schedul capture-locks sql-gaps',
     minutesMax: 25,
     programs: ['chromium', 'kcat', 'pg_ctlcluster'],
   },
-  { name: 'hosted-databases', command: 'npm run test:connect -- pooler sql-deletions', minutesMax: 10, programs: connectServers, runs: 'paired' },
+  {
+    name: 'hosted-databases',
+    command: 'npm run test:connect -- pooler sql-deletions',
+    minutesMax: 10,
+    programs: connectServers,
+    runs: 'paired',
+  },
   {
     name: 'aged',
     // A tenth of the aged cluster, and one case from each of the other two files.

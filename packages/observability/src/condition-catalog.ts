@@ -422,7 +422,8 @@ const catalog = {
     of: ['broker'],
     severity: 'warning',
     why: 'In the last 24 hours, scheduled records were refused when they were due, or their topic was deleted.',
-    remedy: 'Remove the cause. Then run `naru scheduled send --failed` and `naru scheduled clear-losses` for the topic. See docs/clients/scheduling.md.',
+    remedy:
+      'Remove the cause. Then run `naru scheduled send --failed` and `naru scheduled clear-losses` for the topic. See docs/clients/scheduling.md.',
     alerts: ['NaruScheduledLost'],
   },
   'jobs-discarded': {

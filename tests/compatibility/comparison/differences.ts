@@ -338,6 +338,11 @@ export const differences: readonly Difference[] = [
     kind: 'corrected result',
     summary: 'An admin call that cannot apply `validateOnly` throws a `TypeError` instead of making the change.',
     wrongBecause: 'Every release documents the option as changing nothing.',
-    claims: ['naru', 'kafka'].map((protocol) => ({ probe: 'scripts', key: `${protocol}: a topic outlasts a deletion with validateOnly`, before: false, after: true })),
+    claims: ['naru', 'kafka'].map((protocol) => ({
+      probe: 'scripts',
+      key: `${protocol}: a topic outlasts a deletion with validateOnly`,
+      before: 'false',
+      after: 'true',
+    })),
   },
 ];

@@ -7,6 +7,7 @@ import {
   peerMethods,
   quorumMethods,
   replicationMethods,
+  scheduleMethods,
   shareMethods,
 } from '@naru/rpc';
 import { decoded, type FuzzTarget } from '../target.ts';
@@ -23,6 +24,7 @@ const codecs = [
   replicationMethods,
   controllerMethods,
   peerMethods,
+  scheduleMethods,
   shareMethods,
 ].flatMap((methods) => Object.values(methods).flatMap(({ request, response }) => [request, response]));
 

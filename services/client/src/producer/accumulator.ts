@@ -1,5 +1,6 @@
 import type { Compression } from '@naru/record';
 import { assert } from '@naru/runtime';
+import type { InContext } from '../async-context.ts';
 import type { KafkaError } from '../errors.ts';
 import { partitionKey } from '../topic-partition.ts';
 import { Flights } from './flights.ts';
@@ -38,6 +39,7 @@ export interface AccumulatorSettings {
   readonly isTransactional: boolean;
   /** For diagnostics channels. */
   readonly clientId: string;
+  readonly inContext: InContext;
 }
 
 /** Events for the sender. They are called often, so their handlers must only schedule work. */
@@ -182,7 +184,7 @@ export class Accumulator {
 
   #openBatch(queue: PartitionQueue, recordBytes: number): ProducerBatch | undefined {
     const { batchBytes, bufferBytes, lingerMs, deliveryTimeoutMs } = this.#settings;
-    const { compression, compressionLevel, isTransactional, clientId } = this.#settings;
+    const { compression, compressionLevel, isTransactional, clientId, inContext } = this.#settings;
     const largest = Math.max(batchBytes, recordBytes + 64);
     // The successor of a full batch will probably fill up too, and would be copied whenever its buffer grows.
     const expectedBytes =
@@ -199,6 +201,7 @@ export class Accumulator {
       topic: queue.topic,
       partition: queue.partition,
       clientId,
+      inContext,
       compression,
       compressionLevel,
       isTransactional,

@@ -7,6 +7,7 @@ import {
   setProducer,
 } from '@naru/record';
 import { assert } from '@naru/runtime';
+import type { InContext } from '../async-context.ts';
 import { type BatchEndMessage, channels, type DiagnosedBatch } from '../diagnostics/channels.ts';
 import type { KafkaError } from '../errors.ts';
 import { type Numbering, numberedFrom } from './partition-sequence.ts';
@@ -22,6 +23,8 @@ export interface BatchSettings {
   readonly topic: string;
   readonly partition: number;
   readonly clientId: string;
+  /** Callbacks would otherwise see the context of the send that opened the connection. */
+  readonly inContext: InContext;
   readonly compression: Compression;
   readonly compressionLevel: number | undefined;
   readonly isTransactional: boolean;
@@ -168,11 +171,13 @@ export class ProducerBatch {
     const { topic, partition } = this.settings;
     const callbacks = this.#callbacks;
     const timestamps = this.#timestamps;
-    for (let i = 0; i < callbacks.length; i++) {
-      const offset = BigInt(baseOffset < 0 ? -1 : baseOffset + i);
-      const timestamp = logAppendTimeMs < 0 ? (timestamps[i] as number) : logAppendTimeMs;
-      callbacks[i]?.(null, new RecordMetadata(topic, partition, offset, timestamp));
-    }
+    this.settings.inContext(() => {
+      for (let i = 0; i < callbacks.length; i++) {
+        const offset = BigInt(baseOffset < 0 ? -1 : baseOffset + i);
+        const timestamp = logAppendTimeMs < 0 ? (timestamps[i] as number) : logAppendTimeMs;
+        callbacks[i]?.(null, new RecordMetadata(topic, partition, offset, timestamp));
+      }
+    });
     this.#forget();
   }
 
@@ -180,7 +185,9 @@ export class ProducerBatch {
     if (this.isSettled) return;
     this.isSettled = true;
     if (channels.batchEnd.hasSubscribers) this.#announceEnd({ outcome: 'failed', error });
-    for (const callback of this.#callbacks) callback?.(error, undefined);
+    this.settings.inContext(() => {
+      for (const callback of this.#callbacks) callback?.(error, undefined);
+    });
     this.#forget();
   }
 

@@ -1,6 +1,6 @@
 import { sleep } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
-import { callbackBinder } from '../async-context.ts';
+import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PartitionInfo } from '../cluster/metadata.ts';
 import { compressionLevel, type ProducerConfig } from '../config.ts';
@@ -57,8 +57,6 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   readonly #scheduler: RecordScheduler<K, V>;
   /** Undefined without a `transactional.id`. */
   readonly #transactions: Transactions | undefined;
-  /** A callback would otherwise run in the context of the send that opened the connection. */
-  readonly #inCallerContext: (callback: SendCallback) => SendCallback = callbackBinder();
   #closed: Promise<void> | undefined;
 
   /** @internal Created by `Client.producer`. */
@@ -82,6 +80,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
         isIdempotent: config['enable.idempotence'],
         isTransactional: config['transactional.id'] !== '',
         clientId: config['client.id'],
+        inContext: captureContext(),
       },
       {
         onReady: () => this.#sender.wake(),
@@ -141,7 +140,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   /** Sends a record and resolves when it is acknowledged as `acks` requires. `timeoutMs` limits the wait. */
   send(record: ProducerRecord<K, V>, options?: SendOptions): Promise<RecordMetadata>;
   send(record: ProducerRecord<K, V>, how?: SendCallback | SendOptions): boolean | Promise<RecordMetadata> {
-    if (typeof how === 'function') return this.#admission.offer(record, this.#inCallerContext(how));
+    if (typeof how === 'function') return this.#admission.offer(record, how);
     return this.#admission.send(record, how);
   }
 
@@ -223,7 +222,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     const open = await transactions.begin(true);
     const transaction = new Transaction<K, V>({
       timeoutMs: this.#config['transaction.timeout.ms'],
-      offer: (record, callback) => this.#admission.offer(record, this.#inCallerContext(callback), open),
+      offer: (record, callback) => this.#admission.offer(record, callback, open),
       send: (record, options) => this.#admission.send(record, options, open),
       sendMany: (records) => open.include(this.#sendMany(records, open)),
       sendOffsets: (offsets, group) => this.#sendOffsets('sendOffsets', offsets, group, open),

@@ -57,15 +57,14 @@ test('each ignored name gets one warning, and the record is sent', async () => {
   expect(cluster.log('t', 0).values).toEqual(['v', 'v']);
 });
 
-test('a callback runs in the context of its send', async () => {
-  const { cluster, producer } = await setUp();
+test('callbacks run in the context of their producer, and not in that of another send', async () => {
+  const { cluster } = await setUp();
   const storage = new AsyncLocalStorage<string>();
+  const producer = storage.run('creator', () => cluster.client().producer());
   const seen: unknown[] = [];
-  const callback = (): void => {
-    seen.push(storage.getStore());
-    storage.enterWith('leaked');
-  };
-  for (const request of ['a', 'a', 'b']) storage.run(request, () => producer.send(record, callback));
-  await cluster.run(producer.flush());
-  expect(seen).toEqual(['a', 'a', 'b']);
+  for (const request of ['a', 'b']) {
+    storage.run(request, () => producer.send(record, () => storage.enterWith(`leak ${seen.push(storage.getStore())}`)));
+    await cluster.run(producer.flush());
+  }
+  expect(seen).toEqual(['creator', 'creator']);
 });

@@ -40,7 +40,9 @@ export default async function observe(_: unknown, { root }: Code): Promise<objec
       described?.producers[0]?.lastActiveAt.getTime() === 1_000 ? 'from the log' : 'from a clock';
 
     await outcomeOf(admin.deleteTopics(['old'], { validateOnly: true }).orThrow());
-    observed[`${protocol}: a topic outlasts a deletion with validateOnly`] = (await admin.listTopics()).some(({ name }) => name === 'old');
+    observed[`${protocol}: a topic outlasts a deletion with validateOnly`] = (await admin.listTopics()).some(
+      ({ name }) => name === 'old',
+    );
 
     if (client.worker === undefined) continue;
     await client.producer().send({ topic: 'jobs', value: 'invalid' });

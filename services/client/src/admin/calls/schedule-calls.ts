@@ -114,7 +114,8 @@ async function scheduledTopics(cluster: Cluster, deadlineMs: number): Promise<Sc
       );
       return [...byName.values()].sort((a, b) => (a.topic < b.topic ? -1 : 1));
     }
-    const error = results.find((result) => result instanceof KafkaError);
+    // Once a broker has responded, the error of an earlier release must not suggest that nothing is scheduled.
+    const error = responses.length === 0 ? (results[0] as KafkaError | undefined) : undefined;
     const pauseMs = cluster.retryPauseMs(attempt);
     if (error?.retriable === false || cluster.nowMs() + pauseMs >= deadlineMs) {
       throw (
