@@ -179,6 +179,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/broker/src/schedules': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
     within: ['schedules', 'memory', 'state-topics', 'replication', 'controller/core', 'metadata', 'log', 'security'],
+    node: ['node:crypto'],
   },
   'services/broker/src/requests': {
     packages: ['runtime', 'rpc', 'record', 'config', 'observability', 'kafka-protocol', 'coordinator-client'],

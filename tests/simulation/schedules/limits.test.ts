@@ -54,14 +54,14 @@ test('calls and repeated occurrences keep to the quota, and delay no other clien
 test('a full memory refuses new records until others are cancelled', () =>
   withSchedules({ brokerConfig: { 'memory.budget.bytes': 1_000_000 } }, async ({ admin, producer, pause }) => {
     const put = (id: string) => producer.schedule({ topic, value: 'v' }, { id, ...hour });
-    const results = await Promise.allSettled(numbers(6_000).map(put));
+    const results = await Promise.allSettled(numbers(8_000).map(put));
     expect(results.at(-1)).toMatchObject({ reason: { name: 'ThrottlingQuotaExceededError', outcome: 'definite' } });
     const { length: waiting } = results.filter(({ status }) => status === 'fulfilled');
     expect(await admin.listScheduledTopics()).toMatchObject([{ waiting }]);
     expect(await put('0')).toMatchObject({ replaced: true });
     await admin.cancelScheduled(topic, numbers(2_000)).orThrow();
     await pause(1_000);
-    await Promise.all(numbers(1_000, 6_000).map(put));
+    await Promise.all(numbers(1_000, 8_000).map(put));
   }));
 
 test('the largest record can repeat, and is found after compaction and a restart', () =>

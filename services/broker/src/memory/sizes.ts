@@ -29,10 +29,11 @@ export const itemBytes = {
   assignment: 600,
   /** A partition of a share group on its leader. */
   sharePartition: 6_000,
-  /** On its coordinator, without its contents. */
-  scheduledRecord: 160,
+  /** On its coordinator, outside the heap. */
+  scheduledRecord: 110,
+  scheduleRule: 200,
   /** A partition for which records are scheduled. */
-  scheduleQueue: 1_000,
+  scheduleQueue: 5_000,
   /** The last request of a client for the scheduled records of one topic. */
   scheduleReceipt: 400,
   /** In the metadata, which every broker has. */

@@ -7,13 +7,11 @@ import type { TopicImage } from '../metadata/metadata-image.ts';
 import { deliveredRecord, refusalOf } from './core/delivered-record.ts';
 import { firstDueMs, invalid, ruleText } from './core/recurrence.ts';
 import { type Schedule, type ScheduleRecord, storedBytes, type Target } from './core/stored-records.ts';
-import { type Entry, entryBytes, receiptBytes, type Timetable } from './core/timetable.ts';
+import { entryBytes, receiptBytes, type Timetable } from './core/timetable.ts';
 import type { Owner } from './schedule-context.ts';
 import type { ScheduleShard } from './schedule-shard.ts';
 
 const idBytesMax = 255;
-/** A `Map` has room for about 16 million entries, and deleted ones count until it is rebuilt. */
-const entriesMax = 8_000_000;
 /** Records become due in any order, and a read of one record reads its whole batch. */
 const batchBytes = 16 * 1024;
 const outcome = { none: 0, absent: 1, found: 2 };
@@ -27,8 +25,9 @@ interface Change {
   readonly id: string;
   /** Null removes the record. */
   value: Schedule | null;
-  /** The record that the change sends, as it was read. */
-  readonly sent?: { readonly entry: Entry | undefined };
+  /** The offset of the record that the change sends, as it was read. */
+  readonly sent?: { readonly offset: number | undefined };
+  isFound?: boolean;
   refusal?: Refusal | undefined;
 }
 
@@ -66,10 +65,14 @@ export class Alteration {
     const changes = await this.#prepare(timeMs);
     // Nothing waits between this check and the appends.
     const table = this.#table;
-    const isOutdated = ({ id, sent }: Change): boolean => sent !== undefined && sent.entry !== table.entries.get(id);
+    const isOutdated = ({ id, sent }: Change): boolean =>
+      sent !== undefined && sent.offset !== table.index.get(id)?.offset;
     if (table.receipts.get(sender) !== before || changes.some(isOutdated)) return retry('The records have changed.');
     const outcomes = Uint8Array.from(changes, ({ index }) => repeated?.outcomes[index] ?? outcome.none);
-    for (const change of changes) this.#keepTiming(change);
+    for (const change of changes) {
+      change.isFound = table.index.get(change.id) !== undefined;
+      this.#keepTiming(change);
+    }
     const open = this.#admit(changes.filter(({ index, refusal }) => outcomes[index] === outcome.none && !refusal));
     if (!this.#append(open, outcomes, timeMs) || (await this.#shard.committed()) !== 'committed') return notStored;
     return changes.map(({ index, value, refusal }) => {
@@ -91,13 +94,13 @@ export class Alteration {
   async #prepare(timeMs: number): Promise<Change[]> {
     const { context } = this.#shard;
     const requested = this.#request.changes;
-    const entries = requested.map(({ id, sendNow }) => (sendNow ? this.#table.entries.get(id) : undefined));
+    const entries = requested.map(({ id, sendNow }) => (sendNow ? this.#table.index.get(id) : undefined));
     const contents = await this.#shard.read(entries.filter((entry) => entry !== undefined));
     const changes: Change[] = [];
     await longWorkOf(context).each(requested.entries(), ([index, { id, schedule, sendNow }]) => {
       const entry = entries[index];
-      const change: Change = { index, id, value: null, ...(sendNow && { sent: { entry } }) };
-      const stored = entry && contents.get(entry);
+      const change: Change = { index, id, value: null, ...(sendNow && { sent: { offset: entry?.offset } }) };
+      const stored = entry && contents.get(entry)?.stored;
       const made = stored ? this.#dueNow(stored) : schedule && this.#created(id, schedule, timeMs);
       if (entry && !stored) change.refusal = refuse('INVALID_RECORD', 'The stored record was damaged.');
       else if (made && 'error' in made) change.refusal = made;
@@ -136,23 +139,19 @@ export class Alteration {
   /** Charges the quota and the budget of memory. Changes of waiting records are never refused. */
   #admit(changes: readonly Change[]): readonly Change[] {
     const { memory, quotas } = this.#shard.context;
-    const { entries, receipts, topic } = this.#table;
+    const { receipts, topic } = this.#table;
     const sum = (bytesOf: (change: Change) => number): number => changes.reduce((all, one) => all + bytesOf(one), 0);
     quotas.produce.use(
       this.#owner,
       sum(({ id, value }) => (value ? storedBytes(this.#target, id, value) : id.length)),
     );
-    const added = sum(({ id, value }) => (value && !entries.has(id) ? entryBytes(id, !!value.recurrence) : 0));
+    const added = sum(({ id, value, isFound }) => (value && !isFound ? entryBytes(id, !!value.recurrence) : 0));
     const bytes = {
       'scheduled-records': added + (receipts.has(this.#request.sender) ? 0 : receiptBytes(changes.length)),
     };
-    const reason =
-      added > 0 && entries.size >= entriesMax
-        ? `A topic can have ${entriesMax} scheduled records. Cancel some, or use further topics.`
-        : memory.admit(this.#owner, { resource: topic, bytes });
+    const reason = memory.admit(this.#owner, { resource: topic, bytes });
     if (reason === undefined) return changes;
-    for (const change of changes)
-      if (!entries.has(change.id)) change.refusal = refuse('THROTTLING_QUOTA_EXCEEDED', reason);
+    for (const change of changes) if (!change.isFound) change.refusal = refuse('THROTTLING_QUOTA_EXCEEDED', reason);
     return changes.filter(({ refusal }) => refusal === undefined);
   }
 
@@ -163,8 +162,7 @@ export class Alteration {
     const sorted = changes.toSorted((a, b) => (a.value?.partition ?? -1) - (b.value?.partition ?? -1));
     const records: ScheduleRecord[] = [];
     let bytes = 0;
-    for (const [i, { index, id, value }] of sorted.entries()) {
-      const isFound = target.entries.has(id);
+    for (const [i, { index, id, value, isFound }] of sorted.entries()) {
       outcomes[index] = isFound ? outcome.found : outcome.absent;
       if (isFound || value !== null) records.push({ kind: 'schedule', target, name: id, value });
       bytes += value === null ? id.length : storedBytes(target, id, value);

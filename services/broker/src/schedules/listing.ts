@@ -1,6 +1,7 @@
 import type { schedules } from '@naru/rpc';
-import { DueOrder, type Position } from './core/due-order.ts';
-import type { Entry, Timetable } from './core/timetable.ts';
+import { type Entry, failedList } from './core/schedule-index.ts';
+import { SortedRows } from './core/sorted-rows.ts';
+import type { Timetable } from './core/timetable.ts';
 import type { ScheduleShard } from './schedule-shard.ts';
 
 const pageBytesMax = 1024 * 1024;
@@ -13,11 +14,10 @@ export async function listPage(
   table: Timetable,
   { id, after, maxRecords }: schedules.ListSchedulesRequest,
 ): Promise<{ records: schedules.ListedSchedule[]; next: string; bytes: number }> {
-  const cursorOf = ({ order, dueMs, offset }: Entry): string =>
-    `${order === table.failed ? 'f' : 'w'}${dueMs}-${offset}`;
+  const cursorOf = ({ list, dueMs, offset }: Entry): string => `${list === failedList ? 'f' : 'w'}${dueMs}-${offset}`;
   const entries: Entry[] = [];
   let [next, bytes] = ['', 0];
-  for (const entry of id === undefined ? entriesAfter(table, after) : [table.entries.get(id) ?? []].flat()) {
+  for (const entry of id === undefined ? entriesAfter(table, after) : [table.index.get(id) ?? []].flat()) {
     if (entries.length === maxRecords || bytes >= pageBytesMax) {
       next = cursorOf(entries.at(-1) as Entry);
       break;
@@ -27,27 +27,28 @@ export async function listPage(
   }
   const contents = await shard.read(entries);
   const records = entries.flatMap((entry) => {
-    const stored = contents.get(entry);
-    if (stored === undefined) return [];
-    const { partition, dueMs, content, recurrence, failure } = stored;
-    return { id: entry.id, partition, dueMs, content, recurrence, failure, cursor: cursorOf(entry) };
+    const found = contents.get(entry);
+    if (found === undefined) return [];
+    const { partition, dueMs, content, recurrence, failure } = found.stored;
+    return { id: found.id, partition, dueMs, content, recurrence, failure, cursor: cursorOf(entry) };
   });
   return { records, next, bytes };
 }
 
-function* entriesAfter({ failed, queues }: Timetable, cursor: string): Generator<Entry> {
-  const [, part, dueMs, offset] = cursorPattern.exec(cursor) ?? [];
-  const position: Position = { dueMs: Number(dueMs), offset: Number(offset) };
-  if (part !== 'w') yield* failed.after(part === 'f' ? position : undefined);
-  const heads = new DueOrder<Entry>();
-  const addNext = (order: DueOrder<Entry>, after: Position | undefined): void => {
-    const [next] = order.after(after);
-    if (next !== undefined) heads.add(next);
+function* entriesAfter({ index, queues }: Timetable, cursor: string): Generator<Entry> {
+  const [, part, time, place] = cursorPattern.exec(cursor) ?? [];
+  const position = { dueMs: Number(time), offset: Number(place) };
+  if (part !== 'w') yield* index.after(failedList, part === 'f' ? position : undefined);
+  const heads = new SortedRows<[dueMs: number, offset: number, list: number, bytes: number]>(4);
+  const addNext = (list: number, after: typeof position | undefined): void => {
+    const [next] = index.after(list, after);
+    if (next !== undefined) heads.add([next.dueMs, next.offset, list, next.bytes]);
   };
-  for (const { waiting } of queues.values()) addNext(waiting, part === 'w' ? position : undefined);
-  for (let head = heads.first; head !== undefined; head = heads.first) {
-    yield head;
+  for (const partition of queues.keys()) addNext(partition, part === 'w' ? position : undefined);
+  for (let [head] = heads.after(); head !== undefined; [head] = heads.after()) {
+    const [dueMs, offset, list, bytes] = head;
+    yield { list, dueMs, offset, bytes };
     heads.delete(head);
-    addNext(head.order, head);
+    addNext(list, { dueMs, offset });
   }
 }

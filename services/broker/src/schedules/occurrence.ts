@@ -1,14 +1,16 @@
 import type { LogConfig } from '../log/log-config.ts';
 import { type DeliveredRecord, deliveredRecord, refusalOf } from './core/delivered-record.ts';
 import { nextOccurrence } from './core/recurrence.ts';
-import type { Schedule } from './core/stored-records.ts';
-import type { Entry } from './core/timetable.ts';
+import type { Entry } from './core/schedule-index.ts';
+import type { Found, Schedule } from './core/stored-records.ts';
 import { failedMs } from './expiry.ts';
 import type { Owner } from './schedule-context.ts';
 
 /** What becomes of an entry that is due. */
 export interface Occurrence {
   readonly entry: Entry;
+  /** Empty if the record is missing from the log. */
+  readonly id: string;
   /** The record for the topic, if it receives one. */
   readonly record?: DeliveredRecord;
   /** Why the record is lost. */
@@ -25,27 +27,33 @@ export interface Circumstances {
   readonly previous: { readonly ids: ReadonlySet<string>; readonly sentMs: number } | undefined;
 }
 
-export function occurrenceOf(entry: Entry, stored: Schedule | undefined, circumstances: Circumstances): Occurrence {
+export function occurrenceOf(entry: Entry, found: Found | undefined, circumstances: Circumstances): Occurrence {
   const { nowMs, config, mayWrite, previous } = circumstances;
-  if (stored === undefined) return { entry, failure: 'The stored record was damaged.', rest: null };
+  const { id = '', stored } = found ?? {};
+  if (stored === undefined) return { entry, id, failure: 'The stored record was damaged.', rest: null };
   const isRegular = stored.recurrence !== undefined && stored.regularMs === undefined;
   // A delivery that has waited for its topic stands for all occurrences during that wait.
-  const coveredMs = previous?.ids.has(entry.id) ? previous.sentMs : 0;
+  const coveredMs = previous?.ids.has(id) ? previous.sentMs : 0;
   const isCovered = isRegular && stored.dueMs <= coveredMs;
   let rest: Schedule | null = null;
   let failure: string | undefined;
   try {
     rest = successorOf(stored, isCovered ? coveredMs : nowMs);
-    if (isCovered) return { entry, rest };
+    if (isCovered) return { entry, id, rest };
   } catch (error) {
     // This broker may have older time zone data than the one that accepted the rule.
     failure = `The next occurrence cannot be computed: ${(error as Error).message}`;
   }
-  const record = deliveredRecord(entry.id, stored);
+  const record = deliveredRecord(id, stored);
   if (!mayWrite(stored.owner as Owner)) failure ??= `${stored.owner.principal} no longer has Write on the topic.`;
   failure ??= refusalOf(record, config)?.message;
-  if (failure === undefined) return { entry, record, rest };
-  return { entry, failure, rest: rest ? { ...rest, failure } : { ...stored, failure, expiresMs: nowMs + failedMs } };
+  if (failure === undefined) return { entry, id, record, rest };
+  return {
+    entry,
+    id,
+    failure,
+    rest: rest ? { ...rest, failure } : { ...stored, failure, expiresMs: nowMs + failedMs },
+  };
 }
 
 /** Skips the occurrences up to `afterMs`, so that an outage gives one record. */

@@ -4,34 +4,23 @@ import { peerMethods } from '@naru/rpc';
 import { backoffMs, longWorkOf, type Timer } from '@naru/runtime';
 import { topicById } from '../metadata/metadata-image.ts';
 import { noLeader } from '../metadata/partition-state.ts';
-import type { Shard } from '../state-topics/shards.ts';
-import type { WriteOutcome } from '../state-topics/write-queue.ts';
 import { appendDelivery } from './append-delivery.ts';
 import { roomIn } from './core/delivered-record.ts';
-import type { Schedule, ScheduleRecord } from './core/stored-records.ts';
-import type { Entry, PartitionQueue, Timetable } from './core/timetable.ts';
+import type { ScheduleRecord } from './core/stored-records.ts';
+import type { PartitionQueue, Timetable } from './core/timetable.ts';
 import { type Circumstances, type Occurrence, occurrenceOf } from './occurrence.ts';
-import type { Owner, ScheduleContext } from './schedule-context.ts';
+import type { Owner, ScheduleContext, ScheduleStore } from './schedule-context.ts';
 
 /** Timers are no longer than two ticks, so they follow a correction of the clock. */
 export const tickMs = 1_000;
 const callTimeoutMs = 10_000;
 /** The deliveries of a broker share `all`. None waits for memory, because an unavailable target might hold it. */
 const deliveryBytes = { all: 32 * 1024 * 1024, min: 16 * 1024, max: 1024 * 1024 };
-const recordsMax = 1_000;
 /** A producer that merely uses its whole quota is throttled for less than this, and its schedules stay on time. */
 const throttleMsMax = 1_000;
 /** A slower delivery has met an outage of its target. */
 const promptMs = 1_000;
 const notStored = 'the internal topic does not accept writes';
-
-/** The parts of `ScheduleShard` that a delivery uses. */
-interface DeliveringShard extends Shard {
-  readonly context: ScheduleContext;
-  read(entries: readonly Entry[]): Promise<ReadonlyMap<Entry, Schedule>>;
-  append(records: readonly ScheduleRecord[]): boolean;
-  committed(): Promise<WriteOutcome>;
-}
 
 /**
  * Delivers the due records of one target partition, one batch at a time:
@@ -43,7 +32,7 @@ interface DeliveringShard extends Shard {
  */
 export class PartitionDelivery {
   readonly #context: ScheduleContext;
-  readonly #shard: DeliveringShard;
+  readonly #shard: ScheduleStore;
   readonly #table: Timetable;
   readonly #partition: number;
   readonly #queue: PartitionQueue;
@@ -56,7 +45,7 @@ export class PartitionDelivery {
   #failuresCount = 0;
   #timer: Timer | undefined;
 
-  constructor(shard: DeliveringShard, table: Timetable, partition: number) {
+  constructor(shard: ScheduleStore, table: Timetable, partition: number) {
     this.#context = shard.context;
     this.#shard = shard;
     this.#table = table;
@@ -74,7 +63,9 @@ export class PartitionDelivery {
   }
 
   #waitMs(nowMs: number): number {
-    return this.#queue.delivery ? 0 : (this.#queue.waiting.first?.dueMs ?? Number.POSITIVE_INFINITY) - nowMs;
+    return this.#queue.delivery
+      ? 0
+      : (this.#table.index.firstDueMs(this.#partition) ?? Number.POSITIVE_INFINITY) - nowMs;
   }
 
   #runIn(delayMs: number): void {
@@ -113,7 +104,11 @@ export class PartitionDelivery {
     const config = configOf(topic);
     const nowMs = time.reachedMs();
     const shareBytes = Math.max(deliveryBytes.min, deliveryBytes.all / counts.delivering);
-    const entries = this.#dueEntries(nowMs, Math.min(roomIn(config), deliveryBytes.max, shareBytes));
+    const entries = this.#table.index.due(
+      this.#partition,
+      nowMs,
+      Math.min(roomIn(config), deliveryBytes.max, shareBytes),
+    );
     const contents = await this.#shard.read(entries);
     const mayWrite = (owner: Owner): boolean => authorizer.allows(owner, 'write', 'topic', topic.name);
     const circumstances = { nowMs, config, mayWrite, previous: this.#previous };
@@ -124,29 +119,18 @@ export class PartitionDelivery {
     return this.#store(this.#admitted(occurrences, circumstances), nowMs) ? undefined : notStored;
   }
 
-  #dueEntries(nowMs: number, bytesMax: number): Entry[] {
-    const entries: Entry[] = [];
-    let bytes = 0;
-    for (const entry of this.#queue.waiting.after()) {
-      bytes += entry.bytes;
-      if (entry.dueMs > nowMs || entries.length === recordsMax || (bytes > bytesMax && entries.length > 0)) break;
-      entries.push(entry);
-    }
-    return entries;
-  }
-
   /** Omits what was cancelled or replaced during the read, and what exceeds the size of a batch or a quota. */
   #admitted(occurrences: readonly Occurrence[], { config, nowMs }: Circumstances): Occurrence[] {
     const quota = this.#context.quotas.produce;
     let roomBytes = roomIn(config);
-    return occurrences.filter(({ entry, record, rest }) => {
-      if (!this.#table.isCurrent(entry)) return false;
+    return occurrences.filter(({ entry, id, record, rest }) => {
+      if (!this.#table.index.has(entry)) return false;
       roomBytes -= record?.bytes ?? 0;
       if (roomBytes < 0) return false;
       // A single record was charged when it was scheduled.
       if (rest?.recurrence === undefined) return true;
       const waitMs = quota.waitMs(rest.owner as Owner);
-      if (waitMs > throttleMsMax) this.#table.postpone(entry, nowMs + Math.ceil(waitMs));
+      if (waitMs > throttleMsMax) this.#table.index.set(id, { ...entry, dueMs: nowMs + Math.ceil(waitMs) });
       else quota.use(rest.owner as Owner, entry.bytes);
       return waitMs <= throttleMsMax;
     });
@@ -156,7 +140,7 @@ export class PartitionDelivery {
     if (occurrences.length === 0) return true;
     const target = this.#table;
     const records = occurrences.map(
-      ({ entry, rest }): ScheduleRecord => ({ kind: 'schedule', target, name: entry.id, value: rest }),
+      ({ id, rest }): ScheduleRecord => ({ kind: 'schedule', target, name: id, value: rest }),
     );
     const failures = occurrences.flatMap(({ failure }) => failure ?? []);
     if (failures[0] !== undefined) records.push(target.lossOf(failures.length, failures[0], nowMs));
@@ -166,11 +150,12 @@ export class PartitionDelivery {
       const builder = new BatchBuilder({ capacityBytes });
       builder.setProducer(this.#producerId as number, 0, this.#sequence);
       for (const { record } of sent) if (record) builder.append(record.key, record.value, nowMs, record.headers);
-      const repeatingIds = sent.flatMap(({ entry, rest }) => (rest === null ? [] : entry.id));
+      const repeatingIds = sent.flatMap(({ id, rest }) => (rest === null ? [] : id));
       const value = { batch: builder.close(), firstDueMs: sent[0].entry.dueMs, repeatingIds };
       records.push({ kind: 'delivery', target, name: String(this.#partition), value });
     }
     if (!this.#shard.append(records)) return false;
+    for (const { entry, id } of occurrences) if (id === '') target.index.forget(entry);
     this.#sequence = sequenceAfter(this.#sequence, sent.length);
     this.#takenMs = this.#context.clock.monotonicMs();
     return true;

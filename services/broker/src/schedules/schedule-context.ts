@@ -10,6 +10,10 @@ import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { Caller } from '../security/caller.ts';
 import type { ClientQuotas } from '../security/quotas/client-quotas.ts';
+import type { Shard } from '../state-topics/shards.ts';
+import type { WriteOutcome } from '../state-topics/write-queue.ts';
+import type { Entry } from './core/schedule-index.ts';
+import type { Found, ScheduleRecord } from './core/stored-records.ts';
 import type { ScheduleClock } from './schedule-clock.ts';
 
 /** The parts of the broker that scheduled records use. */
@@ -31,6 +35,14 @@ export interface ScheduleContext {
   readonly newProducerId: () => Promise<number>;
   /** The partitions to which this broker is delivering, and the records that it has delivered. */
   readonly counts: { delivering: number; delivered: number };
+}
+
+/** The parts of `ScheduleShard` that its background work uses. */
+export interface ScheduleStore extends Shard {
+  readonly context: ScheduleContext;
+  read(entries: readonly Entry[]): Promise<ReadonlyMap<Entry, Found>>;
+  append(records: readonly ScheduleRecord[]): boolean;
+  committed(): Promise<WriteOutcome>;
 }
 
 export type Owner = Caller & scheduleState.ScheduleOwner;

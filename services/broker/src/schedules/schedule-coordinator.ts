@@ -90,7 +90,7 @@ export class ScheduleCoordinator {
         // In doubt, this clock is the later one, so records that wait for a confirmed time count as overdue.
         const row = table.describe(this.context.clock.wallMs());
         const other = byName.get(row.topic);
-        if (row.waiting + row.lost + table.failed.size > 0) byName.set(row.topic, other ? merged(row, other) : row);
+        if (row.waiting + row.lost + table.index.size > 0) byName.set(row.topic, other ? merged(row, other) : row);
       }
     }
     return [...byName.values()];

@@ -1,14 +1,14 @@
 import { batchesOf, RecordReader } from '@naru/record';
 import { longWorkOf, type Steps, type Timer } from '@naru/runtime';
 import type { Partition } from '../replication/partition.ts';
-import type { Shard } from '../state-topics/shards.ts';
 import { type Replay, StateLog } from '../state-topics/state-log.ts';
 import type { WriteOutcome } from '../state-topics/write-queue.ts';
-import { type Schedule, type ScheduleRecord, scheduleRecords, type Target } from './core/stored-records.ts';
-import { type Entry, type PartitionQueue, Timetable } from './core/timetable.ts';
-import { expiredRecords } from './expiry.ts';
+import type { Entry } from './core/schedule-index.ts';
+import { type Found, type ScheduleRecord, scheduleRecords, type Target } from './core/stored-records.ts';
+import { type PartitionQueue, Timetable } from './core/timetable.ts';
+import { expireSome } from './expiry.ts';
 import { PartitionDelivery, tickMs } from './partition-delivery.ts';
-import type { ScheduleContext } from './schedule-context.ts';
+import type { ScheduleContext, ScheduleStore } from './schedule-context.ts';
 
 const writeTimeoutMs = 5_000;
 /** Wanted records that are closer than this share a read. */
@@ -20,7 +20,7 @@ const readBytesMax = 1024 * 1024;
  * soon as it is appended, so the log orders cancellations and deliveries. It has no effect outside this broker, whether
  * as a response or as a delivery, until it is committed.
  */
-export class ScheduleShard implements Shard {
+export class ScheduleShard implements ScheduleStore {
   readonly context: ScheduleContext;
   readonly partition: Partition;
   readonly leaderEpoch: number;
@@ -31,6 +31,7 @@ export class ScheduleShard implements Shard {
   readonly #log: StateLog<ScheduleRecord>;
   readonly #deliveries = new Map<PartitionQueue, PartitionDelivery>();
   #timer: Timer | undefined;
+  #expiring: Promise<void> | undefined;
 
   constructor(context: ScheduleContext, partition: Partition, onClosed: (shard: ScheduleShard) => void) {
     this.context = context;
@@ -103,10 +104,10 @@ export class ScheduleShard implements Shard {
   }
 
   /** Reads the contents of entries, except for those that are no longer in the log. Throws if a read fails. */
-  async read(entries: readonly Entry[]): Promise<Map<Entry, Schedule>> {
+  async read(entries: readonly Entry[]): Promise<Map<Entry, Found>> {
     const sorted = entries.toSorted((a, b) => a.offset - b.offset);
     const wanted = new Map(sorted.map((entry) => [entry.offset, entry]));
-    const found = new Map<Entry, Schedule>();
+    const found = new Map<Entry, Found>();
     let offset = this.partition.log.logStartOffset;
     for (const [index, entry] of sorted.entries()) {
       if (entry.offset < offset) continue;
@@ -129,24 +130,29 @@ export class ScheduleShard implements Shard {
   }
 
   #tickIn(delayMs: number): void {
-    const { timers, logger } = this.context;
-    this.#timer = timers.after(delayMs, async () => {
-      await longWorkOf(this.context)
-        .run(this.#tick())
-        .catch((error: unknown) => logger.error({ err: error }, 'could not check the scheduled records'));
+    this.#timer = this.context.timers.after(delayMs, async () => {
+      this.#expiring ??= this.#expire()
+        .catch((err: unknown) => this.context.logger.warn({ err }, 'could not remove expired scheduled records'))
+        .finally(() => {
+          this.#expiring = undefined;
+        });
+      await longWorkOf(this.context).run(this.#wakeAll());
       if (!this.isClosed) this.#tickIn(tickMs);
     });
   }
 
   /** Costs one step for each target partition, whatever the number of its records. */
-  *#tick(): Steps {
+  *#wakeAll(): Steps {
     for (const table of this.tables.values()) {
       const nowMs = this.context.time.reachedMs();
       for (const partition of table.queues.keys()) yield this.wake(table, partition, nowMs);
-      for (const records of expiredRecords(table, this.context, nowMs)) {
-        if (!this.append(records)) break;
-        yield;
-      }
+    }
+  }
+
+  async #expire(): Promise<void> {
+    for (const table of this.tables.values()) {
+      do await longWorkOf(this.context).next();
+      while (this.isActive && (await expireSome(this, table)));
       if (!table.isEmpty) continue;
       this.tables.delete(table.topicId);
       this.bytes -= table.bytes;
@@ -170,12 +176,13 @@ function spanBytes(sorted: readonly Entry[], index: number): number {
   return Math.min(Math.ceil(1.25 * bytes), readBytesMax);
 }
 
-function collect(batch: Uint8Array, wanted: ReadonlyMap<number, Entry>, found: Map<Entry, Schedule>): void {
+function collect(batch: Uint8Array, wanted: ReadonlyMap<number, Entry>, found: Map<Entry, Found>): void {
   for (const reader = new RecordReader(batch); reader.next(); ) {
     const entry = wanted.get(reader.offset);
     if (entry === undefined || reader.key === null || reader.value === null) continue;
     // The log only lends its buffers.
     const record = scheduleRecords.decode(reader.key, Buffer.from(reader.value));
-    if (record?.kind === 'schedule' && record.value !== null) found.set(entry, record.value);
+    if (record?.kind === 'schedule' && record.value !== null)
+      found.set(entry, { id: record.name, stored: record.value });
   }
 }

@@ -158,17 +158,19 @@ export class WriteQueue<StateRecord> {
     const bytesMax = this.#options.partition.log.config['max.message.bytes'];
     const timestampMs = this.#options.wallMs();
     const batches: { builder: BatchBuilder; records: StateRecord[] }[] = [];
-    for (const record of records) {
-      const { key, value } = this.#options.encode(record);
+    const encoded = records.map((record) => this.#options.encode(record));
+    let leftBytes = encoded.reduce((sum, { key, value }) => sum + recordBytesMax(key, value), 0);
+    for (const [i, { key, value }] of encoded.entries()) {
       const size = recordBytesMax(key, value);
       let last = batches.at(-1);
       if (last === undefined || last.builder.uncompressedBytes + size > bytesMax) {
-        last = { builder: this.#newBatch(size, producer), records: [] };
+        last = { builder: this.#newBatch(Math.min(leftBytes, bytesMax), producer), records: [] };
         if (last.builder.uncompressedBytes + size > bytesMax) return undefined;
         batches.push(last);
       }
       last.builder.append(key, value, timestampMs);
-      last.records.push(record);
+      last.records.push(records[i] as StateRecord);
+      leftBytes -= size;
     }
     return batches.map((batch) => ({ bytes: batch.builder.close(), records: batch.records }));
   }

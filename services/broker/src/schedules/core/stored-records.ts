@@ -8,6 +8,12 @@ export type Schedule = scheduleState.StoredSchedule & {
   readonly owner: scheduleState.ScheduleOwner;
 };
 
+/** A schedule that was read from the log. */
+export interface Found {
+  readonly id: string;
+  readonly stored: Schedule;
+}
+
 interface Values {
   /** Named by the id of the record. */
   readonly schedule: Schedule;
