@@ -24,7 +24,6 @@ const removals: readonly (readonly [call: RegExp, places: readonly string[]])[] 
       'log/directories/',
       // Files without records.
       'log/files/',
-      'log/log-start-mark.ts',
     ],
   ],
 ];

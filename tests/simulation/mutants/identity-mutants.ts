@@ -24,7 +24,7 @@ export const identityMutants: readonly Mutant[] = [
       'return bytes;',
     ],
     ['believe-a-snapshot-of-another-epoch', 'log/recovery.ts', 'proofs.epochs = recovered.epochs;', ''],
-    ['believe-a-foreign-segment', 'log/recovery.ts', 'if (foreign) this.#setSyncedDamage(segment, foreign);', ''],
+    ['believe-a-foreign-segment', 'log/recovery-verdict.ts', "[facts.foreign, true, 'lost'],", ''],
     [
       'believe-a-foreign-index',
       'log/segment/segment.ts',
@@ -41,9 +41,9 @@ export const identityMutants: readonly Mutant[] = [
   ...mutantsOf('row 98', `${broker}log/empty-segments.test.ts`, [
     [
       'believe-batches-in-an-empty-segment',
-      'log/recovery.ts',
-      'if (!segment.isEmpty && proofs.isProvenEmpty(segment)) return this.#rejectBatchesOf(segment);',
-      '',
+      'log/recovery-survey.ts',
+      'if (segment.isEmpty || !proofs.isProvenEmpty(segment)) {',
+      'if (true) {',
     ],
     [
       'journal-the-first-batch',

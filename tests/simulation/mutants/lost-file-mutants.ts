@@ -53,9 +53,9 @@ export const lostFileMutants: readonly Mutant[] = [
   },
   {
     name: 'trust-the-end-of-a-closed-segment',
-    file: `${log}recovery.ts`,
-    line: 'else this.#setSyncedDamage(segment, await findWrongEnd(segment));',
-    wrong: '',
+    file: `${log}recovery-survey.ts`,
+    line: ': { wrongEnd: inFile(await findWrongEnd(segment)) };',
+    wrong: ': {};',
     ...lostFiles,
   },
   {
@@ -116,7 +116,7 @@ export const lostFileMutants: readonly Mutant[] = [
   },
   {
     name: 'keep-the-first-of-two-overlapping-batches',
-    file: `${log}recovery.ts`,
+    file: `${log}recovery-survey.ts`,
     line: 'if (bad !== undefined && (await gaps.rejectBatchBefore(bad))) bad = await scanAgain();',
     wrong: '',
     ...lostFiles,
@@ -124,8 +124,8 @@ export const lostFileMutants: readonly Mutant[] = [
   },
   {
     name: 'believe-the-epoch-of-the-last-batch',
-    file: `${log}recovery.ts`,
-    line: 'verifiedEnd: epochs.wasVerified ? coveredEnd : 0,',
+    file: `${log}recovery-survey.ts`,
+    line: 'verifiedEnd: options.epochs.wasVerified ? coveredEnd : 0,',
     wrong: 'verifiedEnd: 0,',
     ...lostFiles,
   },

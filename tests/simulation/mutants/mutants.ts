@@ -225,10 +225,9 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'cut-the-log-at-the-first-bad-batch-anywhere',
-    file: 'services/broker/src/log/recovery.ts',
-    line: 'if (this.#damage !== undefined) logEndOffset = this.#damage.offset;',
-    wrong:
-      'if (this.#damage !== undefined) { logEndOffset = this.#damage.offset; const i = this.#segments.findIndex((s) => s.nextOffset >= logEndOffset); await this.#removeFrom(i + 1); const s = this.#segments[i] as Segment; s.truncate(await s.planTruncation(logEndOffset)); this.#damage = undefined; }',
+    file: 'services/broker/src/log/recovery-verdict.ts',
+    line: 'const rows = table.filter(([flaw, applies]) => flaw !== undefined && applies);',
+    wrong: 'const rows = table.filter(([flaw, applies]) => flaw !== undefined && applies && invalid === undefined);',
     guard: 'row 57: R1, R2',
     test: 'services/broker/src/log/recovery.test.ts',
   },

@@ -41,7 +41,7 @@ export class LeaderEpochs {
   #deferredAt: number | undefined;
 
   private constructor(disk: Disk, directory: string, entries: EpochStart[], names: readonly string[]) {
-    this.#checksum = ChecksumMark.among(names, disk, directory, checksumSuffix);
+    this.#checksum = new ChecksumMark(names, disk, directory, checksumSuffix);
     if (names.includes(pendingEpochFile)) this.#changes++;
     this.wasVerified = !this.isDirty && this.#checksum.matches(contentOf(entries));
     this.#disk = disk;

@@ -1,10 +1,9 @@
 import type { Disk } from '@naru/runtime';
+import { MarkerFiles, offsetBefore } from './files/marker-files.ts';
 import { segmentName } from './segment/segment.ts';
 
 /** An empty marker file, specific to Naru, whose name contains the log start offset. */
 export const logStartSuffix = '.logstart';
-
-const nothing = new Uint8Array(0);
 
 /**
  * The log start offset, stored in a file name like the base offsets of segments. File contents can be corrupted
@@ -14,20 +13,12 @@ const nothing = new Uint8Array(0);
  * If there are several marker files, the largest offset applies. A move writes the new file before it removes the old
  * file, so either the old or the new log start offset is in effect after a crash.
  */
-export class LogStartMark {
-  readonly #disk: Disk;
-  readonly #directory: string;
+export class LogStartMark extends MarkerFiles {
   #offsets: number[];
 
-  private constructor(disk: Disk, directory: string, offsets: number[]) {
-    this.#disk = disk;
-    this.#directory = directory;
-    this.#offsets = offsets;
-  }
-
-  static among(names: readonly string[], disk: Disk, directory: string): LogStartMark {
-    const offsets = names.map(offsetOf).filter((offset) => offset !== undefined);
-    return new LogStartMark(disk, directory, offsets);
+  constructor(names: readonly string[], disk: Disk, directory: string) {
+    super(disk, directory);
+    this.#offsets = names.flatMap((name) => offsetBefore(logStartSuffix, name) ?? []);
   }
 
   get offsets(): readonly number[] {
@@ -42,13 +33,13 @@ export class LogStartMark {
   /** Durable when it resolves. Throws `DiskError`. */
   async move(offset: number): Promise<void> {
     if (offset === this.offset) return;
-    if (!this.#offsets.includes(offset)) await this.#disk.replaceFile(this.#path(offset), nothing);
+    if (!this.#offsets.includes(offset)) await this.createDurably(nameOf(offset));
     const former = this.#offsets.filter((each) => each !== offset);
     this.#offsets = [offset, ...former];
-    for (const each of former) await this.#disk.remove(this.#path(each));
+    await this.removeAll(former.map(nameOf));
     // A smaller marker that reappears after a crash has no effect. A larger marker would take effect, so its removal
     // must be durable.
-    if (former.some((each) => each > offset)) await this.#disk.syncDirectory(this.#directory);
+    if (former.some((each) => each > offset)) await this.disk.syncDirectory(this.directory);
     this.#offsets = [offset];
   }
 
@@ -57,19 +48,13 @@ export class LogStartMark {
    * to be deleted. Durable when it resolves. Throws `DiskError`.
    */
   async moveByRenaming(offset: number, spareFile: string): Promise<void> {
-    if (offset === this.offset || (await this.#disk.stat(spareFile)) === undefined) return;
-    await this.#disk.rename(spareFile, this.#path(offset));
-    await this.#disk.syncDirectory(this.#directory);
+    if (offset === this.offset || (await this.disk.stat(spareFile)) === undefined) return;
+    await this.disk.rename(spareFile, this.pathOf(nameOf(offset)));
+    await this.disk.syncDirectory(this.directory);
     this.#offsets.push(offset);
-  }
-
-  #path(offset: number): string {
-    return `${this.#directory}/${segmentName(offset)}${logStartSuffix}`;
   }
 }
 
-function offsetOf(fileName: string): number | undefined {
-  const match = /^(\d{20})\.logstart$/.exec(fileName);
-  const offset = match === null ? undefined : Number(match[1]);
-  return offset !== undefined && Number.isSafeInteger(offset) ? offset : undefined;
+function nameOf(offset: number): string {
+  return segmentName(offset) + logStartSuffix;
 }

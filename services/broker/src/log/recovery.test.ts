@@ -1,8 +1,11 @@
+import { silentLogger } from '@naru/observability';
 import { batchesOf, validateBatch } from '@naru/record';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { formatCheckpoint } from './files/checkpoint-file.ts';
+import { UnreadableError } from './log-errors.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { recoverLog } from './recovery.ts';
 import { batch, dataDirectory, LogWorld, readAll, topicId } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
 
@@ -78,6 +81,29 @@ describe('row 57', () => {
     const again = await world.open();
     expect([again.state.kind, again.logEndOffset]).toEqual(['open', log.logEndOffset]);
     expect(world.node.disk.files().get(path)).toBe(size);
+  });
+
+  test.each([0, 1, 2, 3])('a torn tail costs no valid batch if reads start to fail after %i reads', async (count) => {
+    const { world, log } = await flushedWorld('torn and unreadable', 5);
+    const { path, size } = lastSegment(world);
+    (await world.complete(world.node.runtime.disk.open(path))).truncate(size + 700);
+    world.node.crash();
+    world.node.restart();
+    const { disk, clock } = world.node.runtime;
+    const open = disk.open.bind(disk);
+    let reads = 0;
+    vi.spyOn(disk, 'open').mockImplementation(async (name, options) => {
+      const file = await open(name, options);
+      const read = file.read.bind(file);
+      if (name === path)
+        file.read = (...range) => (reads++ < count ? read(...range) : Promise.reject(new UnreadableError(path, 'EIO')));
+      return file;
+    });
+    const place = { disk, clock, logger: silentLogger, directory: log.directory, topicId, partition: 0 };
+    const state = { config: world.config, recoveryPoint: 0, logStartOffset: 0, wasCleanShutdown: false };
+    const { damage, logEndOffset } = await world.complete(recoverLog({ ...place, ...state }));
+    expect(world.node.disk.files().get(path)).toBeGreaterThanOrEqual(size);
+    expect(damage !== undefined || logEndOffset === 15).toBe(true);
   });
 
   test('a corrupt batch with valid ones after it is damage: nothing is truncated, no corrupt batch is served', async () => {

@@ -1,9 +1,6 @@
 import type { Logger } from '@naru/observability';
-import { type BatchHeader, readMarker } from '@naru/record';
 import { assert, type Clock, type Disk } from '@naru/runtime';
-import { EpochRecovery } from './epoch-recovery.ts';
 import {
-  type DamageMark,
   damageMarkFile,
   readDamageMark,
   readMarkedDamage,
@@ -16,19 +13,16 @@ import { isLeaseMark } from './journal/journal-lease.ts';
 import { LeaderEpochs, leaderEpochFile } from './leader-epochs.ts';
 import { isLeftover } from './leftover-files.ts';
 import type { LogConfig } from './log-config.ts';
-import { UnreadableError } from './log-errors.ts';
 import type { LogMemory } from './log-memory.ts';
 import { confirmedMarker, type LogStartSources, logStartOf } from './log-start.ts';
 import { LogStartMark } from './log-start-mark.ts';
 import type { LogDamage } from './log-types.ts';
 import { markLostStart } from './lost-files.ts';
 import { ProducerStateStore, producerSnapshotSuffix } from './producers/producer-state-store.ts';
-import { type FlawFacts, judgeFlaw } from './recovery-verdict.ts';
-import { type BadBatch, hasValidBatchAfter } from './segment/batch-scan.ts';
+import { SegmentSurvey, type SurveyOptions } from './recovery-survey.ts';
+import { judgeLog } from './recovery-verdict.ts';
 import { CompactionMark } from './segment/compaction-mark.ts';
-import { GapCheck } from './segment/gap-check.ts';
-import { findForeignStart, findOlderVersion, findWrongEnd } from './segment/sealed-check.ts';
-import { type BatchVisitor, baseOffsetOf, indexSuffix, logSuffix, Segment, segmentName } from './segment/segment.ts';
+import { baseOffsetOf, indexSuffix, logSuffix, Segment, segmentName } from './segment/segment.ts';
 import { belongsToSwap, finishSwaps } from './segment/segment-swap.ts';
 import { AbortMark } from './transactions/abort-mark.ts';
 
@@ -83,20 +77,12 @@ export interface RecoveredLog {
 /**
  * Recovers the log of a partition after a clean shutdown or a crash.
  *
- * Recovery handles these states (`DiskFile` explains how a crash produces them):
- * - Torn tail: the last batch is incomplete, or its bytes are missing or zero. No valid batch follows, and the batch is
- *   at or beyond the recovery point. The tail is truncated.
- * - Damage: such a batch lies below the recovery point or is followed by a valid batch, or offsets are missing between
- *   segments. The remaining records may include acknowledged records, so nothing is truncated. The log opens as damaged
- *   and is repaired from another replica (row 57). Damage beyond the recovery point is flagged, because it may affect
- *   only unsynced writes.
+ * `SegmentSurvey` collects the facts, and `judgeLog` decides whether the log has a torn tail or damage. A damaged log
+ * may still have acknowledged records, so it is kept and repaired from another replica (row 57). In addition:
  * - An interrupted swap of a cleaned segment is completed or rolled back (`segment-swap.ts`).
  * - Segments below the log start offset, and `.deleted` and `.tmp` files, are leftovers of a deletion or replacement
  *   and are removed.
  * - Missing or invalid indexes and leader epochs are rebuilt from the batches.
- *
- * A crash cannot remove the first segments of a log, or make a closed segment shorter or older than it was. These
- * states also count as damage (`lost-files.ts`, `segment/sealed-check.ts`).
  *
  * Throws `DiskError`, `StorageError`.
  */
@@ -148,8 +134,8 @@ async function recoverSegments(
     removedBelow: listed?.removedBelow,
     committedOffset,
   });
-  const logStartMark = LogStartMark.among(names, disk, directory);
-  const abortMark = AbortMark.among(names, disk, directory);
+  const logStartMark = new LogStartMark(names, disk, directory);
+  const abortMark = new AbortMark(names, disk, directory);
   const marks = { compactionMark, logStartMark, abortMark, leaseMarks: names.filter(isLeaseMark) };
   const startSources = {
     marked: logStartMark.offset,
@@ -163,6 +149,7 @@ async function recoverSegments(
   const input: RecoveryInput = {
     ...options,
     producers,
+    epochs,
     abortMark,
     // A cleaned segment was synced before it replaced others.
     damageMark: isSwapDamaged || lostStart !== undefined ? 'synced-part' : damageMark,
@@ -176,7 +163,7 @@ async function recoverSegments(
     lostStart === undefined ? names : await disk.list(directory),
   );
   const mustBuildEpochs = !found && segments.some((segment) => !segment.isEmpty);
-  const recovered = await new Recovery(input, segments, epochs, mustBuildEpochs).run();
+  const recovered = await checkSegments(input, segments, mustBuildEpochs);
   if (recovered !== 'epochs-disagree') return { ...recovered, ...marks };
   // Either the checkpoint or a batch header is wrong. Unless the checkpoint is verified, the epochs are rebuilt from
   // all batch headers (row 62).
@@ -186,7 +173,7 @@ async function recoverSegments(
   );
   for (const segment of segments) await segment.close();
   const remaining = await findSegments(input, compactionMark, await disk.list(directory));
-  const rebuilt = await new Recovery(input, remaining, epochs, true).run();
+  const rebuilt = await checkSegments(input, remaining, true);
   assert(rebuilt !== 'epochs-disagree', 'rebuilt epochs match the batches');
   return { ...rebuilt, ...marks };
 }
@@ -208,18 +195,7 @@ async function markedStartOf(
 }
 
 /** The options, together with the information found in the partition directory. */
-interface RecoveryInput extends RecoveryOptions {
-  /** Receives every batch that recovery reads, so that few batches must be read again. */
-  readonly producers: ProducerStateStore;
-  readonly proofs: FileProofs;
-  /** Receives every unsynced ABORT marker. */
-  readonly abortMark: AbortMark;
-  /**
-   * If the marker file exists, the log was known to be damaged. Recovery then checks every batch and truncates nothing.
-   */
-  readonly damageMark: DamageMark;
-  /** The damage that the marker describes. */
-  readonly markedDamage: LogDamage | undefined;
+interface RecoveryInput extends RecoveryOptions, SurveyOptions {
   /** See `logStartOf`. */
   readonly startsAt: number;
   /**
@@ -229,237 +205,71 @@ interface RecoveryInput extends RecoveryOptions {
   readonly isLogStartMarked: boolean;
 }
 
-type RecoveredSegments = Omit<
-  RecoveredLog,
-  'producers' | 'proofs' | 'compactionMark' | 'logStartMark' | 'abortMark' | 'leaseMarks'
->;
+type RecoveredSegments = Pick<RecoveredLog, 'segments' | 'epochs' | 'logStartOffset' | 'logEndOffset' | 'damage'>;
 
-class Recovery {
-  readonly #options: RecoveryInput;
-  readonly #segments: Segment[];
-  readonly #epochs: LeaderEpochs;
-  /** There is no usable epoch checkpoint: all batches are read to rebuild it. */
-  readonly #mustBuildEpochs: boolean;
-  readonly #epochRecovery: EpochRecovery;
-  #damage: LogDamage | undefined;
+async function checkSegments(
+  input: RecoveryInput,
+  segments: Segment[],
+  mustBuildEpochs: boolean,
+): Promise<RecoveredSegments | 'epochs-disagree'> {
+  const { directory, logger, epochs, startsAt, isLogStartMarked, recoveryPoint } = input;
+  const survey = new SegmentSurvey(input, segments, mustBuildEpochs);
+  const { last, flaws } = await survey.run();
+  const isAllDeleted = last !== undefined && isLogStartMarked && last.nextOffset < startsAt;
+  const end =
+    last === undefined || isAllDeleted
+      ? { offset: startsAt, file: directory, position: 0 }
+      : { offset: last.nextOffset, file: last.path(logSuffix), position: last.sizeBytes };
+  const isEndConfirmed = end.offset < recoveryPoint && (await wasClosedAt(input, end.offset));
 
-  constructor(options: RecoveryInput, segments: Segment[], epochs: LeaderEpochs, mustBuildEpochs: boolean) {
-    this.#options = options;
-    this.#segments = segments;
-    this.#epochs = epochs;
-    this.#mustBuildEpochs = mustBuildEpochs;
-    // The checkpoint of a damaged log was cut at the damage.
-    const coveredEnd = this.#wasDamaged ? (options.markedDamage?.offset ?? -1) + 1 : Number.POSITIVE_INFINITY;
-    this.#epochRecovery = new EpochRecovery(epochs, {
-      syncedEnd: options.wasCleanShutdown ? Number.POSITIVE_INFINITY : options.recoveryPoint,
-      verifiedEnd: epochs.wasVerified ? coveredEnd : 0,
-    });
+  const { truncatesTail, removesSegments, damage } = judgeLog({
+    ...input,
+    ...flaws,
+    isAllDeleted,
+    end,
+    isEndConfirmed,
+  });
+
+  if (truncatesTail) {
+    assert(last !== undefined && flaws.invalid !== undefined, 'a torn tail belongs to a segment');
+    const { file, offset, position, reason } = flaws.invalid;
+    const bytes = (await last.file()).size - position;
+    if (bytes > 0) logger.warn({ file, position, bytes, reason }, 'truncated a torn tail');
+    await removeSegments(input, segments.splice(segments.indexOf(last) + 1));
+    // The valid batches are not read again, because a failed read would move the truncation into them.
+    last.truncate({ content: last.active, position, offset, bad: undefined });
   }
-
-  async run(): Promise<RecoveredSegments | 'epochs-disagree'> {
-    let logEndOffset = this.#segments[0]?.baseOffset ?? this.#options.startsAt;
-    for (let i = 0; i < this.#segments.length && this.#damage === undefined; i++) {
-      const segment = this.#segments[i] as Segment;
-      if (segment.baseOffset !== logEndOffset) {
-        const reason = `offsets ${logEndOffset} to ${segment.baseOffset} are missing`;
-        await this.#handleFlaw(i - 1, {
-          offset: logEndOffset,
-          position: this.#segments[i - 1]?.sizeBytes ?? 0,
-          reason,
-        });
-        break;
-      }
-      if (this.#mustScan(i)) await this.#scan(i);
-      else this.#setSyncedDamage(segment, await findWrongEnd(segment));
-      if (this.#damage === undefined) this.#setSyncedDamage(segment, await findOlderVersion(segment));
-      // This outweighs any other flaw of the segment, because none of its batches may count as intact.
-      await this.#checkOrigin(segment);
-      logEndOffset = segment.nextOffset;
-    }
-    const { isLogStartMarked } = this.#options;
-    if (this.#damage === undefined && isLogStartMarked && logEndOffset < this.#options.startsAt) {
-      // Only deleted records remain. The log start offset was moved beyond the log end, and the broker crashed before
-      // it removed the files.
-      await this.#removeFrom(0);
-      logEndOffset = this.#options.startsAt;
-    }
-    this.#keepMarkedDamage(logEndOffset);
-    if (this.#damage !== undefined) logEndOffset = this.#damage.offset;
-    else if (logEndOffset < this.#options.recoveryPoint && !(await this.#wasClosedAt(logEndOffset))) {
-      this.#setMissingEnd(logEndOffset);
-    }
-    const logStartOffset = this.#logStart(logEndOffset);
-    const agrees =
-      this.#mustBuildEpochs ||
-      (await this.#epochRecovery
-        .checkpointAgrees(this.#segments, logStartOffset, logEndOffset)
-        .catch(falseIfUnreadable));
-    if (!agrees) return 'epochs-disagree';
-    this.#epochRecovery.reconcile(logStartOffset, logEndOffset);
-    return {
-      segments: this.#segments,
-      epochs: this.#epochs,
-      logStartOffset,
-      logEndOffset,
-      damage: this.#damage,
-    };
+  if (removesSegments) await removeSegments(input, segments.splice(0));
+  if (isEndConfirmed && damage === undefined) {
+    const offsets = { directory, said: recoveryPoint, used: end.offset };
+    logger.warn(offsets, 'ignored a recovery point beyond the end of a log that was closed cleanly');
   }
-
-  /** Row 98. */
-  async #checkOrigin(segment: Segment): Promise<void> {
-    const { proofs } = this.#options;
-    if (!segment.isEmpty && proofs.isProvenEmpty(segment)) return this.#rejectBatchesOf(segment);
-    const foreign = await findForeignStart(segment, proofs).catch(falseIfUnreadable);
-    if (foreign) this.#setSyncedDamage(segment, foreign);
-  }
-
-  /** The batches of a segment that should be empty are foreign, unless a power failure has interrupted their sync. */
-  #rejectBatchesOf(segment: Segment): void {
-    const { damageMark, wasCleanShutdown, recoveryPoint } = this.#options;
-    const followsCrash = this.#wasDamaged ? damageMark === 'beyond-recovery-point' : !wasCleanShutdown;
-    const mayBeUnsynced = followsCrash && recoveryPoint <= segment.baseOffset;
-    const reason = 'this log never synced a batch in the segment; if it is the right file, delete its .proof.tmp file';
-    const damage = { offset: segment.baseOffset, file: segment.path(logSuffix), position: 0, reason };
-    this.#damage = mayBeUnsynced ? { ...damage, beyondRecoveryPoint: true } : damage;
-    this.#epochRecovery.forgetFrom(segment.baseOffset);
-  }
-
-  /**
-   * A log that ends at or below its known damage still lacks the lost records, although its files look intact. A
-   * corrupt batch, in contrast, is found again unless an operator has restored the file.
-   */
-  #keepMarkedDamage(logEndOffset: number): void {
-    const marked = this.#options.markedDamage;
-    if (marked === undefined || marked.beyondRecoveryPoint) return;
-    if (this.#damage === undefined && logEndOffset <= marked.offset) this.#damage = { ...marked, offset: logEndOffset };
-    else if (this.#damage?.offset === marked.offset) this.#damage = marked;
-  }
-
-  get #wasDamaged(): boolean {
-    return this.#options.damageMark !== 'none';
-  }
-
-  /**
-   * The last segment is always scanned, because no following segment shows where it ends. Other segments are scanned if
-   * they may not have been durable. A segment that ends exactly at the recovery point may still have the indexes of an
-   * earlier shutdown.
-   */
-  #mustScan(i: number): boolean {
-    const next = this.#segments[i + 1];
-    if (next === undefined || this.#mustBuildEpochs || this.#wasDamaged) return true;
-    return !this.#options.wasCleanShutdown && next.baseOffset >= this.#options.recoveryPoint;
-  }
-
-  async #scan(i: number): Promise<void> {
-    const segment = this.#segments[i] as Segment;
-    const gaps = new GapCheck(segment, this.#segments[i + 1], this.#options.recoveryPoint);
-    const visit: BatchVisitor = (header, batch) => gaps.visit(header) ?? this.#visit(header, batch);
-    const scanAgain = (): Promise<BadBatch | undefined> => {
-      gaps.rewind();
-      this.#epochRecovery.forgetFrom(segment.baseOffset);
-      return segment.rescan(visit);
-    };
-    const mayResume = this.#options.wasCleanShutdown && !this.#mustBuildEpochs && !this.#wasDamaged;
-    if (mayResume && (await segment.resume(visit).catch(falseIfUnreadable))) return;
-    let bad = await (mayResume ? scanAgain() : segment.rescan(visit));
-    if (bad !== undefined && (await gaps.rejectBatchBefore(bad))) bad = await scanAgain();
-    const isEnd =
-      bad !== undefined ||
-      this.#segments.findLastIndex((each) => !each.isEmpty) === i ||
-      (await this.#epochRecovery.endsBefore(this.#segments[i + 1]).catch(falseIfUnreadable));
-    if (isEnd && this.#epochRecovery.rejectLastBatch(segment.nextOffset)) bad = await scanAgain();
-    if (bad !== undefined) await this.#handleFlaw(i, bad);
-    else if (i < this.#segments.length - 1) segment.needsSeal = true;
-  }
-
-  readonly #visit = (header: BatchHeader, batch: Uint8Array): string | undefined => {
-    this.#options.producers.observe(header, batch, this.#options.clock);
-    if (header.isControl && readMarker(batch)?.outcome === 'abort') this.#options.abortMark.note(header.baseOffset);
-    return this.#epochRecovery.visit(header);
-  };
-
-  /** Handles invalid bytes in segment `i`, or missing offsets after it. */
-  async #handleFlaw(i: number, flaw: BadBatch): Promise<void> {
-    const segment = this.#segments[i] as Segment;
-    const { offset, position, reason } = flaw;
-    const { kind, because } = judgeFlaw(await this.#factsOf(i, flaw));
-    const damage = { offset, file: segment.path(logSuffix), position, reason: reason + because };
-    if (kind !== 'torn-tail') {
-      this.#damage = kind === 'uncertain' ? { ...damage, beyondRecoveryPoint: true } : damage;
-      return;
-    }
-    const bytes = (await segment.file()).size - position;
-    if (bytes > 0) this.#options.logger.warn({ file: damage.file, position, bytes, reason }, 'truncated a torn tail');
-    await this.#removeFrom(i + 1);
-    segment.truncate(await segment.planTruncation(offset));
-  }
-
-  async #factsOf(i: number, { offset, position, isUnreadable }: BadBatch): Promise<FlawFacts> {
-    const { recoveryPoint, isRecoveryPointLost, wasCleanShutdown, damageMark } = this.#options;
-    let hasLaterBatch = false;
-    for (const [distance, segment] of this.#segments.slice(i).entries()) {
-      hasLaterBatch ||= await hasValidBatchAfter(await segment.file(), distance === 0 ? position + 1 : 0, offset);
-    }
-    const beyond = isRecoveryPointLost ? 'recovery-point-lost' : 'beyond-recovery-point';
-    const place = offset < recoveryPoint ? 'below-recovery-point' : beyond;
-    return { isUnreadable: isUnreadable ?? false, wasCleanShutdown, place, damageMark, hasLaterBatch };
-  }
-
-  /**
-   * A clean shutdown leaves a producer snapshot at the log end, with the offset in its file name. That offset overrides
-   * a recovery point that has no checksum.
-   */
-  async #wasClosedAt(logEndOffset: number): Promise<boolean> {
-    const {
-      wasCleanShutdown,
-      isRecoveryPointUnchecked = false,
-      disk,
-      directory,
-      recoveryPoint,
-      logger,
-    } = this.#options;
-    if (!wasCleanShutdown || !isRecoveryPointUnchecked) return false;
-    const path = `${directory}/${segmentName(logEndOffset)}${producerSnapshotSuffix}`;
-    if ((await disk.stat(path)) === undefined) return false;
-    logger.warn(
-      { directory, said: recoveryPoint, used: logEndOffset },
-      'ignored a recovery point beyond the end of a log that was closed cleanly',
-    );
-    return true;
-  }
-
-  #setMissingEnd(logEndOffset: number): void {
-    const last = this.#segments.at(-1);
-    const reason = `the log ends at ${logEndOffset}, below the recovery point ${this.#options.recoveryPoint}`;
-    const file = last?.path(logSuffix) ?? this.#options.directory;
-    this.#damage = { offset: logEndOffset, file, position: last?.sizeBytes ?? 0, reason };
-  }
-
-  #setSyncedDamage(segment: Segment, bad: BadBatch | undefined): void {
-    if (bad !== undefined) this.#damage = { ...bad, file: segment.path(logSuffix) };
-  }
-
-  /** Removes the last segment first, each durably before the next, so that a crash leaves no gap. */
-  async #removeFrom(i: number): Promise<void> {
-    for (const segment of this.#segments.splice(i).reverse()) {
-      await segment.remove();
-      await this.#options.disk.syncDirectory(this.#options.directory);
-    }
-  }
-
-  /** Limits the log start offset to the log. Without a marker, an offset beyond the log end is wrong (row 64). */
-  #logStart(logEndOffset: number): number {
-    const { startsAt, isLogStartMarked } = this.#options;
-    const first = this.#segments[0]?.baseOffset ?? startsAt;
-    if (startsAt > logEndOffset && !isLogStartMarked) return first;
-    return Math.max(first, Math.min(startsAt, logEndOffset));
-  }
+  const logEndOffset = (damage ?? end).offset;
+  const first = segments[0]?.baseOffset ?? startsAt;
+  // Without a marker, a log start offset beyond the log end is wrong (row 64).
+  const isStartWrong = startsAt > logEndOffset && !isLogStartMarked;
+  const logStartOffset = isStartWrong ? first : Math.max(first, Math.min(startsAt, logEndOffset));
+  if (!(await survey.reconcileEpochs(segments, logStartOffset, logEndOffset))) return 'epochs-disagree';
+  return { segments, epochs, logStartOffset, logEndOffset, damage };
 }
 
-/** A shortcut that meets a bad sector gives way to a scan, which reports the damage. */
-function falseIfUnreadable(error: unknown): false {
-  if (error instanceof UnreadableError) return false;
-  throw error;
+/**
+ * A clean shutdown leaves a producer snapshot at the log end, with the offset in its file name. That offset overrides a
+ * recovery point that has no checksum.
+ */
+async function wasClosedAt(options: RecoveryOptions, offset: number): Promise<boolean> {
+  if (!options.wasCleanShutdown || !options.isRecoveryPointUnchecked) return false;
+  return (
+    (await options.disk.stat(`${options.directory}/${segmentName(offset)}${producerSnapshotSuffix}`)) !== undefined
+  );
+}
+
+/** Removes the last segment first, each durably before the next, so that a crash leaves no gap. */
+async function removeSegments({ disk, directory }: RecoveryOptions, segments: readonly Segment[]): Promise<void> {
+  for (const segment of segments.toReversed()) {
+    await segment.remove();
+    await disk.syncDirectory(directory);
+  }
 }
 
 /** Finds the segments, in the order of their offsets, and removes leftovers. */

@@ -1,27 +1,20 @@
 import { crc32c } from '@naru/record';
 import { type Disk, isDiskError } from '@naru/runtime';
+import { MarkerFiles } from './marker-files.ts';
 
 /**
  * An empty marker file, specific to Naru, whose name is the CRC-32C of another file. It protects Kafka formats that
  * have no field for a checksum. A match shows that the other file is neither corrupt nor out of date. A mismatch proves
  * nothing, because a crash or an earlier release can change one of the two files without the other.
  */
-export class ChecksumMark {
-  readonly #disk: Disk;
-  readonly #directory: string;
+export class ChecksumMark extends MarkerFiles {
   readonly #suffix: string;
   #names: readonly string[];
 
-  private constructor(disk: Disk, directory: string, suffix: string, names: readonly string[]) {
-    this.#disk = disk;
-    this.#directory = directory;
+  constructor(names: readonly string[], disk: Disk, directory: string, suffix: string) {
+    super(disk, directory);
     this.#suffix = suffix;
-    this.#names = names;
-  }
-
-  static among(all: readonly string[], disk: Disk, directory: string, suffix: string): ChecksumMark {
-    const names = all.filter((name) => name.endsWith(suffix));
-    return new ChecksumMark(disk, directory, suffix, names);
+    this.#names = names.filter((name) => name.endsWith(suffix));
   }
 
   matches(content: Uint8Array): boolean {
@@ -33,17 +26,15 @@ export class ChecksumMark {
     if (this.matches(content)) return;
     const name = this.#nameOf(content);
     const [former, ...others] = this.#names;
-    for (const other of others) await this.#disk.remove(`${this.#directory}/${other}`);
-    if (former === undefined || !(await this.#rename(former, name))) {
-      await (await this.#disk.open(`${this.#directory}/${name}`, { create: true })).close();
-    }
+    await this.removeAll(others);
+    if (former === undefined || !(await this.#rename(former, name))) await this.create(name);
     this.#names = [name];
   }
 
   /** Returns false if the marker file has disappeared. */
   async #rename(from: string, to: string): Promise<boolean> {
     try {
-      if (from !== to) await this.#disk.rename(`${this.#directory}/${from}`, `${this.#directory}/${to}`);
+      if (from !== to) await this.disk.rename(this.pathOf(from), this.pathOf(to));
       return true;
     } catch (error) {
       if (isDiskError(error, 'not-found')) return false;

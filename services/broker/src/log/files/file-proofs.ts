@@ -4,6 +4,7 @@ import type { LeaderEpochs } from '../leader-epochs.ts';
 import type { EndOffset } from '../log-types.ts';
 import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
 import { readIfExists } from './checkpoint-file.ts';
+import { MarkerFiles } from './marker-files.ts';
 
 const markPattern = /^(\d{20}\.[a-z]+)\.(\d+)_(-?\d+)_(-1|\d+)\.proof(?:\.tmp)?$/;
 /** The files that are derived from batches, and that only a scan of the log could verify. */
@@ -61,10 +62,9 @@ export interface FileProofsOptions {
  *
  * The methods that use the disk throw `DiskError`.
  */
-export class FileProofs {
+export class FileProofs extends MarkerFiles {
   /** Set when recovery has verified the epochs. */
   epochs: LeaderEpochs | undefined;
-  readonly #options: FileProofsOptions;
   readonly #logId: number;
   /** Keyed by file name. A file has several proofs while one replaces another, or if an outdated one was restored. */
   readonly #proofs = new LazyMap<string, readonly Proof[]>();
@@ -73,7 +73,7 @@ export class FileProofs {
   #needsSettling = false;
 
   private constructor(options: FileProofsOptions) {
-    this.#options = options;
+    super(options.disk, options.directory);
     this.#logId = crc32c(Buffer.from(`${options.topicId}:${options.partition}`));
   }
 
@@ -89,17 +89,17 @@ export class FileProofs {
       else proofs.#proofs.set(file, [...proofs.#of(file), { epoch: Number(epoch), checksum: Number(checksum) }]);
     }
     proofs.#needsSettling = [...proofs.#proofs].some(([, ofFile]) => ofFile.length > 1);
-    await proofs.#removeDurably(obsolete);
+    await proofs.removeDurably(obsolete);
     for (const file of options.adoptsFiles ? names.filter((name) => derivedPattern.test(name)) : []) {
       if (proofs.#of(file).length > 0) continue;
-      proofs.#add(file, { epoch: -1, checksum: crc32c(await options.disk.readFile(proofs.#pathOf(file))) });
+      proofs.#add(file, { epoch: -1, checksum: crc32c(await options.disk.readFile(proofs.pathOf(file))) });
     }
     return proofs;
   }
 
   /** The content of a derived file, unless it is missing or does not reflect this log's batches below `end`. */
   async read(file: string, end: EndOffset): Promise<Uint8Array | undefined> {
-    const bytes = await readIfExists(this.#options.disk, this.#pathOf(file));
+    const bytes = await readIfExists(this.disk, this.pathOf(file));
     const actual = bytes && crc32c(bytes);
     return this.#of(file).some(({ checksum }) => checksum === actual) && this.fitsEpochs(file, end) ? bytes : undefined;
   }
@@ -112,27 +112,27 @@ export class FileProofs {
 
   /** Durably writes a derived file that reflects the batches below `end`. Its proof needs no sync of its own. */
   async write(file: string, end: EndOffset, content: Uint8Array): Promise<void> {
-    await this.#removeAll(this.#withdraw(file));
+    await this.removeAll(this.#withdraw(file));
     this.#add(file, { epoch: this.#epochBefore(end), checksum: crc32c(content) });
     await this.persist();
-    await this.#options.disk.replaceFile(this.#pathOf(file), content);
+    await this.disk.replaceFile(this.pathOf(file), content);
   }
 
   /** Like `write`, for a file whose old content is also correct. A crash leaves one of the two with its proof. */
   async rewrite(file: string, end: EndOffset, content: Uint8Array): Promise<void> {
-    const { disk, directory } = this.#options;
+    const { disk, directory } = this;
     const proof = { epoch: this.#epochBefore(end), checksum: crc32c(content) };
     this.#proofs.set(file, [...this.#of(file), proof]);
     this.#unwritten.push(this.#markOf(file, proof));
     await this.persist();
     await disk.syncDirectory(directory);
-    await disk.replaceFile(this.#pathOf(file), content);
-    await this.#removeAll(this.#withdraw(file, ({ checksum }) => checksum !== proof.checksum));
+    await disk.replaceFile(this.pathOf(file), content);
+    await this.removeAll(this.#withdraw(file, ({ checksum }) => checksum !== proof.checksum));
   }
 
   /** Removes a derived file. Durable after a sync of the directory. */
   remove(file: string): Promise<void> {
-    return this.#removeAll([file, ...this.#withdraw(file)]);
+    return this.removeAll([file, ...this.#withdraw(file)]);
   }
 
   /** Records the first batch of a segment, unless it is already known. */
@@ -167,7 +167,7 @@ export class FileProofs {
       if (segment === undefined) return this.#withdraw(file);
       return segment.isEmpty ? this.#withdraw(file, (proof) => !isEmptyProof(proof)) : [];
     });
-    return this.#removeDurably(outdated);
+    return this.removeDurably(outdated);
   }
 
   /** Whether `settle` and a sync of the directory are due before the latest batches count as durable. */
@@ -177,7 +177,7 @@ export class FileProofs {
 
   /** Withdraws the proof that a segment is empty from each segment that has received a batch. */
   async settle(): Promise<void> {
-    const { disk } = this.#options;
+    const { disk } = this;
     this.#needsSettling = false;
     for (const [file, proofs] of [...this.#proofs]) {
       const start = proofs.find((proof) => !isEmptyProof(proof));
@@ -185,10 +185,10 @@ export class FileProofs {
       for (const name of this.#withdraw(file, isEmptyProof)) {
         try {
           // A rename is atomic, so a power failure leaves at least one of the two proofs.
-          await disk.rename(this.#pathOf(name), this.#pathOf(this.#markOf(file, start)));
+          await disk.rename(this.pathOf(name), this.pathOf(this.#markOf(file, start)));
         } catch (error) {
           if (!isDiskShortage(error) && !isDiskError(error, 'not-found')) throw error;
-          await disk.remove(this.#pathOf(name));
+          await disk.remove(this.pathOf(name));
         }
       }
     }
@@ -201,7 +201,7 @@ export class FileProofs {
   /** Creates the missing marker files. Durable after a sync of the directory. */
   async persist(): Promise<void> {
     for (const name of this.#unwritten) {
-      await (await this.#options.disk.open(this.#pathOf(name), { create: true })).close();
+      await this.create(name);
       this.#unwritten = this.#unwritten.filter((each) => each !== name);
     }
   }
@@ -224,7 +224,7 @@ export class FileProofs {
     this.#proofs.set(file, [...this.#of(file), proof]);
     this.#needsSettling = true;
     try {
-      const mark = this.#options.disk.openNow(this.#pathOf(this.#markOf(file, proof)), { create: true });
+      const mark = this.disk.openNow(this.pathOf(this.#markOf(file, proof)), { create: true });
       mark.close().catch(() => {});
       return true;
     } catch (error) {
@@ -243,20 +243,7 @@ export class FileProofs {
     return names;
   }
 
-  async #removeAll(names: readonly string[]): Promise<void> {
-    for (const name of names) await this.#options.disk.remove(this.#pathOf(name));
-  }
-
-  async #removeDurably(names: readonly string[]): Promise<void> {
-    await this.#removeAll(names);
-    if (names.length > 0) await this.#options.disk.syncDirectory(this.#options.directory);
-  }
-
   #markOf(file: string, proof: Proof): string {
     return `${file}.${this.#logId}_${proof.epoch}_${proof.checksum}${isEmptyProof(proof) ? emptyProofSuffix : '.proof'}`;
-  }
-
-  #pathOf(name: string): string {
-    return `${this.#options.directory}/${name}`;
   }
 }

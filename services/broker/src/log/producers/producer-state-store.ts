@@ -2,6 +2,7 @@ import type { Logger } from '@naru/observability';
 import type { BatchHeader } from '@naru/record';
 import type { Clock, Disk } from '@naru/runtime';
 import type { FileProofs } from '../files/file-proofs.ts';
+import { offsetBefore } from '../files/marker-files.ts';
 import type { AbortedTransaction, EndOffset, LogDamage } from '../log-types.ts';
 import { type BadBatch, scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
@@ -56,7 +57,7 @@ export class ProducerStateStore {
    * `StorageError`.
    */
   async load(names: readonly string[]): Promise<void> {
-    this.#offsets = names.map(offsetOf).filter((offset) => offset !== undefined);
+    this.#offsets = names.flatMap((name) => offsetBefore(producerSnapshotSuffix, name) ?? []);
     this.#position = await this.#loadNewest(this.state);
   }
 
@@ -269,10 +270,4 @@ async function visitBatches(
     return undefined;
   });
   return bad;
-}
-
-function offsetOf(fileName: string): number | undefined {
-  const match = /^(\d{20})\.snapshot$/.exec(fileName);
-  const offset = match === null ? undefined : Number(match[1]);
-  return offset !== undefined && Number.isSafeInteger(offset) ? offset : undefined;
 }

@@ -97,7 +97,7 @@ export async function adoptSalvaged(
   startOffset: number,
 ): Promise<void> {
   await disk.remove(`${directory}/${leaderEpochFile}`);
-  if (startOffset > 0) await LogStartMark.among(await disk.list(directory), disk, directory).move(startOffset);
+  if (startOffset > 0) await new LogStartMark(await disk.list(directory), disk, directory).move(startOffset);
 }
 
 const offsetsPerBatchMax = 0x7fff_ffff;

@@ -1,12 +1,11 @@
 import type { Disk } from '@naru/runtime';
+import { MarkerFiles, offsetBefore } from '../files/marker-files.ts';
 import { segmentName } from '../segment/segment.ts';
 
 /** An empty marker file, specific to Naru, whose name contains an offset. */
 const abortMarkSuffix = '.firstabort';
 
 export const transactionIndexSuffix = '.txnindex';
-
-const nothing = new Uint8Array(0);
 
 /**
  * The offset of the first ABORT marker in a log. From that offset onwards, every closed segment has a transaction
@@ -16,27 +15,20 @@ const nothing = new Uint8Array(0);
  * If there are several marker files, the smallest offset applies. An offset that is too small only makes the log look
  * for more indexes.
  */
-export class AbortMark {
-  readonly #disk: Disk;
-  readonly #directory: string;
+export class AbortMark extends MarkerFiles {
   #offset: number | undefined;
   #isDirty = false;
   /** Whether the directory had the marker file or an index when the log was opened. */
   readonly wasFound: boolean;
 
-  private constructor(disk: Disk, directory: string, offset: number | undefined) {
-    this.#disk = disk;
-    this.#directory = directory;
-    this.#offset = offset;
-    this.wasFound = offset !== undefined;
-  }
-
-  static among(names: readonly string[], disk: Disk, directory: string): AbortMark {
+  constructor(names: readonly string[], disk: Disk, directory: string) {
+    super(disk, directory);
     // If the marker file is missing, the first index shows that it must have existed.
     const offsets = names
       .map((name) => offsetBefore(abortMarkSuffix, name) ?? offsetBefore(transactionIndexSuffix, name))
       .filter((offset) => offset !== undefined);
-    return new AbortMark(disk, directory, offsets.length === 0 ? undefined : Math.min(...offsets));
+    this.wasFound = offsets.length > 0;
+    this.#offset = this.wasFound ? Math.min(...offsets) : undefined;
   }
 
   /** No ABORT marker is below this offset. Undefined if the log has no ABORT marker. */
@@ -58,15 +50,7 @@ export class AbortMark {
   /** Must succeed before an ABORT marker counts as durable. Throws `DiskError`. */
   async persist(): Promise<void> {
     if (this.#offset === undefined) return;
-    await this.#disk.replaceFile(`${this.#directory}/${segmentName(this.#offset)}${abortMarkSuffix}`, nothing);
+    await this.createDurably(segmentName(this.#offset) + abortMarkSuffix);
     this.#isDirty = false;
   }
-}
-
-/** The offset in a file name with this suffix; undefined for other names. */
-export function offsetBefore(suffix: string, fileName: string): number | undefined {
-  const digits = fileName.slice(0, -suffix.length);
-  if (!fileName.endsWith(suffix) || !/^\d{20}$/.test(digits)) return undefined;
-  const offset = Number(digits);
-  return Number.isSafeInteger(offset) ? offset : undefined;
 }

@@ -1,6 +1,7 @@
 import type { Logger } from '@naru/observability';
 import { type Disk, LazyMap, LazySet } from '@naru/runtime';
 import type { FileProofs } from '../files/file-proofs.ts';
+import { offsetBefore } from '../files/marker-files.ts';
 import { StorageError } from '../log-errors.ts';
 import type { LogHealth } from '../log-health.ts';
 import type { AbortedTransaction, EndOffset } from '../log-types.ts';
@@ -8,7 +9,7 @@ import type { ProducerStateStore } from '../producers/producer-state-store.ts';
 import { type Segment, segmentName } from '../segment/segment.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
 import { ignoreFullDisk } from '../shortage.ts';
-import { type AbortMark, offsetBefore, transactionIndexSuffix } from './abort-mark.ts';
+import { type AbortMark, transactionIndexSuffix } from './abort-mark.ts';
 import { decodeTransactionIndex, encodeTransactionIndex } from './transaction-index-format.ts';
 
 export interface AbortedTransactionsOptions {
