@@ -1,14 +1,13 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { formatMs, sleep } from '../clock.ts';
-import { nodeTimers } from './timers.ts';
+import { spawnSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+import { formatMs } from '../clock.ts';
 
-test.each([-5, -0.5, Number.NEGATIVE_INFINITY, Number.NaN])('a delay of %d ms causes no warning', async (delayMs) => {
-  // Node warns only once in each process, so the test checks the argument.
-  const started = vi.spyOn(globalThis, 'setTimeout');
-  onTestFinished(() => started.mockRestore());
-  const slept = sleep(nodeTimers, delayMs);
-  expect(started.mock.lastCall?.[1]).toBe(0);
-  await slept;
+// Node warns only once in each process, so this needs a new one.
+test('a negative or invalid delay causes no warning', () => {
+  const program = `import { nodeTimers } from '${new URL('timers.ts', import.meta.url)}';
+    for (const delayMs of [-5, -0.5, -Infinity, NaN]) nodeTimers.after(delayMs, () => process.stdout.write('.'));`;
+  const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' });
+  expect([stdout, stderr]).toEqual(['....', '']);
 });
 
 test('messages contain whole milliseconds', () => {

@@ -39,7 +39,7 @@ export async function findWrongEnd(segment: Segment): Promise<BadBatch | undefin
 export async function findOlderVersion(segment: Segment): Promise<BadBatch | undefined> {
   const cleaned = segment.place.mark.countsOf(segment);
   if (cleaned?.recordsCount === undefined || cleaned.sizeBytes === segment.sizeBytes) return undefined;
-  const from = { position: 0, offset: segment.baseOffset, mayHaveGaps: true };
+  const from = { position: 0, offset: segment.baseOffset, end: segment.sizeBytes, mayHaveGaps: true };
   let count = 0;
   await withFile(segment, logSuffix, (file) =>
     scanBatches(file, from, ({ recordsCount }) => {
