@@ -24,6 +24,8 @@ interface Kind {
   readonly seconds: number;
   /** The consumers read this many old records again and again, instead of the new ones. */
   readonly backlog: number;
+  /** The records in each batch of the light load. With 0, a real client forms the batches. */
+  readonly batchRecords: number;
 }
 
 const full: Kind = {
@@ -39,6 +41,7 @@ const full: Kind = {
   settings: {},
   seconds: 15,
   backlog: 0,
+  batchRecords: 0,
 };
 const json: Kind = { ...full, title: 'JSON to a group', jsonBytes: 200, consumers: 0, groups: 1 };
 const paced: Kind = { ...full, title: '5,000/s', rate: 5_000 };
@@ -47,10 +50,22 @@ const many = { producers: 200, settings: { 'buffer.memory': `${2 << 20}` } };
 /** The buffer holds two batches for each of 1,000 partitions. A smaller one would send them almost empty. */
 const largeBatches = { 'batch.size': `${128 << 10}`, 'buffer.memory': `${256 << 20}` };
 
+const light = (batchRecords: number): Kind => ({
+  ...full,
+  title: `batches of ${batchRecords} KiB`,
+  batchRecords,
+  producers: 4,
+  consumers: 0,
+  seconds: 10,
+});
+
 const kinds = {
   full,
   paced,
   json,
+  light: light(16),
+  'light-small': light(1),
+  'light-large': light(256),
   lz4: { ...json, title: 'JSON with lz4 to a group', settings: { 'compression.type': 'lz4' } },
   zstd: { ...json, title: 'JSON with zstd to a group', settings: { 'compression.type': 'zstd' } },
   'fan-out': { ...json, title: '1,000/s to 12 groups', rate: 1_000, groups: 12 },
@@ -77,7 +92,7 @@ const kinds = {
 export interface Workload extends Kind {
   readonly name: string;
   readonly kind: keyof typeof kinds;
-  readonly client: 'java' | 'sdk';
+  readonly client: 'java' | 'sdk' | 'light';
   readonly partitions: number;
 }
 
@@ -95,7 +110,14 @@ export function workloadOf(name: string): Workload {
   if (sdk && needsJavaClient(kinds[kind]))
     throw new Error(`only the Java client runs '${kind}'; remove 'sdk-' from '${name}'`);
   const title = `${sdk ? 'SDK, ' : ''}${partitions.toLocaleString('en-US')} partitions, ${kinds[kind].title}`;
-  return { ...kinds[kind], name, kind, title, partitions, client: sdk ? 'sdk' : 'java' };
+  return {
+    ...kinds[kind],
+    name,
+    kind,
+    title,
+    partitions,
+    client: kinds[kind].batchRecords > 0 ? 'light' : sdk ? 'sdk' : 'java',
+  };
 }
 
 export interface Sample {

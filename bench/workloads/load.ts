@@ -1,4 +1,5 @@
 // Every comparison under load is a table of systems and workloads.
+
 import { execFileSync } from 'node:child_process';
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Floor } from '../limits/floor.ts';
 import { JavaLoad } from '../load/java-load.ts';
+import { LightLoad } from '../load/light-load.ts';
 import { Driver, type Loads, type Metric, metrics, observe, type Result, warmUpNote } from '../load/measurements.ts';
 import { SdkLoad } from '../load/sdk-load.ts';
 import { modelGp3, type Variant, variantOf } from '../load/variants.ts';
@@ -24,6 +26,7 @@ const on = (systems: string, workloads: string): Table => ({ systems, workloads 
 
 export const comparisons = {
   load: on('naru,kafka', 'json-24,zstd-24,fan-out-24,transactions-24,replay-24,paced-100,write-100,many-full-100'),
+  light: on('naru,kafka', 'light-small-100,light-100,light-24'),
   secured: on('naru+tls,kafka+tls', 'full-24,full-100'),
   sustained: on('naru+tls,kafka+tls,naru+tls+backup', 'sustained-24'),
   gp3: on('naru+gp3,kafka+gp3,kafka-synced+gp3', 'json-24,paced-100'),
@@ -89,6 +92,7 @@ export async function benchLoad(table: Table, options: LoadOptions): Promise<Fig
   await using java = needsJava ? await ifKafkaIsAvailable('Kafka and its client', JavaLoad.launch) : undefined;
   if (java === undefined) {
     const withSdk = (workload: Workload): Workload[] => {
+      if (workload.client === 'light') return [workload];
       if (!needsJavaClient(workload)) return [workloadOf(workload.name.replace(/^(sdk-)?/, 'sdk-'))];
       console.error(`Skipped ${workload.name}, which needs the Java client`);
       return [];
@@ -100,7 +104,9 @@ export async function benchLoad(table: Table, options: LoadOptions): Promise<Fig
   // Kafka starts first, because its long warm-up also warms the client.
   for (const column of columns.toSorted((a, b) => Number(isKafka(b)) - Number(isKafka(a)))) {
     console.error(column.variant.title);
-    const runner = await start(column, { java, sdk: new SdkLoad() }, running, options).catch(reportFailure);
+    const runner = await start(column, { java, sdk: new SdkLoad(), light: new LightLoad() }, running, options).catch(
+      reportFailure,
+    );
     if (runner !== undefined) runners.set(column, runner);
   }
   for (const workload of columns[0]?.workloads ?? []) {
