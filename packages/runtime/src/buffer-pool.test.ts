@@ -1,6 +1,14 @@
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { joinBytes, poisonByte, poisonReleasedBytes, releaseBytes, retainBytes, takeBytes } from './buffer-pool.ts';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import {
+  joinBytes,
+  limitFreeBytes,
+  poisonByte,
+  poisonReleasedBytes,
+  releaseBytes,
+  retainBytes,
+  takeBytes,
+} from './buffer-pool.ts';
 
 function usePoison(isEnabled: boolean): void {
   let wasEnabled = false;
@@ -39,12 +47,16 @@ describe('the buffer pool', () => {
     );
   });
 
-  test('keeps a limited amount of free memory', () => {
+  test.each([undefined, 32])('keeps a limited amount of free memory (limit in MiB: %s)', (limit) => {
+    if (limit !== undefined) {
+      const previous = limitFreeBytes(limit * 1_048_576);
+      onTestFinished(() => void limitFreeBytes(previous));
+    }
     const take = () => Array.from({ length: 40 }, () => takeBytes(1_048_576));
     const first = take();
     for (const bytes of first) releaseBytes(bytes);
     const released = new Set(first.map(({ buffer }) => buffer));
-    expect(take().filter(({ buffer }) => released.has(buffer))).toHaveLength(24);
+    expect(take().filter(({ buffer }) => released.has(buffer))).toHaveLength(limit ?? 24);
   });
 
   test('ignores bytes from elsewhere', () => {

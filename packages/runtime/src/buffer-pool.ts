@@ -15,7 +15,6 @@ import { assert } from './assert.ts';
 const pooledBytesMin = 4_096;
 /** Larger buffers are too rare to be worth keeping. */
 const pooledBytesMax = 16 * 1_048_576;
-const freeBytesMax = 24 * 1_048_576;
 /** The sizes between two powers of two. With four sizes, at most a fifth of a buffer is unused. */
 const sizesPerDoubling = 4;
 /** No batch, frame or message is valid if it consists of this byte. */
@@ -30,6 +29,7 @@ const leases = new WeakMap<ArrayBufferLike, Lease>();
 /** The free buffers of each size. The last one was released most recently, and is likely in the processor's cache. */
 const free = new Map<number, Lease[]>();
 let freeBytes = 0;
+let freeBytesMax = 24 * 1_048_576;
 let isPoisoning = false;
 
 /** Returns `length` bytes with arbitrary content, which the caller must release. */
@@ -80,6 +80,14 @@ export function retainAll(chunks: readonly Uint8Array[]): void {
 
 export function releaseAll(chunks: readonly Uint8Array[]): void {
   for (const chunk of chunks) releaseBytes(chunk);
+}
+
+/** Sets how many bytes of free buffers the pool keeps. Returns the previous limit. */
+export function limitFreeBytes(bytes: number): number {
+  const previous = freeBytesMax;
+  freeBytesMax = bytes;
+  trim();
+  return previous;
 }
 
 /**

@@ -1,8 +1,17 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import type { Timer, Timers } from '@naru/runtime';
+import { limitFreeBytes, type Timer, type Timers } from '@naru/runtime';
 
 const intervalMs = 5_000;
 const smallHeapBytesMax = 80 * 1_048_576;
+const freeBufferBytesMax = 96 * 1_048_576;
+
+/**
+ * Lets the pool of buffers follow the memory of the node. The bytes in flight on a busy broker vary by tens of MiB. A
+ * smaller pool drops and allocates them every second, and V8 responds to those allocations with full collections.
+ */
+export function sizeBufferPool(): void {
+  limitFreeBytes(Math.min(freeBufferBytesMax, getHeapStatistics().heap_size_limit / 8));
+}
 
 /**
  * Limits the garbage that V8 accumulates between full collections, which by default is three times the live heap and

@@ -18,7 +18,7 @@ import { type Address, formatAddress, NetworkError, type Runtime, type Timer, wi
 import { createNodeRuntime, ignoreNodeDirectory, sharedPortWarning } from '@naru/runtime/node';
 import { parseArguments, type ServiceArguments } from './arguments.ts';
 import { watchForFreeze } from './freeze-watch.ts';
-import { limitHeapGrowth } from './heap-growth.ts';
+import { limitHeapGrowth, sizeBufferPool } from './heap-growth.ts';
 import { LogOutput } from './log-output.ts';
 import { budgetOpenFiles } from './open-files.ts';
 import { PidFile } from './pid-file.ts';
@@ -115,6 +115,7 @@ export async function runService<Config>(
       ...(service.remarksOn?.(config) ?? []),
       ...remarksOnJava(process.env, { readsJaas: options.readsEnvironment && 'parseWithEnvironment' in service }),
     ];
+    sizeBufferPool();
     const heapGrowth = limitHeapGrowth(runtime.timers);
     const metrics = new Metrics();
     const load = measureProcess(metrics, runtime);

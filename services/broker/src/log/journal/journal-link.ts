@@ -6,6 +6,12 @@ import type { Journal } from './journal.ts';
 import { anchorAt, anchorBytes } from './journal-format.ts';
 import { JournalLease, leaseMarkOf } from './journal-lease.ts';
 
+/**
+ * The share of its expected commit size that a log keeps after a smaller commit. The commits of a busy log vary in
+ * size. A log that alternates between the journal and its own syncs pays for both.
+ */
+const expectationKept = 0.9;
+
 export interface JournalLinkOptions {
   readonly disk: Disk;
   readonly directory: string;
@@ -26,7 +32,7 @@ export class JournalLink {
   #wantsLease = false;
   #uncommittedBytes = 0;
   /** Predicts the size of the next commit, whose first appends may be small. */
-  #lastCommitBytes = 0;
+  #expectedBytes = 0;
   /** Identifies the last batch that was appended. A truncation makes it obsolete. */
   #anchor: { position: number; truncations: number; readonly bytes: Uint8Array } | undefined;
 
@@ -54,14 +60,14 @@ export class JournalLink {
     const { segments, bounds } = this.#parts;
     const isAnchored = position === 0 || this.#anchor?.truncations === bounds.truncations;
     this.#uncommittedBytes += records.length;
-    const isLarge = Math.max(this.#uncommittedBytes, this.#lastCommitBytes) >= journal.bypass.thresholdBytes;
+    const isLarge = Math.max(this.#uncommittedBytes, this.#expectedBytes) >= journal.bypass.thresholdBytes;
     if (isLarge || !isAnchored || !willCommit || !journal.isAvailable) lease.bypassed();
     else journal.add(lease, segments.active.baseOffset, position, records, position === 0 ? undefined : this.#anchor);
   }
 
   /** See `PartitionLog.commit`. */
   commit(): Promise<void> {
-    this.#lastCommitBytes = this.#uncommittedBytes;
+    this.#expectedBytes = Math.max(this.#uncommittedBytes, expectationKept * this.#expectedBytes);
     this.#uncommittedBytes = 0;
     this.#wantsLease = this.#held === undefined;
     if (this.#held !== undefined) {

@@ -62,6 +62,15 @@ describe('row 76: a committed record survives a power failure', () => {
     await expectSurvives(world, log);
   });
 
+  test('a log whose commits vary in size syncs itself, and returns to the journal when they stay small', async () => {
+    const { world, journal, log } = await started();
+    for (const valueBytes of [30_000, 10, 10, 10, 30_000]) await world.write(log, batch(1, { valueBytes }));
+    expect(journal.counts.writtenBytes).toBe(0);
+    for (let i = 0; i < 10; i++) await world.write(log);
+    expect(journal.counts.writtenBytes).toBeGreaterThan(0);
+    await expectSurvives(world, log);
+  });
+
   test('after flush.before.ack was enabled', async () => {
     const { world, journal, log } = await started();
     log.updateConfig({ ...world.config, 'flush.before.ack': false });
