@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '@naru/client';
 import { kafkaError } from '@naru/kafka-protocol';
-import { encodeBatch } from '@naru/record';
+import { batchLayout, crc32c, encodeBatch } from '@naru/record';
 import { type broker, brokerMethods } from '@naru/rpc';
 import { partsOf } from '../../services/client/src/admin/admin-parts.ts';
 import { toAnyBroker } from '../../services/client/src/cluster/broker-calls.ts';
@@ -103,8 +103,13 @@ async function connect(
           for (const { reject } of waiting.splice(0)) reject(error ?? new Error('the broker closed the connection'));
         },
       });
+      const encoded = encodeBatch({ records, producerId, producerEpoch, baseSequence: 0 });
+      // Responses arrive in order, so a copy is reused only after its request has completed.
+      const copies = Array.from({ length: requestsInFlight }, () => Buffer.from(encoded));
       const send: Send = (index) => {
-        const batch = encodeBatch({ records, producerId, producerEpoch, baseSequence: index * batchRecords });
+        const batch = copies[index % requestsInFlight] as Buffer;
+        batch.writeInt32BE(index * batchRecords, batchLayout.baseSequence);
+        batch.writeUInt32BE(crc32c(batch.subarray(batchLayout.attributes)), batchLayout.crc);
         const sent = led.map(({ partition }) => ({ topic, topicId: '', partition, records: batch }));
         const response = Promise.withResolvers<number>();
         waiting.push(response);
