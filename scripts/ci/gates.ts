@@ -135,7 +135,7 @@ const release: readonly Stage[] = [
     programs: java,
   },
   // These cells include queues, Streams, the backup, ext4, XFS and the controls.
-  chaos('more-chaos', '--runs 15', 25),
+  chaos('more-chaos', '--runs 17', 25),
   {
     name: 'aws',
     command: 'npm run test:deploy -- aws-newest-ansible',

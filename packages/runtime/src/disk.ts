@@ -97,6 +97,12 @@ export interface DiskFile {
    * 28 µs. If the call throws `DiskError`, the size is unchanged.
    */
   append(chunks: readonly Uint8Array[]): void;
+  /**
+   * Writes the chunks beyond `size` on another thread, so that their `append` need not write them. The next append,
+   * which need not wait for this call, must begin with these chunks, and reports any failure of the write. When this
+   * call has resolved, the caller must call `sync`, which discards the chunks unless they were appended.
+   */
+  prepareAppend?(chunks: readonly Uint8Array[]): Promise<void>;
   /** Overwrites bytes in place, synchronously. May extend the file. */
   writeAt(position: number, bytes: Uint8Array): void;
   /**

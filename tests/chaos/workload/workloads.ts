@@ -121,6 +121,14 @@ export const workloads = {
     valueBytes: 200_000,
     segmentBytes: 4 * mebibyte,
   },
+  bulky: {
+    ...steady,
+    name: 'bulky',
+    doc: 'acks=all, records of 50 kB, whose writes bypass the journal and are deferred',
+    partitions: 3,
+    recordsPerSecond: 60,
+    valueBytes: 50_000,
+  },
   packed: { ...steady, name: 'packed', doc: 'acks=all, batches compressed with zstd', compression: 'zstd' },
   cached: {
     ...steady,

@@ -123,10 +123,26 @@ const replay: readonly Rule[] = [
   ],
 ];
 
-function mutantsOf(rules: readonly Rule[], guard: string): Mutant[] {
-  const test = `${log}journal/journal.test.ts`;
+const deferral: readonly Rule[] = [
+  ['roll-before-deferred-appends-are-written', 'segment-lifecycle.ts', 'this.#segments.active.writeDeferred();', ''],
+  ['commit-deferred-appends-on-a-full-disk', 'segment/segment-file.ts', 'this.wasSyncPartial = true;', ''],
+  ['forget-deferred-appends-on-a-full-disk', 'segment/segment.ts', 'this.isDirty ||= file.wasSyncPartial;', ''],
+  [
+    'defer-an-append-with-acks-1',
+    'partition-log.ts',
+    'this.#append(records, nextOffset, awaitsCommit);',
+    'this.#append(records, nextOffset, true);',
+  ],
+];
+
+function mutantsOf(rules: readonly Rule[], guard: string, testFile = 'journal/journal.test.ts'): Mutant[] {
+  const test = log + testFile;
   return rules.map(([name, file, line, wrong]) => ({ name, file: log + file, line, wrong, guard, test }));
 }
 
 /** Wrong rules of the journal. */
-export const journalMutants: readonly Mutant[] = [...mutantsOf(durability, 'row 76'), ...mutantsOf(replay, 'row 77')];
+export const journalMutants: readonly Mutant[] = [
+  ...mutantsOf(durability, 'row 76'),
+  ...mutantsOf(replay, 'row 77'),
+  ...mutantsOf(deferral, 'row 76', 'deferred-appends.test.ts'),
+];

@@ -4,10 +4,10 @@ import { readAll, replicaBytes, SequentialProducer } from '../workload.ts';
 
 const topic = 'events';
 
-async function started(seed: number) {
+async function started(seed: number, journalBytes = 262_144) {
   const cluster = await SimulatedCluster.start({
     seed,
-    brokerConfig: { 'replica.lag.time.max.ms': 2_000, 'log.journal.bytes': 262_144 },
+    brokerConfig: { 'replica.lag.time.max.ms': 2_000, 'log.journal.bytes': journalBytes },
   });
   await cluster.createTopic(topic, 1, 3, { 'min.insync.replicas': '2' });
   const producer = new SequentialProducer(cluster, topic, 0);
@@ -47,18 +47,22 @@ describe('a disk that fails (row 56)', () => {
     },
   );
 
-  test('a full disk rejects writes without losing any, and accepts them again when it has space', async () => {
-    const run = await started(57);
-    const { cluster, leader } = run;
-    cluster.node(`b${leader}`).disk.fillUpAfter(300);
-    await cluster.sim.runFor(5_000);
-    cluster.node(`b${leader}`).disk.fillUpAfter(Number.POSITIVE_INFINITY);
-    if (cluster.failures.length > 0) {
-      cluster.crashBroker(leader);
-      await cluster.restartBroker(leader);
-    }
-    await expectSafe(run);
-  });
+  // Without a journal, all appends are deferred.
+  test.each([262_144, 0])(
+    'a full disk rejects writes without losing any, and accepts them again when it has space (journal of %i bytes)',
+    async (journalBytes) => {
+      const run = await started(57, journalBytes);
+      const { cluster, leader } = run;
+      cluster.node(`b${leader}`).disk.fillUpAfter(300);
+      await cluster.sim.runFor(5_000);
+      cluster.node(`b${leader}`).disk.fillUpAfter(Number.POSITIVE_INFINITY);
+      if (cluster.failures.length > 0) {
+        cluster.crashBroker(leader);
+        await cluster.restartBroker(leader);
+      }
+      await expectSafe(run);
+    },
+  );
 
   test('a slow disk of a follower (0.5 s per sync) slows writes but loses none', async () => {
     const run = await started(58);

@@ -110,6 +110,7 @@ export class CrashPoints {
         return file.size;
       },
       append: (chunks) => this.#now(host, 'append', () => file.append(chunks)),
+      prepareAppend: async (chunks) => file.prepareAppend?.(chunks),
       writeAt: (position, bytes) => this.#now(host, 'append', () => file.writeAt(position, bytes)),
       read: (position, length, into) => file.read(position, length, into),
       readNow: (position, length) => file.readNow(position, length),

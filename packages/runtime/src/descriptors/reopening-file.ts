@@ -46,6 +46,8 @@ export class ReopeningFile implements DiskFile, Holder {
   #synced: Promise<unknown> | undefined;
   #failure: unknown;
   #isPinned = false;
+  /** From `prepareAppend` until its sync, the file may be longer than `size`, and must keep its descriptor. */
+  #isPreparing = false;
   #closing: Promise<void> | undefined;
 
   /** `isCounted` means that a descriptor of the share was acquired for the handle. Otherwise the handle is closed. */
@@ -77,6 +79,14 @@ export class ReopeningFile implements DiskFile, Holder {
     this.#size = handle.size;
   }
 
+  async prepareAppend(chunks: readonly Uint8Array[]): Promise<void> {
+    const handle = this.#handle && this.#handleForWrite();
+    if (handle?.prepareAppend === undefined) return;
+    this.#isPreparing = true;
+    this.#home.share.forget(this);
+    await handle.prepareAppend(chunks);
+  }
+
   writeAt(position: number, bytes: Uint8Array): void {
     // Without a descriptor, the write is repeated after the caller has reused its buffer.
     const kept = this.#handle === undefined ? Buffer.from(bytes) : bytes;
@@ -99,6 +109,7 @@ export class ReopeningFile implements DiskFile, Holder {
   }
 
   sync(): Promise<void> {
+    this.#isPreparing = false;
     return this.#run((handle) => this.#sync(handle));
   }
 
@@ -316,7 +327,7 @@ export class ReopeningFile implements DiskFile, Holder {
   }
 
   #place(): void {
-    if (this.#handle === undefined || this.#isPinned) return;
+    if (this.#handle === undefined || this.#isPinned || this.#isPreparing) return;
     this.#home.share.place(this, !this.#isDirty && this.#runningCount === 0);
   }
 

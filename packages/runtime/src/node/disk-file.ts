@@ -1,12 +1,25 @@
-import { close, closeSync, fdatasync, fstatSync, ftruncateSync, read, readSync, writeSync, writevSync } from 'node:fs';
+import {
+  close,
+  closeSync,
+  fdatasync,
+  fstatSync,
+  ftruncateSync,
+  read,
+  readSync,
+  writeSync,
+  writev,
+  writevSync,
+} from 'node:fs';
 import { promisify } from 'node:util';
 import { assert } from '../assert.ts';
+import { releaseAll, retainAll } from '../buffer-pool.ts';
 import { DiskError, type DiskFile } from '../disk.ts';
 import { toDiskError } from './disk-error.ts';
 
 const closeAsync = promisify(close);
 const syncAsync = promisify(fdatasync);
 const readAsync = promisify(read);
+const writeAsync = promisify(writev);
 
 /** The maximum number of chunks in one writev call. It is below IOV_MAX (1024) on all systems. */
 const chunksPerWriteMax = 512;
@@ -23,6 +36,8 @@ export class NodeDiskFile implements DiskFile {
   readonly identity: string;
   readonly #descriptor: number;
   #size: number;
+  /** The last `prepareAppend`, until the next append or sync. `count` is the number of chunks that it has written. */
+  #prepared: { count: number } | undefined;
   #closing: Promise<void> | undefined;
   /** The failed sync or write after which no data of this handle can be considered safe. */
   #failure: DiskError | undefined;
@@ -48,8 +63,11 @@ export class NodeDiskFile implements DiskFile {
   append(chunks: readonly Uint8Array[]): void {
     this.#checkWritable('append to');
     let position = this.#size;
+    const preparedCount = this.#prepared?.count ?? 0;
+    this.#prepared = undefined;
+    for (let index = 0; index < preparedCount; index++) position += (chunks[index] as Uint8Array).length;
     try {
-      for (let index = 0; index < chunks.length; index += chunksPerWriteMax) {
+      for (let index = preparedCount; index < chunks.length; index += chunksPerWriteMax) {
         position += this.#writeAll(chunks.slice(index, index + chunksPerWriteMax), position);
       }
     } catch (error) {
@@ -57,6 +75,20 @@ export class NodeDiskFile implements DiskFile {
       throw toDiskError(error, 'append to', this.path);
     }
     this.#size = position;
+  }
+
+  async prepareAppend(chunks: readonly Uint8Array[]): Promise<void> {
+    this.#checkWritable('append to');
+    const prepared = { count: 0 };
+    this.#prepared = prepared;
+    this.#running++;
+    // The caller may release the chunks while the thread still reads them.
+    retainAll(chunks);
+    const result = await writeAsync(this.#descriptor, chunks, this.#size).catch(() => undefined);
+    releaseAll(chunks);
+    if (this.#prepared === prepared && result?.bytesWritten === sizeOf(chunks)) prepared.count = chunks.length;
+    else this.#undoAppend();
+    this.#finished();
   }
 
   writeAt(position: number, bytes: Uint8Array): void {
@@ -116,6 +148,7 @@ export class NodeDiskFile implements DiskFile {
   }
 
   async sync(): Promise<void> {
+    if (this.#prepared !== undefined && !this.#closing) this.#undoAppend();
     this.#checkWritable('sync');
     this.#running++;
     try {
@@ -178,7 +211,7 @@ export class NodeDiskFile implements DiskFile {
   #writeAll(chunks: readonly Uint8Array[], position: number): number {
     const [first] = chunks;
     if (first === undefined) return 0;
-    const total = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    const total = sizeOf(chunks);
     let written =
       chunks.length === 1
         ? writeSync(this.#descriptor, first, 0, total, position)
@@ -196,6 +229,7 @@ export class NodeDiskFile implements DiskFile {
    * recovery truncates the file.
    */
   #undoAppend(): void {
+    this.#prepared = undefined;
     try {
       ftruncateSync(this.#descriptor, this.#size);
     } catch (error) {
@@ -211,4 +245,8 @@ export class NodeDiskFile implements DiskFile {
     this.#checkOpen(action);
     if (this.#failure) throw this.#failure;
   }
+}
+
+function sizeOf(chunks: readonly Uint8Array[]): number {
+  return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
 }

@@ -264,6 +264,11 @@ class SimulatedFile implements DiskFile {
     }
   }
 
+  /** Only takes time, in which other appends and faults can occur. */
+  async prepareAppend(): Promise<void> {
+    await this.#process.wait(this.#disk.operationMs());
+  }
+
   writeAt(position: number, bytes: Uint8Array): void {
     if (this.#mayWrite('write')) this.#write(position, bytes);
   }

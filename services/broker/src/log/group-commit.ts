@@ -1,3 +1,6 @@
+/** Decides when a round starts, and returns its result. Further calls join the round until then. */
+export type Admission = (round: () => Promise<void>) => Promise<void>;
+
 /**
  * Group commit: one sync covers everything that was appended before the sync started. Calls that arrive during a sync
  * share the next sync. Calls in the same turn of the event loop also share a sync, because a round starts only after
@@ -9,25 +12,25 @@
  */
 export class GroupCommit {
   readonly #sync: () => Promise<void>;
-  readonly #pause: (() => Promise<void> | undefined) | undefined;
+  readonly #admit: Admission | undefined;
   /** Settles after the last queued round or exclusive operation. Never rejects. */
   #last: Promise<void> = Promise.resolve();
   /** The round that new `flush` calls can still join. Cleared when that round starts. */
   #waiting: Promise<void> | undefined;
 
-  /** `sync` must make all earlier appends durable. `pause` can delay a round, which further calls then still join. */
-  constructor(sync: () => Promise<void>, pause?: () => Promise<void> | undefined) {
+  /** `sync` must make all earlier appends durable. */
+  constructor(sync: () => Promise<void>, admit?: Admission) {
     this.#sync = sync;
-    this.#pause = pause;
+    this.#admit = admit;
   }
 
   flush(): Promise<void> {
     if (this.#waiting !== undefined) return this.#waiting;
-    const ready = this.#pause === undefined ? this.#last : this.#last.then(this.#pause);
-    const round = ready.then(() => {
+    const start = (): Promise<void> => {
       this.#waiting = undefined;
       return this.#sync();
-    });
+    };
+    const round = this.#last.then(() => this.#admit?.(start) ?? start());
     this.#waiting = round;
     this.#last = round.catch(() => {});
     return round;

@@ -9,12 +9,12 @@ async function start(world: LogWorld, paths = /\/topic-/): Promise<{ manager: Lo
   const options = world.managerOptions();
   const calls: string[] = [];
   const disk = new Proxy(options.runtime.disk, {
-    get:
-      (target, name: Exclude<keyof Disk, 'locate' | 'threadsCount'>) =>
-      (path: string, ...rest: unknown[]): unknown => {
+    get: (target, name: Exclude<keyof Disk, 'locate' | 'threadsCount'>) =>
+      target[name] &&
+      ((path: string, ...rest: unknown[]): unknown => {
         if (paths.test(path)) calls.push(`${name} ${path.split('/')[3] ?? '.'}`);
         return Reflect.apply(target[name], target, [path, ...rest]);
-      },
+      }),
   });
   const manager = await world.complete(LogManager.open({ ...options, runtime: { ...options.runtime, disk } }));
   return { manager, calls };

@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { assert, type DiskLock, randomUuid } from '@naru/runtime';
+import { assert, type DiskLock, randomUuid, Slots } from '@naru/runtime';
 import type { CleanerCheckpoint } from './compaction/cleaner.ts';
 import { Waves } from './concurrently.ts';
 import { ExpectedLogs } from './expected-logs.ts';
@@ -52,6 +52,11 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   readonly logs = new Set<PartitionLog>();
   readonly expected: ExpectedLogs;
   readonly journal: Journal;
+  /**
+   * Admits the syncs of logs. A sync that waits here also covers the appends that arrive meanwhile, which it would not
+   * in the queue of the thread pool. Two for each thread keep the pool busy.
+   */
+  readonly syncs: Slots;
   /** The logs that are being created here, or are switching to this directory, by `keyOf`. */
   readonly arriving = new Set<string>();
   readonly creations = new Waves();
@@ -100,6 +105,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     this.#start = opened.manifest.start;
     this.expected = new ExpectedLogs(opened.manifest);
     this.journal = new Journal(options);
+    this.syncs = new Slots(2 * (options.disk.threadsCount ?? 4));
     const idOf = (name: string): string | undefined => this.expected.entryOf(name)?.topicId;
     this.#recoveryPointFile = new OffsetCheckpoint(options.disk, `${options.path}/${recoveryPointFile}`, idOf);
     this.#highWatermarkFile = new OffsetCheckpoint(options.disk, `${options.path}/${highWatermarkFile}`, idOf);

@@ -1,8 +1,9 @@
-import { assert } from '@naru/runtime';
+import { assert, DiskError } from '@naru/runtime';
 import type { JournalLease } from './journal/journal-lease.ts';
 import type { JournalLink } from './journal/journal-link.ts';
 import type { LogParts } from './log-parts.ts';
 import type { RecoveryOptions } from './recovery.ts';
+import { logSuffix } from './segment/segment.ts';
 import { ignoreFullDisk, ignoreShortage } from './shortage.ts';
 
 /** Makes the files of a log durable in a safe order: when it is opened, at every sync, and when it is closed. */
@@ -42,6 +43,7 @@ export class LogDurability {
       throw this.#parts.fail(error);
     }
     try {
+      if (active.wasSyncPartial) throw new DiskError('full', active.path(logSuffix), 'no space for deferred appends');
       if (leaderEpochs.isDirty) await leaderEpochs.persist();
       if (compactionMark.isUnsaved) await compactionMark.save();
       await aborted.persist();

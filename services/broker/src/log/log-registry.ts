@@ -1,11 +1,11 @@
 import { MovableDirectory } from './directories/movable-directory.ts';
 import type { FileProofsOptions } from './files/file-proofs.ts';
 import { incomingMarkFile, type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
-import type { Journal } from './journal/journal.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import { TailBudget } from './log-tail.ts';
 import { type LogCheckpoints, PartitionLog } from './partition-log.ts';
+import { DeferralBudget } from './segment/deferral-budget.ts';
 
 type LogRegistryOptions = Pick<
   LogManagerOptions,
@@ -17,6 +17,7 @@ export class LogRegistry {
   readonly onCheckpointDue: () => void;
   readonly #options: LogRegistryOptions;
   readonly #tailBudget: TailBudget;
+  readonly #deferrals: DeferralBudget;
   /** Keyed by `keyOf`. */
   readonly #logs = new Map<string, PartitionLog>();
   /** Keyed by the name of the partition directory. Each data directory can have a log with that name. */
@@ -28,12 +29,13 @@ export class LogRegistry {
     logStartMoved: async (log, offset) => this.dataDirectoryOf(log)?.logStartMoved(log, offset),
     marksChanged: async (log) => this.dataDirectoryOf(log)?.marksChanged(log),
   };
-  readonly #journalOf = (log: PartitionLog): Journal | undefined => this.dataDirectoryOf(log)?.journal;
+  readonly #findDataDirectory = (log: PartitionLog): LogDirectory | undefined => this.dataDirectoryOf(log);
 
   constructor(options: LogRegistryOptions, onCheckpointDue: () => void) {
     this.#options = options;
     this.onCheckpointDue = onCheckpointDue;
     this.#tailBudget = new TailBudget(options.tailBytesMax, options.memory);
+    this.#deferrals = new DeferralBudget(options.tailBytesMax);
   }
 
   get logs(): Iterable<PartitionLog> {
@@ -92,8 +94,9 @@ export class LogRegistry {
         adoptsFiles: options.adoptsFiles,
         memory: this.#options.memory,
         tailBudget: this.#tailBudget,
+        deferrals: this.#deferrals,
         checkpoints: several === undefined ? dataDirectory : this.#checkpoints,
-        journalOf: this.#journalOf,
+        dataDirectoryOf: this.#findDataDirectory,
         onCheckpointDue: this.onCheckpointDue,
         onFailure: (error) => isOpen && onFailure(log, error),
         onDamage: (damage) => isOpen && onDamage?.(log, damage),

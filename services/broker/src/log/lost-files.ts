@@ -42,12 +42,12 @@ export async function markLostStart(
  */
 export async function findChangedSegment(segments: readonly Segment[]): Promise<LogDamage | undefined> {
   for (const segment of segments) {
-    const { sizeBytes, baseOffset } = segment;
+    const { writtenBytes, baseOffset } = segment;
     const file = segment.path(logSuffix);
     const size = (await segment.place.disk.stat(file))?.size;
     // The active segment may have grown during the call.
-    if (size !== undefined && size >= sizeBytes && size <= segment.sizeBytes) continue;
-    const reason = size === undefined ? 'the file is missing' : `the file has ${size} bytes instead of ${sizeBytes}`;
+    if (size !== undefined && size >= writtenBytes && size <= segment.sizeBytes) continue;
+    const reason = size === undefined ? 'the file is missing' : `the file has ${size} bytes instead of ${writtenBytes}`;
     return { offset: baseOffset, file, position: 0, reason };
   }
   return undefined;

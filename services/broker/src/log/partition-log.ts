@@ -1,5 +1,5 @@
 import { batchLayout, readInt32 } from '@naru/record';
-import { assert, type Disk, type DiskError, type Timers } from '@naru/runtime';
+import { assert, type Disk, type DiskError, type Slots, type Timers } from '@naru/runtime';
 import { currentPath } from './directories/movable-directory.ts';
 import type { FileProofs } from './files/file-proofs.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
@@ -22,6 +22,7 @@ import type { ProducerState } from './producers/producer-state.ts';
 import type { ProducerStateStore } from './producers/producer-state-store.ts';
 import { type RecoveredLog, type RecoveryOptions, recoverLog } from './recovery.ts';
 import type { CompactionMark } from './segment/compaction-mark.ts';
+import type { DeferralBudget } from './segment/deferral-budget.ts';
 import type { Segment } from './segment/segment.ts';
 import { mustRoll, SegmentList } from './segment/segment-list.ts';
 import { SegmentLifecycle } from './segment-lifecycle.ts';
@@ -37,9 +38,11 @@ export interface PartitionLogOptions extends RecoveryOptions {
   readonly partition: number;
   readonly config: LogConfig;
   readonly tailBudget: TailBudget;
+  /** Without this budget, no append is deferred. */
+  readonly deferrals?: DeferralBudget;
   readonly checkpoints: LogCheckpoints;
-  /** Returns the journal of the data directory that the log is in. */
-  readonly journalOf?: (log: PartitionLog) => Journal | undefined;
+  /** Returns the data directory that the log is in. */
+  readonly dataDirectoryOf?: (log: PartitionLog) => { readonly journal: Journal; readonly syncs: Slots } | undefined;
   /** Called when a segment was rolled, or when a follower has learned that its log is compacted. */
   readonly onCheckpointDue?: () => void;
   /** Called once, when a write or sync has failed permanently (row 56). */
@@ -68,7 +71,7 @@ export interface LogCheckpoints {
  * The log of one partition: segments of record batches, with the newest batches also cached in memory. This class
  * appends and reads. `lifecycle` rolls, truncates and deletes segments, and `LogBounds` describes the offsets.
  *
- * Appends are synchronous and write to the page cache. `commit` and `flush` make them durable. There is one writer, and
+ * Appends are synchronous. `commit` and `flush` make them durable. There is one writer, and
  * reads can run at any time. A truncation must be awaited before the next append.
  */
 export class PartitionLog {
@@ -82,7 +85,7 @@ export class PartitionLog {
   readonly lifecycle: SegmentLifecycle;
 
   readonly #options: PartitionLogOptions;
-  /** A cache of the newest batches. Every batch in the cache has also been written to a segment. */
+  /** A cache of the newest batches. Every batch in the cache has also been appended to a segment. */
   readonly #tail: LogTail;
   readonly #commit: GroupCommit;
   #config: LogConfig;
@@ -125,7 +128,10 @@ export class PartitionLog {
     const { logStartOffset, logEndOffset } = recovered;
     this.#bounds = { logStartOffset, logEndOffset, flushedOffset: 0, syncedOffset: 0, truncations: 0 };
     this.#tail = new LogTail(options.tailBudget);
-    this.#commit = new GroupCommit(() => this.#durability.sync());
+    this.#commit = new GroupCommit(
+      () => this.#durability.sync(),
+      (round) => options.dataDirectoryOf?.(this)?.syncs.run(round) ?? round(),
+    );
     const parts: LogParts = {
       bounds: this.#bounds,
       segments: this.#segments,
@@ -141,7 +147,7 @@ export class PartitionLog {
       fail: (cause) => this.#fail(cause),
     };
     const commit = this.#commit;
-    const journal = (): Journal | undefined => options.journalOf?.(this);
+    const journal = (): Journal | undefined => options.dataDirectoryOf?.(this)?.journal;
     this.#journal = new JournalLink(parts, { disk, directory, commit, journal }, recovered.leaseMarks);
     this.#durability = new LogDurability(parts, this.#journal);
     this.#reader = new LogReader({ ...parts, logger: options.logger });
@@ -327,8 +333,9 @@ export class PartitionLog {
    * Assigns offsets and the leader epoch to the batches in place, and appends them. The caller must have validated the
    * batches (`validateBatch` for producers), checked them against `producers` and assigned the epoch. The log retains
    * the bytes, so they must not change afterwards. Throws `StorageError`. If the code is `full`, the log is unchanged.
+   * With `awaitsCommit`, the batches are acknowledged only after a `commit`, so their write can be deferred until then.
    */
-  appendAsLeader(records: Uint8Array, leaderEpoch: number, nowMs: number): LeaderAppend {
+  appendAsLeader(records: Uint8Array, leaderEpoch: number, nowMs: number, awaitsCommit = false): LeaderAppend {
     assert(
       leaderEpoch === this.latestEpoch,
       `append with leader epoch ${leaderEpoch}, but ${this.latestEpoch} is assigned`,
@@ -338,7 +345,7 @@ export class PartitionLog {
     const logAppendTimeMs = isLogAppendTime ? nowMs : undefined;
     const nextOffset = assignOffsets(records, { baseOffset, leaderEpoch, logAppendTimeMs });
     assert(nextOffset > baseOffset, 'an append has records');
-    this.#append(records, nextOffset);
+    this.#append(records, nextOffset, awaitsCommit);
     this.#tail.push(baseOffset, nextOffset, records);
     // Recovery cannot detect a corrupt epoch in a batch until the checkpoint is current. `onFailure` reports a failure.
     if (this.leaderEpochs.isDirty && !this.#config['flush.before.ack']) this.flush().catch(() => {});
@@ -401,6 +408,12 @@ export class PartitionLog {
 
   updateConfig(config: LogConfig): void {
     this.#config = config;
+    try {
+      // Deferred appends would now be acknowledged without a sync.
+      if (!config['flush.before.ack']) this.#segments.snapshot().at(-1)?.writeDeferred();
+    } catch (error) {
+      this.#health.appendFailed(error);
+    }
   }
 
   /** Flushes the log, unless the disk has failed, and closes it. The log cannot be used afterwards. */
@@ -430,13 +443,13 @@ export class PartitionLog {
     await this.#commit.exclusive(() => this.#segments.close());
   }
 
-  /** A follower does not cache its batches, so that their buffer can be reused immediately. */
+  /** A follower does not cache its batches, so that their buffer can be reused as soon as they are written. */
   #appendAsFollower(records: Uint8Array, nextOffset: number, isReplay: boolean): void {
     this.#tail.clear();
-    this.#append(records, nextOffset, isReplay);
+    this.#append(records, nextOffset, true, isReplay);
   }
 
-  #append(records: Uint8Array, nextOffset: number, isReplay = false): void {
+  #append(records: Uint8Array, nextOffset: number, awaitsCommit: boolean, isReplay = false): void {
     assert(!this.lifecycle.isTruncating, 'no append during a truncation');
     this.#health.assertWritable();
     const baseOffset = this.#bounds.logEndOffset;
@@ -445,7 +458,8 @@ export class PartitionLog {
       const nowMs = (): number => this.#options.clock.wallMs();
       const config = this.#options.memory?.rollingOf(this.#config, this.#segments.count) ?? this.#config;
       if (mustRoll(this.#segments.active, records, nextOffset, config, nowMs)) this.lifecycle.roll(baseOffset);
-      this.#segments.active.write(records);
+      const mayDefer = awaitsCommit && config['flush.before.ack'] && this.#journal.isBypassedBy(records.length);
+      this.#segments.active.write(records, mayDefer ? this.#options.deferrals : undefined);
       if (this.#segments.active.isEmpty) this.#proveStart(records);
     } catch (error) {
       throw this.#health.appendFailed(error);

@@ -77,6 +77,8 @@ export class SegmentLifecycle {
   /** Seals the active segment, if there is one, and starts a new segment at `baseOffset`. */
   roll(baseOffset: number): void {
     if (this.#segments.count > 0) {
+      // A crash would otherwise leave a gap before the next segment.
+      this.#segments.active.writeDeferred();
       this.#parts.producers.take(baseOffset);
       this.#parts.aborted.sealActive();
       this.#options.onCheckpointDue?.();

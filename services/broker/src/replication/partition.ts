@@ -122,7 +122,7 @@ export class Partition {
     if (requiresAll && leader.isUnderMinInSync) return { kind: 'not-enough-replicas' };
     const verdict = this.log.producers.check(records, guard);
     if (verdict.kind === 'duplicate') return this.#appendRest(records, verdict);
-    return verdict.kind === 'new' ? this.#appendNew(records) : verdict;
+    return verdict.kind === 'new' ? this.#appendNew(records, requiresAll) : verdict;
   }
 
   /**
@@ -166,16 +166,21 @@ export class Partition {
     }
   }
 
-  #appendToLog(records: Uint8Array): LeaderAppend {
-    const appended = this.log.appendAsLeader(records, this.state.leaderEpoch, this.#options.clock.wallMs());
+  #appendToLog(records: Uint8Array, requiresAll = false): LeaderAppend {
+    const appended = this.log.appendAsLeader(
+      records,
+      this.state.leaderEpoch,
+      this.#options.clock.wallMs(),
+      requiresAll,
+    );
     this.replica.appendedAsLeader();
     return appended;
   }
 
-  #appendNew(records: Uint8Array): AppendOutcome {
+  #appendNew(records: Uint8Array, requiresAll = false): AppendOutcome {
     try {
       assertSpaceForRecords(this.log, records.length);
-      const appended = this.#appendToLog(records);
+      const appended = this.#appendToLog(records, requiresAll);
       this.traffic.messagesIn.add(appended.lastOffset + 1 - appended.baseOffset);
       this.traffic.bytesIn.add(records.length);
       return {

@@ -78,6 +78,7 @@ export class DataDisks {
     const at = (path: string): Disk => this.guards.find((guard) => isWithin(path, guard.path)) ?? other;
     const locate = other.locate?.bind(other);
     return {
+      threadsCount: other.threadsCount,
       budgetAt: (path) => this.of(path)?.budget,
       open: (path, options) => at(path).open(path, options),
       openNow: (path, options) => at(path).openNow(path, options),

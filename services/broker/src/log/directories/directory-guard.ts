@@ -64,6 +64,10 @@ export class DirectoryGuard implements BudgetedDisk {
     this.#freeThreads = Math.max(1, Math.floor(0.75 * threadsCount));
   }
 
+  get threadsCount(): number | undefined {
+    return this.#disk.threadsCount;
+  }
+
   /** The reason why the directory is offline. It stays offline until the broker restarts (row 56). */
   get failure(): string | undefined {
     return this.#failure;
@@ -284,6 +288,12 @@ class GuardedFile implements DiskFile {
 
   append(chunks: readonly Uint8Array[]): void {
     this.#guard.runNow(() => this.#guard.budget.append(this.#file, chunks));
+  }
+
+  prepareAppend(chunks: readonly Uint8Array[]): Promise<void> {
+    const { size } = this;
+    // The chunks may be appended while the call waits for a thread. A write that stalls is a part of a stalled sync.
+    return this.#guard.run(async () => (this.size === size ? this.#file.prepareAppend?.(chunks) : undefined), 'sync');
   }
 
   writeAt(position: number, bytes: Uint8Array): void {

@@ -198,6 +198,11 @@ class MovableFile implements DiskFile {
     this.#changing(this.size).append(chunks);
   }
 
+  prepareAppend(chunks: readonly Uint8Array[]): Promise<void> {
+    const { size } = this;
+    return this.#directory.run(async () => (this.size === size ? this.handle.prepareAppend?.(chunks) : undefined));
+  }
+
   writeAt(position: number, bytes: Uint8Array): void {
     this.#changing(position).writeAt(position, bytes);
   }

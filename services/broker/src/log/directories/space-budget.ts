@@ -62,6 +62,11 @@ export class SpaceBudget {
     return this.freeBytes < this.minFreeBytes + Math.min(this.totalBytes / 8, 1_024 * mebibyte);
   }
 
+  /** The bytes that may be accepted before they are written. As the disk fills, all appends are written immediately. */
+  get deferredBytesMax(): number {
+    return this.isShort ? 0 : (this.freeBytes - this.minFreeBytes) / 16;
+  }
+
   get reserveBytes(): number {
     return this.#held?.reserve.heldBytes ?? 0;
   }

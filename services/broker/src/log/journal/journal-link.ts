@@ -42,6 +42,13 @@ export class JournalLink {
     this.#marks = marks;
   }
 
+  /** Whether an append of this size stays out of the journal, so that its commit syncs the segment. */
+  isBypassedBy(bytes: number): boolean {
+    const journal = this.#held?.journal ?? this.#options.journal();
+    if (!journal?.isAvailable) return true;
+    return Math.max(this.#uncommittedBytes + bytes, this.#expectedBytes) >= journal.bypass.thresholdBytes;
+  }
+
   /** Called after every append. `willCommit` is false if acknowledgements do not wait for the disk. */
   appended(records: Uint8Array, willCommit: boolean): void {
     const position = this.#parts.segments.active.sizeBytes - records.length;
@@ -59,9 +66,9 @@ export class JournalLink {
     const { journal, lease } = this.#held;
     const { segments, bounds } = this.#parts;
     const isAnchored = position === 0 || this.#anchor?.truncations === bounds.truncations;
+    const isBypassed = this.isBypassedBy(records.length);
     this.#uncommittedBytes += records.length;
-    const isLarge = Math.max(this.#uncommittedBytes, this.#expectedBytes) >= journal.bypass.thresholdBytes;
-    if (isLarge || !isAnchored || !willCommit || !journal.isAvailable) lease.bypassed();
+    if (isBypassed || !isAnchored || !willCommit) lease.bypassed();
     else journal.add(lease, segments.active.baseOffset, position, records, position === 0 ? undefined : this.#anchor);
   }
 

@@ -27,7 +27,13 @@ async function changeLog(world: JournalWorld, log: PartitionLog, model: Model, r
     }
     if (random.chance(0.03)) await log.assignEpoch(log.latestEpoch + 1, log.logEndOffset, { mayDefer: true });
     if (random.chance(0.02) && model.batches.length > 0) log.lifecycle.rollWhenOld(Number.MAX_SAFE_INTEGER);
-    model.batches.push(append(log, batch(1, { valueBytes: random.chance(0.03) ? 33_000 : random.nextInt(300) })));
+    model.batches.push(
+      append(
+        log,
+        batch(1, { valueBytes: random.chance(0.03) ? 33_000 : random.nextInt(300) }),
+        log.logEndOffset % 5 > 0,
+      ),
+    );
     if (random.chance(0.5)) await commit(log);
     else await Promise.race([log.commit(), sleep(timers, random.nextFloat())]);
     model.committed = log.flushedOffset;
@@ -40,6 +46,7 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
     const random = new SeededRandom(`journal ${seed}`);
     const world = new JournalWorld(seed);
     world.journalBytes = 16_384 << (seed % 5);
+    world.tailBytes = seed % 2 === 0 ? 1_000 : 200_000;
     const models = [...'abc'].map((topic): Model => ({ topic, batches: [], committed: 0 }));
     let replayedCount = 0;
     for (let run = 0; run < 8; run++) {

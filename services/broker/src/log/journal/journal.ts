@@ -46,7 +46,8 @@ export class Journal {
   readonly #space: JournalSpace;
   readonly #rounds = new GroupCommit(
     () => this.#round(),
-    () => this.#pause(),
+    // Even without a pause, the round waits for the other logs of this turn.
+    (round) => Promise.resolve(this.#pause()).then(round),
   );
   readonly #frame = new FrameBuilder();
   /** The logs that have entries in `#frame`, or wait for the next round. */

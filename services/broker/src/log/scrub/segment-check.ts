@@ -49,6 +49,8 @@ class SegmentCheck {
   readonly #offsets: OffsetCheck;
   readonly #sizeBytes: number;
   readonly #endOffset: number;
+  /** False if the segment has deferred appends, which are not in the file yet. */
+  readonly #isWhole: boolean;
   /** The position and the expected offset of the batch that is being checked. */
   #position = 0;
   #offset: number;
@@ -62,8 +64,9 @@ class SegmentCheck {
     this.#segment = segment;
     this.#options = options;
     this.#offsets = new OffsetCheck(segment);
-    this.#sizeBytes = segment.sizeBytes;
+    this.#sizeBytes = segment.writtenBytes;
     this.#endOffset = segment.nextOffset;
+    this.#isWhole = segment.writtenBytes === segment.sizeBytes;
     this.#offset = segment.baseOffset;
   }
 
@@ -90,7 +93,7 @@ class SegmentCheck {
       if (reason !== undefined) return reason;
       this.#unpacedBatches++;
     }
-    if (this.#offset === this.#endOffset) return undefined;
+    if (this.#offset === this.#endOffset || !this.#isWhole) return undefined;
     return `the segment ends at offset ${this.#offset} instead of ${this.#endOffset}`;
   }
 

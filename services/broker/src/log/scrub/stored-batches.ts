@@ -51,8 +51,8 @@ export async function readStoredBatches(
 
 /** An open descriptor still reads a file that was deleted, so the file is looked up by its name. */
 async function lossOf(segment: Segment): Promise<string | undefined> {
-  const { sizeBytes } = segment;
+  const { writtenBytes } = segment;
   const file = await segment.place.disk.stat(segment.path(logSuffix));
   if (file === undefined) return 'the file is missing';
-  return file.size < sizeBytes ? `the file has ${file.size} bytes instead of ${sizeBytes}` : undefined;
+  return file.size < writtenBytes ? `the file has ${file.size} bytes instead of ${writtenBytes}` : undefined;
 }

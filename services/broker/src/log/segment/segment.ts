@@ -10,12 +10,15 @@ import {
 } from '@naru/record';
 import { assert, type Disk, DiskError, type DiskFile } from '@naru/runtime';
 import { currentPath } from '../directories/movable-directory.ts';
+import { budgetOf } from '../directories/space-budget.ts';
 import { readIfExists } from '../files/checkpoint-file.ts';
 import { ignoreFullDisk } from '../shortage.ts';
 import { type BadBatch, scanBatches } from './batch-scan.ts';
 import type { CompactionMark } from './compaction-mark.ts';
+import type { DeferralBudget } from './deferral-budget.ts';
 import { OffsetIndex } from './offset-index.ts';
 import { SegmentContent } from './segment-content.ts';
+import { SegmentFile } from './segment-file.ts';
 import { TimeIndex } from './time-index.ts';
 
 export const logSuffix = '.log';
@@ -82,8 +85,8 @@ export class Segment {
   isGone = false;
 
   readonly place: SegmentPlace;
-  #file: DiskFile | undefined;
-  #opening: Promise<DiskFile> | undefined;
+  #file: SegmentFile | undefined;
+  #opening: Promise<SegmentFile> | undefined;
   #content: SegmentContent | undefined;
   #loading: Promise<SegmentContent> | undefined;
   #sizeBytes: number;
@@ -119,7 +122,7 @@ export class Segment {
       createdMs: nowMs,
       hasIndexFile: false,
     });
-    segment.#file = place.disk.openNow(segment.path(logSuffix), { create: true });
+    segment.#file = new SegmentFile(place.disk.openNow(segment.path(logSuffix), { create: true }));
     assert(segment.#file.size === 0, `${segment.#file.path} exists already`);
     segment.#content = new SegmentContent(place.baseOffset);
     return segment;
@@ -132,6 +135,16 @@ export class Segment {
   /** Size of the complete batches. */
   get sizeBytes(): number {
     return this.#sizeBytes;
+  }
+
+  /** The size without deferred appends. Code that finds the file by its name can expect only these bytes. */
+  get writtenBytes(): number {
+    return this.#sizeBytes - (this.#file?.deferredBytes ?? 0);
+  }
+
+  /** Whether the last sync left deferred appends out, because the disk was full. */
+  get wasSyncPartial(): boolean {
+    return this.#file?.wasSyncPartial ?? false;
   }
 
   /** Offset after the last batch. */
@@ -158,11 +171,14 @@ export class Segment {
     return this.#content;
   }
 
-  async file(): Promise<DiskFile> {
+  async file(): Promise<SegmentFile> {
     if (this.#file !== undefined) return this.#file;
-    this.#opening ??= this.place.disk.open(this.path(logSuffix)).finally(() => {
-      this.#opening = undefined;
-    });
+    this.#opening ??= this.place.disk
+      .open(this.path(logSuffix))
+      .then((file) => new SegmentFile(file))
+      .finally(() => {
+        this.#opening = undefined;
+      });
     const file = await this.#opening;
     this.#file ??= file;
     // An append has opened the file in the meantime.
@@ -170,17 +186,29 @@ export class Segment {
     return this.#file;
   }
 
-  /** Appends complete batches to the file, in the page cache. Throws `DiskError`, in which case nothing has changed. */
-  write(bytes: Uint8Array): void {
-    this.#file ??= this.place.disk.openNow(this.path(logSuffix));
+  /**
+   * Appends complete batches to the file, in the page cache. With `deferrals`, the write may be left to the next sync.
+   * Throws `DiskError`, in which case nothing has changed.
+   */
+  write(bytes: Uint8Array, deferrals?: DeferralBudget): void {
+    const { disk, directory } = this.place;
+    this.#file ??= new SegmentFile(disk.openNow(this.path(logSuffix)));
     const file = this.#file;
     if (file.size !== this.#sizeBytes) {
       throw new DiskError('not-found', file.path, `${file.path} has ${file.size} bytes instead of ${this.#sizeBytes}`);
     }
-    file.append([bytes]);
+    // The proof of a segment describes its first batch, so that batch is never deferred.
+    const isDeferred =
+      deferrals && !this.isEmpty && file.defer(bytes, deferrals, budgetOf(disk, directory)?.deferredBytesMax);
+    if (!isDeferred) file.append([bytes]);
     this.#wasUsed = true;
     this.#outdateIndexFiles();
     this.isDirty = true;
+  }
+
+  /** Throws `DiskError`, in which case nothing has changed. */
+  writeDeferred(): void {
+    this.#file?.writeDeferred();
   }
 
   /** Counts and indexes batches that were written at the end. */
@@ -200,15 +228,16 @@ export class Segment {
 
   /**
    * Makes the batches durable, and also the indexes if the segment is sealed. Throws `DiskError`, which is a permanent
-   * failure.
+   * failure. See also `wasSyncPartial`.
    */
   async sync(): Promise<void> {
     const file = await this.file();
     this.isDirty = false;
     await file.sync();
+    this.isDirty ||= file.wasSyncPartial;
     // If the disk is full, the segment stays unsealed and the next sync retries. Missing indexes are rebuilt from the
     // batches when the log is opened.
-    if (this.needsSeal) await ignoreFullDisk(this.writeIndexes());
+    if (this.needsSeal && !file.wasSyncPartial) await ignoreFullDisk(this.writeIndexes());
   }
 
   /**

@@ -2,8 +2,8 @@ import type { PartitionLog } from '../partition-log.ts';
 import { batch, LogWorld, smallConfig } from './log-world.ts';
 
 /** Appends in the latest epoch, and returns a copy of the stored bytes. */
-export function append(log: PartitionLog, records: Uint8Array = batch(1)): Buffer {
-  log.appendAsLeader(records, log.latestEpoch, 1_000);
+export function append(log: PartitionLog, records: Uint8Array = batch(1), awaitsCommit = false): Buffer {
+  log.appendAsLeader(records, log.latestEpoch, 1_000, awaitsCommit);
   return Buffer.from(records);
 }
 

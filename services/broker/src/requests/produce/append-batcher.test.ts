@@ -15,6 +15,7 @@ interface Request {
 /** Two leaders for the same records. The first receives them together, the second one at a time. */
 async function twoLeaders(): Promise<{ world: ReplicaWorld; batching: Partition; single: Partition }> {
   const world = new ReplicaWorld(1);
+  world.tailBytes = 100_000;
   await world.start();
   const [batching, single] = [await world.replica(0), await world.replica(1)];
   for (const partition of [batching, single]) await world.lead(partition, 5);
@@ -210,4 +211,15 @@ describe('appends that arrive together', () => {
     expect(await outcomes).toEqual([{ kind: 'not-leader' }, { kind: 'not-leader' }]);
     expect(batching.log.logEndOffset).toBe(0);
   });
+});
+
+test('a request with acks=1 reaches the file immediately, also among requests with acks=all', async () => {
+  const { batching } = await twoLeaders();
+  const all = { ...plain(1, 20_000), requiresAll: true };
+  const isWritten = () => batching.log.segments.every(({ writtenBytes, sizeBytes }) => writtenBytes === sizeBytes);
+  batching.log.updateConfig({ ...batching.log.config, 'segment.bytes': 1_000_000 });
+  appendEach(batching, [all, all]);
+  expect(isWritten()).toBe(false);
+  await appendBatched(newBatcher(), batching, [all, plain(1, 20_000)]);
+  expect(isWritten()).toBe(true);
 });

@@ -1,4 +1,4 @@
-import { isTransactional, readInt64 } from '@naru/record';
+import { readInt64 } from '@naru/record';
 import { joinBytes, releaseBytes } from '@naru/runtime';
 import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -33,8 +33,7 @@ export interface Append {
  *
  * - A batch is already in the log or is out of sequence (KIP-98). Checking the combined requests of a producer gives
  *   the same result as checking them one after another.
- * - An acks=all request below `min.insync.replicas` is combined with an acks=1 request that can be appended.
- * - A transactional batch with acks=1, which is rejected, is combined with other batches.
+ * - Only some of the requests have acks=all. The others need no full ISR, and their write must not be deferred.
  * - The disk is full but may have room for the first requests. A failed write leaves no data in the log.
  */
 export class AppendBatcher {
@@ -163,7 +162,7 @@ function appendTogether(
 ): boolean {
   if (partition.log.producers.check(records).kind !== 'new') return false;
   const requiresAll = run.some((append) => append.requiresAll);
-  if (requiresAll && isTransactional(records) && !run.every((append) => append.requiresAll)) return false;
+  if (requiresAll && !run.every((append) => append.requiresAll)) return false;
   const outcome = partition.append(records, requiresAll);
   if (outcome.kind !== 'appended') return false;
   const work = stopwatch.stop(run.length);

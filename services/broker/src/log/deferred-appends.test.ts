@@ -1,0 +1,107 @@
+import { describe, expect, test } from 'vitest';
+import type { PartitionLog } from './partition-log.ts';
+import { readStoredBatches } from './scrub/stored-batches.ts';
+import { append, commit, JournalWorld } from './testing/journal-world.ts';
+import { batch, readAll } from './testing/log-world.ts';
+import { permit } from './testing/permit.ts';
+
+const large = () => batch(1, { valueBytes: 40_000 });
+const deferredBytes = (log: PartitionLog) => log.segments.reduce((sum, each) => sum - each.writtenBytes, log.sizeBytes);
+
+/** The log has one synced batch, one in the journal, and a deferred one. */
+async function started() {
+  const world = new JournalWorld();
+  world.tailBytes = 500_000;
+  await world.start();
+  const log = await world.leasedLog();
+  await world.write(log);
+  const { length } = append(log, large(), true);
+  expect(deferredBytes(log)).toBe(length);
+  const endAfterKill = async () => {
+    world.node.crash();
+    const recovered = await world.start().then((manager) => manager.get(log.topicId, 0)!);
+    expect(recovered.damage).toBeUndefined();
+    return recovered.logEndOffset;
+  };
+  return { world, log, disk: world.node.disk, endAfterKill };
+}
+
+test('a deferred append survives a power loss after its commit', async () => {
+  const { world, log } = await started();
+  const content = await readAll(world, log);
+  await world.complete(commit(log));
+  expect((await readAll(world, await world.afterPowerLoss(log))).equals(content)).toBe(true);
+});
+
+test.each<[string, (log: PartitionLog) => unknown]>([
+  ['an append with acks=1', (log) => append(log, large())],
+  ['a roll', (log) => [log.lifecycle.roll(log.logEndOffset), append(log, large(), true)]],
+  ['a change to flush.before.ack=false', (log) => log.updateConfig({ ...log.config, 'flush.before.ack': false })],
+])('after %s, the whole log survives a killed process', async (_, change) => {
+  const { log, endAfterKill } = await started();
+  change(log);
+  expect(await endAfterKill()).toBe(log.logEndOffset);
+});
+
+test('appends beyond the budget are written immediately, and free the budget', async () => {
+  const { world, log } = await started();
+  const sizes = Array.from({ length: 40 }, () => append(log, large(), true) && deferredBytes(log));
+  expect(Math.max(...sizes)).toBeLessThan(world.tailBytes);
+  expect(sizes[sizes.indexOf(0) + 1]).toBeGreaterThan(0);
+});
+
+test('checks of the files do not mistake deferred appends for lost ones', async () => {
+  const { world, log } = await started();
+  await world.complete(log.lifecycle.checkFiles());
+  expect(log.damage).toBeUndefined();
+  const { corruption, nextOffset } = await world.complete(readStoredBatches(log, 0, 100_000, 3));
+  expect({ corruption, nextOffset }).toEqual({ corruption: undefined, nextOffset: 3 });
+});
+
+test('a sync that waits for other logs covers the appends that arrive meanwhile', async () => {
+  const { world, log } = await started();
+  const others: PartitionLog[] = [];
+  for (const topic of 'abcdefgh') others.push(await world.leasedLog(topic));
+  for (const other of others) append(other, large());
+  const flushed = Promise.all([...others, log].map((each) => each.flush()));
+  await world.simulation.runFor(0);
+  append(log, large(), true);
+  await world.complete(flushed);
+  expect(log.flushedOffset).toBe(log.logEndOffset);
+});
+
+describe('if the disk fills after an append was deferred', () => {
+  async function blocked() {
+    const run = await started();
+    run.disk.fillUpAfter(100);
+    await expect(run.world.complete(run.log.commit())).rejects.toMatchObject({ code: 'full' });
+    expect(run.log.flushedOffset).toBe(2);
+    return run;
+  }
+
+  test('further appends are refused, and the log continues when it has space', async () => {
+    const { world, log, disk } = await blocked();
+    expect(() => append(log, large(), true)).toThrow('the disk is full');
+    disk.fillUpAfter(Infinity);
+    await world.complete(commit(log));
+    expect((await world.afterPowerLoss(log)).logEndOffset).toBe(3);
+    expect(world.failures).toEqual([]);
+  });
+
+  test('the journal can still be emptied', async () => {
+    const { world, log, disk } = await blocked();
+    disk.fillUpAfter(10_000);
+    await world.complete(log.betweenSyncs(async () => {}));
+    disk.fillUpAfter(Infinity);
+    expect((await world.afterPowerLoss(log)).logEndOffset).toBe(2);
+  });
+
+  test('a truncation discards the append', async () => {
+    const { world, log, disk } = await blocked();
+    disk.fillUpAfter(Infinity);
+    await world.complete(log.lifecycle.truncateTo(permit, 2));
+    await world.write(log);
+    const content = await readAll(world, log);
+    expect((await readAll(world, await world.afterPowerLoss(log))).equals(content)).toBe(true);
+  });
+});
