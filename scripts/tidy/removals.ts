@@ -14,7 +14,7 @@ const removals: readonly (readonly [call: RegExp, places: readonly string[]])[] 
     [
       // The mechanisms behind the methods that take a permit.
       ...['log-manager', 'log-lifecycle', 'log-truncation'].map((name) => `log/${name}.ts`),
-      ...['segment', 'segment-list', 'segment-swap'].map((name) => `log/segment/${name}.ts`),
+      ...['segment', 'segment-file', 'segment-list', 'segment-swap'].map((name) => `log/segment/${name}.ts`),
       'log/repair/',
       // Recovery removes bytes without a valid batch, and completes interrupted removals.
       'log/recovery.ts',
