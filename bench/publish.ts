@@ -1,13 +1,16 @@
 /**
  * `node bench/publish.ts FILE...`: publishes the files that `npm run bench -- --json FILE` has saved. Each benchmark in
- * them replaces its section of the page of results, and `load` also replaces the README's figures and the chart.
+ * them replaces its section of the page of results, from which the README's figures and the chart are then selected.
  */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { chartOf } from './chart.ts';
-import { cellsOf, footnotesOf, formatValue, type Run } from './report.ts';
+import { headlinesOf } from './headlines.ts';
+import { cellsOf, footnotesOf, type Run } from './report.ts';
 
 const root = join(import.meta.dirname, '..');
+const resultsPath = 'docs/reference/benchmarks.md';
 const chartPath = 'docs/images/performance.svg';
 
 /** JSON writes NaN, which stands for a figure that was not measured, as null. */
@@ -39,15 +42,16 @@ function publish(name: string, run: Run): void {
   const machine = `${cores} cores (${cpu}) with ${Math.round(memoryBytes / 2 ** 30)} GiB and Node ${node}`;
   const source = [`Measured by \`${command}\` on ${machine}.`, ...footnotesOf(run.figures)].join('\n');
   const withoutAims = run.figures.map((figure) => ({ ...figure, aim: undefined }));
-  replaceFigures('docs/reference/benchmarks.md', name, [source, markdownTable(cellsOf(withoutAims, run.kafka))]);
+  replaceFigures(resultsPath, name, [source, markdownTable(cellsOf(withoutAims, run.kafka))]);
+}
 
-  const headlines = run.figures.flatMap(({ headline, value, kafka = Number.NaN, unit }) =>
-    headline && Number.isFinite(value + kafka) ? [[headline, formatValue(value, unit), formatValue(kafka, unit)]] : [],
-  );
-  if (name !== 'load' || headlines.length === 0) return;
-  writeFileSync(join(root, chartPath), chartOf(run));
+function publishHeadlines(): void {
+  const headlines = headlinesOf(readFileSync(join(root, resultsPath), 'utf8'));
+  const { peer } = headlines[0]!;
+  const rows = headlines.map(({ name, naru, kafka, unit }) => [name, `${naru} ${unit}`, `${kafka} ${unit}`]);
+  writeFileSync(join(root, chartPath), chartOf(headlines, peer));
   const image = `![The figures of the following table as bars](${chartPath})`;
-  replaceFigures('README.md', name, [image, markdownTable([['Figure', 'Naru', run.kafka], ...headlines]), source]);
+  replaceFigures('README.md', 'headlines', [image, markdownTable([['Figure', 'Naru', peer], ...rows])]);
 }
 
 const runs = process.argv.slice(2).map(readRun);
@@ -59,3 +63,4 @@ for (const run of runs) {
   for (const [name, figures] of Map.groupBy(run.figures, ({ benchmark }) => String(benchmark)))
     publish(name, { ...run, figures });
 }
+publishHeadlines();

@@ -23,8 +23,6 @@ export interface Figure {
   /** The figure must meet all of its aims. */
   readonly aim?: Aim | readonly Aim[] | undefined;
   readonly note?: string | undefined;
-  /** A short label, which puts the figure into the README and its chart. */
-  readonly headline?: string;
   /** In a comparison under load, the value of each run by system. The name then has the form `workload: figure`. */
   readonly runs?: Readonly<Record<string, readonly number[]>>;
   /** The name for `--only` of the benchmark that has measured the figure. */

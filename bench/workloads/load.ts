@@ -25,24 +25,15 @@ interface Table {
 const on = (systems: string, workloads: string): Table => ({ systems, workloads });
 
 export const comparisons = {
-  load: on('naru,kafka', 'json-24,zstd-24,fan-out-24,transactions-24,replay-24,paced-100,write-100,many-full-100'),
-  light: on('naru,kafka', 'light-small-100,light-100,light-24'),
-  secured: on('naru+tls,kafka+tls', 'full-24,full-100'),
+  load: on('naru,kafka', 'json-24,fan-out-24,transactions-24,replay-24,paced-100,write-100,many-full-100'),
+  light: on('naru,kafka,kafka-synced,floor', 'light-small-100,light-100,light-24'),
+  secured: on('naru+tls,kafka+tls', 'full-24,light-24'),
   sustained: on('naru+tls,kafka+tls,naru+tls+backup', 'sustained-24'),
   gp3: on('naru+gp3,kafka+gp3,kafka-synced+gp3', 'json-24,paced-100'),
   floor: on('naru,floor', 'sdk-single-3,sdk-batched-3'),
   checkpoint: on('naru', 'checkpoint-100'),
   crash: on('naru', 'crash-1000'),
 } satisfies Record<string, Table>;
-
-const headlines: Readonly<Record<string, readonly Metric[]>> = {
-  'json-24': ['rate', 'cpu'],
-  'paced-100': ['p50', 'p99'],
-  'write-100': ['rate', 'memory'],
-};
-
-/** The README also shows the figure of these kinds in which Naru compares worst. */
-const comparable: readonly Metric[] = ['rate', 'consumed', 'cpu', 'cpuConsumed', 'p50', 'p99', 'memory'];
 
 const commonSettings: Settings = {
   // By default, the files of a deleted topic would be removed during a later run.
@@ -211,12 +202,6 @@ function metricsOf({ kind, rate, consumers, groups }: Workload): Metric[] {
   return rate === 0 ? [...common, 'writes', 'memory'] : [...common, 'p50', 'p99'];
 }
 
-/** The factor by which Naru is behind Kafka. It is below 1 where Naru is ahead, and 0 without a comparison. */
-function disadvantageOf(metric: Metric, { value, kafka = Number.NaN, unit }: Figure): number {
-  if (!comparable.includes(metric)) return 0;
-  return (unit === 'records/s' ? kafka / value : value / kafka) || 0;
-}
-
 function figuresOf(columns: readonly Column[]): Figure[] {
   const figure = (name: string, unit: string, pick: (column: Column) => (number | undefined)[]): Figure => {
     const valuesOf = (column?: Column): number[] => (column ? pick(column).filter(Number.isFinite) : []) as number[];
@@ -226,19 +211,13 @@ function figuresOf(columns: readonly Column[]): Figure[] {
     const runs = Object.fromEntries(columns.map((column) => [column.variant.title, valuesOf(column)]));
     return { name, unit, value: value as number, kafka, runs };
   };
-  const rows = (columns[0]?.workloads ?? []).flatMap((workload) =>
+  const measured = (columns[0]?.workloads ?? []).flatMap((workload) =>
     metricsOf(workload).map((metric) => {
       const [label, unit] = metrics[metric];
       const name = `${workload.title}: ${label}`;
-      const row = figure(name, unit, ({ results }) => results.get(workload.name)?.map((run) => run[metric]) ?? []);
-      return { row, isHeadline: headlines[workload.name]?.includes(metric), disadvantage: disadvantageOf(metric, row) };
+      return figure(name, unit, ({ results }) => results.get(workload.name)?.map((run) => run[metric]) ?? []);
     }),
   );
-  const [worst] = rows.toSorted((a, b) => b.disadvantage - a.disadvantage);
-  const measured = rows.map(({ row, isHeadline }): Figure => {
-    if (row === worst?.row) return { ...row, headline: `${row.name}, Naru's worst result` };
-    return isHeadline ? { ...row, headline: row.name } : row;
-  });
   const cut = columns.filter(({ isWarm }) => isWarm === false).map(({ variant }) => variant.title);
   return [
     figure('Before the load: one sync', 'ms', ({ syncMs }) => [syncMs]),
