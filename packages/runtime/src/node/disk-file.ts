@@ -36,7 +36,7 @@ export class NodeDiskFile implements DiskFile {
   readonly identity: string;
   readonly #descriptor: number;
   #size: number;
-  /** The last `prepareAppend`, until the next append or sync. `count` is the number of chunks that it has written. */
+  /** The last `prepareAppend`, until the next change or sync. `count` is the number of chunks that it has written. */
   #prepared: { count: number } | undefined;
   #closing: Promise<void> | undefined;
   /** The failed sync or write after which no data of this handle can be considered safe. */
@@ -139,6 +139,7 @@ export class NodeDiskFile implements DiskFile {
 
   truncate(size: number): void {
     this.#checkWritable('truncate');
+    this.#prepared = undefined;
     try {
       ftruncateSync(this.#descriptor, size);
     } catch (error) {

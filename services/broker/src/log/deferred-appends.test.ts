@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { PartitionLog } from './partition-log.ts';
+import { checkSegment } from './scrub/segment-check.ts';
 import { readStoredBatches } from './scrub/stored-batches.ts';
+import { ReadBuffer } from './segment/read-buffer.ts';
 import { append, commit, JournalWorld } from './testing/journal-world.ts';
 import { batch, readAll } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
@@ -43,6 +45,12 @@ test.each<[string, (log: PartitionLog) => unknown]>([
   expect(await endAfterKill()).toBe(log.logEndOffset);
 });
 
+test('a log that is closed without a sync keeps its end', async () => {
+  const { world, log, endAfterKill } = await started();
+  await world.complete(log.abandon());
+  expect(await endAfterKill()).toBe(3);
+});
+
 test('appends beyond the budget are written immediately, and free the budget', async () => {
   const { world, log } = await started();
   const sizes = Array.from({ length: 40 }, () => append(log, large(), true) && deferredBytes(log));
@@ -54,6 +62,8 @@ test('checks of the files do not mistake deferred appends for lost ones', async 
   const { world, log } = await started();
   await world.complete(log.lifecycle.checkFiles());
   expect(log.damage).toBeUndefined();
+  const options = { buffer: new ReadBuffer(), epochOf: () => 1, pace: async () => {} };
+  expect(await world.complete(checkSegment(log.segments[0]!, options))).toBeUndefined();
   const { corruption, nextOffset } = await world.complete(readStoredBatches(log, 0, 100_000, 3));
   expect({ corruption, nextOffset }).toEqual({ corruption: undefined, nextOffset: 3 });
 });

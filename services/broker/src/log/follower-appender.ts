@@ -12,7 +12,7 @@ export interface FollowerAppenderOptions {
   readonly config: () => LogConfig;
   readonly commit: GroupCommit;
   /** Writes validated batches to the active segment, and advances the log end offset to `nextOffset`. */
-  readonly write: (records: Uint8Array, nextOffset: number, isReplay: boolean) => void;
+  readonly write: (records: Uint8Array, nextOffset: number, awaitsCommit: boolean, isReplay: boolean) => void;
   readonly onCheckpointDue?: (() => void) | undefined;
 }
 
@@ -33,7 +33,8 @@ export class FollowerAppender {
    * Validates the leader's batches (row 21) and appends either all of them unchanged, or none. Their epochs are added
    * to `leaderEpochs`. `epochMax` is the leader's own epoch. `fetchOffset` is set if the batches are the response to a
    * fetch from that offset. In that case, a gap before or between the batches means that compaction has removed records
-   * on the leader. Batches below the leader's `highWatermark` may be of any age. Throws `StorageError`.
+   * on the leader. Batches below the leader's `highWatermark` may be of any age. With `awaitsCommit`, the log may
+   * retain the bytes and defer their write. Throws `StorageError`.
    */
   append(
     records: Uint8Array,
@@ -41,7 +42,8 @@ export class FollowerAppender {
       fetchOffset,
       epochMax,
       highWatermark = 0,
-    }: Partial<Record<'fetchOffset' | 'epochMax' | 'highWatermark', number>> = {},
+      awaitsCommit = false,
+    }: Partial<Record<'fetchOffset' | 'epochMax' | 'highWatermark', number> & { awaitsCommit: boolean }> = {},
   ): FollowerAppend {
     const firstOffset = this.#parts.bounds.logEndOffset;
     const mayHaveGaps = fetchOffset === firstOffset;
@@ -61,7 +63,7 @@ export class FollowerAppender {
     }
     assert(found.nextOffset > firstOffset, 'an append has records');
     if (found.hasGaps) this.#raiseCompactionMark('gapsBelow', found.nextOffset);
-    this.#options.write(records, found.nextOffset, firstOffset < highWatermark);
+    this.#options.write(records, found.nextOffset, awaitsCommit, firstOffset < highWatermark);
     if (found.hasGaps) this.#recordGaps(this.#parts.segments.active);
     for (const header of found.newEpochs)
       this.#parts.leaderEpochs.learn(header.partitionLeaderEpoch, header.baseOffset);

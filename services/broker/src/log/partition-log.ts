@@ -444,9 +444,9 @@ export class PartitionLog {
   }
 
   /** A follower does not cache its batches, so that their buffer can be reused as soon as they are written. */
-  #appendAsFollower(records: Uint8Array, nextOffset: number, isReplay: boolean): void {
+  #appendAsFollower(records: Uint8Array, nextOffset: number, awaitsCommit: boolean, isReplay: boolean): void {
     this.#tail.clear();
-    this.#append(records, nextOffset, true, isReplay);
+    this.#append(records, nextOffset, awaitsCommit, isReplay);
   }
 
   #append(records: Uint8Array, nextOffset: number, awaitsCommit: boolean, isReplay = false): void {

@@ -54,6 +54,7 @@ export class PartitionFollower {
           fetchOffset: this.#log.logEndOffset,
           epochMax: followed.leaderEpoch,
           highWatermark: response.highWatermark,
+          awaitsCommit: true,
         });
         if (appended.kind !== 'appended') {
           const isEmpty = this.#log.logStartOffset === this.#log.logEndOffset;

@@ -1,4 +1,4 @@
-import { type DiskFile, isDiskShortage } from '@naru/runtime';
+import { type DiskFile, isDiskError, isDiskShortage } from '@naru/runtime';
 import type { DeferralBudget } from './deferral-budget.ts';
 
 /** One system call writes this many chunks on all systems. */
@@ -76,7 +76,7 @@ export class SegmentFile implements DiskFile {
     return this.#file.readNow(position, length);
   }
 
-  /** Needs no disk space. No sync may be in progress. */
+  /** Needs no disk space. During a sync, the file may only be emptied. */
   truncate(size: number): void {
     while (this.#deferredBytes > 0 && this.size > size) {
       const last = this.#deferred.length - 1;
@@ -112,8 +112,14 @@ export class SegmentFile implements DiskFile {
     await this.#file.sync();
   }
 
-  /** Discards the deferred appends. */
+  /** A damaged log is closed without a sync for its repair, and should keep its end. */
   close(): Promise<void> {
+    try {
+      this.writeDeferred();
+    } catch (error) {
+      // The appends were not reported as durable.
+      if (!isDiskError(error)) throw error;
+    }
     this.#drop(0, this.#deferred.length);
     return this.#file.close();
   }
