@@ -1,7 +1,7 @@
 import { batchesOf, batchLayout, decodeRecords, readInt64, readMarker, validateBatch } from '@naru/record';
 import type { SimulatedNode } from '@naru/runtime/simulated';
 import { require } from '../swarm/violation.ts';
-import { segmentPaths } from './stored-log.ts';
+import { segmentPaths, writtenEndMin } from './stored-log.ts';
 import { type CommitListener, isTransactional, type PartitionTruth, type Replica, type Truth } from './truth.ts';
 
 /** A committed record. */
@@ -87,7 +87,7 @@ export class CompactionChecker {
     const isSwapping = ([path]: readonly [string, number]): boolean =>
       path.endsWith('.log.swap') && isBeside(path, paths[0]);
     if ([...node.disk.files()].some(isSwapping)) return;
-    const end = Math.min(replica.highWatermark, truth.highWatermark);
+    const end = Math.min(replica.highWatermark, truth.highWatermark, writtenEndMin(replica.log));
     const found = new Set<number>();
     const newest = new Map<string, number>();
     let last = { offset: -1, epoch: -1 };

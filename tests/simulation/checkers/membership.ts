@@ -1,6 +1,7 @@
 import { require } from '../swarm/violation.ts';
 import type { World } from '../swarm/world.ts';
 import type { CommittedState, Member, Tree } from './control.ts';
+import { writtenEndMin } from './stored-log.ts';
 import type { Truth } from './truth.ts';
 
 /** Checks R2, R6, R7 and R9 on the ISR and ELR that the coordinators committed. */
@@ -93,7 +94,7 @@ export class MembershipChecker {
       if (end < truth.highWatermark) {
         // After a start on a full disk, a log does not count its synced batches until it can write its small files.
         const { tree } = this.#world.node(`b${member.brokerId}`).disk;
-        if (log.segments.every((segment) => tree.fileAt(segment.path('.log')).isDurable)) end = log.logEndOffset;
+        if (log.segments.every((segment) => tree.fileAt(segment.path('.log')).isDurable)) end = writtenEndMin(log);
       }
       require(end >= truth.highWatermark, 'R2', () =>
         `${truth.name} version ${state.version}: b${member.brokerId} is in ISR ${ids(state.isr)} or ELR ${ids(state.elr)} with ${end}; the high watermark is ${truth.highWatermark}`);

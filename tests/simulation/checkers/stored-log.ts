@@ -19,6 +19,13 @@ export function segmentPaths(disk: SimulatedDisk, directory: string): readonly s
   return names.sort().map((name) => `${root}/${name}`);
 }
 
+/** The offset that the files of a log must reach. Only appends that still wait for their sync may be deferred. */
+export function writtenEndMin(log: Replica['log']): number {
+  const active = log.segments.at(-1);
+  const hasDeferred = active !== undefined && active.writtenBytes < active.sizeBytes;
+  return hasDeferred && log.config['flush.before.ack'] ? log.flushedOffset : log.logEndOffset;
+}
+
 /** Remembers where the next batch of a log starts, so that a growing log is read only once. */
 export class LogCursor {
   #path = '';
@@ -173,7 +180,8 @@ export function readWholeLog(node: SimulatedNode, replica: Replica): CommittedBa
     }
   }
   const end = expected ?? log.logStartOffset;
-  require(end === log.logEndOffset, 'L3', () => `${name}: the files end at ${end}, the log at ${log.logEndOffset}`);
+  require(writtenEndMin(log) <= end && end <= log.logEndOffset, 'L3', () =>
+    `${name}: the files end at ${end}, the log at ${log.logEndOffset}`);
   checkVector(name, replica);
   return batches;
 }
