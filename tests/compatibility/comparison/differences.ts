@@ -124,7 +124,8 @@ export const differences: readonly Difference[] = [
   {
     since: '0.4.0',
     kind: 'addition',
-    summary: 'The SQL sink can write identity columns, so its inserts in PostgreSQL have `OVERRIDING SYSTEM VALUE`.',
+    summary:
+      'The SQL sink can write identity columns, so its inserts in PostgreSQL have `OVERRIDING SYSTEM VALUE`. With `insert.mode=update`, a record that has only its key causes no `UPDATE`.',
     claims: connect.identityColumns,
   },
   {

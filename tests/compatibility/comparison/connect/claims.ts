@@ -79,6 +79,7 @@ export const keptTimestampColumns: readonly Claim[] = [
 
 export const identityColumns: readonly Claim[] = [
   replacing('statements', /statements of .*/, /\) VALUES /g, ') OVERRIDING SYSTEM VALUE VALUES '),
+  rare(replacing('statements', /statements of .*/, /; UPDATE "\w+" SET "id" = \$1 WHERE "id" = \$2/g, '')),
 ];
 
 export const varyingBits: readonly Claim[] = [
