@@ -3,8 +3,8 @@ import process from 'node:process';
 import { Worker } from 'node:worker_threads';
 import type { Timer, Timers } from '@naru/runtime';
 
-/** An interruption of a chain of microtasks may find only Node's own frames, so it is repeated. */
-const interruptionsMax = 50;
+/** An interruption of a chain of microtasks usually finds only Node's own frames, so it is repeated. */
+const interruptionsMax = 500;
 
 /**
  * The watching thread. It is text, so that it needs no file in a bundle and loads no TypeScript compiler. It sums the
@@ -37,7 +37,7 @@ async function watchTurn(turn) {
   session.connectToMainThread();
   for (let count = 1; count <= 5 * ${interruptionsMax}; count++) {
     session.post('Runtime.evaluate', { expression: 'naruFrozen(' + turn + ', ' + count + ')' });
-    await sleep(20);
+    await sleep(2);
     if (hasTurned()) return session.disconnect();
   }
   write(2, nativeLine, () => {});
