@@ -56,7 +56,15 @@ describe('the release', () => {
     const { components } = JSON.parse(await readFile(join(release, 'sbom.cdx.json'), 'utf8'));
     const listed = (components as Component[]).map(({ name, version }) => `${name}@${version}`);
     // These packages are in the bundle.
-    const installed = [...(await installedPackages()), '@bufbuild/protobuf', 'fzstd', 'jose', 'preact', 'uplot'];
+    const installed = [
+      ...(await installedPackages()),
+      '@bufbuild/protobuf',
+      'croner',
+      'fzstd',
+      'jose',
+      'preact',
+      'uplot',
+    ];
     const versions = installed.map(
       (path) => `${path.split('/node_modules/').at(-1)}@${packages[`node_modules/${path}`].version}`,
     );

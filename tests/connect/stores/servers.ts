@@ -188,6 +188,9 @@ export class S3Server extends LoopbackServer implements FileServer {
   /** Returns the URL of an object store in a further bucket. */
   async createBucket(name: string): Promise<string> {
     await this.#client.createBucket({ Bucket: name });
+    // SeaweedFS creates the volumes of a bucket during its first write, which a broker would not wait for.
+    await this.#client.putObject({ Bucket: name, Key: 'ready', Body: 'ready' });
+    await this.#client.deleteObject({ Bucket: name, Key: 'ready' });
     return `s3://${name}?endpoint=${this.url}`;
   }
 
