@@ -37,6 +37,8 @@ export class Traffic implements AsyncDisposable {
 
   async #produce(): Promise<void> {
     await using producer = this.#client.producer({ acks: 'all' });
+    // Only a topic with scheduled records has their metrics.
+    await producer.schedule({ topic, value: 'later' }, { delayMs: 3_600_000 });
     while (!this.#stop.signal.aborted) {
       const sent = Array.from({ length: recordsPerTurn }, (_, i) =>
         producer.send({ topic, value: Buffer.from(`${i}`) }),
