@@ -145,4 +145,12 @@ export const journalMutants: readonly Mutant[] = [
   ...mutantsOf(durability, 'row 76'),
   ...mutantsOf(replay, 'row 77'),
   ...mutantsOf(deferral, 'row 76', 'deferred-appends.test.ts'),
+  {
+    name: 'stop-syncing-with-deferred-appends',
+    file: 'services/broker/src/replication/local-replica.ts',
+    line: 'const mustWait = !rules.flushBeforeAck && this.#log.hasDeferredAppends;',
+    wrong: 'const mustWait = false;',
+    guard: 'row 76',
+    test: 'services/broker/src/replication/local-replica.test.ts',
+  },
 ];

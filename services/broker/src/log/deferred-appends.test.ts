@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { SpaceBudget } from './directories/space-budget.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { checkSegment } from './scrub/segment-check.ts';
 import { readStoredBatches } from './scrub/stored-batches.ts';
@@ -11,9 +12,9 @@ const large = () => batch(1, { valueBytes: 40_000 });
 const deferredBytes = (log: PartitionLog) => log.segments.reduce((sum, each) => sum - each.writtenBytes, log.sizeBytes);
 
 /** The log has one synced batch, one in the journal, and a deferred one. */
-async function started() {
+async function started(budgetBytes = 500_000) {
   const world = new JournalWorld();
-  world.tailBytes = 500_000;
+  world.tailBytes = budgetBytes;
   await world.start();
   const log = await world.leasedLog();
   await world.write(log);
@@ -56,6 +57,24 @@ test('appends beyond the budget are written immediately, and free the budget', a
   const sizes = Array.from({ length: 40 }, () => append(log, large(), true) && deferredBytes(log));
   expect(Math.max(...sizes)).toBeLessThan(world.tailBytes);
   expect(sizes[sizes.indexOf(0) + 1]).toBeGreaterThan(0);
+});
+
+test('a log defers at most 512 appends', async () => {
+  const { log, endAfterKill } = await started(100_000_000);
+  const areDeferred = Array.from({ length: 512 }, () => append(log, large(), true) && log.hasDeferredAppends);
+  expect(areDeferred.indexOf(false)).toBe(511);
+  expect(await endAfterKill()).toBe(515);
+});
+
+test('appends are not deferred while the disk is nearly full', async () => {
+  const { log } = await started();
+  const budget = new SpaceBudget({ isInternalTopic: () => false });
+  Object.assign(log.disk, { budgetAt: () => budget });
+  const areDeferred = [2, 1, 2].map((freeGiB) => {
+    budget.measured(freeGiB * 2 ** 30, 100 * 2 ** 30);
+    return append(log, large(), true) && log.hasDeferredAppends;
+  });
+  expect(areDeferred).toEqual([true, false, true]);
 });
 
 test('checks of the files do not mistake deferred appends for lost ones', async () => {

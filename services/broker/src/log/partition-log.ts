@@ -280,6 +280,11 @@ export class PartitionLog {
     return !this.#proofs.isDirty;
   }
 
+  get hasDeferredAppends(): boolean {
+    const last = this.segments.at(-1);
+    return last !== undefined && last.writtenBytes < last.sizeBytes;
+  }
+
   get segmentsCount(): number {
     return this.#segments.count;
   }

@@ -82,6 +82,8 @@ export class LocalReplica {
   readonly #acks = new AckQueue();
   readonly #sync: LogSync;
   #rules: ReplicationRules;
+  /** Rules without `flush.before.ack` that wait until the log has written its deferred appends. */
+  #pendingRules: ReplicationRules | undefined;
   /** On a leader, the latest partition state. An ISR change keeps its other fields, such as the controller epoch. */
   #committed: { readonly state: PartitionState; readonly version: number } | undefined;
   /** The size of the last committed ISR that this replica saw as leader. Used only for metrics. */
@@ -213,8 +215,11 @@ export class LocalReplica {
 
   rulesChanged(rules: ReplicationRules): void {
     this.#wake();
-    this.#rules = rules;
-    this.#apply(this.#machine.rulesChanged(rules, this.#options.clock.monotonicMs()));
+    // On a full disk, deferred appends remain in memory. Only a sync retries their write, and may acknowledge them.
+    const mustWait = !rules.flushBeforeAck && this.#log.hasDeferredAppends;
+    this.#pendingRules = mustWait ? rules : undefined;
+    this.#rules = mustWait ? { ...rules, flushBeforeAck: true } : rules;
+    this.#apply(this.#machine.rulesChanged(this.#rules, this.#options.clock.monotonicMs()));
     this.#sync.request();
   }
 
@@ -229,6 +234,7 @@ export class LocalReplica {
       return;
     }
     this.logStartMoved();
+    if (this.#pendingRules !== undefined) this.rulesChanged(this.#pendingRules);
     // On a follower, nothing else computes the last stable offset, and completed transactions would accumulate in
     // memory.
     this.#log.committed.lastStableOffset(this.#machine.highWatermark);

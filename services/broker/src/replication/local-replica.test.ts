@@ -1,0 +1,38 @@
+import { expect, test, vi } from 'vitest';
+import { batch, smallConfig } from '../log/testing/log-world.ts';
+import { ReplicaWorld } from './testing/replica-world.ts';
+
+test('flush.before.ack=false takes effect only after a full disk has accepted the deferred appends (row 76)', async () => {
+  const world = new ReplicaWorld(1, { ...smallConfig, 'segment.bytes': 1_000_000 });
+  world.tailBytes = 500_000;
+  await world.start();
+  const partition = await world.replica(0);
+  const { log, replica } = partition;
+  const append = () => partition.append(batch(1, { valueBytes: 40_000 }), true);
+  const tickTwice = async () => {
+    for (let i = 0; i < 2; i++) {
+      if (!replica.isDormant) replica.tick();
+      await world.simulation.runFor(1_000);
+    }
+  };
+  await world.lead(partition, 5, [1]);
+  append();
+  await tickTwice();
+
+  append();
+  const acknowledged = vi.fn();
+  replica.awaitReplication(2, { acknowledged });
+  world.node.disk.fillUpAfter(100);
+  log.updateConfig({ ...log.config, 'flush.before.ack': false });
+  replica.rulesChanged({ ...world.partitionOptions().rules, flushBeforeAck: false });
+  await tickTwice();
+  expect(acknowledged).not.toHaveBeenCalled();
+
+  world.node.disk.fillUpAfter(Infinity);
+  await tickTwice();
+  expect(acknowledged).toHaveBeenCalledWith('replicated');
+  append();
+  expect(replica.state).toMatchObject({ highWatermark: 3, flushedOffset: 2 });
+  world.node.crash();
+  expect((await world.open()).logEndOffset).toBe(3);
+});
