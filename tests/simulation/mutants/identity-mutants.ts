@@ -28,7 +28,7 @@ export const identityMutants: readonly Mutant[] = [
     [
       'believe-a-foreign-index',
       'log/segment/segment.ts',
-      'return content && (await this.#isDescribedBy(content)) ? content : undefined;',
+      'return (await indexesMatch(await this.file(), content, this.place.indexIntervalBytes)) ? content : undefined;',
       'return content;',
     ],
     [

@@ -1,8 +1,9 @@
 import { type BatchHeader, readBatchHeader } from '@naru/record';
 import type { EpochStart, LeaderEpochs } from './leader-epochs.ts';
 import { batchBefore } from './segment/batch-lookup.ts';
-import { headerAt, type Segment } from './segment/segment.ts';
+import type { Segment } from './segment/segment.ts';
 import { readBatches } from './segment/segment-reader.ts';
+import { headerAt } from './segment/stored-header.ts';
 
 export interface EpochRecoveryBounds {
   /** The checkpoint was written for all batches below this offset. */

@@ -1,6 +1,7 @@
 import { isCompacted } from '../log-config.ts';
 import type { PartitionLog } from '../partition-log.ts';
-import { headerAt, type Segment } from '../segment/segment.ts';
+import type { Segment } from '../segment/segment.ts';
+import { headerAt } from '../segment/stored-header.ts';
 
 /** A log and the part of it that can be cleaned now. */
 export interface LogToClean {

@@ -12,7 +12,8 @@ import { type DiskFile, isDiskError } from '@naru/runtime';
 import type { LogDamage } from '../log-types.ts';
 import { OffsetCheck } from '../segment/offset-check.ts';
 import type { ReadBuffer } from '../segment/read-buffer.ts';
-import { headerIn, logSuffix, type Segment } from '../segment/segment.ts';
+import { logSuffix, type Segment } from '../segment/segment.ts';
+import { headerIn } from '../segment/stored-header.ts';
 
 /** The size of one read. It limits the memory of a check, and the work done in one turn of the event loop. */
 const chunkBytes = 256 * 1024;

@@ -1,6 +1,7 @@
 import { type BatchHeader, batchHeaderBytes } from '@naru/record';
 import { ignoreFullDisk } from '../shortage.ts';
-import { headerAt, type Segment } from './segment.ts';
+import type { Segment } from './segment.ts';
+import { headerAt } from './stored-header.ts';
 
 /**
  * Returns the header of the last batch in the segment that ends before `offset`. Returns undefined if there is no such

@@ -1,7 +1,8 @@
 import type { BatchHeader } from '@naru/record';
 import { type BadBatch, discontinuity } from './batch-scan.ts';
 import type { SegmentExtent } from './compaction-mark.ts';
-import { headerAt, type Segment } from './segment.ts';
+import type { Segment } from './segment.ts';
+import { headerAt } from './stored-header.ts';
 
 /**
  * Decides which gaps recovery accepts in one segment. No CRC covers the base offset, so in a compacted log, a base

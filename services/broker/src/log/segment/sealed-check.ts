@@ -3,7 +3,8 @@ import type { FileProofs } from '../files/file-proofs.ts';
 import { ignoreFullDisk } from '../shortage.ts';
 import { type BadBatch, isOriginal, type ScanResult, scanBatches } from './batch-scan.ts';
 import { offsetIndexEntryBytes } from './offset-index.ts';
-import { headerAt, indexSuffix, logSuffix, type Segment } from './segment.ts';
+import { indexSuffix, logSuffix, type Segment } from './segment.ts';
+import { headerAt } from './stored-header.ts';
 
 /**
  * Checks that a closed segment that recovery does not scan ends where the next segment starts. If it does not, the file

@@ -1,14 +1,5 @@
-import {
-  type BatchHeader,
-  batchHeaderBytes,
-  batchLayout,
-  batchSizeAt,
-  RecordError,
-  readBatchHeader,
-  readInt32,
-  readInt64,
-} from '@naru/record';
-import { assert, type Disk, DiskError, type DiskFile } from '@naru/runtime';
+import { type BatchHeader, batchLayout, batchSizeAt, readInt32, readInt64 } from '@naru/record';
+import { assert, type Disk, DiskError } from '@naru/runtime';
 import { currentPath } from '../directories/movable-directory.ts';
 import { budgetOf } from '../directories/space-budget.ts';
 import { readIfExists } from '../files/checkpoint-file.ts';
@@ -16,9 +7,11 @@ import { ignoreFullDisk } from '../shortage.ts';
 import { type BadBatch, scanBatches } from './batch-scan.ts';
 import type { CompactionMark } from './compaction-mark.ts';
 import type { DeferralBudget } from './deferral-budget.ts';
+import { indexesMatch } from './index-check.ts';
 import { OffsetIndex } from './offset-index.ts';
 import { SegmentContent } from './segment-content.ts';
 import { SegmentFile } from './segment-file.ts';
+import { headerAt } from './stored-header.ts';
 import { TimeIndex } from './time-index.ts';
 
 export const logSuffix = '.log';
@@ -450,28 +443,8 @@ export class Segment {
     const offsets = OffsetIndex.decode(this.baseOffset, offsetBytes, this.#sizeBytes);
     const times = TimeIndex.decode(this.baseOffset, timeBytes);
     const content = offsets && times && new SegmentContent(this.baseOffset, { offsets, times });
-    return content && (await this.#isDescribedBy(content)) ? content : undefined;
-  }
-
-  /** The last entry of each index must describe a batch of this file, which rules out the indexes of another log. */
-  async #isDescribedBy({ offsets, maxTimestampMs, maxTimestampOffset }: SegmentContent): Promise<boolean> {
-    const file = await this.file();
-    if (offsets.last !== undefined) {
-      const indexed = await headerAt(file, offsets.last.position);
-      if (indexed?.lastOffset !== offsets.last.offset) return false;
-      if (indexed.recordsCount > 0 && indexed.maxTimestampMs > maxTimestampMs) return false;
-    }
-    if (maxTimestampOffset < 0) return true;
-    const position = offsets.positionFor(maxTimestampOffset);
-    // One read usually covers the batches between two entries.
-    const near = await file.read(position, Math.min(this.place.indexIntervalBytes, rewriteBytes) + batchHeaderBytes);
-    for (let at = 0; ; ) {
-      const header = headerIn(near.subarray(at)) ?? (await headerAt(file, position + at));
-      if (header === undefined || header.sizeBytes < batchHeaderBytes) return false;
-      if (header.lastOffset >= maxTimestampOffset)
-        return header.lastOffset === maxTimestampOffset && header.maxTimestampMs === maxTimestampMs;
-      at += header.sizeBytes;
-    }
+    if (content === undefined) return undefined;
+    return (await indexesMatch(await this.file(), content, this.place.indexIntervalBytes)) ? content : undefined;
   }
 
   async #scan(end: number, visit: BatchVisitor): Promise<{ content: SegmentContent; bad: BadBatch | undefined }> {
@@ -483,20 +456,5 @@ export class Segment {
       return objection;
     });
     return { content, bad };
-  }
-}
-
-/** Reads the batch header at `position`; undefined when there is no valid one. */
-export async function headerAt(file: DiskFile, position: number): Promise<BatchHeader | undefined> {
-  return headerIn(await file.read(position, batchHeaderBytes));
-}
-
-export function headerIn(bytes: Uint8Array): BatchHeader | undefined {
-  if (bytes.length < batchHeaderBytes) return undefined;
-  try {
-    return readBatchHeader(bytes);
-  } catch (error) {
-    if (error instanceof RecordError) return undefined;
-    throw error;
   }
 }

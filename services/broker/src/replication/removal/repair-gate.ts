@@ -10,7 +10,8 @@ import {
   writeReplacement,
 } from '../../log/repair/damaged-range.ts';
 import { adoptSalvaged, salvageRange, surveyLoss } from '../../log/repair/salvage.ts';
-import { headerAt, logSuffix } from '../../log/segment/segment.ts';
+import { logSuffix } from '../../log/segment/segment.ts';
+import { headerAt } from '../../log/segment/stored-header.ts';
 import { repeatableStepFailed } from '../../log/shortage.ts';
 import { supports } from '../../metadata/features.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
