@@ -24,7 +24,7 @@ const patience = { timeout: 120_000, interval: 250 };
 const host = probeHost('proxies');
 afterAll(() => host.close());
 
-async function startCluster(directoryOf: (id: number) => string, ids: readonly number[]) {
+async function startCluster(ids: readonly number[], directoryOf?: (id: number) => string) {
   const nodes = new RollingNodes();
   onTestFinished(() => nodes.close());
   const offset = await freePortOffset(3, 1);
@@ -40,7 +40,7 @@ async function startCluster(directoryOf: (id: number) => string, ids: readonly n
   const start = async (id: number, command?: string): Promise<void> => {
     const settings = {
       'broker.id': id,
-      'log.dirs': directoryOf(id),
+      'log.dirs': directoryOf?.(id) ?? join(nodes.folder, `data-${id}`),
       listeners: `PLAINTEXT://localhost:${port(9092, id)}`,
       'coordinator.connect': `localhost:${port(2181)}`,
       'metrics.port': port(9404, id),
@@ -75,7 +75,7 @@ test('a topic holds ten times its disks, and kcat and Java read it while a broke
     execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes}`, 'naru-tiered', disk]);
     onTestFinished(() => void execFileSync('umount', [disk]));
   }
-  const { nodes, start, servers, client } = await startCluster(diskOf, [1, 2, 3]);
+  const { nodes, start, servers, client } = await startCluster([1, 2, 3], diskOf);
   await createTopic(client, {
     name: topic,
     partitions: 3,
@@ -121,7 +121,7 @@ test('a topic holds ten times its disks, and kcat and Java read it while a broke
 
 test('two instances of kcat read 100 remote partitions', { timeout: 300_000 }, async ({ skip }) => {
   skip(!(await isInstalled('kcat')), 'needs kcat');
-  const { servers, client } = await startCluster(scratch, [1, 2, 3]);
+  const { servers, client } = await startCluster([1, 2, 3]);
   const partitions = Array.from({ length: 100 }, (_, partition) => ({ topic, partition }));
   const offsets = Array.from({ length: 160 }, (_, offset) => offset);
   const configs = { ...tiered, 'local.retention.ms': '0' };
@@ -148,7 +148,7 @@ test('kcat and Java wait for a store that is unreachable', { timeout: 300_000 },
   const kafka = new KafkaRelease('4.4.0');
   skip(!(await isInstalled('kcat')), 'needs kcat');
   skip((await ifAvailable(() => kafka.classPath())) instanceof Unavailable, 'needs Java');
-  const { nodes, servers, client, metrics } = await startCluster(scratch, [1]);
+  const { nodes, servers, client, metrics } = await startCluster([1]);
   const admin = client.admin();
   const store = join(nodes.folder, 'store');
   const failures = async (): Promise<number> =>
@@ -180,9 +180,8 @@ test.skipIf(!isInHistory(releases['0.4.0']))(
   'release 0.4.0 and tiered topics exclude each other',
   { timeout: 300_000 },
   async () => {
-    const disks = scratch();
     const earlier = join(checkOutRelease(releases['0.4.0']), 'bin/naru');
-    const { nodes, start, client } = await startCluster((id) => join(disks, String(id)), [1]);
+    const { nodes, start, client } = await startCluster([1]);
     const alter = (set: Record<string, string>): Promise<unknown> =>
       client
         .admin()
