@@ -179,11 +179,14 @@ describe('three brokers, three coordinators, real processes', () => {
   }, 90_000);
 
   test('status shows roles and under-replicated partitions', async () => {
+    // A condition from the restart ends only at the node's next check, which can follow the recovery of the ISR.
+    const conditions = () => cluster.local.supervisor.statuses.flatMap((node) => node.conditions);
+    await expect.poll(conditions, { timeout: 10_000 }).toEqual([]);
     const status = await runTool('naru', ['cluster', 'status', '--data-dir', cluster.local.dataDirectory]);
     expect(status.stdout).toMatch(/coordinator-\d\s+localhost:\d+\s+running \(pid \d+\) {2}leader, term \d+/);
     expect(status.stdout).toMatch(/broker-1\s+localhost:\d+\s+running \(pid \d+\) {2}registered, leads \d+ partitions/);
     expect(status.stdout).toMatch(/under-replicated partitions: 0\n/);
-    expect(status.status).toBe(0);
+    expect(status.status, status.stdout).toBe(0);
   });
 
   test('a second start in the same directory is rejected', async () => {

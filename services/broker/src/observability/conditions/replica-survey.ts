@@ -6,7 +6,8 @@ const replicasPerStep = 200;
 
 /**
  * Returns a function for the replicas that are damaged or below their minimum ISR. It starts a search if any replica
- * has changed. While a search takes several turns, it returns the previous result.
+ * has changed. While a search takes several turns, it returns the previous result without the replicas that have
+ * recovered. Otherwise one observation would count for two checks, and a brief problem would be reported after its end.
  */
 export function replicaSurvey(replicas: ReplicaManager, scheduler: TurnScheduler): () => readonly HostedPartition[] {
   let troubled: readonly HostedPartition[] = [];
@@ -16,7 +17,7 @@ export function replicaSurvey(replicas: ReplicaManager, scheduler: TurnScheduler
     const found: HostedPartition[] = [];
     let count = 0;
     for (const hosted of replicas.hosted) {
-      if (hosted.isDamaged || hosted.partition?.state.leader?.isUnderMinInSync) found.push(hosted);
+      if (isTroubled(hosted)) found.push(hosted);
       if (++count % replicasPerStep === 0) yield;
     }
     [troubled, isSearching] = [found, false];
@@ -25,6 +26,11 @@ export function replicaSurvey(replicas: ReplicaManager, scheduler: TurnScheduler
     if (isSearching || revision === replicas.revision) return troubled;
     [revision, isSearching] = [replicas.revision, true];
     void scheduler.run(search());
+    if (isSearching) troubled = troubled.filter(isTroubled);
     return troubled;
   };
+}
+
+function isTroubled({ isDamaged, partition }: HostedPartition): boolean {
+  return isDamaged || partition?.state.leader?.isUnderMinInSync === true;
 }
