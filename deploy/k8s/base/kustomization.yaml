@@ -26,4 +26,4 @@ labels:
 
 images:
   - name: naru
-    newTag: 0.6.0
+    newTag: 0.7.0
