@@ -69,8 +69,8 @@ export class AuditLog {
   }
 
   /** `needs` describes the missing permission, such as "Read on Topic 'orders'". */
-  denied(caller: Caller, needs: string): void {
-    this.#count({ event: 'denied', ...whoOf(caller), needs: clipped(needs) });
+  denied(caller: Caller, needs: string, hint?: string): void {
+    this.#count({ event: 'denied', ...whoOf(caller), needs: clipped(needs), hint });
   }
 
   /** Repeated reads are aggregated like denials. They use at most half of the counters, and are never left unnamed. */

@@ -236,7 +236,7 @@ const clusterPermissions: readonly Difference[] = [
   },
   {
     subject: 'CreateTopics or automatic creation with Create on the cluster, if an ACL denies Create on the topic',
-    naru: 'TOPIC_AUTHORIZATION_FAILED',
+    naru: 'TOPIC_AUTHORIZATION_FAILED, unless `allow.cluster.create.if.topic.denied=true`',
     kafka: 'Creates the topic',
     mismatches: [code('CreateTopics', 'TOPIC_AUTHORIZATION_FAILED', '\\w+')],
     sent: /^(alice|bob)/,

@@ -39,13 +39,50 @@ describe.each<[string, Deletion]>([
   });
 });
 
-test('in an open cluster, only a Deny prevents the creation of a topic', async () => {
-  const world = await AccessWorld.start(allowsEveryone);
-  const topics = [{ name: 'new', numPartitions: 1, replicationFactor: 1 }];
-  const create = async () => (await world.ask(apis.createTopics, { topics, timeoutMs }))?.topics;
-  await world.acls.set([readable, { ...denied, operation: 'create' }]);
-  await world.ask(apis.metadata, { topics, allowAutoTopicCreation: true });
-  expect(await create()).toMatchObject([{ errorMessage: "User:ANONYMOUS needs Create on Topic 'new'." }]);
-  await world.acls.set([readable]);
-  expect(await create()).toMatchObject([{ errorCode: 0 }]);
+const setting = 'allow.cluster.create.if.topic.denied';
+const permissions = ['allow', 'deny', undefined] as const;
+const newTopic = { topicId: '', numPartitions: 1, replicationFactor: 1, assignments: [] };
+
+type Result = { readonly errorCode: number; readonly errorMessage?: string | null };
+type Creation = (world: AccessWorld, name: string) => Promise<{ topics: readonly Result[] } | undefined>;
+
+const creations: Readonly<Record<string, Creation>> = {
+  kafka: (world, name) => world.ask(apis.createTopics, { topics: [{ ...newTopic, name }], timeoutMs }),
+  naru: ({ cluster, channel }, name) => {
+    const topics = [{ ...newTopic, name, configs: {} }];
+    return cluster.sim.complete(channel.call(brokerMethods.createTopics, { topics, timeoutMs, validateOnly: false }));
+  },
+  automatic: (world, name) => world.ask(apis.metadata, { topics: [{ name }], allowAutoTopicCreation: true }),
+};
+
+describe.each([false, true])('in a cluster that is open: %s', (isOpen) => {
+  test.each([false, true])(`a creation follows ${setting}=%s, which is named only if it helps`, async (isSet) => {
+    const settings = { ...(isOpen && allowsEveryone), ...(isSet && { [setting]: true }) };
+    const world = await AccessWorld.start({ 'auto.create.topics.enable': true, ...settings });
+    const rulesOf = (type: Rule['type'], permission?: Rule['permission']): Rule[] =>
+      permission === undefined ? [] : [{ permission, operation: 'create', type }];
+    for (const [cluster, topic] of permissions.flatMap((first) => permissions.map((second) => [first, second]))) {
+      await world.acls.set([readable, ...rulesOf('cluster', cluster), ...rulesOf('topic', topic)]);
+      const kafkaCreates = cluster === 'allow' || (isOpen && cluster === undefined) || topic === 'allow';
+      const isCreated = kafkaCreates && (isSet || topic !== 'deny');
+      for (const [way, create] of Object.entries(creations)) {
+        const name = `${way}-${cluster}-${topic}`;
+        const [result] = (await create(world, name))?.topics ?? [];
+        await world.cluster.sim.runFor(1_000);
+        const log = Buffer.from(world.cluster.node('b1').disk.contentOf('/data/audit.log')).toString();
+        expect(kafkaError(result!.errorCode).name, name).toBe(isCreated ? 'NONE' : 'TOPIC_AUTHORIZATION_FAILED');
+        expect(world.cluster.broker(1).publisher.image.topics.has(name), name).toBe(isCreated);
+        const refusal = new RegExp(`Create on Topic '${name}'.*${setting}=true`);
+        for (const text of way === 'automatic' ? [log] : [log, result!.errorMessage ?? ''])
+          expect(refusal.test(text), name).toBe(kafkaCreates && !isCreated);
+      }
+    }
+  });
+});
+
+test.each([false, true])(`a refused deletion does not depend on ${setting}=%s`, async (isSet) => {
+  const world = await AccessWorld.start({ [setting]: isSet });
+  await world.acls.set([...everything, denied]);
+  const response = await world.ask(apis.deleteTopics, { topicNames: [names.topic], timeoutMs }, 5);
+  expect(response?.topics).toMatchObject([{ errorMessage: `User:ANONYMOUS needs Delete on Topic '${names.topic}'.` }]);
 });

@@ -5,12 +5,17 @@ const standard = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer';
 
 test.each([standard, 'kafka.security.authorizer.AclAuthorizer'])('%s turns access control on', (name) => {
   const settings = { 'broker.id': 1, 'authorizer.class.name': name };
-  expect(parseBrokerConfig(settings).access).toEqual({ superUsers: new Set(), allowsWithoutAcls: false });
+  expect(parseBrokerConfig(settings).access).toEqual({
+    superUsers: new Set(),
+    allowsWithoutAcls: false,
+    createsDespiteDeny: false,
+  });
   const superUsers = ' User:admin ;User:CN=ops,O=example;';
   const all = { ...settings, 'super.users': superUsers, 'allow.everyone.if.no.acl.found': 'true' };
   expect(parseBrokerConfig(all).access).toEqual({
     superUsers: new Set(['User:admin', 'User:CN=ops,O=example']),
     allowsWithoutAcls: true,
+    createsDespiteDeny: false,
   });
 });
 

@@ -27,6 +27,12 @@ export const { settings: authorizationSettings } = defineConfig({
     default: false,
     doc: 'Whether all operations are allowed on a resource that has no ACL.',
   },
+  'allow.cluster.create.if.topic.denied': {
+    type: 'boolean',
+    default: false,
+    isStatic: true,
+    doc: 'Whether Create on the cluster permits the creation of a topic on which an ACL denies Create, as in Kafka.',
+  },
   'audit.log.file': {
     type: 'string',
     isStatic: true,
@@ -38,6 +44,7 @@ export const { settings: authorizationSettings } = defineConfig({
 export interface AccessConfig {
   readonly superUsers: ReadonlySet<string>;
   readonly allowsWithoutAcls: boolean;
+  readonly createsDespiteDeny: boolean;
 }
 
 /** The parts of the configuration that enable TLS, SASL and authorization. */
@@ -52,18 +59,25 @@ interface AccessValues {
   readonly 'authorizer.class.name': string;
   readonly 'super.users': string;
   readonly 'allow.everyone.if.no.acl.found': boolean;
+  readonly 'allow.cluster.create.if.topic.denied': boolean;
 }
 
 /** Undefined when there is no authorizer. */
 export function accessOf(values: AccessValues): AccessConfig | undefined {
   const superUsers = superUsersOf(values['super.users']);
   if (values['authorizer.class.name'] === '') return undefined;
-  return { superUsers, allowsWithoutAcls: values['allow.everyone.if.no.acl.found'] };
+  return {
+    superUsers,
+    allowsWithoutAcls: values['allow.everyone.if.no.acl.found'],
+    createsDespiteDeny: values['allow.cluster.create.if.topic.denied'],
+  };
 }
 
 /** Kafka ignores these settings without an authorizer, too. */
 export function accessRemarks(access: AccessConfig | undefined, isGiven: (key: string) => boolean): readonly string[] {
-  const keys = ['super.users', 'allow.everyone.if.no.acl.found'].filter(isGiven);
+  const keys = ['super.users', 'allow.everyone.if.no.acl.found', 'allow.cluster.create.if.topic.denied'].filter(
+    isGiven,
+  );
   if (access !== undefined || keys.length === 0) return [];
   return [`without effect: ${keys.join(', ')} (authorizer.class.name is not set)`];
 }

@@ -15,8 +15,10 @@ export interface Authorizer {
   allowsAny(caller: Caller, operation: Operation, type: ResourceType): boolean;
   /** Changes whenever a result may have changed, so that callers can invalidate cached results. */
   readonly version: unknown;
+  /** `allow.cluster.create.if.topic.denied`. */
+  readonly createsDespiteDeny?: boolean;
   /** Called for every denied request or request item. `needs` is the missing permission. */
-  readonly onDenied?: ((caller: Caller, needs: string) => void) | undefined;
+  readonly onDenied?: ((caller: Caller, needs: string, hint?: string) => void) | undefined;
 }
 
 /** For a broker without `authorizer.class.name`. */

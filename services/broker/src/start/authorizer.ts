@@ -40,14 +40,21 @@ function authorizerOf(
   gate: BrokerGate,
 ): Authorizer {
   if (access === undefined) return everythingAllowed;
-  const onDenied = audit && ((caller: Caller, needs: string) => audit.denied(caller, needs));
-  return withBrokers(new AclAuthorizer({ ...access, source }), gate, onDenied);
+  const onDenied = audit && ((caller: Caller, needs: string, hint?: string) => audit.denied(caller, needs, hint));
+  return withBrokers(new AclAuthorizer({ ...access, source }), gate, {
+    onDenied,
+    createsDespiteDeny: access.createsDespiteDeny,
+  });
 }
 
 /** Brokers are allowed every operation, like super users, because they can also write to the coordinators directly. */
-function withBrokers(authorizer: Authorizer, gate: BrokerGate, onDenied: Authorizer['onDenied']): Authorizer {
+function withBrokers(
+  authorizer: Authorizer,
+  gate: BrokerGate,
+  settings: Pick<Authorizer, 'onDenied' | 'createsDespiteDeny'>,
+): Authorizer {
   return {
-    onDenied,
+    ...settings,
     get version() {
       return authorizer.version;
     },

@@ -16,6 +16,10 @@ const errorOf: { readonly [Type in ResourceType]: KafkaErrorName } = {
   'transactional-id': 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
 };
 
+const creationHint =
+  'A Deny on the topic overrides Create on the cluster. Remove the Deny, or set ' +
+  "allow.cluster.create.if.topic.denied=true on the brokers for Kafka's rule.";
+
 /** Checks the current permissions of the client that sent a request. */
 export class Access {
   readonly #authorizer: Authorizer;
@@ -40,8 +44,10 @@ export class Access {
     // As in Kafka, the resource type determines the error. With several resources, the first one does.
     const error = errorOf[named[0]?.type ?? 'cluster'];
     const permission = anyText(named, resources);
-    this.#authorizer.onDenied?.(this.#caller, permission);
-    return refuse(error, `${this.#caller.principal} needs ${permission}.`);
+    // The setting is named only if it would change the result.
+    const hint = this.#meets(missing, resources, true) ? creationHint : undefined;
+    this.#authorizer.onDenied?.(this.#caller, permission, hint);
+    return refuse(error, `${this.#caller.principal} needs ${permission}.${hint === undefined ? '' : ` ${hint}`}`);
   }
 
   /** Like `refusal`, for resources whose names the client has not sent. Only the audit log names them. */
@@ -56,17 +62,22 @@ export class Access {
   }
 
   /** A permission on the cluster does not substitute for one that an ACL denies on the resource. */
-  #alternatives({ oneOf }: Need, resources: Resources): readonly Permission[] {
+  #alternatives(
+    { oneOf }: Need,
+    resources: Resources,
+    createsDespiteDeny = this.#authorizer.createsDespiteDeny,
+  ): readonly Permission[] {
     if (oneOf.length === 1) return oneOf;
     const denied = oneOf.find(({ operation, type }) => {
+      if (createsDespiteDeny && operation === 'create') return false;
       const name = type === 'cluster' ? undefined : resources[type];
       return name !== undefined && this.#authorizer.verdict(this.#caller, operation, type, name) === 'deny';
     });
     return denied === undefined ? oneOf : [denied];
   }
 
-  #meets(need: Need, resources: Resources): boolean {
-    return this.#alternatives(need, resources).some(({ operation, type, isAny, isExplicit }) => {
+  #meets(need: Need, resources: Resources, createsDespiteDeny?: boolean): boolean {
+    return this.#alternatives(need, resources, createsDespiteDeny).some(({ operation, type, isAny, isExplicit }) => {
       if (isAny) return this.#authorizer.allowsAny(this.#caller, operation, type);
       const name = resources[type];
       if (isExplicit && name !== undefined)
