@@ -22,6 +22,17 @@ export class IgnoredOptions {
     }
   }
 
+  /** Programs share one object of options among calls, and other libraries take 0 for no limit. */
+  usableTimeout(timeoutMs: unknown): number | undefined {
+    if (typeof timeoutMs === 'number' && timeoutMs > 0) return timeoutMs;
+    if (timeoutMs === undefined || timeoutMs === null || this.#warned.has('timeoutMs')) return undefined;
+    this.#warned.add('timeoutMs');
+    const value = typeof timeoutMs === 'number' ? timeoutMs : `type ${typeof timeoutMs}`;
+    const fix = 'pass a positive number to wait for less than delivery.timeout.ms';
+    this.#logger.warn({}, `send ignores a timeoutMs of ${value}; ${fix}`);
+    return undefined;
+  }
+
   /** Other additional fields are harmless and common, as in `{ ...consumed, topic }`. */
   checkRecord(record: object): void {
     // Reading a few fixed names costs far less than listing the fields of every record.

@@ -4,7 +4,6 @@ import type { ProducerConfig } from '../config.ts';
 import { channels } from '../diagnostics/channels.ts';
 import { IllegalStateError, RecordTooLargeError, SerializationError, TimeoutError } from '../errors.ts';
 import type { Serializer } from '../serialization/serde.ts';
-import { checkOptions } from '../usage.ts';
 import type { OutgoingRecord } from './accumulator.ts';
 import { IgnoredOptions } from './ignored-options.ts';
 import type { SendOptions } from './producer-options.ts';
@@ -62,9 +61,8 @@ export class RecordAdmission<K, V> {
   send(record: ProducerRecord<K, V>, options?: SendOptions, transaction?: OpenTransaction): Promise<RecordMetadata> {
     return new Promise((resolve, reject) => {
       const signal = options?.signal;
-      const timeoutMs = options?.timeoutMs ?? undefined;
+      const timeoutMs = this.#ignored.usableTimeout(options?.timeoutMs);
       this.#ignored.checkOptions(options);
-      if (timeoutMs !== undefined) checkOptions('send', options);
       if (signal?.aborted) return reject(signal.reason);
       const topic = record?.topic;
       const timer =

@@ -25,8 +25,17 @@ test('timeoutMs ends the wait for a record in a batch, which is still delivered'
     message: expect.stringContaining('the outcome is unknown'),
   });
   expect(await cluster.run(producer.send(record, { timeoutMs: 6_000 }))).toMatchObject({ offset: 1n });
-  await expect(producer.send(record, { timeoutMs: -1 })).rejects.toThrow(TypeError);
 });
+
+test.each([0, -1, Number.NaN, '5', 5n, false, {}])(
+  'a timeoutMs of %o sets no limit, and gets one warning',
+  async (timeoutMs) => {
+    const { cluster, producer, warnings } = await setUp({ lingerMs: 100 });
+    for (const offset of [0n, 1n])
+      expect(await cluster.run(producer.send(record, { timeoutMs: timeoutMs as number }))).toMatchObject({ offset });
+    expect(warnings).toEqual([expect.stringMatching(/ignores a timeoutMs.*positive number/)]);
+  },
+);
 
 test('timeoutMs cancels a record that waits for metadata, and not its neighbours', async () => {
   const { cluster, producer } = await setUp();
