@@ -61,12 +61,23 @@ test.each([
   ['deny', { ...short, deny: true }],
   ['hosts', { ...short, hosts: ['10.0.0.1'] }],
   ['clientHost', withEntry({ clientHost: '::1' })],
+  ['ip', withEntry({ ip: '10.0.*' })],
+  ['address', withEntry({ address: '2001:db8::/32' })],
   ['patternType', withEntry({ permissionType: 'deny', patternType: 'prefixed' })],
 ])('no ACL is created if ignoring the field %s would permit more', async (name, acl) => {
   const { cluster, requests, admin } = await setUp();
   await expect(cluster.run(admin.createAcls([short, acl]))).rejects.toThrow(`would ignore '${name}'`);
   expect(requests).toEqual([]);
 });
+
+test.each(['db: orders', '1.2.3', '2026.01.31', '12:30'])(
+  'the description %s is not taken for a host',
+  async (description) => {
+    const { cluster, requests, admin } = await setUp();
+    await cluster.run(admin.createAcls([withEntry({ description })]));
+    expect(requests).toMatchObject([{ acls: [stored] }]);
+  },
+);
 
 test('other unknown fields and values are ignored with a warning', async () => {
   const { cluster, requests, warnings, admin } = await setUp();

@@ -4,7 +4,7 @@ import { toAnyBroker } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { checkOptions } from '../usage.ts';
 import type { AdminCallOptions } from './admin-options.ts';
-import { checkCanValidate } from './ignored-arguments.ts';
+import type { DeclaredCall } from './declared-call.ts';
 import { type MayFail, type Outcomes, outcomesOf } from './outcomes.ts';
 import { UncheckedFailures } from './unchecked-failures.ts';
 
@@ -21,7 +21,7 @@ export interface TimeLimit {
 
 type Call<Result> = (limit: TimeLimit) => Promise<Result>;
 
-/** Applies the options that all admin calls have. `name` is the name of the call in error and log messages. */
+/** Applies the options that all admin calls have. */
 export class CallRunner {
   readonly #cluster: Cluster;
   readonly #unchecked: UncheckedFailures;
@@ -32,8 +32,15 @@ export class CallRunner {
   }
 
   /** Runs a call that has a single result. */
-  async run<Result>(name: string, options: AdminCallOptions, call: Call<Result>): Promise<Result> {
-    if (options?.validateOnly) checkCanValidate(name);
+  async run<Result>(
+    { name, acceptsValidateOnly }: DeclaredCall,
+    options: AdminCallOptions,
+    call: Call<Result>,
+  ): Promise<Result> {
+    if (options?.validateOnly && !acceptsValidateOnly)
+      throw new TypeError(
+        `${name} does not support validateOnly; nothing was changed. Omit the option to make the change`,
+      );
     return abortable(call(this.#limitOf(name, options)), options?.signal);
   }
 
@@ -44,13 +51,21 @@ export class CallRunner {
   }
 
   /** Runs a call that has one outcome for each topic, group or other resource. */
-  each<Outcome extends object>(name: string, options: AdminCallOptions, call: Call<Outcome[]>): Outcomes<Outcome> {
-    return outcomesOf(() => this.run(name, options, call));
+  each<Outcome extends object>(
+    declared: DeclaredCall,
+    options: AdminCallOptions,
+    call: Call<Outcome[]>,
+  ): Outcomes<Outcome> {
+    return outcomesOf(() => this.run(declared, options, call));
   }
 
   /** Same as `each`, for a call that changes something. Errors that the application does not check are logged. */
-  change<Outcome extends MayFail>(name: string, options: AdminCallOptions, call: Call<Outcome[]>): Outcomes<Outcome> {
-    return outcomesOf(async () => this.#unchecked.watch(name, await this.run(name, options, call)));
+  change<Outcome extends MayFail>(
+    declared: DeclaredCall,
+    options: AdminCallOptions,
+    call: Call<Outcome[]>,
+  ): Outcomes<Outcome> {
+    return outcomesOf(async () => this.#unchecked.watch(declared.name, await this.run(declared, options, call)));
   }
 
   close(): void {

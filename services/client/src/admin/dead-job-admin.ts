@@ -10,11 +10,12 @@ import type { TimeLimit } from './call-runner.ts';
 import { readRecordsAt } from './dead-job-records.ts';
 import type { DeadJob, DeadJobSelection, ListDeadJobsOptions, RetriedJobs } from './dead-job-results.ts';
 import { type GroupAdmin, toError } from './group-admin.ts';
+import { callOptions } from './ignored-arguments.ts';
 import { ShareOffsetAdmin } from './share-offset-admin.ts';
 
 /** The limit of the brokers. */
 const jobsPerRequest = 2_000;
-const selectionOptions = ['topic', 'partition', 'offsets', 'since', 'timeoutMs', 'signal'];
+const selectionOptions = ['topic', 'partition', 'offsets', 'since', ...callOptions];
 
 /** The selected jobs of one partition. */
 interface Scan {

@@ -25,7 +25,7 @@ export function warnOfUnknownFields(
 /** Each pattern matches the `name=value` of an unknown field that asks for a restriction. Numbers are Kafka's codes. */
 const asksFor = {
   deny: /=den(y|ied)$|^(is_?)?den(y|ied)=true$|^(is_?)?allow(ed)?=false$|^permission\w*=2$/i,
-  host: /^\w*(host|ip|address)\w*=(\d+\.\d+\.|[\da-f]*:)/i,
+  host: /^\w*(host|ip|address)\w*=(\d{1,3}\.\d{1,3}\.(\d{1,3}[./]|\*|$)|([\da-f]{0,4}:){2})/i,
   prefix: /=prefix(ed)?$|^(is_?)?prefix(ed)?=true$|pattern_?type=4$/i,
 };
 
@@ -54,21 +54,4 @@ export function checkUnknownAclFields(logger: ClientLogger, acls: readonly NewAc
 function textOf(value: unknown): string {
   const [first] = [value].flat();
   return typeof first === 'object' ? '' : String(first);
-}
-
-const reads = /^(describe|fetch|list|read|rebalancer\.(plan|progress|currentMoves))/;
-const validating = [
-  'createTopics',
-  'createPartitions',
-  'incrementalAlterConfigs',
-  'alterClientQuotas',
-  'updateFeatures',
-];
-
-/** The requests of the other calls have no such flag, so the brokers would make the change. */
-export function checkCanValidate(call: string): void {
-  mustBe(
-    reads.test(call) || validating.includes(call),
-    `${call} does not support validateOnly; only ${validating.join(', ')} do`,
-  );
 }

@@ -5,6 +5,7 @@ import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
 import type { BackupMoveOptions, BackupSettings, BackupStatus } from '../backup-results.ts';
 import { toError } from '../conversions.ts';
+import { applies, type DeclaredCall, reads } from '../declared-call.ts';
 
 /** The calls of `Admin` for the continuous backup of a Naru cluster. */
 export abstract class BackupCalls {
@@ -21,17 +22,17 @@ export abstract class BackupCalls {
       replacesExclusions: excludedTopics !== undefined,
     };
     const request = { url, intervalMs, retainedPoints, objectBytes, ...exclusions };
-    return send(this, 'enableBackup', backupMethods.enableBackup, request, options) as Promise<BackupStatus>;
+    return send(this, applies('enableBackup'), backupMethods.enableBackup, request, options) as Promise<BackupStatus>;
   }
 
   /** Stops saving and expiring points. Nothing is removed from the store. */
   async disableBackup(options: AdminCallOptions = {}): Promise<void> {
-    await send(this, 'disableBackup', backupMethods.disableBackup, {}, options);
+    await send(this, applies('disableBackup'), backupMethods.disableBackup, {}, options);
   }
 
   /** Returns undefined if the cluster has never had a backup. */
   describeBackup(options: AdminCallOptions = {}): Promise<BackupStatus | undefined> {
-    return send(this, 'describeBackup', backupMethods.describeBackup, {}, options);
+    return send(this, reads('describeBackup'), backupMethods.describeBackup, {}, options);
   }
 
   /**
@@ -39,13 +40,19 @@ export abstract class BackupCalls {
    * `requestedRound` of this result.
    */
   requestBackupPoint(options: AdminCallOptions = {}): Promise<BackupStatus> {
-    return send(this, 'requestBackupPoint', backupMethods.requestBackupPoint, {}, options) as Promise<BackupStatus>;
+    return send(
+      this,
+      applies('requestBackupPoint'),
+      backupMethods.requestBackupPoint,
+      {},
+      options,
+    ) as Promise<BackupStatus>;
   }
 
   /** Takes over a suspended backup. Without `force`, it fails while another cluster still saves points there. */
   resumeBackup(options: AdminCallOptions & { readonly force?: boolean | undefined } = {}): Promise<BackupStatus> {
     const request = { force: options?.force === true };
-    return send(this, 'resumeBackup', backupMethods.resumeBackup, request, options) as Promise<BackupStatus>;
+    return send(this, applies('resumeBackup'), backupMethods.resumeBackup, request, options) as Promise<BackupStatus>;
   }
 
   /**
@@ -58,26 +65,32 @@ export abstract class BackupCalls {
   ): Promise<BackupStatus> {
     mustBe(typeof url === 'string', "moveBackup takes a URL: moveBackup('s3://bucket/prefix')");
     const request = { url, skipDamaged: options?.skipDamaged === true };
-    return send(this, 'moveBackup', backupMethods.moveBackup, request, options) as Promise<BackupStatus>;
+    return send(this, applies('moveBackup'), backupMethods.moveBackup, request, options) as Promise<BackupStatus>;
   }
 
   /** Exempts a point from expiry, for example while a restored cluster reads its tiered topics from it. */
   async holdBackupPoint(round: number, options: AdminCallOptions = {}): Promise<BackupStatus> {
     mustBe(isCount(round), 'holdBackupPoint takes the number of a point: holdBackupPoint(412)');
-    return send(this, 'holdBackupPoint', backupMethods.holdBackupPoint, { round }, options) as Promise<BackupStatus>;
+    return send(
+      this,
+      applies('holdBackupPoint'),
+      backupMethods.holdBackupPoint,
+      { round },
+      options,
+    ) as Promise<BackupStatus>;
   }
 
   /** Lets a held point expire. The records that only it has are then lost. */
   async giveUpBackupPoint(round: number, options: AdminCallOptions = {}): Promise<BackupStatus> {
     mustBe(isCount(round), 'giveUpBackupPoint takes the number of a point: giveUpBackupPoint(412)');
     const method = backupMethods.giveUpBackupPoint;
-    return send(this, 'giveUpBackupPoint', method, { round }, options) as Promise<BackupStatus>;
+    return send(this, applies('giveUpBackupPoint'), method, { round }, options) as Promise<BackupStatus>;
   }
 }
 
 async function send<Request>(
   admin: BackupCalls,
-  name: string,
+  call: DeclaredCall,
   method: UnaryMethod<Request, backup.BackupResponse>,
   request: Request,
   options: BackupMoveOptions,
@@ -86,7 +99,7 @@ async function send<Request>(
   let moverId = -1;
   const target: typeof toAnyBroker = (image) => image.brokers.get(moverId) ?? toAnyBroker(image);
   for (;;) {
-    const { status, heldPoints, progress } = await calls.run(name, options, (limit) =>
+    const { status, heldPoints, progress } = await calls.run(call, options, (limit) =>
       cluster.calls.send(target, method, request, {
         deadlineMs: limit.deadlineMs(),
         check: (response) => (response.progress ? undefined : toError(response.errorCode, response.errorMessage)),

@@ -11,6 +11,7 @@ import type {
   QuorumInfo,
 } from '../admin-results.ts';
 import type { ConditionsDescription, ConditionsQuery } from '../condition-results.ts';
+import { applies, reads, validates } from '../declared-call.ts';
 import type { ApiVersionRange, FeatureMetadata, FeatureUpdate } from '../feature-admin.ts';
 import type { Outcomes } from '../outcomes.ts';
 
@@ -24,7 +25,7 @@ export abstract class ClusterCalls {
     options: AdminCallOptions & { readonly includeFencedBrokers?: boolean | undefined } = {},
   ): Promise<ClusterDescription> {
     const { calls, clusterAdmin } = partsOf(this);
-    return calls.run('describeCluster', options, (limit) =>
+    return calls.run(reads('describeCluster'), options, (limit) =>
       options?.includeFencedBrokers ? clusterAdmin.describeWithFenced(limit) : clusterAdmin.describe(limit),
     );
   }
@@ -35,13 +36,15 @@ export abstract class ClusterCalls {
    */
   describeMetadataQuorum(options: AdminCallOptions = {}): Promise<QuorumInfo> {
     const { calls, clusterAdmin } = partsOf(this);
-    return calls.run('describeMetadataQuorum', options, (limit) => clusterAdmin.describeQuorum(limit));
+    return calls.run(reads('describeMetadataQuorum'), options, (limit) => clusterAdmin.describeQuorum(limit));
   }
 
   /** Returns the versions of Kafka's APIs that a broker supports, sorted by API key. */
   describeApiVersions(brokerId: number, options: AdminCallOptions = {}): Promise<ApiVersionRange[]> {
     const { calls, featureAdmin } = partsOf(this);
-    return calls.run('describeApiVersions', options, (limit) => featureAdmin.describeApiVersions(brokerId, limit));
+    return calls.run(reads('describeApiVersions'), options, (limit) =>
+      featureAdmin.describeApiVersions(brokerId, limit),
+    );
   }
 
   /** Returns the supported and finalized levels of Kafka's features, as one broker reports them. */
@@ -49,7 +52,7 @@ export abstract class ClusterCalls {
     options: AdminCallOptions & { readonly brokerId?: number | undefined } = {},
   ): Promise<FeatureMetadata> {
     const { calls, featureAdmin } = partsOf(this);
-    return calls.run('describeFeatures', options, (limit) => featureAdmin.describe(options.brokerId, limit));
+    return calls.run(reads('describeFeatures'), options, (limit) => featureAdmin.describe(options.brokerId, limit));
   }
 
   /**
@@ -58,7 +61,7 @@ export abstract class ClusterCalls {
    */
   updateFeatures(updates: readonly FeatureUpdate[], options: AdminCallOptions = {}): Promise<void> {
     const { calls, featureAdmin } = partsOf(this);
-    return calls.run('updateFeatures', options, (limit) =>
+    return calls.run(validates('updateFeatures'), options, (limit) =>
       featureAdmin.update(updates, options.validateOnly ?? false, limit),
     );
   }
@@ -66,7 +69,7 @@ export abstract class ClusterCalls {
   /** Returns the current problems of one broker and of the coordinators. Kafka's protocol has no such request. */
   describeConditions(query: ConditionsQuery, options: AdminCallOptions = {}): Promise<ConditionsDescription> {
     const { calls, clusterAdmin } = partsOf(this);
-    return calls.run('describeConditions', options, (limit) => clusterAdmin.describeConditions(query, limit));
+    return calls.run(reads('describeConditions'), options, (limit) => clusterAdmin.describeConditions(query, limit));
   }
 
   /**
@@ -75,7 +78,7 @@ export abstract class ClusterCalls {
    */
   unregisterBroker(brokerId: number, options: AdminCallOptions = {}): Promise<void> {
     const { calls, clusterAdmin } = partsOf(this);
-    return calls.run('unregisterBroker', options, (limit) => clusterAdmin.unregisterBroker(brokerId, limit));
+    return calls.run(applies('unregisterBroker'), options, (limit) => clusterAdmin.unregisterBroker(brokerId, limit));
   }
 
   /**
@@ -90,7 +93,9 @@ export abstract class ClusterCalls {
   ): Outcomes<ConfigDescription<AnyConfigResource, AnyConfigSource>>;
   describeConfigs(resources: readonly AnyConfigResource[], options: AdminCallOptions = {}): Outcomes<never> {
     const { calls, configAdmin } = partsOf(this);
-    return calls.each('describeConfigs', options, (limit) => configAdmin.describe(resources, limit)) as Outcomes<never>;
+    return calls.each(reads('describeConfigs'), options, (limit) =>
+      configAdmin.describe(resources, limit),
+    ) as Outcomes<never>;
   }
 
   /** Sets and resets individual settings. All other settings keep their values (KIP-339). */
@@ -108,7 +113,7 @@ export abstract class ClusterCalls {
     options: AdminCallOptions = {},
   ): Outcomes<never> {
     const { calls, configAdmin } = partsOf(this);
-    return calls.change('incrementalAlterConfigs', options, (limit) =>
+    return calls.change(validates('incrementalAlterConfigs'), options, (limit) =>
       configAdmin.alter(alterations, options, limit),
     ) as Outcomes<never>;
   }

@@ -3,6 +3,7 @@ import type { TopicPartition } from '../../topic-partition.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
 import { checkGroup } from '../admin-usage.ts';
+import { applies, reads } from '../declared-call.ts';
 import { type GroupLoss, requestLosses } from '../group-losses.ts';
 import type {
   GroupDescription,
@@ -27,13 +28,13 @@ export abstract class GroupCalls {
     } = {},
   ): Promise<GroupListing[]> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.run('listGroups', options, (limit) => groupAdmin.list(options, limit));
+    return calls.run(reads('listGroups'), options, (limit) => groupAdmin.list(options, limit));
   }
 
   /** Describes groups in the order of the ids. A group that does not exist has an `error`. */
   describeGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupDescription> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.each('describeGroups', options, (limit) => groupAdmin.describe(groupIds, limit));
+    return calls.each(reads('describeGroups'), options, (limit) => groupAdmin.describe(groupIds, limit));
   }
 
   /**
@@ -45,7 +46,7 @@ export abstract class GroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<StreamsGroupDescription> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.each('describeStreamsGroups', options, (limit) => groupAdmin.describeStreams(groupIds, limit));
+    return calls.each(reads('describeStreamsGroups'), options, (limit) => groupAdmin.describeStreams(groupIds, limit));
   }
 
   /**
@@ -57,7 +58,7 @@ export abstract class GroupCalls {
     options: AdminCallOptions & { readonly partitions?: readonly TopicPartition[] | undefined } = {},
   ): Promise<GroupOffset[]> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.run('listGroupOffsets', options, (limit) => groupAdmin.listOffsets(groupId, options, limit));
+    return calls.run(reads('listGroupOffsets'), options, (limit) => groupAdmin.listOffsets(groupId, options, limit));
   }
 
   /**
@@ -70,7 +71,9 @@ export abstract class GroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<GroupOffsetOutcome> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.change('alterGroupOffsets', options, (limit) => groupAdmin.alterOffsets(groupId, offsets, limit));
+    return calls.change(applies('alterGroupOffsets'), options, (limit) =>
+      groupAdmin.alterOffsets(groupId, offsets, limit),
+    );
   }
 
   /**
@@ -83,13 +86,15 @@ export abstract class GroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<GroupOffsetOutcome> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.change('deleteGroupOffsets', options, (limit) => groupAdmin.deleteOffsets(groupId, partitions, limit));
+    return calls.change(applies('deleteGroupOffsets'), options, (limit) =>
+      groupAdmin.deleteOffsets(groupId, partitions, limit),
+    );
   }
 
   /** Returns the partitions in which a group of any type has lost records or discarded jobs. It needs gRPC. */
   listGroupLosses(groupId: string, options: AdminCallOptions = {}): Promise<GroupLoss[]> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.run('listGroupLosses', options, async (limit) => {
+    return calls.run(reads('listGroupLosses'), options, async (limit) => {
       checkGroup("listGroupLosses('billing')", groupId);
       return requestLosses(groupAdmin, groupMethods.listGroupLosses, groupId, limit);
     });
@@ -98,7 +103,7 @@ export abstract class GroupCalls {
   /** Acknowledges the losses of a group, which ends their conditions and alerts. Returns the cleared losses. */
   clearGroupLosses(groupId: string, options: AdminCallOptions = {}): Promise<GroupLoss[]> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.run('clearGroupLosses', options, async (limit) => {
+    return calls.run(applies('clearGroupLosses'), options, async (limit) => {
       checkGroup("clearGroupLosses('billing')", groupId);
       return requestLosses(groupAdmin, groupMethods.clearGroupLosses, groupId, limit);
     });
@@ -107,7 +112,7 @@ export abstract class GroupCalls {
   /** Deletes groups that have no members, and their committed offsets. */
   deleteGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupOutcome> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.change('deleteGroups', options, (limit) => groupAdmin.delete(groupIds, limit));
+    return calls.change(applies('deleteGroups'), options, (limit) => groupAdmin.delete(groupIds, limit));
   }
 
   /**
@@ -119,7 +124,7 @@ export abstract class GroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<MemberOutcome> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.change('removeMembersFromConsumerGroup', options, (limit) =>
+    return calls.change(applies('removeMembersFromConsumerGroup'), options, (limit) =>
       groupAdmin.removeMembers(groupId, members, options, limit),
     );
   }

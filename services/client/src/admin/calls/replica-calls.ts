@@ -1,6 +1,7 @@
 import type { TopicPartition } from '../../topic-partition.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
+import { applies, reads } from '../declared-call.ts';
 import type {
   DeletedRecords,
   LogDirDescription,
@@ -31,7 +32,7 @@ export abstract class ReplicaCalls {
     options: AdminCallOptions = {},
   ): Outcomes<PartitionOutcome> {
     const { calls, placementAdmin } = partsOf(this);
-    return calls.change('electLeaders', options, (limit) => placementAdmin.elect(type, partitions, limit));
+    return calls.change(applies('electLeaders'), options, (limit) => placementAdmin.elect(type, partitions, limit));
   }
 
   /**
@@ -46,7 +47,7 @@ export abstract class ReplicaCalls {
     } = {},
   ): Outcomes<PartitionOutcome> {
     const { calls, placementAdmin } = partsOf(this);
-    return calls.change('alterPartitionReassignments', options, (limit) =>
+    return calls.change(applies('alterPartitionReassignments'), options, (limit) =>
       placementAdmin.reassign(targets, options, limit),
     );
   }
@@ -57,7 +58,7 @@ export abstract class ReplicaCalls {
     options: AdminCallOptions = {},
   ): Promise<OngoingReassignment[]> {
     const { calls, placementAdmin } = partsOf(this);
-    return calls.run('listPartitionReassignments', options, (limit) => placementAdmin.list(partitions, limit));
+    return calls.run(reads('listPartitionReassignments'), options, (limit) => placementAdmin.list(partitions, limit));
   }
 
   /**
@@ -66,7 +67,7 @@ export abstract class ReplicaCalls {
    */
   deleteRecords(targets: readonly RecordsToDelete[], options: AdminCallOptions = {}): Outcomes<DeletedRecords> {
     const { calls, logAdmin } = partsOf(this);
-    return calls.change('deleteRecords', options, (limit) => logAdmin.deleteRecords(targets, limit));
+    return calls.change(applies('deleteRecords'), options, (limit) => logAdmin.deleteRecords(targets, limit));
   }
 
   /** Describes the log directories of brokers, by broker id. Without `brokerIds`, describes all live brokers. */
@@ -75,7 +76,7 @@ export abstract class ReplicaCalls {
     options: AdminCallOptions = {},
   ): Promise<ReadonlyMap<number, readonly LogDirDescription[]>> {
     const { calls, logAdmin } = partsOf(this);
-    return calls.run('describeLogDirs', options, (limit) => logAdmin.describeDirs(brokerIds, limit));
+    return calls.run(reads('describeLogDirs'), options, (limit) => logAdmin.describeDirs(brokerIds, limit));
   }
 
   /**
@@ -87,7 +88,7 @@ export abstract class ReplicaCalls {
     options: AdminCallOptions = {},
   ): Outcomes<ReplicaLogDirResult> {
     const { calls, logAdmin } = partsOf(this);
-    return calls.change('alterReplicaLogDirs', options, (limit) => logAdmin.alterDirs(replicas, limit));
+    return calls.change(applies('alterReplicaLogDirs'), options, (limit) => logAdmin.alterDirs(replicas, limit));
   }
 
   /**
@@ -96,6 +97,6 @@ export abstract class ReplicaCalls {
    */
   readReplica(read: ReplicaRead, options: AdminCallOptions = {}): Promise<ReplicaBatches> {
     const { calls, logAdmin } = partsOf(this);
-    return calls.run('readReplica', options, (limit) => logAdmin.readReplica(read, limit));
+    return calls.run(reads('readReplica'), options, (limit) => logAdmin.readReplica(read, limit));
   }
 }

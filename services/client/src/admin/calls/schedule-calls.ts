@@ -6,6 +6,7 @@ import { checkId } from '../../schedules/schedule-options.ts';
 import { checkTopic, isCount, isText, mustBe } from '../../usage.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
+import { applies, reads } from '../declared-call.ts';
 import type { Outcomes } from '../outcomes.ts';
 import type { ListScheduledOptions, ScheduledOutcome, ScheduledRecord, ScheduledTopic } from '../schedule-results.ts';
 
@@ -18,13 +19,13 @@ export abstract class ScheduleCalls {
   /** Counts the waiting, overdue and lost records of each topic that has any, and that the client may describe. */
   listScheduledTopics(options: AdminCallOptions = {}): Promise<ScheduledTopic[]> {
     const { calls, cluster } = partsOf(this);
-    return calls.run('listScheduledTopics', options, (limit) => scheduledTopics(cluster, limit.deadlineMs()));
+    return calls.run(reads('listScheduledTopics'), options, (limit) => scheduledTopics(cluster, limit.deadlineMs()));
   }
 
   /** Lists the records that could not be delivered, and then the waiting ones by their time. */
   listScheduled(topic: string, options: ListScheduledOptions = {}): Promise<ScheduledRecord[]> {
     const { calls, scheduleChanges } = partsOf(this);
-    return calls.run('listScheduled', options, async (limit) => {
+    return calls.run(reads('listScheduled'), options, async (limit) => {
       checkTopic('listScheduled', topic);
       const deadlineMs = limit.deadlineMs();
       const { id, after: last = { cursor: '' }, limit: countMax = 1_000 } = options;
@@ -57,7 +58,7 @@ export abstract class ScheduleCalls {
   /** Ends the report of a topic's lost scheduled records. The topic may have been deleted. */
   clearScheduledLosses(topic: string, options: AdminCallOptions = {}): Promise<void> {
     const { calls, scheduleChanges } = partsOf(this);
-    return calls.run('clearScheduledLosses', options, async (limit) => {
+    return calls.run(applies('clearScheduledLosses'), options, async (limit) => {
       checkTopic('clearScheduledLosses', topic);
       await scheduleChanges.link.call(
         scheduleMethods.clearScheduleLosses,
@@ -76,7 +77,7 @@ function change(
   options: AdminCallOptions,
 ): Outcomes<ScheduledOutcome> {
   const { calls, scheduleChanges } = partsOf(admin);
-  return calls.change(name, options, (limit) => {
+  return calls.change(applies(name), options, (limit) => {
     mustBe(isText(topic) && Array.isArray(ids), `${name} takes a topic and ids: ${name}('reminders', ['reminder-42'])`);
     ids.forEach(checkId);
     const timeoutMs = limit.timeoutMs();

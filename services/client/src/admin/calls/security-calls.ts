@@ -9,6 +9,7 @@ import type {
 } from '../acl-results.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
+import { applies, reads, validates } from '../declared-call.ts';
 import type { Outcomes } from '../outcomes.ts';
 import type { ClientQuota, ClientQuotaAlteration, ClientQuotaFilter, ClientQuotaOutcome } from '../quota-results.ts';
 import type { ScramCredentialAlteration, UserOutcome, UserScramCredentials } from '../user-results.ts';
@@ -18,19 +19,19 @@ export abstract class SecurityCalls {
   /** Returns the ACLs that match the filter, or all ACLs without a filter. Fails if the brokers have no authorizer. */
   describeAcls(filter: AclBindingFilter = {}, options: AdminCallOptions = {}): Promise<AclBinding[]> {
     const { calls, aclAdmin } = partsOf(this);
-    return calls.run('describeAcls', options, (limit) => aclAdmin.describe(filter, limit));
+    return calls.run(reads('describeAcls'), options, (limit) => aclAdmin.describe(filter, limit));
   }
 
   /** Creates ACLs. Creating an ACL that already exists succeeds. */
   createAcls(acls: readonly NewAcl[], options: AdminCallOptions = {}): Outcomes<AclOutcome> {
     const { calls, aclAdmin } = partsOf(this);
-    return calls.change('createAcls', options, (limit) => aclAdmin.create(acls, limit));
+    return calls.change(applies('createAcls'), options, (limit) => aclAdmin.create(acls, limit));
   }
 
   /** Deletes the ACLs that match the filters. Resolves when no live broker enforces them any longer. */
   deleteAcls(filters: readonly AclBindingFilter[], options: AdminCallOptions = {}): Outcomes<DeletedAcls> {
     const { calls, aclAdmin } = partsOf(this);
-    return calls.change('deleteAcls', options, (limit) => aclAdmin.delete(filters, limit));
+    return calls.change(applies('deleteAcls'), options, (limit) => aclAdmin.delete(filters, limit));
   }
 
   /**
@@ -39,7 +40,7 @@ export abstract class SecurityCalls {
    */
   describePermissions(query: PermissionQuery, options: AdminCallOptions = {}): Promise<UserPermissions | undefined> {
     const { calls, permissionAdmin } = partsOf(this);
-    return calls.run('describePermissions', options, (limit) => permissionAdmin.describe(query, limit));
+    return calls.run(reads('describePermissions'), options, (limit) => permissionAdmin.describe(query, limit));
   }
 
   /** Sets and removes the SCRAM passwords of users. */
@@ -48,7 +49,7 @@ export abstract class SecurityCalls {
     options: AdminCallOptions = {},
   ): Outcomes<UserOutcome> {
     const { calls, userAdmin } = partsOf(this);
-    return calls.change('alterUserScramCredentials', options, (limit) => userAdmin.alter(changes, limit));
+    return calls.change(applies('alterUserScramCredentials'), options, (limit) => userAdmin.alter(changes, limit));
   }
 
   /** Returns the SCRAM mechanisms with which users can authenticate. Without `users`, describes all users. */
@@ -57,13 +58,13 @@ export abstract class SecurityCalls {
     options: AdminCallOptions = {},
   ): Promise<UserScramCredentials[]> {
     const { calls, userAdmin } = partsOf(this);
-    return calls.run('describeUserScramCredentials', options, (limit) => userAdmin.describe(users, limit));
+    return calls.run(reads('describeUserScramCredentials'), options, (limit) => userAdmin.describe(users, limit));
   }
 
   /** Lists the quotas of users, client ids and IP addresses that match the filter, or all quotas without a filter. */
   describeClientQuotas(filter: ClientQuotaFilter = {}, options: AdminCallOptions = {}): Promise<ClientQuota[]> {
     const { calls, quotaAdmin } = partsOf(this);
-    return calls.run('describeClientQuotas', options, (limit) => quotaAdmin.describe(filter, limit));
+    return calls.run(reads('describeClientQuotas'), options, (limit) => quotaAdmin.describe(filter, limit));
   }
 
   /**
@@ -75,6 +76,8 @@ export abstract class SecurityCalls {
     options: AdminCallOptions = {},
   ): Outcomes<ClientQuotaOutcome> {
     const { calls, quotaAdmin } = partsOf(this);
-    return calls.change('alterClientQuotas', options, (limit) => quotaAdmin.alter(alterations, options, limit));
+    return calls.change(validates('alterClientQuotas'), options, (limit) =>
+      quotaAdmin.alter(alterations, options, limit),
+    );
   }
 }

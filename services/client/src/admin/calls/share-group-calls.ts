@@ -2,6 +2,7 @@ import type { TopicPartition } from '../../topic-partition.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
 import type { DeadJob, DeadJobSelection, ListDeadJobsOptions, RetriedJobs } from '../dead-job-results.ts';
+import { applies, reads } from '../declared-call.ts';
 import type {
   GroupOffsetOutcome,
   GroupOutcome,
@@ -16,7 +17,7 @@ export abstract class ShareGroupCalls {
   /** Describes share groups in the order of the ids. An id that is not a share group has an `error`. */
   describeShareGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<ShareGroupDescription> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.each('describeShareGroups', options, (limit) => groupAdmin.describeShares(groupIds, limit));
+    return calls.each(reads('describeShareGroups'), options, (limit) => groupAdmin.describeShares(groupIds, limit));
   }
 
   /** Returns a share group's progress in `partitions`, in that order, or else in all partitions that it has read. */
@@ -25,7 +26,9 @@ export abstract class ShareGroupCalls {
     options: AdminCallOptions & { readonly partitions?: readonly TopicPartition[] | undefined } = {},
   ): Outcomes<ShareGroupOffset> {
     const { calls, shareOffsetAdmin } = partsOf(this);
-    return calls.each('listShareGroupOffsets', options, (limit) => shareOffsetAdmin.list(groupId, options, limit));
+    return calls.each(reads('listShareGroupOffsets'), options, (limit) =>
+      shareOffsetAdmin.list(groupId, options, limit),
+    );
   }
 
   /**
@@ -38,7 +41,9 @@ export abstract class ShareGroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<GroupOffsetOutcome> {
     const { calls, shareOffsetAdmin } = partsOf(this);
-    return calls.change('alterShareGroupOffsets', options, (limit) => shareOffsetAdmin.alter(groupId, offsets, limit));
+    return calls.change(applies('alterShareGroupOffsets'), options, (limit) =>
+      shareOffsetAdmin.alter(groupId, offsets, limit),
+    );
   }
 
   /** Deletes the progress in these topics of a share group without members. */
@@ -48,13 +53,15 @@ export abstract class ShareGroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<ShareTopicOutcome> {
     const { calls, shareOffsetAdmin } = partsOf(this);
-    return calls.change('deleteShareGroupOffsets', options, (limit) => shareOffsetAdmin.delete(groupId, topics, limit));
+    return calls.change(applies('deleteShareGroupOffsets'), options, (limit) =>
+      shareOffsetAdmin.delete(groupId, topics, limit),
+    );
   }
 
   /** Lists up to `limit` dead jobs of a share group, ordered by topic, partition and offset. Needs Naru's protocol. */
   listDeadJobs(groupId: string, options: ListDeadJobsOptions = {}): Promise<DeadJob[]> {
     const { calls, deadJobAdmin } = partsOf(this);
-    return calls.run('listDeadJobs', options, (limit) => deadJobAdmin.list(groupId, options, limit));
+    return calls.run(reads('listDeadJobs'), options, (limit) => deadJobAdmin.list(groupId, options, limit));
   }
 
   /**
@@ -63,12 +70,12 @@ export abstract class ShareGroupCalls {
    */
   retryDeadJobs(groupId: string, selection: DeadJobSelection = {}): Outcomes<RetriedJobs> {
     const { calls, deadJobAdmin } = partsOf(this);
-    return calls.change('retryDeadJobs', selection, (limit) => deadJobAdmin.retry(groupId, selection, limit));
+    return calls.change(applies('retryDeadJobs'), selection, (limit) => deadJobAdmin.retry(groupId, selection, limit));
   }
 
   /** An alias of `deleteGroups`, as in Java's Admin. */
   deleteShareGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupOutcome> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.change('deleteShareGroups', options, (limit) => groupAdmin.delete(groupIds, limit));
+    return calls.change(applies('deleteShareGroups'), options, (limit) => groupAdmin.delete(groupIds, limit));
   }
 }

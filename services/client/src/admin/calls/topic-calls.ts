@@ -16,6 +16,7 @@ import type {
   TopicListing,
   TopicOutcome,
 } from '../admin-results.ts';
+import { applies, reads, validates } from '../declared-call.ts';
 import type { Outcomes } from '../outcomes.ts';
 import { requestTopic } from '../request-topic.ts';
 
@@ -27,13 +28,13 @@ export abstract class TopicCalls {
    */
   createTopics(topics: readonly NewTopic[], options: CreateTopicsOptions = {}): Outcomes<TopicOutcome> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.change('createTopics', options, (limit) => topicAdmin.create(topics, options, limit));
+    return calls.change(validates('createTopics'), options, (limit) => topicAdmin.create(topics, options, limit));
   }
 
   /** Deletes topics and their records. Errors per topic: `UnknownTopicOrPartitionError`, `TopicAuthorizationError`. */
   deleteTopics(names: readonly string[], options: DeleteTopicsOptions = {}): Outcomes<TopicOutcome> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.change('deleteTopics', options, (limit) => topicAdmin.delete(names, options, limit));
+    return calls.change(applies('deleteTopics'), options, (limit) => topicAdmin.delete(names, options, limit));
   }
 
   /**
@@ -42,7 +43,9 @@ export abstract class TopicCalls {
    */
   createPartitions(topics: readonly NewPartitions[], options: TopicChangeOptions = {}): Outcomes<TopicOutcome> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.change('createPartitions', options, (limit) => topicAdmin.addPartitions(topics, options, limit));
+    return calls.change(validates('createPartitions'), options, (limit) =>
+      topicAdmin.addPartitions(topics, options, limit),
+    );
   }
 
   /**
@@ -51,13 +54,13 @@ export abstract class TopicCalls {
    */
   requestTopic(name: string): Promise<KafkaError | undefined> {
     const { calls, cluster } = partsOf(this);
-    return calls.run('requestTopic', {}, (limit) => requestTopic(cluster, name, limit));
+    return calls.run(applies('requestTopic'), {}, (limit) => requestTopic(cluster, name, limit));
   }
 
   /** Lists topics, sorted by name. Internal topics are included only with `includeInternal`. */
   listTopics(options: AdminCallOptions & { readonly includeInternal?: boolean } = {}): Promise<TopicListing[]> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.run('listTopics', options, (limit) => topicAdmin.list(options, limit));
+    return calls.run(reads('listTopics'), options, (limit) => topicAdmin.list(options, limit));
   }
 
   /**
@@ -69,7 +72,7 @@ export abstract class TopicCalls {
     options: AdminCallOptions = {},
   ): Outcomes<TopicDescription | { readonly name: string; readonly error: KafkaError }> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.each('describeTopics', options, (limit) => topicAdmin.describe(names, limit));
+    return calls.each(reads('describeTopics'), options, (limit) => topicAdmin.describe(names, limit));
   }
 
   /** Looks up one offset for each query, in the order of the queries. */
@@ -78,6 +81,6 @@ export abstract class TopicCalls {
     options: AdminCallOptions & { readonly isolationLevel?: 'read_uncommitted' | 'read_committed' } = {},
   ): Promise<ListedOffset[]> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.run('listOffsets', options, (limit) => topicAdmin.listOffsets(queries, options, limit));
+    return calls.run(reads('listOffsets'), options, (limit) => topicAdmin.listOffsets(queries, options, limit));
   }
 }

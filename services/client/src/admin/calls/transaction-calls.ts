@@ -1,6 +1,7 @@
 import type { TopicPartition } from '../../topic-partition.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
+import { applies, reads } from '../declared-call.ts';
 import type { Outcomes } from '../outcomes.ts';
 import type {
   PartitionProducers,
@@ -15,7 +16,7 @@ export abstract class TransactionCalls {
   /** Lists the transactional ids that match the filters, or all transactional ids without filters, sorted by id. */
   listTransactions(options: AdminCallOptions & TransactionFilter = {}): Promise<TransactionListing[]> {
     const { calls, transactionAdmin } = partsOf(this);
-    return calls.run('listTransactions', options, (limit) => transactionAdmin.list(options, limit));
+    return calls.run(reads('listTransactions'), options, (limit) => transactionAdmin.list(options, limit));
   }
 
   /** Describes transactional ids with their open transactions, in the order of the ids. */
@@ -24,7 +25,9 @@ export abstract class TransactionCalls {
     options: AdminCallOptions = {},
   ): Outcomes<TransactionDescription> {
     const { calls, transactionAdmin } = partsOf(this);
-    return calls.each('describeTransactions', options, (limit) => transactionAdmin.describe(transactionalIds, limit));
+    return calls.each(reads('describeTransactions'), options, (limit) =>
+      transactionAdmin.describe(transactionalIds, limit),
+    );
   }
 
   /**
@@ -36,7 +39,7 @@ export abstract class TransactionCalls {
     options: AdminCallOptions & { readonly brokerId?: number | undefined } = {},
   ): Outcomes<PartitionProducers> {
     const { calls, transactionAdmin } = partsOf(this);
-    return calls.each('describeProducers', options, (limit) =>
+    return calls.each(reads('describeProducers'), options, (limit) =>
       transactionAdmin.describeProducers(partitions, options, limit),
     );
   }
@@ -47,12 +50,14 @@ export abstract class TransactionCalls {
    */
   abortTransaction(transaction: TransactionToAbort, options: AdminCallOptions = {}): Promise<void> {
     const { calls, transactionAdmin } = partsOf(this);
-    return calls.run('abortTransaction', options, (limit) => transactionAdmin.abort(transaction, limit));
+    return calls.run(applies('abortTransaction'), options, (limit) => transactionAdmin.abort(transaction, limit));
   }
 
   /** Aborts the open transaction of a transactional id and fences its producer. */
   forceTerminateTransaction(transactionalId: string, options: AdminCallOptions = {}): Promise<void> {
     const { calls, transactionAdmin } = partsOf(this);
-    return calls.run('forceTerminateTransaction', options, (limit) => transactionAdmin.fence(transactionalId, limit));
+    return calls.run(applies('forceTerminateTransaction'), options, (limit) =>
+      transactionAdmin.fence(transactionalId, limit),
+    );
   }
 }

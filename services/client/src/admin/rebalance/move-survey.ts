@@ -1,5 +1,6 @@
 import { KafkaError } from '../../errors.ts';
 import type { CallRunner, TimeLimit } from '../call-runner.ts';
+import { reads } from '../declared-call.ts';
 import type { LogDirDescription } from '../log-results.ts';
 import { replicaSizes, type SnapshotSources } from './cluster-snapshot.ts';
 import { nameOf } from './plan-summary.ts';
@@ -59,7 +60,7 @@ export class MoveSurvey {
   ): Promise<Result[]> {
     const results = ids.map(async (id) => {
       try {
-        return [await this.#calls.run('rebalancer.progress', { timeoutMs }, (limit) => ask(id, limit))];
+        return [await this.#calls.run(reads('rebalancer.progress'), { timeoutMs }, (limit) => ask(id, limit))];
       } catch (error) {
         if (error instanceof KafkaError) return [];
         throw error;

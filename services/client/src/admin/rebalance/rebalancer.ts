@@ -9,6 +9,7 @@ import type { AdminCallOptions } from '../admin-options.ts';
 import type { CallRunner, TimeLimit } from '../call-runner.ts';
 import { liveBrokerIds } from '../cluster-admin.ts';
 import { toError } from '../conversions.ts';
+import { reads, validates } from '../declared-call.ts';
 import { readSnapshot, type SnapshotSources } from './cluster-snapshot.ts';
 import { MoveSurvey, receiversOf } from './move-survey.ts';
 import { sumOf } from './placement.ts';
@@ -58,7 +59,7 @@ export class Rebalancer {
 
   /** Makes a plan and changes nothing. Throws `RebalanceRefusedError` if the goal cannot be reached safely. */
   plan(goal: RebalanceGoal, options: AdminCallOptions = {}): Promise<RebalancePlan> {
-    return this.#calls.run('rebalancer.plan', options, async (limit) => {
+    return this.#calls.run(reads('rebalancer.plan'), options, async (limit) => {
       mustBe(isGoal(goal), `rebalancer.plan takes a goal: ${goalForms}`);
       // Apache Kafka and earlier releases have no rebalances, but they can execute the moves as reassignments.
       const status = await this.#describe(limit).catch((error: unknown) => {
@@ -75,7 +76,7 @@ export class Rebalancer {
 
   /** Passes a plan to the controller. Throws `RebalanceRefusedError` if the cluster no longer matches the plan. */
   start(plan: RebalancePlan, options: StartRebalanceOptions = {}): Promise<RebalanceProgress> {
-    return this.#calls.run('rebalancer.start', options, async (limit) => {
+    return this.#calls.run(validates('rebalancer.start'), options, async (limit) => {
       const isPlan = isObject(plan) && isGoal(plan.goal) && isText(plan.description) && isListOf(isMove, plan.moves);
       mustBe(isPlan, 'rebalancer.start takes the result of rebalancer.plan');
       const { goal, description } = plan;
@@ -95,7 +96,7 @@ export class Rebalancer {
    * their progress. Throws `RebalanceRefusedError` if a broker refuses a move, in which case the others continue.
    */
   moveDirectories(plan: RebalancePlan, options: AdminCallOptions = {}): Promise<void> {
-    return this.#calls.run('rebalancer.moveDirectories', options, async (limit) => {
+    return this.#calls.run(validates('rebalancer.moveDirectories'), options, async (limit) => {
       mustBe(isObject(plan) && isGoal(plan.goal), 'rebalancer.moveDirectories takes the result of rebalancer.plan');
       if (!plan.directoryMoves?.length || options.validateOnly) return;
       // A broker remembers the directory of a replica that it has not received yet.
@@ -112,7 +113,7 @@ export class Rebalancer {
 
   /** Returns all reassignments and all moves between data directories, also those that other tools have started. */
   currentMoves(options: AdminCallOptions = {}): Promise<CurrentMoves> {
-    return this.#calls.run('rebalancer.currentMoves', options, async (limit) => {
+    return this.#calls.run(reads('rebalancer.currentMoves'), options, async (limit) => {
       const [ids, ongoing] = await Promise.all([
         liveBrokerIds(this.#cluster, limit),
         this.#sources.placement.list(undefined, limit),
@@ -133,7 +134,7 @@ export class Rebalancer {
   }
 
   #progress(options: AdminCallOptions, isShown: boolean): Promise<RebalanceProgress | undefined> {
-    return this.#calls.run('rebalancer.progress', options, async (limit) => {
+    return this.#calls.run(reads('rebalancer.progress'), options, async (limit) => {
       const status = await this.#describe(limit);
       return (
         status &&
@@ -166,7 +167,7 @@ export class Rebalancer {
    * `RebalanceRefusedError` if no rebalance is in progress.
    */
   setThrottle(bytesPerSecond: number, options: AdminCallOptions = {}): Promise<RebalanceProgress> {
-    return this.#calls.run('rebalancer.setThrottle', options, async (limit) =>
+    return this.#calls.run(validates('rebalancer.setThrottle'), options, async (limit) =>
       this.#alter({ throttle: wireThrottle(bytesPerSecond), id: await this.#currentId(limit) }, options, limit),
     );
   }
@@ -176,7 +177,7 @@ export class Rebalancer {
    * rebalance is in progress.
    */
   cancel(options: AdminCallOptions = {}): Promise<RebalanceProgress> {
-    return this.#calls.run('rebalancer.cancel', options, async (limit) =>
+    return this.#calls.run(validates('rebalancer.cancel'), options, async (limit) =>
       this.#alter({ cancel: true, id: await this.#currentId(limit) }, options, limit),
     );
   }

@@ -1,0 +1,23 @@
+// Each admin call declares what it does with `validateOnly`. There is no default, because a wrong one either makes an
+// unwanted change or rejects a valid call.
+
+export interface DeclaredCall {
+  /** The name of the call in error and log messages. */
+  readonly name: string;
+  readonly acceptsValidateOnly: boolean;
+}
+
+/** A call that never changes anything. */
+export function reads(name: string): DeclaredCall {
+  return { name, acceptsValidateOnly: true };
+}
+
+/** A change that handles `validateOnly`. */
+export function validates(name: string): DeclaredCall {
+  return { name, acceptsValidateOnly: true };
+}
+
+/** A change whose request has no such flag, so that the brokers would apply it. */
+export function applies(name: string): DeclaredCall {
+  return { name, acceptsValidateOnly: false };
+}
