@@ -88,3 +88,12 @@ test('the records that replace the truncated end of a log are not taken for proc
   buffer.add(recordAt(1, 4));
   expect(buffer.take(9, () => true).map(({ timestamp }) => timestamp)).toEqual([4, 9]);
 });
+
+test('an unsorted record that is processed after a truncation does not stand for its replacements', () => {
+  const buffer = new MergeBuffer(0, [], () => {});
+  buffer.sort(false);
+  for (const offset of [0, 1, 2]) buffer.add(recordAt(offset, 5));
+  buffer.take(9, () => true);
+  buffer.add(recordAt(1, 6));
+  expect(buffer.checkpoint(0)).toEqual({ offset: 1, cuts: [] });
+});

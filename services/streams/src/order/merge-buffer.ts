@@ -1,5 +1,7 @@
+import { assert } from '@naru/runtime';
 import type { Cut } from '../tasks/commit-metadata.ts';
 import type { SourceRecord } from '../tasks/record-queue.ts';
+import { ProcessedSet } from './processed-set.ts';
 import { byRank, type Rank, RankHeap } from './rank-heap.ts';
 
 /** The memory of a record's objects. */
@@ -10,7 +12,8 @@ const blocksPerBuffer = 16;
 const skippedMax = 1_000;
 /** Cuts must fit into the metadata of an offset. Only records that keep arriving ever later add up to this many. */
 const cutsMax = 8;
-const last = Number.MAX_SAFE_INTEGER;
+/** The time in the rank of an unsorted record, which follows all sorted ones. Cuts store this value. */
+const unsortedTime = Number.MAX_SAFE_INTEGER;
 
 /** Stands for evicted records: all unprocessed ones between two offsets that have this rank or a higher one. */
 interface Gap extends Rank {
@@ -29,9 +32,10 @@ interface Held extends Rank {
 /**
  * Sorts the unprocessed records of one partition by time. If they exceed its memory, it keeps the earliest ones and
  * reads the others from the partition again when it is their turn. Writers therefore never have to wait for readers.
+ * Only the `ProcessedSet` outlives the buffer.
  */
 export class MergeBuffer {
-  bytesMax = last;
+  bytesMax = Number.POSITIVE_INFINITY;
   bytes = 0;
   /** The number of records that have not been taken, including evicted ones. */
   length = 0;
@@ -47,17 +51,17 @@ export class MergeBuffer {
   /** The gaps that are being read again, in offset order. */
   #filling: Gap[] = [];
   #block = { id: 0, bytes: 0 };
-  #cuts: readonly Cut[];
-  /** The result of the last `take`, and the offset up to which it was chosen. */
-  #taken: { readonly items: readonly Held[]; readonly end: number } = { items: [], end: 0 };
+  #processed: ProcessedSet;
+  /** The result of the last `take`, and the offsets up to which the partition was then scanned and sorted. */
+  #taken = { items: [] as readonly Held[], scanned: 0, sorted: 0 };
   /** From this offset on, records follow all others in offset order. */
-  #unsortedFrom = last;
+  #unsortedFrom: number | undefined;
 
   /** The arguments are those of the last commit. */
   constructor(offset: number, cuts: readonly Cut[], seek: (offset: number) => void) {
     this.scanned = offset;
     this.position = offset;
-    this.#cuts = cuts;
+    this.#processed = new ProcessedSet(offset, cuts);
     this.#seek = seek;
   }
 
@@ -73,13 +77,13 @@ export class MergeBuffer {
   }
 
   get isSorting(): boolean {
-    return this.#unsortedFrom === last;
+    return this.#unsortedFrom === undefined;
   }
 
   /** Sorting stops at once, and resumes when the buffer is empty. */
   sort(isWanted: boolean): void {
-    if (!isWanted || this.#cuts.length > cutsMax) this.#unsortedFrom = Math.min(this.#unsortedFrom, this.scanned);
-    else if (this.length === 0) this.#unsortedFrom = last;
+    if (!isWanted || this.#processed.cuts.length > cutsMax) this.#unsortedFrom ??= this.scanned;
+    else if (this.length === 0) this.#unsortedFrom = undefined;
   }
 
   add(record: SourceRecord): void {
@@ -90,11 +94,12 @@ export class MergeBuffer {
     if (isNew) this.scanned = offset + 1;
     const gap = this.#filling[0];
     if (!isNew && (gap === undefined || offset < gap.from)) return;
-    const time = Math.max(-1, Math.min(record.progress ?? record.timestamp, last - 1));
-    for (const cut of this.#cuts) if (offset < cut.end && byRank({ time, offset }, cut) <= 0) return;
+    const time = Math.max(-1, Math.min(record.progress ?? record.timestamp, unsortedTime - 1));
+    if (this.#processed.has({ time, offset })) return;
     const bytes = sizeOf(record);
     const block = isNew ? this.#blockFor(bytes) : gap!.block;
-    const item = { time: offset < this.#unsortedFrom ? time : last, offset, block, bytes, record, isCopy: false };
+    const isSorted = offset < (this.#unsortedFrom ?? this.scanned);
+    const item = { time: isSorted ? time : unsortedTime, offset, block, bytes, record, isCopy: false };
     if (isNew) this.length++;
     if (isNew || byRank(item, gap!) >= 0) this.#hold(item);
   }
@@ -111,41 +116,45 @@ export class MergeBuffer {
 
   /** Removes the next records while they are due. All records of the previous call must have been processed. */
   take(countMax: number, isDue: (rank: Rank) => boolean): SourceRecord[] {
-    this.#cuts = this.#cutsAfter(this.#taken.items.at(-1));
+    this.#markProcessed(this.#taken.items.length);
     const items: Held[] = [];
     for (let next = this.first; next !== undefined && items.length < countMax && isDue(next); next = this.first) {
       if (next === this.#firstGap) this.#fill();
       else {
+        assert(!this.#processed.has(next), 'a record is processed once');
         this.#held.removeFirst();
         this.bytes -= (next as Held).bytes;
         items.push(next as Held);
       }
     }
     this.length -= items.length;
-    this.#taken = { items, end: Math.min(this.scanned, this.#unsortedFrom) };
+    this.#taken = { items, scanned: this.scanned, sorted: this.#unsortedFrom ?? this.scanned };
     return items.map(({ record }) => record);
   }
 
-  /**
-   * Returns the lowest unprocessed offset, and the cuts that describe the processed records after it. `unprocessed` is
-   * the number of records of the last `take` that are still waiting.
-   */
-  checkpoint(unprocessed: number): { readonly offset: number; readonly cuts: readonly Cut[] } {
+  /** Returns what to commit. `unprocessed` is the number of records of the last `take` that are still waiting. */
+  checkpoint(unprocessed: number): ProcessedSet {
     const { items } = this.#taken;
-    const processed = items.length - unprocessed;
-    let offset = this.scanned;
-    for (const list of [items.slice(processed), this.#held.items])
-      for (const item of list) offset = Math.min(offset, item.offset);
-    for (const { from } of [...this.#gaps.values(), ...this.#filling]) offset = Math.min(offset, from);
-    this.#cuts = this.#cutsAfter(items[processed - 1]).filter(({ end }) => end > offset);
-    return { offset, cuts: this.#cuts };
+    assert(unprocessed <= items.length, 'a task has only the records of the last take');
+    this.#markProcessed(items.length - unprocessed);
+    const gaps = [...this.#gaps.values(), ...this.#filling];
+    let offset = gaps.reduce((lowest, { from }) => Math.min(lowest, from), this.scanned);
+    for (const waiting of [items.slice(items.length - unprocessed), this.#held.items, gaps])
+      for (const item of waiting) {
+        assert(!this.#processed.has(item), 'a commit covers no record that is waiting');
+        offset = Math.min(offset, item.offset);
+      }
+    this.#processed = this.#processed.addBefore(offset);
+    return this.#processed;
   }
 
-  #cutsAfter(item: Held | undefined): readonly Cut[] {
-    if (item === undefined) return this.#cuts;
-    const { time, offset } = item;
-    const cut = { time, offset, end: time === last ? Math.min(offset + 1, this.scanned) : this.#taken.end };
-    return [...this.#cuts.filter((one) => one.end > cut.end || byRank(one, cut) > 0), cut];
+  /** Adds the first `count` records of the last `take` to the processed set. */
+  #markProcessed(count: number): void {
+    if (count === 0) return;
+    const { items, scanned, sorted } = this.#taken;
+    const { time, offset } = items[count - 1]!;
+    const end = time === unsortedTime ? Math.min(offset + 1, scanned) : sorted;
+    this.#processed = this.#processed.add({ end, time, offset });
   }
 
   #blockFor(bytes: number): number {
@@ -179,7 +188,8 @@ export class MergeBuffer {
   #evict(item: Held): void {
     const known = this.#gaps.get(item.block);
     const { time, offset, block } = earlier<Gap | Held>(known, item);
-    const [from, to] = [Math.min(known?.from ?? last, item.offset), Math.max(known?.to ?? 0, item.offset + 1)];
+    const from = Math.min(known?.from ?? item.offset, item.offset);
+    const to = Math.max(known?.to ?? 0, item.offset + 1);
     const gap = { time, offset, block, from, to };
     this.#gaps.set(block, gap);
     this.#firstGap = earlier(this.#firstGap, gap);
@@ -208,9 +218,10 @@ export class MergeBuffer {
   #truncate(end: number): void {
     this.scanned = end;
     this.#filling = [];
-    if (!this.isSorting) this.#unsortedFrom = Math.min(this.#unsortedFrom, end);
-    this.#cuts = this.#cuts.map((cut) => ({ ...cut, end: Math.min(cut.end, end) }));
-    this.#taken = { ...this.#taken, end: Math.min(this.#taken.end, end) };
+    if (this.#unsortedFrom !== undefined) this.#unsortedFrom = Math.min(this.#unsortedFrom, end);
+    this.#processed = this.#processed.truncate(end);
+    const { items, scanned, sorted } = this.#taken;
+    this.#taken = { items, scanned: Math.min(scanned, end), sorted: Math.min(sorted, end) };
     this.#held.items = this.#held.items.filter(({ offset }) => offset < end).sort(byRank);
     this.bytes = this.#held.items.reduce((sum, { bytes }) => sum + bytes, 0);
     for (const [block, gap] of this.#gaps)
