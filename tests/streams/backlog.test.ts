@@ -288,8 +288,47 @@ test("'maxTaskIdle' waits for an empty partition, and the records of another pro
   expect(await world.read('out')).toEqual(['v=1', 'v=1']);
 });
 
+test("'maxTaskIdle' does not wait for a partition whose later records a filter has dropped", async () => {
+  const world = await World.start(['in', 'out']);
+  const shape: Shape = (stream) => counted(byValue(stream.filter(({ value }) => value === 'v')));
+  await world.run(() => topologyOf(shape), { maxTaskIdle: '1h' });
+  await world.write('in', { key: 'k', value: 'v', timestamp: 5, partition: 0 });
+  await world.write('in', { key: 'k', value: 'dropped', timestamp: 4, partition: 1 });
+  expect(await world.read('out')).toEqual([]);
+  await world.write('in', { key: 'k', value: 'dropped', timestamp: 6, partition: 1 });
+  expect(await world.read('out')).toEqual(['v=1']);
+});
+
+test('a task that is behind only in a looked-up table delays no record of another task', async () => {
+  const world = await World.start(['in', 'rows', 'out']);
+  const shape: Shape = (stream, builder) => {
+    const table = builder.table('rows', { ...text, caching: false });
+    table.toStream().peek(() => new Promise(() => {}));
+    return counted(byValue(stream.leftJoin(table, (value) => value)));
+  };
+  await world.run(() => topologyOf(shape));
+  await world.write('rows', { key: 'k', value: 'row', timestamp: 0, partition: 1 });
+  await world.write('in', { key: 'k', value: 'v', timestamp: 5, partition: 0 });
+  expect(await world.read('out')).toEqual(['v=1']);
+});
+
+test('a newer table does not advance the records that a scheduled function forwards', async () => {
+  const world = await World.start(['in', 'rows', 'through', 'out']);
+  const shape: Shape = (stream, builder) => {
+    const joined = stream.join(builder.table('rows', text), (value) => value);
+    const delayed = joined.process<string, string>(({ schedule, forward }) => ({
+      process: (record) => void schedule(600, 'wall-clock', () => forward({ ...record, timestamp: 3 })),
+    }));
+    return shapes['a topic of the user instead of a repartition topic'](delayed, builder);
+  };
+  await world.run(() => topologyOf(shape));
+  await world.write('rows', { key: 'k', value: 'row', timestamp: 90_000 });
+  await world.write('in', { key: 'k', value: 'v', timestamp: 5 });
+  expect(String((await world.records('through'))[0]?.headers)).toBe('naru.progress,05');
+});
+
 test('only the topics before a time-sensitive operator are merged', () => {
-  const writers = (shape: Shape) => [...orderPlan(topologyOf(shape), 'app').values()];
+  const writers = (shape: Shape) => [...orderPlan(topologyOf(shape), 'app').values()].map((topic) => topic.writers);
   expect(writers((stream) => byValue(stream).groupByKey(text).count().toStream().mapValues(String))).toEqual([]);
   expect(writers(counted)).toEqual([]);
   expect(writers(shapes['two repartitions'])).toEqual([[0], [1]]);

@@ -1,4 +1,4 @@
-// The sources of release 0.5.0 share a simulated cluster with the current ones.
+// The sources of earlier releases share a simulated cluster with the current ones.
 import { pathToFileURL } from 'node:url';
 import { sleep } from '@naru/runtime';
 import * as current from '@naru/streams';
@@ -6,10 +6,11 @@ import { describe, expect, test } from 'vitest';
 import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
 import { releases } from '../compatibility/releases.ts';
 import { type Instance, text, World } from './simulated-world.ts';
+import { LookupRun, lookupCases, restartWithBacklog } from './table-lookups.ts';
 
 const total = 200;
-const earlier = (): Promise<typeof current> =>
-  import(pathToFileURL(`${checkOutRelease(releases['0.5.0'])}/services/streams/src/index.ts`).href);
+const earlier = (version: keyof typeof releases = '0.5.0'): Promise<typeof current> =>
+  import(pathToFileURL(`${checkOutRelease(releases[version])}/services/streams/src/index.ts`).href);
 
 /** One input partition is slow, so that readers have processed records far beyond their committed offsets. */
 function launch(world: World, library: typeof current, options: Partial<current.StreamsOptions>): Instance {
@@ -65,5 +66,41 @@ describe.runIf(isInHistory(releases['0.5.0']))('release 0.5.0', () => {
     const upgraded = launch(world, current, { instanceId: 'b' });
     await world.sim.runFor(3_000);
     expect([first, upgraded].map(({ app }) => app.health().status)).toEqual(['running', 'running']);
+  });
+});
+
+describe.runIf(isInHistory(releases['0.6.0']))('with a looked-up table, every event is counted once', () => {
+  const all = Array.from({ length: Number(process.env.NARU_SEEDS ?? 1) }, (_, seed) => lookupCases(seed)).flat();
+  const newer = all.filter(({ clock }) => clock === 'newer rows');
+
+  test.each(newer)('in a backlog after an upgrade: $join, seed $seed', async (given) => {
+    for (const version of ['0.5.0', '0.6.0'] as const) {
+      const run = await restartWithBacklog(given, await earlier(version), current);
+      expect(await run.results(), version).toEqual(run.expected);
+    }
+  });
+
+  test.each(newer)('if 0.6.0 has left records with the time of a row: $join, seed $seed', async (given) => {
+    const library = await earlier('0.6.0');
+    const run = await LookupRun.start(given, library);
+    await run.leaveRecords(12);
+    await run.write(200);
+    await run.launch(current);
+    expect(await run.results()).toEqual(run.expected);
+  });
+
+  test.each(newer)('in a rolling upgrade and downgrade: $join, seed $seed', async (given) => {
+    const library = await earlier('0.6.0');
+    const run = await LookupRun.start({ ...given, instances: 2 }, library);
+    for (const next of [current, current, library, library, current, current]) {
+      await run.leaveRecords(6, 1);
+      await run.launch(next, 1);
+      await run.write(6);
+      expect(await run.results()).toEqual(run.expected);
+    }
+    await run.stop();
+    await run.write(200);
+    await run.launch(current);
+    expect(await run.results()).toEqual(run.expected);
   });
 });

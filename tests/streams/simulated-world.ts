@@ -89,11 +89,13 @@ export class World {
     return (await this.records(topic)).map(({ key, value }) => `${key}=${value}`);
   }
 
-  /** Runs until the application has committed the records of all topics except `out` and the changelogs. */
-  async settle(): Promise<void> {
+  /** Runs until the application has committed the records of all topics except `out`, `global` and the changelogs. */
+  async settle(global: readonly string[] = []): Promise<void> {
     const admin = this.client.admin();
     const isSettled = async (): Promise<boolean> => {
-      const topics = (await admin.describeTopics()).filter(({ name }) => !/^__|^out$|-changelog$/.test(name));
+      const topics = (await admin.describeTopics()).filter(
+        ({ name }) => !/^__|^out$|-changelog$/.test(name) && !global.includes(name),
+      );
       const partitions = topics.flatMap((one) =>
         'partitions' in one ? one.partitions.map((_, partition) => ({ topic: one.name, partition })) : [],
       );

@@ -1,6 +1,7 @@
 // The stateless operators of a single stream.
 import { withFixedKeys } from '../operators/fixed-key.ts';
 import { passThrough } from '../operators/stateless.ts';
+import { withRole } from '../topology/merged-updates.ts';
 import type { TopicOf } from '../topology/node.ts';
 import type { StoreList } from '../topology/options.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
@@ -64,6 +65,8 @@ export function processed<K, V, K2, V2>(
   { name, stores = [], concurrency, key, value }: Processed<K2, V2, StoreList>,
 ): StreamOrigin<K2, V2> {
   const { graph } = origin;
+  // The topology refuses a supplier that is no function.
+  if (typeof supplier === 'function') withRole('custom', supplier);
   const options = { stores: () => stores, concurrency };
   const operator = follow(origin, name ?? graph.nameOf('KSTREAM-PROCESSOR-'), supplier, options);
   return { graph, operator, key, value, isRekeyed: true } as StreamOrigin<K2, V2>;

@@ -70,6 +70,29 @@ test('records that arrive after later ones leave once, and in the order of their
   }
 });
 
+test('records with an inflated header leave once, and are not overtaken by the later records of their writers', () => {
+  for (const seed of seeds) {
+    const random = new SeededRandom(`inflated-${seed}`);
+    const inflated = (log: readonly SourceRecord[]): SourceRecord[] =>
+      log.map((one, i) =>
+        i < 120 && one.partition % 2 === 0 ? { ...one, progress: 9_000, mayBeInflated: true } : one,
+      );
+    const [single, several] = [inflated(logOf(random, 1)), inflated(logOf(random, 4))];
+    expect(offsetsOf(read(single, random, false)), `seed ${seed}`).toEqual(offsetsOf(single));
+    const found = offsetsOf(read(several, random, seed % 2 === 0)).sort((a, b) => a - b);
+    expect(found, `seed ${seed}`).toEqual(offsetsOf(several));
+  }
+});
+
+test('a cut of release 0.6.0 covers records by their inflated headers', () => {
+  const buffer = new MergeBuffer(0, [{ end: 3, time: 9_000, offset: 1 }], () => {});
+  for (const [offset, progress] of [9_001, 9_000, 9_000].entries())
+    buffer.add({ ...recordAt(offset, offset), progress, mayBeInflated: true });
+  buffer.add(recordAt(3, 3));
+  expect(offsetsOf(buffer.take(9, ({ time }) => time <= 3))).toEqual([0, 2, 3]);
+  expect(buffer.checkpoint(2).offset).toBe(2);
+});
+
 test('records that arrive ever later do not make the checkpoint grow', () => {
   const buffer = new MergeBuffer(0, [], () => {});
   for (let offset = 0; offset < 100; offset++) {

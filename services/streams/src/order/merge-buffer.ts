@@ -15,15 +15,21 @@ const cutsMax = 8;
 /** The time in the rank of an unsorted record, which follows all sorted ones. Cuts store this value. */
 const unsortedTime = Number.MAX_SAFE_INTEGER;
 
-/** Stands for evicted records: all unprocessed ones between two offsets that have this rank or a higher one. */
-interface Gap extends Rank {
+interface Waiting extends Rank {
+  /** The time by which cuts cover the record. */
+  readonly storedTime: number;
+  /** The value of `#highest` after the record was read. A gap has that of its first offset. */
+  readonly highest: number;
   readonly block: number;
+}
+
+/** Stands for evicted records: all unprocessed ones between two offsets that have this rank or a higher one. */
+interface Gap extends Waiting {
   readonly from: number;
   readonly to: number;
 }
 
-interface Held extends Rank {
-  readonly block: number;
+interface Held extends Waiting {
   readonly bytes: number;
   record: SourceRecord;
   isCopy: boolean;
@@ -51,6 +57,8 @@ export class MergeBuffer {
   /** The gaps that are being read again, in offset order. */
   #filling: Gap[] = [];
   #block = { id: 0, bytes: 0 };
+  /** The highest time of the unprocessed records so far, in the first reading and in that of the current gaps. */
+  readonly #highest = { scan: -1, fill: -1 };
   #processed: ProcessedSet;
   /** The result of the last `take`, and the offsets up to which the partition was then scanned and sorted. */
   #taken = { items: [] as readonly Held[], scanned: 0, sorted: 0 };
@@ -94,12 +102,28 @@ export class MergeBuffer {
     if (isNew) this.scanned = offset + 1;
     const gap = this.#filling[0];
     if (!isNew && (gap === undefined || offset < gap.from)) return;
-    const time = Math.max(-1, Math.min(record.progress ?? record.timestamp, unsortedTime - 1));
-    if (this.#processed.has({ time, offset })) return;
+    const storedTime = Math.max(-1, Math.min(record.progress ?? record.timestamp, unsortedTime - 1));
+    if (this.#processed.has({ time: storedTime, offset })) return;
+    if (this.length === 0) this.#highest.scan = -1;
+    const before = isNew ? this.#highest.scan : Math.max(this.#highest.fill, gap!.highest);
+    // Later records would overtake one whose header is inflated. It moves up, but stays behind all lower offsets. The
+    // committed offset then covers it, so that cuts mean the same in every release.
+    const time = record.mayBeInflated ? Math.min(storedTime, Math.max(record.timestamp, before)) : storedTime;
+    const highest = Math.max(before, time);
+    this.#highest[isNew ? 'scan' : 'fill'] = highest;
     const bytes = sizeOf(record);
     const block = isNew ? this.#blockFor(bytes) : gap!.block;
     const isSorted = offset < (this.#unsortedFrom ?? this.scanned);
-    const item = { time: isSorted ? time : unsortedTime, offset, block, bytes, record, isCopy: false };
+    const item = {
+      time: isSorted ? time : unsortedTime,
+      offset,
+      storedTime,
+      highest,
+      block,
+      bytes,
+      record: time === storedTime ? record : { ...record, progress: time },
+      isCopy: false,
+    };
     if (isNew) this.length++;
     if (isNew || byRank(item, gap!) >= 0) this.#hold(item);
   }
@@ -121,7 +145,7 @@ export class MergeBuffer {
     for (let next = this.first; next !== undefined && items.length < countMax && isDue(next); next = this.first) {
       if (next === this.#firstGap) this.#fill();
       else {
-        assert(!this.#processed.has(next), 'a record is processed once');
+        assert(!this.#isProcessed(next as Held), 'a record is processed once');
         this.#held.removeFirst();
         this.bytes -= (next as Held).bytes;
         items.push(next as Held);
@@ -141,11 +165,15 @@ export class MergeBuffer {
     let offset = gaps.reduce((lowest, { from }) => Math.min(lowest, from), this.scanned);
     for (const waiting of [items.slice(items.length - unprocessed), this.#held.items, gaps])
       for (const item of waiting) {
-        assert(!this.#processed.has(item), 'a commit covers no record that is waiting');
+        assert(!this.#isProcessed(item), 'a commit covers no record that is waiting');
         offset = Math.min(offset, item.offset);
       }
     this.#processed = this.#processed.addBefore(offset);
     return this.#processed;
+  }
+
+  #isProcessed({ storedTime, offset }: Waiting): boolean {
+    return this.#processed.has({ time: storedTime, offset });
   }
 
   /** Adds the first `count` records of the last `take` to the processed set. */
@@ -187,10 +215,11 @@ export class MergeBuffer {
 
   #evict(item: Held): void {
     const known = this.#gaps.get(item.block);
-    const { time, offset, block } = earlier<Gap | Held>(known, item);
+    const { time, offset, storedTime, block } = earlier<Waiting>(known, item);
     const from = Math.min(known?.from ?? item.offset, item.offset);
     const to = Math.max(known?.to ?? 0, item.offset + 1);
-    const gap = { time, offset, block, from, to };
+    const { highest } = known?.from === from ? known : item;
+    const gap = { time, offset, storedTime, highest, block, from, to };
     this.#gaps.set(block, gap);
     this.#firstGap = earlier(this.#firstGap, gap);
   }
@@ -199,6 +228,7 @@ export class MergeBuffer {
     const gaps = [...this.#gaps.values()].sort(byRank);
     this.#filling = gaps.splice(0, blocksPerBuffer / 2).sort((a, b) => a.from - b.from);
     this.#firstGap = gaps[0];
+    this.#highest.fill = -1;
     for (const { block } of this.#filling) this.#gaps.delete(block);
     this.#jumpTo(this.#filling[0]!.from);
   }

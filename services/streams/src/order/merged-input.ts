@@ -5,6 +5,7 @@ import { decodeCommitMetadata } from '../tasks/commit-metadata.ts';
 import { withProgress } from '../tasks/progress-header.ts';
 import type { QueuedRecord } from '../tasks/record-queue.ts';
 import type { StreamTask } from '../tasks/stream-task.ts';
+import type { MergedTopic } from '../tasks/task-host.ts';
 import { type Checkpoint, TaskInput } from '../worker/task-input.ts';
 import { MergeBuffer } from './merge-buffer.ts';
 import { Milestones } from './milestones.ts';
@@ -16,14 +17,22 @@ const milestonesMax = 1_024;
 /** A partition that other tasks write. Its records reach the task in time order, once no earlier one can follow. */
 export class MergedInput extends TaskInput {
   readonly name = partitionName(this.place);
+  readonly #topic: MergedTopic;
   readonly #buffer: MergeBuffer;
   /** The watermarks up to which the partition has been read, and processed. */
-  readonly #read = new Milestones(noWatermark, milestonesMax);
-  readonly #processed = new Milestones(noWatermark, milestonesMax);
+  readonly #read = new Milestones<readonly Watermark[]>([noWatermark], milestonesMax);
+  readonly #processed = new Milestones<readonly Watermark[]>([noWatermark], milestonesMax);
   #isWaiting = true;
 
-  constructor(committed: CommittedOffset, task: StreamTask, consumer: Consumer, settings: Settings) {
+  constructor(
+    committed: CommittedOffset,
+    task: StreamTask,
+    consumer: Consumer,
+    settings: Settings,
+    topic: MergedTopic,
+  ) {
     super(committed, task, consumer, settings);
+    this.#topic = topic;
     const { merged } = decodeCommitMetadata(committed.metadata);
     // An earlier release copies the entry to the offsets of the task's other topics.
     const cuts = merged?.get(committed.topic) ?? [];
@@ -48,15 +57,15 @@ export class MergedInput extends TaskInput {
     this.#buffer.sort(mode.isWaiting && mode.isSorting);
   }
 
-  /** Receives the watermark that holds once the partition has been read up to the offset `end`. */
-  observe(end: number, watermark: Watermark): void {
-    this.#read.add(end, watermark);
-    this.#processed.add(end, watermark);
+  /** Receives the watermarks that hold once the partition has been read up to the offset `end`. */
+  observe(end: number, watermarks: readonly Watermark[]): void {
+    this.#read.add(end, watermarks);
+    this.#processed.add(end, watermarks);
     this.#processed.reach(this.#buffer.checkpoint(this.queue.length).offset);
   }
 
   override add(record: ConsumerRecord): void {
-    this.#buffer.add(withProgress(record));
+    this.#buffer.add(withProgress(record, this.#topic));
   }
 
   /** Call this after each poll. */
@@ -80,8 +89,8 @@ export class MergedInput extends TaskInput {
 
   override mayPrecede({ origin, record }: QueuedRecord): boolean {
     if (!this.#isWaiting || this.#buffer.isFilling || this.#hasDueRecord()) return true;
-    if (record.timestamp <= this.#read.value.time) return false;
-    return origin.offset >= (this.#processed.value.moment.ends.get(partitionName(origin)) ?? 0);
+    const endOf = (index: number): number => this.#processed.value[index]?.moment.ends.get(partitionName(origin)) ?? 0;
+    return this.#read.value.some(({ time }, index) => record.timestamp > time && origin.offset >= endOf(index));
   }
 
   override async checkpoint(): Promise<Checkpoint> {
@@ -101,7 +110,9 @@ export class MergedInput extends TaskInput {
 
   /** The offset releases the records whose time no writer reaches, such as those of another producer. */
   readonly #isDue = ({ time, offset }: Rank): boolean => {
-    const watermark = this.#read.value;
-    return time <= watermark.time || !this.#buffer.isSorting || offset < (watermark.moment.ends.get(this.name) ?? 0);
+    for (const watermark of this.#read.value)
+      if (time > watermark.time && offset >= (watermark.moment.ends.get(this.name) ?? 0))
+        return !this.#buffer.isSorting;
+    return true;
   };
 }

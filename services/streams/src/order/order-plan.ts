@@ -1,28 +1,68 @@
+import { groupBy } from '@naru/runtime';
 import { nameOf } from '../application/plan.ts';
 import { sharesStore } from '../tasks/run-ahead.ts';
+import type { MergedTopic } from '../tasks/task-host.ts';
+import { hasRole } from '../topology/merged-updates.ts';
 import type { SinkNode, TopologyNode } from '../topology/node.ts';
-import { downstreamOf, feeds, timingsOf } from '../topology/timing.ts';
-import type { Topology } from '../topology/topology.ts';
+import { closure, downstreamOf, feeds, timingsOf } from '../topology/timing.ts';
+import { namedTopics, readsTopic, type Topology } from '../topology/topology.ts';
 
-/** The topics whose readers merge the records of all writing tasks by time, with the sub-topologies that write them. */
-export type OrderPlan = ReadonlyMap<string, readonly number[]>;
+/** The merged topics by name. */
+export type OrderPlan = ReadonlyMap<string, MergedTopic>;
 
 /** A topic is merged if it leads to a time-sensitive operator. The plan is empty for most topologies. */
 export function orderPlan(topology: Topology, applicationId: string): OrderPlan {
-  const plan = new Map<string, number[]>();
-  const cyclic: string[] = [];
-  for (const { id, nodes } of topology.subTopologies)
-    for (const sink of nodes.filter((node) => node.kind === 'sink')) {
-      const reached = downstreamOf(topology, sink);
-      // The join of a stream with a table is no child of the table, but reads its store.
-      const affected = topology.nodes.filter((node) => reached.some((one) => one === node || sharesStore(one, node)));
-      if (timingsOf(topology, affected).length === 0) continue;
-      const topic = nameOf(topology, sink.topic as string, applicationId);
-      plan.set(topic, [...(plan.get(topic) ?? []), id]);
-      if (isInCycle(topology, sink)) cyclic.push(topic);
-    }
-  for (const topic of cyclic) plan.delete(topic);
-  return plan;
+  const sinks = topology.nodes.filter((node) => node.kind === 'sink').filter((sink) => needsOrder(topology, sink));
+  const topics = [...groupBy(sinks, ({ topic }) => nameOf(topology, topic as string, applicationId))].filter(
+    ([, own]) => !own.some((sink) => isInCycle(topology, sink)),
+  );
+  const afterSideInputs = topics.flatMap(([, own]) => own).filter((sink) => hasSideInput(topology, sink));
+  // Final results are ranked long after their timestamps, which therefore cannot replace their headers.
+  const inflated = closure(topology, afterSideInputs, (from, to) => feeds(from, to) && !hasRole(to, 'finalizes'));
+  return new Map(
+    topics.map(([name, own]) => {
+      const mayBeInflated = own.some((sink) => inflated.has(sink));
+      return [name, { name, mayBeInflated, ...writersOf(topology, applicationId, own) }];
+    }),
+  );
+}
+
+function needsOrder(topology: Topology, sink: SinkNode): boolean {
+  const reached = downstreamOf(topology, sink);
+  // The join of a stream with a table is no child of the table, but reads its store.
+  const affected = topology.nodes.filter((node) => reached.some((one) => one === node || sharesStore(one, node)));
+  return timingsOf(topology, affected).length > 0;
+}
+
+function writersOf(
+  topology: Topology,
+  applicationId: string,
+  sinks: readonly SinkNode[],
+): Pick<MergedTopic, 'writers' | 'isFedBy' | 'awaits'> {
+  const groups = topology.subTopologies.filter(({ nodes }) => sinks.some((sink) => nodes.includes(sink)));
+  const nodes = groups.flatMap((group) => group.nodes);
+  const sources = nodes.filter((node) => node.kind === 'source');
+  const named = new Map(
+    sources.flatMap((one) => namedTopics(one).map((topic) => [nameOf(topology, topic, applicationId), one])),
+  );
+  const feeding = closure(topology, sinks, isChildOf);
+  const isFedBy = (input: string): boolean =>
+    feeding.has(named.get(input) ?? sources.find((one) => readsTopic(one, input))!);
+  // Any input can trigger a scheduled function. A lookup shows that the builder has marked the custom processors.
+  const maySchedule =
+    !nodes.some((node) => hasRole(node, 'looks-up')) || [...feeding].some((node) => hasRole(node, 'custom'));
+  return { writers: groups.map(({ id }) => id), isFedBy, awaits: (input) => maySchedule || isFedBy(input) };
+}
+
+/** Whether the task of a sink also reads records that cannot reach the sink. */
+function hasSideInput(topology: Topology, sink: SinkNode): boolean {
+  const feeding = closure(topology, [sink], isChildOf);
+  const { nodes } = topology.subTopologies.find((group) => group.nodes.includes(sink))!;
+  return nodes.some((node) => node.kind === 'source' && !feeding.has(node));
+}
+
+function isChildOf(child: TopologyNode, parent: TopologyNode): boolean {
+  return child.kind !== 'source' && feeds(parent, child);
 }
 
 /** The tasks in a cycle, such as that of a foreign-key join, would wait for themselves. */

@@ -3,8 +3,8 @@ import type { Cut } from '../tasks/commit-metadata.ts';
 import { byRank, type Rank } from './rank-heap.ts';
 
 /**
- * The processed records of a merged partition: all records before an offset, and those that a cut covers. A task commits
- * this value, so a record that it contains by mistake is skipped after a restart.
+ * The processed records of a merged partition: all records before an offset, and those that a cut covers. A task
+ * commits this value, so a record that it contains by mistake is skipped after a restart.
  */
 export class ProcessedSet {
   readonly offset: number;

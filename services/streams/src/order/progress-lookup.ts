@@ -45,7 +45,7 @@ export class ProgressLookup {
 
   async #findWriters(): Promise<PlannedTask[]> {
     const { topology, settings } = this.#context;
-    const ids = [...this.#plan.values()].flat();
+    const ids = [...this.#plan.values()].flatMap(({ writers }) => writers);
     const groupsOf = (known: readonly string[]) =>
       taskGroups(topology, settings.applicationId, known).filter(({ id }) => ids.includes(id));
     const named = groupsOf([]);

@@ -37,7 +37,8 @@ export class TimeOrder {
   readonly #context: ThreadContext;
   readonly #parts: OrderParts;
   readonly #lookup: ProgressLookup;
-  readonly #watermarks: Watermarks;
+  /** A record must pass each of these. The wait for empty partitions trusts discarded records, so it is not enough. */
+  readonly #watermarks: readonly Watermarks[];
   readonly #isEnabled: boolean;
   #isMixed = false;
   #waits: readonly Problem[] = [];
@@ -51,11 +52,9 @@ export class TimeOrder {
     this.#context = context;
     this.#parts = parts;
     this.#lookup = new ProgressLookup(context, parts.admin, parts.plan);
-    this.#watermarks = new Watermarks(
-      parts.plan,
-      maxTaskIdle,
-      Math.max(stuckMs, isExactlyOnce ? 4 * commitInterval : 0),
-    );
+    const writerStuckMs = Math.max(stuckMs, isExactlyOnce ? 4 * commitInterval : 0);
+    const waitsMs = maxTaskIdle > 0 ? [maxTaskIdle, 0] : [0];
+    this.#watermarks = waitsMs.map((idleMs) => new Watermarks(parts.plan, idleMs, writerStuckMs));
     this.#isEnabled = parts.plan.size > 0 && maxTaskIdle >= 0;
   }
 
@@ -133,11 +132,14 @@ export class TimeOrder {
     this.#lookupAtMs = Number.POSITIVE_INFINITY;
     try {
       const seen = await this.#lookup.observe(readers.flatMap(({ inputs }) => inputs.map(({ place }) => place)));
-      const watermarks = this.#watermarks.observe(this.#lookup.writers, seen);
+      const watermarks = this.#watermarks.map((one) => one.observe(this.#lookup.writers, seen));
       for (const input of readers.flatMap(({ mergedInputs }) => mergedInputs))
-        input.observe(seen.ends.get(input.name)!, watermarks.get(input.place.topic)!);
+        input.observe(
+          seen.ends.get(input.name)!,
+          watermarks.map((byTopic) => byTopic.get(input.place.topic)!),
+        );
       this.#failingSinceMs = undefined;
-      this.#setWaits(Array.from(this.#watermarks.stuckTasks, stuckWriter));
+      this.#setWaits(Array.from(this.#watermarks[0]!.stuckTasks, stuckWriter));
       pauseMs = Math.max(this.#waits.length > 0 ? pauseMs : lookupMs.min, seen.ends.size * lookupMs.perPartition);
       this.#parts.wake();
     } catch (error) {

@@ -1,6 +1,7 @@
 import type { GroupOffset } from '@naru/client';
 import { type PlannedTask, partitionName } from '../assignment/task-layout.ts';
-import { decodeCommitMetadata } from '../tasks/commit-metadata.ts';
+import { type CommitMetadata, decodeCommitMetadata, progressIn } from '../tasks/commit-metadata.ts';
+import type { MergedTopic } from '../tasks/task-host.ts';
 import { Milestones } from './milestones.ts';
 import type { OrderPlan } from './order-plan.ts';
 
@@ -67,9 +68,8 @@ export class Watermarks {
 
   /** Returns the watermark of each merged topic. `tasks` are all tasks that write one. */
   observe(tasks: readonly PlannedTask[], seen: Observation): ReadonlyMap<string, Watermark> {
-    const progress = new Map(tasks.map((task) => [task, progressOf(task, seen)]));
-    const writersOf = (topic: string) => tasks.filter(({ group }) => this.#plan.get(topic)?.includes(group));
-    const highest = (topic: string) => writersOf(topic).reduce((time, task) => Math.max(time, progress.get(task)!), -1);
+    const progress = new Map(Array.from(this.#plan, ([name, topic]) => [name, this.#progressOf(tasks, topic, seen)]));
+    const highest = (topic: string) => [...progress.get(topic)!.values()].reduce((a, b) => Math.max(a, b), -1);
     const times = new Map(Array.from(this.#plan.keys(), (topic) => [topic, highest(topic)]));
     // End offsets come from several brokers in no order, so only those of the previous observation precede all of them.
     this.#moments.add(seen.atMs + this.#idleMs, { atMs: seen.atMs, times, ends: this.#previousEnds });
@@ -80,10 +80,10 @@ export class Watermarks {
       const known = this.#plan.has(topic) ? found.get(topic) : ofInput;
       if (known !== undefined) return known;
       let [time, moment] = [Number.POSITIVE_INFINITY, ofInput.moment];
-      for (const task of writersOf(topic))
-        for (const passed of this.#follow(task, seen, watermarkOf)) {
-          // Ordered input that arrives after a moment is not earlier than what any writer had processed by then.
-          time = Math.min(time, Math.max(progress.get(task)!, passed.time, passed.moment.times.get(topic) ?? -1));
+      for (const [task, own] of progress.get(topic)!)
+        for (const passed of this.#follow(task, this.#plan.get(topic)!, seen, watermarkOf)) {
+          // Ordered input that arrives after a moment is not earlier than what any writer had written by then.
+          time = Math.min(time, Math.max(own, passed.time, passed.moment.times.get(topic) ?? -1));
           if (passed.moment.atMs < moment.atMs) moment = passed.moment;
         }
       found.set(topic, { time, moment });
@@ -94,19 +94,26 @@ export class Watermarks {
     return found;
   }
 
-  /** Returns the watermark that the task has passed in each of its inputs. */
-  #follow({ id, partitions }: PlannedTask, seen: Observation, watermarkOf: (topic: string) => Watermark): Watermark[] {
-    const before = this.#writers.get(id);
+  /** Returns the watermark that the task has passed in each input that the readers of `topic` await. */
+  #follow(
+    { id, partitions }: PlannedTask,
+    topic: MergedTopic,
+    seen: Observation,
+    watermarkOf: (topic: string) => Watermark,
+  ): Watermark[] {
+    const key = `${id} ${topic.name}`;
+    const before = this.#writers.get(key);
+    const awaited = partitions.map((place) => topic.awaits(place.topic));
     const writer: Writer = { inputs: new Map(), commit: '', behindSinceMs: undefined };
     let [isBehind, suppliedAtMs] = [false, seen.atMs];
-    const passed = partitions.map((place) => {
+    const passed = partitions.map((place, index) => {
       const { offset = 0n, metadata = '' } = seen.committed.get(partitionName(place)) ?? {};
       const [end, watermark] = [seen.ends.get(partitionName(place))!, watermarkOf(place.topic)];
       const input = before?.inputs.get(place.topic) ?? new Milestones(noWatermark, milestonesMax);
       input.add(end, watermark);
       writer.inputs.set(place.topic, input);
       writer.commit += `${offset} ${metadata} `;
-      isBehind ||= offset < end;
+      isBehind ||= awaited[index]! && offset < end;
       suppliedAtMs = Math.min(suppliedAtMs, watermark.moment.atMs);
       return input.reach(Number(offset));
     });
@@ -116,14 +123,23 @@ export class Watermarks {
       writer.behindSinceMs = (writer.commit === before?.commit ? before.behindSinceMs : undefined) ?? seen.atMs;
       if (seen.atMs - writer.behindSinceMs >= this.#stuckMs) this.stuckTasks.add(id);
     }
-    this.#writers.set(id, writer);
-    return passed;
+    this.#writers.set(key, writer);
+    // While a pattern matches no topic, the watermark must not become infinite.
+    return awaited.includes(true)
+      ? passed.filter((_, index) => awaited[index])
+      : passed.map(({ moment }) => ({ time: -1, moment }));
   }
-}
 
-function progressOf({ partitions }: PlannedTask, { committed }: Observation): number {
-  return partitions.reduce((time, place) => {
-    const { partitionTime, progress = -1 } = decodeCommitMetadata(committed.get(partitionName(place))?.metadata ?? '');
-    return Math.max(time, partitionTime, progress);
-  }, -1);
+  /** Returns the tasks that write a topic, with the progress that they have committed in it. */
+  #progressOf(tasks: readonly PlannedTask[], topic: MergedTopic, seen: Observation): Map<PlannedTask, number> {
+    // The wait for an empty partition also ends with a record that the task discards.
+    const timeOf = (metadata: CommitMetadata): number =>
+      Math.max(progressIn(metadata, topic.name), this.#idleMs > 0 ? metadata.partitionTime : -1);
+    const ofTask = ({ partitions }: PlannedTask): number =>
+      partitions
+        .filter((place) => topic.isFedBy(place.topic))
+        .map((place) => decodeCommitMetadata(seen.committed.get(partitionName(place))?.metadata ?? ''))
+        .reduce((time, metadata) => Math.max(time, timeOf(metadata)), -1);
+    return new Map(tasks.filter(({ group }) => topic.writers.includes(group)).map((task) => [task, ofTask(task)]));
+  }
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeCommitMetadata, encodeCommitMetadata } from './commit-metadata.ts';
+import { decodeCommitMetadata, encodeCommitMetadata, progressIn } from './commit-metadata.ts';
 
 test('the text is a version and the time, as in Java', () => {
   expect(encodeCommitMetadata({ partitionTime: 1_000, processors: new Map() })).toBe('AgAAAAAAAAPo');
@@ -14,6 +14,20 @@ test('what was encoded is decoded', () => {
       expect(decodeCommitMetadata(encodeCommitMetadata(metadata))).toEqual(metadata);
     }),
   );
+});
+
+test('the progress in a topic is void once an earlier release has copied it to another partition time', () => {
+  const processors = new Map([['naru written t 900', 5]]);
+  const read = (partitionTime: number) => decodeCommitMetadata(encodeCommitMetadata({ partitionTime, processors }));
+  expect([progressIn(read(900), 't'), progressIn(read(900), 'u'), progressIn(read(901), 't')]).toEqual([5, 900, 901]);
+  expect(read(901).processors.size).toBe(0);
+});
+
+test('the progress in many topics stays within the default limit of the brokers', () => {
+  const written = new Map(Array.from({ length: 500 }, (_, i) => [`app-${i}-repartition`, 5]));
+  const text = encodeCommitMetadata({ partitionTime: 900, processors: new Map(), written });
+  expect(text.length).toBeLessThan(4_096);
+  expect(progressIn(decodeCommitMetadata(text), 'app-30-repartition')).toBe(5);
 });
 
 test.each(['', 'reset by hand', 'AgAAAAAAAAPoAAAAAX////8='])('other text counts as nothing: %j', (text) => {

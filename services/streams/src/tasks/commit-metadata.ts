@@ -12,7 +12,9 @@ export interface CommitMetadata {
   readonly partitionTime: number;
   /** The metadata of processors, such as the last window that they emitted. */
   readonly processors: ReadonlyMap<string, number>;
-  /** The progress of the task, if it is ahead of its stream time. */
+  /** The progress of the task in the merged topics that the partition feeds. The default is `partitionTime`. */
+  readonly written?: ReadonlyMap<string, number> | undefined;
+  /** The highest progress of the task, if it is ahead of its stream time. Only release 0.6.0 uses it. */
   readonly progress?: number | undefined;
   /** The processed records after the committed offset of a merged topic. */
   readonly merged?: ReadonlyMap<string, readonly Cut[]> | undefined;
@@ -23,12 +25,28 @@ const nothing: CommitMetadata = { partitionTime: -1, processors: new Map() };
 /** Naru's own fields are stored as entries of processors, which Java and earlier releases keep but ignore. */
 const progressName = 'naru progress';
 const cutsName = /^naru cuts (\S+)((?: \d{1,16},-?\d{1,16},\d{1,16})+)$/;
+const writtenName = /^naru written (\S+) (-?\d+)$/;
+/** The default of `offset.metadata.max.bytes` before Base64, less the room for cuts that 0.6.0 may add to a copy. */
+const bytesMax = 3_072 - 512;
 
-export function encodeCommitMetadata({ partitionTime, progress, merged, ...rest }: CommitMetadata): string {
+/** Returns the progress in a merged topic, given the metadata of a partition that feeds the topic. */
+export function progressIn({ written, partitionTime }: CommitMetadata, topic: string): number {
+  return written?.get(topic) ?? partitionTime;
+}
+
+export function encodeCommitMetadata({ partitionTime, written, progress, merged, ...rest }: CommitMetadata): string {
   const processors = new Map(rest.processors);
   if (progress !== undefined) processors.set(progressName, progress);
   for (const [topic, cuts] of merged ?? [])
     processors.set(`naru cuts ${topic} ${cuts.map(({ end, time, offset }) => [end, time, offset]).join(' ')}`, 0);
+  let bytes = [...processors.keys()].reduce((sum, name) => sum + entryBytes(name), 13);
+  for (const [topic, time] of written ?? []) {
+    if (time === partitionTime) continue;
+    const name = `naru written ${topic} ${partitionTime}`;
+    bytes += entryBytes(name);
+    // The default is right for ordered input, whereas a refused commit would stop the application.
+    if (bytes <= bytesMax) processors.set(name, time);
+  }
   const parts = [Buffer.of(version), int64(partitionTime)];
   if (processors.size > 0) parts.push(int32(processors.size));
   for (const [name, value] of processors) parts.push(int32(Buffer.byteLength(name)), Buffer.from(name), int64(value));
@@ -54,6 +72,7 @@ export function decodeCommitMetadata(text: string): CommitMetadata {
 
 function withOwnFields(partitionTime: number, entries: ReadonlyMap<string, number>): CommitMetadata {
   const [processors, merged] = [new Map<string, number>(), new Map<string, Cut[]>()];
+  const written = new Map<string, number>();
   const cutOf = (text: string): Cut => {
     const [end = 0, time = 0, offset = 0] = text
       .split(',')
@@ -62,11 +81,25 @@ function withOwnFields(partitionTime: number, entries: ReadonlyMap<string, numbe
   };
   for (const [name, value] of entries) {
     const [, topic, cuts = ''] = cutsName.exec(name) ?? [];
+    const [, target, asOf] = writtenName.exec(name) ?? [];
     if (topic !== undefined) merged.set(topic, cuts.trim().split(' ').map(cutOf));
-    else if (name !== progressName) processors.set(name, value);
+    else if (target !== undefined) {
+      // An earlier release keeps copying the entry while the partition time advances.
+      if (Number(asOf) === partitionTime && value !== partitionTime) written.set(target, value);
+    } else if (name !== progressName) processors.set(name, value);
   }
   const progress = entries.get(progressName);
-  return { partitionTime, processors, ...(progress !== undefined && { progress }), ...(merged.size > 0 && { merged }) };
+  return {
+    partitionTime,
+    processors,
+    ...(progress !== undefined && { progress }),
+    ...(merged.size > 0 && { merged }),
+    ...(written.size > 0 && { written }),
+  };
+}
+
+function entryBytes(name: string): number {
+  return 4 + Buffer.byteLength(name) + 8;
 }
 
 /** The value may be negative, unlike the timestamps in keys. */

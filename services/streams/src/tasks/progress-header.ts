@@ -3,21 +3,34 @@
 import type { ConsumerRecord } from '@naru/client';
 import type { StreamRecord } from '../record.ts';
 import type { SourceRecord } from './record-queue.ts';
+import type { MergedTopic } from './task-host.ts';
 
 const headerName = 'naru.progress';
 const isOther = ([name]: readonly [string, unknown]): boolean => name !== headerName;
 
 /** Also removes a header that another application has written. */
-export function withProgressHeader<K, V>(record: StreamRecord<K, V>, progress: number): StreamRecord<K, V> {
+export function withProgressHeader<K, V>(
+  record: StreamRecord<K, V>,
+  progress: number,
+  topic: MergedTopic,
+): StreamRecord<K, V> {
   if (record.timestamp === progress && record.headers.every(isOther)) return record;
-  return { ...record, headers: [...record.headers.filter(isOther), [headerName, Buffer.from(String(progress))]] };
+  // A leading zero distinguishes the header from one of release 0.6.0, which reads the same number.
+  const text = topic.mayBeInflated && progress > 0 && progress < 1e14 ? `0${progress}` : String(progress);
+  return { ...record, headers: [...record.headers.filter(isOther), [headerName, Buffer.from(text)]] };
 }
 
 /** Moves the header to the field `progress`, so that operators do not see it. */
-export function withProgress(record: ConsumerRecord): SourceRecord {
+export function withProgress(record: ConsumerRecord, topic: MergedTopic): SourceRecord {
   if (record.headers.every(isOther)) return record;
   const text = String(record.headers.find((header) => !isOther(header))?.[1]);
   // The broker's timestamps of the other records cannot be compared with the writer's progress.
   const isValid = /^-?\d{1,15}$/.test(text) && record.timestampType === 'CreateTime';
-  return { ...record, headers: record.headers.filter(isOther), progress: isValid ? Number(text) : undefined };
+  const mayBeInflated = topic.mayBeInflated && !text.startsWith('0');
+  return {
+    ...record,
+    headers: record.headers.filter(isOther),
+    progress: isValid ? Number(text) : undefined,
+    mayBeInflated,
+  };
 }

@@ -18,6 +18,7 @@ import { SendQueue } from './send-queue.ts';
 import { chosenTopic, sinkRecord } from './sink.ts';
 import { type Cause, type RunningNode, StepQueue } from './step-queue.ts';
 import type { TaskHost } from './task-host.ts';
+import { TaskProgress } from './task-progress.ts';
 
 /** The nodes that a task runs, and their dependencies. */
 export interface TaskParts {
@@ -39,8 +40,8 @@ export class RunningTopology {
   /** Committed with the offsets. */
   readonly metadata: Map<string, number>;
   streamTime: number;
-  /** The highest of the stream time and the progress that upstream tasks had when they wrote the processed records. */
-  progress = -1;
+  /** The progress in each merged topic that the task writes. */
+  readonly progress = new Map<string, TaskProgress>();
   isCommitRequested = false;
   readonly #parts: TaskParts;
   readonly #children = new Map<string, RunningNode[]>();
@@ -146,7 +147,7 @@ export class RunningTopology {
       const first = clock === 'wall-clock' ? (ms: number) => this.#parts.host.now() + ms : () => 0;
       const node: RunningNode = { ...running, runAhead: undefined, process: ({ timestamp }) => call(timestamp) };
       return this.punctuations[clock].add(interval, first, (timestamp) => {
-        const cause = { origin: undefined, streamTime: this.streamTime, progress: this.progress };
+        const cause = { origin: undefined, streamTime: this.streamTime, progress: undefined };
         this.stepQueue.beginAlone(node, { key: null, value: null, timestamp, headers: [] }, cause);
       });
     };
@@ -159,11 +160,15 @@ export class RunningTopology {
       topic: this.fullName(topic),
       isReadBack: topology.internalTopics.has(topic),
     };
-    const isMerged = fixed && host.isMerged?.(fixed.topic);
+    const merged = fixed && host.mergedTopics?.get(fixed.topic);
+    const progress = merged && (this.progress.get(merged.name) ?? new TaskProgress(merged));
+    if (progress) this.progress.set(progress.topic.name, progress);
     return (record) => {
       const cause = this.stepQueue.cause as Cause;
       const target = fixed || { topic: chosenTopic(topic as TopicOf<unknown, unknown>, record), isReadBack: false };
-      const sent = isMerged ? withProgressHeader(record, cause.progress) : record;
+      const sent = progress
+        ? withProgressHeader(record, progress.advance(record.timestamp, cause), progress.topic)
+        : record;
       const written = sinkRecord(node, target, sent, cause.origin);
       if (this.sends.isIdle && !isPromise(written)) host.send(written);
       else this.sends.add(written, (error) => running.onError(error, record, cause));
@@ -238,7 +243,7 @@ export class RunningTopology {
     const cause: Cause = {
       origin: topic === noOrigin.topic ? undefined : record,
       streamTime: this.streamTime,
-      progress: this.progress,
+      progress: undefined,
     };
     this.stepQueue.within(record, cause, call);
   }

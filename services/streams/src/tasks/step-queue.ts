@@ -23,8 +23,8 @@ export interface RunningNode {
 export interface Cause {
   readonly origin: SourceRecord | undefined;
   readonly streamTime: number;
-  /** See `RunningTopology.progress`. */
-  readonly progress: number;
+  /** The higher of a source record's timestamp and its writer's progress. Undefined for the other causes. */
+  readonly progress: number | undefined;
 }
 
 /** The processing of one record by one node. */

@@ -32,8 +32,11 @@ export class StreamTask {
       for (const [name, value] of processors) metadata.set(name, Math.max(value, metadata.get(name) ?? value));
     const streamTime = Math.max(-1, ...Array.from(committed.values(), ({ partitionTime }) => partitionTime));
     this.running = new RunningTopology(parts, streamTime, metadata);
-    this.running.progress = Math.max(streamTime, ...Array.from(committed.values(), ({ progress = -1 }) => progress));
-    for (const [topic, { partitionTime }] of committed) this.queueOf(topic).partitionTime = partitionTime;
+    for (const [topic, one] of committed) {
+      const queue = this.queueOf(topic);
+      queue.partitionTime = one.partitionTime;
+      for (const progress of this.running.progress.values()) progress.resume(topic, queue, one);
+    }
   }
 
   /** The number of records that operators dropped or that were skipped after an error. */
@@ -158,16 +161,16 @@ export class StreamTask {
       const place = { operator: source.name, source: origin, record: undefined };
       running.failures.handle('onDeserializationError', failure, place);
     } else if (timestamp < 0) {
-      const cause = { origin, streamTime: running.streamTime, progress: running.progress };
+      const cause = { origin, streamTime: running.streamTime, progress: undefined };
       running.drops.add(source.name, "the option 'timestamp' returned a negative time", timestamp, cause);
     } else {
       const streamTime = Math.max(running.streamTime, timestamp);
       running.streamTime = streamTime;
-      running.progress = Math.max(running.progress, streamTime, origin.progress ?? -1);
+      const progress = Math.max(timestamp, origin.progress ?? -1);
       this.latenessMax = Math.max(this.latenessMax, streamTime - timestamp);
       this.timestampMin = Math.min(this.timestampMin, timestamp);
       this.#hasProcessed = true;
-      running.stepQueue.begin(source, record, { origin, streamTime, progress: running.progress });
+      running.stepQueue.begin(source, record, { origin, streamTime, progress });
       this.#punctuate('stream-time', streamTime);
     }
   }

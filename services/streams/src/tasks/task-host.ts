@@ -23,6 +23,19 @@ export interface TaskRecord extends ProducedRecord {
   readonly partitionOf: ((partitions: number) => number | undefined) | undefined;
 }
 
+/** A topic whose readers merge the records of all writing tasks by time. */
+export interface MergedTopic {
+  readonly name: string;
+  /** The sub-topologies that write the topic. */
+  readonly writers: readonly number[];
+  /** Whether a header of release 0.6.0 may have the time of an input that does not feed the topic, such as a table. */
+  readonly mayBeInflated: boolean;
+  /** Whether the records of an input topic of the writers can reach this topic. */
+  isFedBy(input: string): boolean;
+  /** Whether the readers wait for an input topic of the writers. */
+  awaits(input: string): boolean;
+}
+
 /** The services that a task needs from its thread or test driver. */
 export interface TaskHost {
   readonly applicationId: string;
@@ -30,8 +43,7 @@ export interface TaskHost {
   readonly handlers: ErrorHandlers;
   /** In milliseconds, or -1 for no limit. By default, the limit depends on the operators. */
   readonly maxTimestampAhead?: number | undefined;
-  /** Whether the readers of a topic merge the records of its writers by time. */
-  isMerged?(topic: string): boolean;
+  readonly mergedTopics?: ReadonlyMap<string, MergedTopic>;
   /** Accepts a record for a topic without blocking. */
   send(record: TaskRecord): void;
   /** Undefined if there is no global store with this name. */

@@ -12,8 +12,9 @@ import type { Topology } from './topology.ts';
  * - `follows-time`: Its results depend on the sequence of its records.
  * - `interleaves`: They also depend on the order between several inputs.
  * - `looks-up`: It reads the stores of a table at the moment when a record arrives.
+ * - `custom`: The application has written it, so it may also forward records from a scheduled function.
  */
-export type Role = 'finalizes' | 'follows-time' | 'interleaves' | 'looks-up';
+export type Role = 'finalizes' | 'follows-time' | 'interleaves' | 'looks-up' | 'custom';
 
 /** The records that flow from a cache to a node. `mixed` are final results that have met another input. */
 type Flow = 'updates' | 'final' | 'mixed';
@@ -23,6 +24,10 @@ const roles = new WeakMap<object, Role | undefined>();
 export function withRole<Supplier extends object>(role: Role | undefined, supplier: Supplier): Supplier {
   roles.set(supplier, role);
   return supplier;
+}
+
+export function hasRole(node: TopologyNode, role: Role): boolean {
+  return node.kind === 'processor' && roles.get(node.supplier) === role;
 }
 
 /** Whether the table that a node writes may hold back its updates until its cache is flushed. */

@@ -15,10 +15,18 @@ export function synchronized<Supplier extends object>(supplier: Supplier): Suppl
  * Returns the node and all nodes that its records can reach, also through topics that the topology writes and reads.
  */
 export function downstreamOf(topology: Topology, start: TopologyNode): TopologyNode[] {
-  const { nodes } = topology;
-  const reached = new Set([start]);
-  for (const from of reached) for (const node of nodes) if (feeds(from, node)) reached.add(node);
-  return [...reached];
+  return [...closure(topology, [start], feeds)];
+}
+
+/** Returns these nodes and all nodes to which a chain of links leads from them. */
+export function closure(
+  { nodes }: Topology,
+  starts: readonly TopologyNode[],
+  isLinked: (from: TopologyNode, to: TopologyNode) => boolean,
+): Set<TopologyNode> {
+  const reached = new Set(starts);
+  for (const from of reached) for (const node of nodes) if (isLinked(from, node)) reached.add(node);
+  return reached;
 }
 
 /** Whether `to` receives the records of `from`, directly or through a topic. */

@@ -66,18 +66,14 @@ export class ActiveTask {
     const own: TaskHost = { ...host, taskId: this.id, wake, send };
     const metadata = new Map(committed.map((one) => [one.topic, decodeCommitMetadata(one.metadata)]));
     this.task = new StreamTask({ topology, nodes, state: this.state, host: own }, metadata);
-    this.inputs = committed.map(
-      (one) => new (host.isMerged?.(one.topic) ? MergedInput : TaskInput)(one, this.task, consumer, settings),
-    );
+    this.inputs = committed.map((one) => {
+      const merged = host.mergedTopics?.get(one.topic);
+      return merged === undefined
+        ? new TaskInput(one, this.task, consumer, settings)
+        : new MergedInput(one, this.task, consumer, settings, merged);
+    });
     this.mergedInputs = this.inputs.filter((input) => input instanceof MergedInput);
-    this.isAwaited =
-      settings.maxTaskIdle >= 0 &&
-      nodes.some(
-        (node) =>
-          node.kind === 'sink' &&
-          typeof node.topic === 'string' &&
-          host.isMerged?.(this.task.running.fullName(node.topic)),
-      );
+    this.isAwaited = settings.maxTaskIdle >= 0 && this.task.running.progress.size > 0;
   }
 
   /** For how long the task has been waiting for a promise without any of them settling. */
@@ -119,14 +115,18 @@ export class ActiveTask {
     const next = await Promise.all(this.inputs.map((input) => input.checkpoint()));
     const hasMoved = this.inputs.some(({ committed }, index) => committed !== next[index]!.offset);
     if (!this.hasSent && !this.#hasProcessed && !hasMoved) return [];
-    const { metadata: processors, streamTime, progress } = this.task.running;
+    const { metadata: processors, streamTime } = this.task.running;
+    const outputs = [...this.task.running.progress.values()];
+    const progress = Math.max(...outputs.map(({ time }) => time));
     const common = { processors, progress: progress > streamTime ? progress : undefined };
     return this.inputs.flatMap(({ place, queue: { partitionTime } }, index) => {
       const { offset, cuts = [] } = next[index]!;
       const merged = cuts.length === 0 ? undefined : new Map([[place.topic, cuts]]);
+      const fed = outputs.filter(({ topic }) => topic.isFedBy(place.topic));
+      const written = new Map(fed.map(({ topic, time }) => [topic.name, time]));
       return offset === undefined
         ? []
-        : [{ ...place, offset, metadata: encodeCommitMetadata({ ...common, partitionTime, merged }) }];
+        : [{ ...place, offset, metadata: encodeCommitMetadata({ ...common, partitionTime, written, merged }) }];
     });
   }
 

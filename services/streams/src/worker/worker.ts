@@ -58,7 +58,7 @@ export class Worker implements MembershipListener {
       applicationId: settings.applicationId,
       handlers: settings,
       maxTimestampAhead: settings.maxTimestampAhead,
-      isMerged: (topic: string) => plan.has(topic),
+      mergedTopics: plan,
       globalStore: (name: string) => this.#globals.state?.store(name),
       now: () => runtime.clock.wallMs(),
       wake,

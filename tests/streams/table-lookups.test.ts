@@ -1,0 +1,16 @@
+import * as current from '@naru/streams';
+import { expect, test } from 'vitest';
+import { lookupCases, restartWithBacklog } from './table-lookups.ts';
+
+const cases = Array.from({ length: Number(process.env.NARU_SEEDS ?? 1) }, (_, seed) => lookupCases(seed)).flat();
+
+test.each(cases)('every event of a backlog is counted after $join with $clock: seed $seed', async (given) => {
+  const run = await restartWithBacklog(given, current);
+  // A crash may repeat records with at-least-once.
+  if (given.processingGuarantee === 'exactly_once_v2') {
+    await run.world.sim.runFor(1 + (given.seed % 400));
+    run.instances.pop()!.node.crash();
+    await run.launch(current, 1);
+  }
+  expect(await run.results()).toEqual(run.expected);
+});
