@@ -116,8 +116,8 @@ export class PostgresServer extends ServerProcess {
   }
 
   /** Opens a session, which the caller must end. */
-  async connect(): Promise<pg.Client> {
-    const client = new pg.Client({ ...login, port: this.port }).on('error', () => {});
+  async connect(database: string = login.database): Promise<pg.Client> {
+    const client = new pg.Client({ ...login, database, port: this.port }).on('error', () => {});
     await client.connect();
     return client;
   }

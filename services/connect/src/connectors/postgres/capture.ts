@@ -20,6 +20,8 @@ export interface Capture extends SourceContext<Config> {
   readonly warnings: Warnings;
   /** Set when a change shows that the catalog should be read before the next heartbeat. */
   isSurveyDue: boolean;
+  /** Set once the catalog has had a name that the server cannot convert to UTF-8. */
+  hasInvalidNames: boolean;
   /** The tables that other connectors ask this one to publish. Undefined unless it can do that. */
   requestedTables: ReadonlySet<number> | undefined;
   /** The memory that remains for `EarlyRows`. */
@@ -85,6 +87,7 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
     version,
     overlooksNewTables: release % 10_000 < (fixedMinors[version] ?? 0),
     isSurveyDue: false,
+    hasInvalidNames: false,
     requestedTables: undefined,
     earlyBudget: { bytes: earlyBytesMax },
     moneyScale: (await readDefaults(catalog)).moneyScale,

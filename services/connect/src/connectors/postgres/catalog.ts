@@ -100,6 +100,24 @@ const identityIndex = `i.indrelid = c.oid AND i.indimmediate
 const indexedColumns = (index: string): string => `(${index}.indkey::int2[])[0:${index}.indnkeyatts - 1]`;
 const isIdentity = `(c.relreplident = 'f' OR a.attnum = ANY (${indexedColumns('i')})) IS TRUE`;
 
+/** Finds the names that have no form in UTF-8. In this transaction, `readTables` then gives them octal escapes. */
+export async function markInvalidNames(client: pg.Client): Promise<void> {
+  await client.query(`DO $$ DECLARE one text; invalid text[] = '{}'; BEGIN
+    FOR one IN SELECT nspname FROM pg_namespace UNION SELECT relname FROM pg_class
+      UNION SELECT attname FROM pg_attribute LOOP
+      BEGIN PERFORM convert_to(one, 'UTF8'); EXCEPTION WHEN data_exception THEN invalid = invalid || one; END;
+    END LOOP;
+    PERFORM set_config('naru.invalid_names', invalid::text, true);
+  END $$`);
+}
+
+const invalidNames = "(SELECT nullif(current_setting('naru.invalid_names', true), '')::name[])::name[]";
+const validName = (name: string): string =>
+  `CASE WHEN ${name} = ANY (${invalidNames}) THEN encode(convert_to(${name}, 'SQL_ASCII'), 'escape')
+    ELSE ${name}::text END`;
+const hasInvalidName = `${invalidNames} IS NOT NULL
+  AND ARRAY[nspname, relname] || ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid) && ${invalidNames}`;
+
 /** Returns the tables that are not temporary. It can wait for their locks. */
 export async function readTables(client: pg.Client, publication: string): Promise<CatalogTable[]> {
   // ATTACH PARTITION updates all columns in the catalog except the system's, which have negative numbers.
@@ -107,7 +125,9 @@ export async function readTables(client: pg.Client, publication: string): Promis
     WITH p AS MATERIALIZED (
       SELECT DISTINCT ON (schemaname, tablename) * FROM pg_publication_tables WHERE pubname IN ($1, $2)
       ORDER BY schemaname, tablename, pubname <> $1)
-    SELECT c.oid AS id, nspname AS schema, relname AS name, to_json(p) AS published, relkind = 'p' AS "isPartitioned",
+    SELECT c.oid AS id, ${validName('nspname')} AS schema, ${validName('relname')} AS name,
+      CASE WHEN p.pubname IS NOT NULL AND ${hasInvalidName} THEN '{}' ELSE to_json(p) END AS published,
+      relkind = 'p' AS "isPartitioned",
       (p.pubname = $2) IS TRUE AS "hasOnlyInserts", relpersistence = 'p' AS "isLogged",
       EXISTS (SELECT FROM pg_publication_rel JOIN pg_publication q ON q.oid = prpubid
         WHERE (q.pubname, prrelid) = ($2, c.oid)) AS "isListedForInserts",

@@ -102,6 +102,9 @@ function parseHistory(text: string): Omit<History, 'timelines'> & { timeline: Hi
   }
 }
 
+/** The last commit whose search in the catch-all has ended its session, as an unselected row can do every time. */
+let fatalSearch: LastCommit | undefined;
+
 /**
  * A copy of the server's files keeps both the timeline and the slot. That slot is then behind the stored position, so
  * the transactions in between can be decoded and compared with the last one that was read.
@@ -123,16 +126,24 @@ async function hasSameCommits(capture: Capture, slot: Slot, last: LastCommit, ls
     const names = publicationNames(capture, hasCompanion, hasCatchAll);
     return (await client.query(sql, [capture.config['slot.name'], formatLsn(endLsn), names, last.lsn, endLsn])).rows;
   };
+  const trust = (reason: string): true => {
+    capture.log.warn({}, `cannot check whether the restarted server was restored from older files: ${reason}`);
+    return true;
+  };
   try {
     const expected =
       last.timeUs !== null && slot.confirmedLsn <= last.lsn ? [{ lsn: last.lsn, timeUs: last.timeUs }] : [];
     const found = await commits(false);
-    const isHidden = last.hasCatchAll && found.length < expected.length;
-    return isDeepStrictEqual(isHidden ? (await commits(true)).slice(0, 1) : found, expected);
+    if (!last.hasCatchAll || found.length >= expected.length) return isDeepStrictEqual(found, expected);
+    if (isDeepStrictEqual(last, fatalSearch)) return trust('the last attempt has ended its session');
+    const hidden = await commits(true).catch((error) => {
+      if (!isRefusal(error) && !capture.signal.aborted) fatalSearch = last;
+      throw error;
+    });
+    return isDeepStrictEqual(hidden.slice(0, 1), expected);
   } catch (error) {
     if (!isRefusal(error)) throw error;
-    capture.log.warn({}, `cannot check whether the restarted server was restored from older files: ${error.message}`);
-    return true;
+    return trust(error.message);
   } finally {
     await client.end();
   }

@@ -1,5 +1,6 @@
 // PostgreSQL's streaming replication protocol, with version 1 of the messages of `pgoutput`.
 // An LSN is a number, which is exact for the first 8 PiB of a server's write-ahead log.
+import { isUtf8 } from 'node:buffer';
 import { ConnectError } from '../../api/errors.ts';
 
 /** The text of each column. Undefined is a large (TOAST) value that has not changed and was not sent. */
@@ -38,6 +39,16 @@ export type Message =
   | ({ readonly kind: 'change'; readonly relations: readonly number[] } & Change)
   | { readonly kind: 'other' };
 
+/** The error that the server would have reported if it had validated the text. */
+export class EncodingError extends ConnectError {
+  readonly table: string;
+
+  constructor(table: string) {
+    super('invalid byte sequence for encoding "UTF8"');
+    this.table = table;
+  }
+}
+
 /** PostgreSQL counts time from the year 2000. */
 export const epochUs = 946_684_800_000_000;
 
@@ -59,14 +70,32 @@ export function statusUpdate(confirmedLsn: number, nowMs: number): Buffer {
   return bytes;
 }
 
-/** Decodes the content of a CopyData message. The result does not refer to the bytes. */
-export function decodeMessage(bytes: Buffer): Message {
+/** The length of an insert, update or delete up to the id of its table. */
+export const rowHeadBytes = 30;
+const tags = 'IUDBCRTOY';
+const rowOps: Readonly<Record<string, Change['op']>> = { I: 'c', U: 'u', D: 'd' };
+
+/** Decodes an insert, update or delete without its values. Returns undefined for any other message. */
+export function decodeRowHead(bytes: Buffer): Extract<Message, { kind: 'change' }> | undefined {
   const reader = new Reader(bytes);
+  if (reader.letter('kw') === 'k') return undefined;
+  const lsn = reader.int64();
+  reader.skip(16);
+  const op = rowOps[reader.letter(tags)];
+  return op && { kind: 'change', op, lsn, relations: [reader.uint32()], before: undefined, after: undefined };
+}
+
+/**
+ * Decodes the content of a CopyData message. The result does not refer to the bytes. With `validatedTable`, text that
+ * is not UTF-8 is an error that names this table.
+ */
+export function decodeMessage(bytes: Buffer, validatedTable?: string): Message {
+  const reader = new Reader(bytes, validatedTable);
   const isKeepalive = reader.letter('kw') === 'k';
   const lsn = reader.int64();
   if (isKeepalive) return { kind: 'keepalive', lsn };
   reader.skip(16); // The end of the log and the time of sending.
-  const tag = reader.letter('IUDBCRTOY');
+  const tag = reader.letter(tags);
   switch (tag) {
     case 'I':
     case 'U':
@@ -115,9 +144,11 @@ function repeat<T>(count: number, read: () => T): T[] {
 
 class Reader {
   readonly #bytes: Buffer;
+  readonly #validatedTable: string | undefined;
   #at = 0;
 
-  constructor(bytes: Buffer) {
+  constructor(bytes: Buffer, validatedTable?: string) {
+    this.#validatedTable = validatedTable;
     this.#bytes = bytes;
   }
 
@@ -161,6 +192,8 @@ class Reader {
 
   #text(length: number): string {
     const start = this.skip(length);
+    if (this.#validatedTable !== undefined && !isUtf8(this.#bytes.subarray(start, start + length)))
+      throw new EncodingError(this.#validatedTable);
     return this.#bytes.toString('utf8', start, start + length);
   }
 

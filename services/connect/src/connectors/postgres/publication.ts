@@ -22,6 +22,9 @@ export interface Publication {
   readonly mayAlter: boolean;
   /** Whether the connector reads the publication of `catchAllOf` too, or would if that existed. */
   readonly catchAll: 'used' | 'missing' | 'unwanted';
+  readonly catchAllExists: boolean;
+  /** TimescaleDB refuses to create hypertables while any publication has all tables. */
+  readonly hasTimescale: boolean;
 }
 
 /** Marks a publication whose tables the connector lists, even if `publication.autocreate.mode` is `all_tables`. */
@@ -45,6 +48,8 @@ export async function queryPublication(client: pg.Client, config: Config): Promi
       CASE WHEN NOT ($5 AND "isOwn" AND ${toleratesCatchAll}) THEN 'unwanted'
         WHEN EXISTS (SELECT FROM pg_publication WHERE pubname = $4 AND puballtables AND pubviaroot = b.pubviaroot)
         THEN 'used' ELSE 'missing' END AS "catchAll",
+      EXISTS (SELECT FROM pg_publication WHERE pubname = $4 AND puballtables) AS "catchAllExists",
+      EXISTS (SELECT FROM pg_extension WHERE extname = 'timescaledb') AS "hasTimescale",
       EXISTS (SELECT FROM pg_publication WHERE pubname = $2) AS "hasCompanion"
     FROM pg_publication b, LATERAL (SELECT (obj_description(b.oid, 'pg_publication') = $3) IS TRUE AS "isOwn") own
     WHERE pubname = $1`;
@@ -64,9 +69,13 @@ export function publicationNames({ config }: Capture, hasCompanion: boolean, has
     .join();
 }
 
-/** Whether the connector has the inserts of all tables, but depends on another role for their other changes. */
+/** Whether the owner's connector adds tables for other connectors. The removal for TimescaleDB does not end that. */
+const isShared = ({ catchAll, hasTimescale }: Publication): boolean =>
+  catchAll === 'used' || (catchAll === 'missing' && hasTimescale);
+
+/** Whether the connector depends on another role to publish its tables. */
 export const isBorrowed = (publication: Publication | undefined): boolean =>
-  publication?.catchAll === 'used' && !publication.mayAlter;
+  publication !== undefined && isShared(publication) && !publication.mayAlter;
 
 /** Whether the catch-all reports changes under the name of this table. */
 export const isCaught = ({ ancestors, isPartitioned }: CatalogTable, publication: Publication | undefined): boolean =>
@@ -110,16 +119,31 @@ export async function createPublication(capture: Capture, tables: readonly Catal
   if (harm) log.warn({}, `the publication ${name} has only the selected tables, because with all tables ${harm}`);
 }
 
+const noFirstInserts = 'the first inserts of a table that is created later will have no events';
+const timescaleConflict = 'TimescaleDB cannot create hypertables while a publication has all tables';
+
 /** Only a superuser can create it, and the connector also works without it. */
 export async function ensureCatchAll(capture: Capture): Promise<void> {
   const publication = await readPublication(capture);
   if (publication?.catchAll !== 'missing') return;
+  if (publication.hasTimescale) return capture.warnOnce(`${noFirstInserts}: ${timescaleConflict}`);
   const name = quoteName(catchAllOf(capture.config['publication.name']));
   const options = `publish = 'insert, truncate', publish_via_partition_root = ${publication.isViaRoot}`;
   const sql = `DROP PUBLICATION IF EXISTS ${name}; CREATE PUBLICATION ${name} FOR ALL TABLES WITH (${options})`;
   const failure = await attempt(capture, sql);
+  if (failure) capture.log.warn({}, `${noFirstInserts}: ${failure}`);
+}
+
+/** Drops a catch-all that is older than TimescaleDB, or that 0.6.0 has created beside it. Warns if it remains. */
+export async function yieldToTimescale(capture: Capture, publication: Publication | undefined): Promise<Warning[]> {
+  if (!publication?.hasTimescale || !publication.catchAllExists) return [];
+  const name = catchAllOf(capture.config['publication.name']);
+  const text = `DROP PUBLICATION IF EXISTS ${quoteName(name)}`;
+  const failure = await attempt(capture, text);
   if (failure)
-    capture.log.warn({}, `the first inserts of a table that is created later will have no events: ${failure}`);
+    return [{ id: 'timescaledb', message: `${timescaleConflict}; ${failure}`, steps: [{ kind: 'sql', text }] }];
+  capture.log.warn({}, `the publication ${name} was dropped, so ${noFirstInserts}: ${timescaleConflict}`);
+  return [];
 }
 
 /**
@@ -157,7 +181,8 @@ export async function extendPublication(
         requests.push(table.id);
         const cause = `the role does not own the publication ${name}`;
         const fix = `start a connector with the owner's role, or run ${sql}`;
-        report(table, `updates and deletes of ${fullName(table)} are not captured, because ${cause}: ${fix}`, sql);
+        const changes = publication.catchAll === 'used' ? 'updates and deletes' : 'changes';
+        report(table, `${changes} of ${fullName(table)} are not captured, because ${cause}: ${fix}`, sql);
       } else {
         const failure = await attempt(capture, sql);
         if (failure === undefined) added.add(table.id);
@@ -170,7 +195,7 @@ export async function extendPublication(
     }
   }
   if (isBorrowed(publication)) await requestTables(capture, publication.id, requests);
-  const isProvider = publication.catchAll === 'used' && publication.mayAlter;
+  const isProvider = isShared(publication) && publication.mayAlter;
   capture.requestedTables = isProvider ? (capture.requestedTables ?? new Set()) : undefined;
   for (const table of isProvider ? furtherTables(capture, tables, publication) : []) {
     if ([table.id, ...table.ancestors].some((id) => added.has(id))) continue;

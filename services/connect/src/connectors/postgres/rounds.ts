@@ -1,7 +1,7 @@
 import type { SourceItem } from '../../api/connector.ts';
 import type { Warning } from '../../api/warnings.ts';
 import { type Capture, isRefusal } from './capture.ts';
-import { extendPublication } from './publication.ts';
+import { extendPublication, yieldToTimescale } from './publication.ts';
 import { endRepairs } from './repair.ts';
 import type { Roster } from './roster.ts';
 import { openSnapshot, type Snapshot } from './snapshot.ts';
@@ -68,13 +68,15 @@ export class Rounds {
   async *#apply(survey: Survey): AsyncGenerator<SourceItem[], boolean> {
     if (this.#hasSlot) yield* this.#stream.read(survey.lsn);
     if (survey.publication?.catchAll === 'used') await this.#stream.useCatchAll();
+    // The backlog comes first, because it can have the first inserts of a table.
+    const warnings = [...this.#unpublished, ...(await yieldToTimescale(this.#capture, survey.publication))];
     this.#roster.reconcile(survey);
-    await this.#status.update(survey, this.#unpublished);
+    await this.#status.update(survey, warnings);
     yield* this.#store();
     const hasProgress = yield* this.#writeSnapshot();
     await endRepairs(this.#capture, this.#roster);
     yield* this.#store();
-    await this.#status.update(survey, this.#unpublished);
+    await this.#status.update(survey, warnings);
     return hasProgress;
   }
 

@@ -8,7 +8,7 @@ import type { Survey } from './survey.ts';
 import type { TableState } from './table-state.ts';
 
 /** These warnings record an event, so they cannot be derived again. */
-const recorded = /^(?:changed|early|gone|late|moved|skipped|unannounced):/;
+const recorded = /^(?:bypassed|changed|early|gone|late|moved|skipped|unannounced):/;
 
 /** Keeps the warnings in the connector's status equal to those that follow from the offsets and the catalog. */
 export class Status {
@@ -22,7 +22,7 @@ export class Status {
     this.#roster = roster;
   }
 
-  /** `further` has the warnings about tables that could not be published. */
+  /** `further` has the warnings about changes of the publications that have failed. */
   async update(survey: Survey, further: readonly Warning[]): Promise<void> {
     const capture = this.#capture;
     const { warnings } = capture;

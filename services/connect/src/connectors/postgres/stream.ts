@@ -2,16 +2,18 @@ import type pg from 'pg';
 import type { SourceItem } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { SourceFields, SourcePosition } from '../../api/record.ts';
-import type { Capture } from './capture.ts';
+import { Bypass, isUnprintable, unreadableTransaction } from './bypass.ts';
+import { type Capture, isRefusal } from './capture.ts';
 import { fullName } from './catalog.ts';
 import { quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
 import type { Origin } from './envelope.ts';
 import { GapError } from './gap.ts';
 import { commitFields, type LastCommit } from './history.ts';
-import { type Change, decodeMessage, formatLsn, type Message, type Relation, statusUpdate } from './pgoutput.ts';
+import { type Change, EncodingError, formatLsn, type Message, type Relation, statusUpdate } from './pgoutput.ts';
 import { publicationGap, publicationNames, readPublication } from './publication.ts';
 import type { Roster } from './roster.ts';
+import { selectiveDecoder } from './selection.ts';
 import { obeySignal } from './signals.ts';
 import { idleSlot } from './slot.ts';
 import { type CapturedTable, describeTable } from './table.ts';
@@ -25,6 +27,14 @@ export interface Position {
   readonly changes: number;
   /** Whether the changes were counted with those of the catch-all publication. */
   readonly hasCatchAll?: boolean;
+  /** The last of these changes, once this task has received it. */
+  readonly last?: Place;
+}
+
+/** A change in its transaction, whatever other tables are published: the rows of one log record share a table. */
+interface Place {
+  readonly lsn: number;
+  readonly row: number;
 }
 
 export interface Start {
@@ -40,14 +50,22 @@ export const partitionOf = ({ config }: Capture): SourceFields => ({ server: con
 
 /** Far below any usual `wal_sender_timeout`. The server's requests for a reply are not seen while the task waits. */
 const statusIntervalMs = 1_000;
-const featureNotSupported = '0A000';
+/** A session remembers each table that it has seen, even a dropped one, so a new session follows after this many. */
+const relationsMax = 100_000;
+
+/** The server refuses the catch-all for changes older than itself, and beside a column list. */
+const refusesCatchAll = (error: unknown): boolean =>
+  error instanceof GapError || (error as pg.DatabaseError).routine === 'pgoutput_column_list_init';
 
 /** Reads the slot in stretches, between which snapshots are written. Its session ends with the task. */
 export class ChangeStream {
   readonly #capture: Capture;
   readonly #roster: Roster;
+  readonly #bypass: Bypass;
   readonly #partition: SourceFields;
   readonly #relations = new Map<number, Relation>();
+  /** The tables that were announced for the earlier changes of the transaction. */
+  readonly #changedTables = new Set<Relation>();
   /** Null for a table that is not captured. */
   readonly #tables = new Map<number, CapturedTable | null>();
   #batches = this.#receive();
@@ -58,11 +76,16 @@ export class ChangeStream {
   #lastCommit: LastCommit;
   #transaction: Origin | undefined;
   #changes = 0;
+  #place: Place = { lsn: 0, row: 0 };
+  /** The table that the server has described for its next change. */
+  #announced: Relation | undefined;
   #isInSnapshot = false;
   #confirmedLsn = 0;
-  /** Whether the session reads the catch-all publication, and whether the next one must do without it. */
+  #sessionLsn = 0;
+  /** Whether the session reads the catch-all publication. */
   #hasCatchAll = false;
-  #avoidsCatchAll = false;
+  /** Sessions do without the catch-all before this position. It is infinite until a survey finds the catch-all. */
+  #bypassEndLsn: number | undefined;
   #sendStatus: (() => void) | undefined;
   /** The offset shows that 0.3.0 came before until the offsets of the tables do, which a crash could leave out. */
   #inherits: boolean;
@@ -70,6 +93,7 @@ export class ChangeStream {
   constructor(capture: Capture, roster: Roster, start: Start) {
     this.#capture = capture;
     this.#roster = roster;
+    this.#bypass = new Bypass(capture, roster);
     this.#partition = partitionOf(capture);
     this.#start = start;
     this.#position = start.position;
@@ -102,8 +126,9 @@ export class ChangeStream {
       for (let hasWaited = false; !hasWaited && this.#messages.length > 0 && this.#position.lsn < endLsn; ) {
         const message = this.#messages.pop() as Message;
         const previous = this.#position;
-        if (message.kind !== 'change') this.#note(message);
-        else if (++this.#changes > previous.changes) {
+        if (this.#endsBypass(message)) await this.disconnect();
+        else if (message.kind !== 'change') this.#note(message);
+        else if (this.#count(message)) {
           for (const id of message.relations) {
             if (!this.#tables.has(id)) await this.#describe(id);
             const querying = this.#follow(id, message, items);
@@ -111,7 +136,8 @@ export class ChangeStream {
             hasWaited ||= querying !== undefined;
             if (querying !== undefined) await querying;
           }
-          this.#position = { lsn: previous.lsn, changes: this.#changes, hasCatchAll: this.#hasCatchAll };
+          const hasCatchAll = this.#hasCatchAll;
+          this.#position = { lsn: previous.lsn, changes: this.#changes, hasCatchAll, last: this.#place };
         }
         if (this.#position !== previous) this.#roster.drain(items).push(this.#offset());
       }
@@ -121,29 +147,76 @@ export class ChangeStream {
 
   /** Adds the catch-all publication to a session that had to begin without it. */
   async useCatchAll(): Promise<void> {
-    if (this.#hasCatchAll || this.#position.changes > 0) return;
-    this.#avoidsCatchAll = false;
+    if (this.#hasCatchAll || this.#position.changes > 0 || Number.isFinite(this.#bypassEndLsn)) return;
+    this.#bypassEndLsn = undefined;
     await this.disconnect();
   }
 
-  /**
-   * Returns the next messages in reverse order. The server refuses the catch-all for changes older than itself, and
-   * beside a column list. It describes the tables again after any change of a publication, such as a new row filter.
-   */
+  /** Returns the next messages in reverse order. */
   async #next(): Promise<Message[]> {
+    if (this.#relations.size > relationsMax && this.#position.changes === 0) await this.disconnect();
+    let messages: Message[];
     try {
-      const messages = (await this.#batches.next()).value;
-      const mustCheck = this.#hasCatchAll && messages.some(({ kind }) => kind === 'relation');
-      if (!mustCheck || (await readPublication(this.#capture))?.catchAll === 'used') return messages.reverse();
+      messages = (await this.#batches.next()).value;
     } catch (error) {
-      const isRefused = error instanceof GapError || (error as pg.DatabaseError).code === featureNotSupported;
-      if (!this.#hasCatchAll || !isRefused) throw error;
+      await this.#recover(error as Error);
+      return [];
     }
-    this.#hasCatchAll = false;
-    this.#avoidsCatchAll = true;
-    this.#capture.isSurveyDue = true;
-    await this.disconnect();
+    // The server describes the tables again after any change of a publication, such as a new row filter.
+    if (!this.#hasCatchAll || !messages.some(({ kind }) => kind === 'relation')) return messages.reverse();
+    const publication = await readPublication(this.#capture);
+    if (publication?.catchAll === 'used') return messages.reverse();
+    await this.#leaveCatchAll(Number.POSITIVE_INFINITY);
     return [];
+  }
+
+  /** Throws unless the error may be that of an unselected table, and another session can get past it. */
+  async #recover(error: Error): Promise<void> {
+    if (this.#hasCatchAll && refusesCatchAll(error)) return this.#leaveCatchAll(Number.POSITIVE_INFINITY);
+    if (this.#transaction === undefined || this.#capture.signal.aborted) throw error;
+    const { lsn } = this.#position;
+    const failure = { lsn, changes: this.#changes, error, table: this.#announced && fullName(this.#announced) };
+    if (error instanceof EncodingError) throw unreadableTransaction(this.#capture, { ...failure, table: error.table });
+    if (this.#hasCatchAll && isRefusal(error) && this.#bypass.isLasting(failure))
+      return this.#leaveCatchAll(await this.#bypass.plan(failure, lsn));
+    if (!isUnprintable(error)) throw error;
+    // A session that begins with the transaction describes only its tables, and one of them has the row.
+    if (this.#sessionLsn === lsn) {
+      const tables = this.#announced ? [this.#announced] : [...this.#changedTables];
+      if (tables.length > 0 && tables.every(this.#capture.isSelected))
+        throw unreadableTransaction(this.#capture, failure);
+      await this.#bypass.noteSkipped(failure);
+      this.#advance(lsn + 1);
+    }
+    await this.disconnect();
+  }
+
+  async #leaveCatchAll(untilLsn: number): Promise<void> {
+    this.#hasCatchAll = false;
+    this.#bypassEndLsn = untilLsn;
+    this.#capture.isSurveyDue ||= !Number.isFinite(untilLsn);
+    await this.disconnect();
+  }
+
+  /** Stops at the end of the bypass, because the server has left out the transactions that only the catch-all has. */
+  #endsBypass(message: Message): boolean {
+    if (this.#bypassEndLsn === undefined || this.#reachedBy(message) < this.#bypassEndLsn) return false;
+    this.#advance(this.#bypassEndLsn);
+    this.#bypassEndLsn = undefined;
+    return true;
+  }
+
+  /** Counts a change, and returns whether it is after the position. */
+  #count({ lsn }: Change): boolean {
+    const { changes, hasCatchAll, last } = this.#position;
+    const row = lsn === this.#place.lsn && this.#changes > 0 ? this.#place.row + 1 : 0;
+    this.#place = { lsn, row };
+    if (this.#announced) this.#changedTables.add(this.#announced);
+    this.#announced = undefined;
+    this.#changes++;
+    if (last && hasCatchAll !== this.#hasCatchAll) return lsn > last.lsn || (lsn === last.lsn && row > last.row);
+    if (this.#changes === changes) this.#position = { ...this.#position, last: this.#place };
+    return this.#changes > changes;
   }
 
   /** Frees the server's WAL sender. The next `read` continues from the position, as after a restart. */
@@ -154,6 +227,8 @@ export class ChangeStream {
     this.#sendStatus = undefined;
     this.#transaction = undefined;
     this.#messages = [];
+    this.#relations.clear();
+    this.#tables.clear();
     this.#batches = this.#receive();
     client.connection.stream.destroy();
     await idleSlot(this.#capture);
@@ -203,21 +278,45 @@ export class ChangeStream {
     if (message.kind === 'relation') {
       this.#relations.set(message.id, message);
       this.#tables.delete(message.id);
+      // The root of a partition comes first.
+      this.#announced ??= message;
     } else if (message.kind === 'begin') {
       const { commitLsn, timeUs, xid } = message;
       this.#transaction = { timeUs, xid, snapshot: 'false', commitLsn };
       this.#lastCommit = { lsn: commitLsn, timeUs, hasCatchAll: this.#hasCatchAll };
       this.#changes = 0;
-      this.#advance(commitLsn);
-    } else if (message.kind === 'commit' || (message.kind === 'keepalive' && this.#transaction === undefined)) {
-      // Keepalives let the slot pass the log of other tables and databases.
-      this.#transaction = undefined;
-      this.#advance(message.lsn);
-    }
+      this.#announced = undefined;
+      this.#changedTables.clear();
+    } else if (message.kind === 'commit') this.#transaction = undefined;
+    this.#advance(this.#reachedBy(message));
+  }
+
+  /** Returns the position before which a message shows all transactions to be sent, or 0. */
+  #reachedBy(message: Message): number {
+    if (message.kind === 'begin') return message.commitLsn;
+    // Keepalives let the slot pass the log of other tables and databases.
+    return message.kind === 'commit' || (message.kind === 'keepalive' && !this.#transaction) ? message.lsn : 0;
   }
 
   #advance(lsn: number): void {
     if (lsn > this.#position.lsn) this.#position = { lsn, changes: 0 };
+  }
+
+  /** Decides whether a new session reads the catch-all, and returns the names of its publications. */
+  async #choosePublications(): Promise<string> {
+    const capture = this.#capture;
+    const publication = await readPublication(capture);
+    const { lsn, changes, hasCatchAll, last } = this.#position;
+    const isUsed = publication?.catchAll === 'used';
+    const { inherited } = this.#bypass;
+    if (isUsed && inherited && inherited.lsn >= lsn) this.#bypassEndLsn ??= await this.#bypass.plan(inherited, lsn);
+    if (isUsed && changes > 0 && !hasCatchAll) this.#bypassEndLsn ??= lsn + 1;
+    this.#hasCatchAll = isUsed && this.#bypassEndLsn === undefined;
+    if (hasCatchAll && !this.#hasCatchAll && last === undefined) {
+      capture.log.warn({}, 'the publications have changed, so the first events of one transaction may be repeated');
+      this.#position = { lsn, changes: 0 };
+    }
+    return publicationNames(capture, publication?.hasCompanion === true, this.#hasCatchAll);
   }
 
   async *#receive(): AsyncGenerator<Message[], never> {
@@ -241,20 +340,16 @@ export class ChangeStream {
       if (code === '55000' && routine === 'LoadPublications') hasGap = true;
       else capture.warnOnce(`PostgreSQL warns: ${message}`);
     });
+    const decodeSelected = await selectiveDecoder(capture, client);
+    const watch = this.#bypass.watch(client, () => this.#hasCatchAll && this.#client === client);
     const decode = (bytes: Buffer): Message => {
       if (hasGap) throw publicationGap(capture);
-      return decodeMessage(bytes);
+      return watch(decodeSelected(bytes));
     };
-    const publication = await readPublication(capture);
-    const { lsn, changes, hasCatchAll = false } = this.#position;
-    this.#hasCatchAll = publication?.catchAll === 'used' && !this.#avoidsCatchAll && (changes === 0 || hasCatchAll);
-    if (hasCatchAll && !this.#hasCatchAll) {
-      capture.log.warn({}, 'the publications have changed, so the first events of one transaction may be repeated');
-      this.#position = { lsn, changes: 0 };
-    }
-    const names = publicationNames(capture, publication?.hasCompanion === true, this.#hasCatchAll);
+    const names = await this.#choosePublications();
     const options = `proto_version '1', publication_names ${quoteText(names)}`;
-    const from = `${quoteName(config['slot.name'])} LOGICAL ${formatLsn(this.#position.lsn)}`;
+    this.#sessionLsn = this.#position.lsn;
+    const from = `${quoteName(config['slot.name'])} LOGICAL ${formatLsn(this.#sessionLsn)}`;
     try {
       yield* copyOut(client, `START_REPLICATION SLOT ${from} (${options})`, decode);
     } catch (error) {

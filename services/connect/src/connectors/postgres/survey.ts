@@ -1,6 +1,13 @@
 // The log contains no DDL, so the catalog is read at regular intervals.
-import type { Capture } from './capture.ts';
-import { type CatalogColumn, type CatalogTable, type Definition, readDefinitions, readTables } from './catalog.ts';
+import { type Capture, isRefusal } from './capture.ts';
+import {
+  type CatalogColumn,
+  type CatalogTable,
+  type Definition,
+  markInvalidNames,
+  readDefinitions,
+  readTables,
+} from './catalog.ts';
 import { parseLsn } from './pgoutput.ts';
 import { isBorrowed, isCaught, type Publication, queryPublication } from './publication.ts';
 
@@ -28,12 +35,25 @@ export interface Survey {
   readonly captured: readonly SurveyedTable[];
 }
 
+const invalidEncoding = /^(?:22021|22P05)$/;
+
 /** A `lockTimeoutMs` of 0 waits for locked tables. */
-export function takeSurvey(capture: Capture, lockTimeoutMs = 0): Promise<Survey> {
+export async function takeSurvey(capture: Capture, lockTimeoutMs = 0): Promise<Survey> {
+  try {
+    return await readSurvey(capture, lockTimeoutMs);
+  } catch (error) {
+    if (!isRefusal(error) || !invalidEncoding.test(error.code ?? '')) throw error;
+    capture.hasInvalidNames = true;
+    return readSurvey(capture, lockTimeoutMs);
+  }
+}
+
+function readSurvey(capture: Capture, lockTimeoutMs: number): Promise<Survey> {
   const { 'publication.name': publication, 'snapshot.mode': mode } = capture.config;
   return capture.withCatalog(async (client) => {
     await client.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL lock_timeout = ${lockTimeoutMs}`);
     try {
+      if (capture.hasInvalidNames) await markInvalidNames(client);
       const tables = await readTables(client, publication);
       const all = tables.filter(({ isLogged }) => isLogged);
       const selected = new Map(all.filter(capture.isSelected).map((table) => [table.id, table]));
