@@ -1,6 +1,7 @@
 import { SeededRandom } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { nextOccurrence } from '../../services/broker/src/schedules/core/recurrence.ts';
+import { cronCases, wrongTimes } from '../harness/schedules/cron-model.ts';
 import { Mutator } from './engine/mutator.ts';
 import { loadTarget } from './inputs.ts';
 
@@ -31,5 +32,13 @@ test.each([
     const periodMs = minutes * 60_000;
     expect(next(`*/${minutes} * * * *`), `${minutes} ${afterMs}`).toBe(afterMs - (afterMs % periodMs) + periodMs);
     expect(next(`${random.nextInt(60)} ${(23 + random.nextInt(5)) % 24} * * *`)).toBeGreaterThan(afterMs);
+  }
+});
+
+test('generated rules have the times of a cron daemon when the clocks change', () => {
+  for (const one of cronCases(0, 6)) {
+    const { cron, timeZone } = one;
+    const next = (afterMs: number) => nextOccurrence({ everyMs: 0, cron, timeZone }, afterMs, afterMs);
+    expect(wrongTimes(one, next), `${cron} in ${timeZone}`).toEqual([]);
   }
 });

@@ -1,6 +1,6 @@
 import type { LogConfig } from '../log/log-config.ts';
 import { type DeliveredRecord, deliveredRecord, refusalOf } from './core/delivered-record.ts';
-import { nextOccurrence } from './core/recurrence.ts';
+import { covers, nextOccurrence } from './core/recurrence.ts';
 import type { Entry } from './core/schedule-index.ts';
 import type { Found, Schedule } from './core/stored-records.ts';
 import { failedMs } from './expiry.ts';
@@ -31,10 +31,11 @@ export function occurrenceOf(entry: Entry, found: Found | undefined, circumstanc
   const { nowMs, config, mayWrite, previous } = circumstances;
   const { id = '', stored } = found ?? {};
   if (stored === undefined) return { entry, id, failure: 'The stored record was damaged.', rest: null };
-  const isRegular = stored.recurrence !== undefined && stored.regularMs === undefined;
+  const { recurrence, regularMs, dueMs } = stored;
+  const isRegular = recurrence !== undefined && regularMs === undefined;
   // A delivery that has waited for its topic stands for all occurrences during that wait.
   const coveredMs = previous?.ids.has(id) ? previous.sentMs : 0;
-  const isCovered = isRegular && stored.dueMs <= coveredMs;
+  const isCovered = isRegular && covers(recurrence, coveredMs, dueMs);
   let rest: Schedule | null = null;
   let failure: string | undefined;
   try {

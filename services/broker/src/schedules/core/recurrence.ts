@@ -1,20 +1,29 @@
 import type { schedules } from '@naru/rpc';
-import { Cron } from 'croner';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
+import { nextCronTime } from './cron-times.ts';
 
 const everyMsMin = 100;
 const yearMs = 365 * 86_400_000;
 const aheadMsMax = 100 * yearMs;
 const textLengthMax = 256;
+/** Longer than a failover or a restart. */
+const catchUpMs = 600_000;
 
-/** The first occurrence after `afterMs`, or undefined if there is none. An interval counts from `anchorMs`. */
+/** The first occurrence after the one at `anchorMs` that a delivery at `afterMs` does not cover, if there is one. */
 export function nextOccurrence(rule: schedules.Recurrence, anchorMs: number, afterMs: number): number | undefined {
   const { everyMs, cron, timeZone } = rule;
-  if (cron !== '') {
-    // Without a function to run, the library starts no timer and reads no clock.
-    return new Cron(cron, { timezone: timeZone || 'UTC', sloppyRanges: true }).nextRun(new Date(afterMs))?.getTime();
-  }
-  return anchorMs + (Math.floor((afterMs - anchorMs) / everyMs) + 1) * everyMs;
+  if (cron === '') return anchorMs + (Math.floor((afterMs - anchorMs) / everyMs) + 1) * everyMs;
+  const nextMs = nextCronTime(cron, timeZone, anchorMs);
+  return nextMs !== undefined && covers(rule, afterMs, nextMs) ? nextCronTime(cron, timeZone, afterMs) : nextMs;
+}
+
+/**
+ * Whether a late delivery at `sentMs` also stands for the occurrence at `dueMs`. The times of a skipped hour are only a
+ * millisecond apart, so without an allowance even a prompt delivery of the first would cover the others.
+ */
+export function covers({ cron }: schedules.Recurrence, sentMs: number, dueMs: number): boolean {
+  const isCatchingUp = cron !== '' && dueMs % 1_000 !== 0;
+  return dueMs + (isCatchingUp ? catchUpMs : 0) <= sentMs;
 }
 
 /** Equal for two declarations of the same rule. */
