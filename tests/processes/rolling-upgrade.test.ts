@@ -1,11 +1,15 @@
 import { join } from 'node:path';
 import { Client } from '@naru/client';
+import { createClientRuntime } from '@naru/runtime/node';
+import { SeededRandom } from '@naru/runtime/simulated';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { isBefore } from '../compatibility/comparison/compare.ts';
 import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
 import { type Release, releases } from '../compatibility/releases.ts';
 import type { Settings } from '../harness/node-process.ts';
 import { freePortOffset } from '../harness/ports.ts';
+import { checkSchedules } from '../harness/schedules/checker.ts';
+import { remindersTopic, ScheduleWorkload } from '../harness/schedules/workload.ts';
 import { RollingNodes } from './rolling-nodes.ts';
 import { expectedQueue, resumeQueue, writeQueue } from './stored-queue.ts';
 
@@ -66,6 +70,18 @@ async function startQueue(client: Client): Promise<(jobs: readonly string[]) => 
   };
 }
 
+/** Keeps scheduling, replacing and cancelling records. The returned function verifies their deliveries. */
+async function startSchedules(client: Client): Promise<() => Promise<void>> {
+  await client.admin().createTopics([remindersTopic]).orThrow();
+  const workload = new ScheduleWorkload(client, createClientRuntime());
+  expect(await workload.schedule('throughout', { everyMs: 1_000 })).toBe(true);
+  workload.start(new SeededRandom('upgrade'), 1);
+  return async () => {
+    await workload.finish();
+    expect(checkSchedules(workload.calls, await workload.read())).toEqual([]);
+  };
+}
+
 test.skipIf(!hasReleases).each(upgraded)(
   'a cluster of release $version is upgraded under load, and one node is downgraded again',
   async (release) => {
@@ -83,6 +99,7 @@ test.skipIf(!hasReleases).each(upgraded)(
       .orThrow();
     const producer = client.producer();
     const expectJobs = isBefore(release.version, '0.4.0') ? undefined : await startQueue(client);
+    const expectSchedules = isBefore(release.version, '0.6.0') ? undefined : await startSchedules(client);
     const acknowledged: string[] = [];
     let isWriting = true;
     const writing = (async () => {
@@ -118,6 +135,7 @@ test.skipIf(!hasReleases).each(upgraded)(
     for await (const { value } of consumer) if (read.push(`${value}`) === acknowledged.length) break;
     expect(read.toSorted()).toEqual(acknowledged.toSorted());
     await expectJobs?.(acknowledged);
+    await expectSchedules?.();
   },
   400_000,
 );
