@@ -21,7 +21,7 @@ type State = Readonly<Record<string, unknown>>;
 
 const caseOf = (call: string): Case => cases[call as keyof typeof cases];
 
-/** Each value of each option of a call, by a label such as `timeoutMs=0`. */
+/** Each value of each option of a call, by a label such as `validateOnly=true`. */
 export function choicesOf(call: string): ReadonlyMap<string, Choice> {
   const { fields = {}, options } = caseOf(call);
   const entriesOf = (part: keyof Choice, table: Values<string>): [string, Choice][] =>
@@ -53,14 +53,17 @@ export function callsOf(client: object, prefix = ''): ReadonlyMap<string, Call> 
 const incidental =
   /^(\w+At|\w*[tT]imestamp|(time|age|started|ended|remaining)Ms|(topic|cluster|member|backup|host|producer)Id|cursor|batches)$/;
 
-function plain(value: unknown): unknown {
+function plain(value: unknown, omitted: readonly string[] = []): unknown {
   function replace(this: State, key: string): unknown {
     const field = this[key];
-    if (incidental.test(key)) return undefined;
+    if (incidental.test(key) || omitted.includes(key)) return undefined;
+    // The epochs of a description with an error have no meaning.
+    if (this.error !== undefined && key.endsWith('Epoch')) return undefined;
     if (field instanceof Error) return field.name === 'ApiError' ? `ApiError ${Object(field).code}` : field.name;
     if (field instanceof Uint8Array) return Buffer.from(field).toString('hex');
     if (field instanceof Map) return Object.fromEntries(field);
     // Every release adds settings, so only the overrides are compared.
+    if (key === 'synonyms') return undefined;
     if (key === 'entries') return (field as { source: string }[]).filter(({ source }) => /topic/i.test(source));
     if (typeof field === 'string') return field.replace(/^[\w-]{22}$|^\d{10}-\d{13}-.*/, 'ID');
     return typeof field === 'bigint' ? `${field}n` : (field ?? null);
@@ -77,7 +80,7 @@ async function stateOf({ admin }: World, scene: Case['scene']): Promise<State> {
 }
 
 async function makeCall(world: World, { protocol, call, choices }: Input): Promise<unknown> {
-  const { args, always } = caseOf(call);
+  const { args, always, omitted } = caseOf(call);
   const all = choicesOf(call);
   const chosen = (part: keyof Choice): object => Object.assign({}, ...choices.map((label) => all.get(label)![part]));
   const withFields = (value: unknown): unknown => {
@@ -90,7 +93,7 @@ async function makeCall(world: World, { protocol, call, choices }: Input): Promi
   const result = await method(...given, { ...always, ...chosen('options') }).catch((error: unknown) => error);
   // A request can take effect after its call has ended.
   await world.pause(2_000);
-  return plain(result);
+  return plain(result, omitted);
 }
 
 /** Makes each call that the release has in an unchanged scene. Each observation is an `Observed` as JSON. */

@@ -35,6 +35,8 @@ export interface Case<Args = readonly unknown[]> {
   readonly options?: Values<string>;
   /** The options without which its other options are invalid. */
   readonly always?: object;
+  /** Fields of the result that grow from one release to the next. */
+  readonly omitted?: readonly string[];
 }
 
 type CaseOf<Call extends Method> =
@@ -54,7 +56,8 @@ const callback = [(): void => {}] as const;
 
 /** `comment` stands for the fields of an application's own. */
 export const commonOptions: Values<keyof AdminCallOptions | 'comment'> = {
-  timeoutMs: [20_000, 0, '5000'],
+  // With 0, the outcome would depend on a race between the timer and the response.
+  timeoutMs: [20_000, -1, '5000'],
   validateOnly: flag,
   signal: [new AbortController().signal, AbortSignal.abort()],
   comment: ['nightly'],
@@ -132,9 +135,14 @@ export const cases: Cases = {
 
   describeCluster: { scene: 'stoppedBroker', args: [], options: { includeFencedBrokers: flag } },
   unregisterBroker: { scene: 'stoppedBroker', args: [2] },
-  describeMetadataQuorum: { scene: 'topics', args: [] },
+  describeMetadataQuorum: { scene: 'topics', args: [], omitted: ['highWatermark', 'logEndOffset'] },
   describeApiVersions: { scene: 'topics', args: [1] },
-  describeFeatures: { scene: 'topics', args: [], options: { brokerId: [1] } },
+  describeFeatures: {
+    scene: 'topics',
+    args: [],
+    omitted: ['minLevel', 'maxLevel', 'finalizedLevel'],
+    options: { brokerId: [1] },
+  },
   updateFeatures: {
     scene: 'topics',
     args: [[{ feature: 'group.version', level: 1 }]],
