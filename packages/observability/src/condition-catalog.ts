@@ -106,7 +106,7 @@ const catalog = {
     over: 'the memory has room again',
     why: '60 % of the heap is in use or reserved for a failover. From 75 %, new state is refused.',
     remedy:
-      'Make the named client reuse its producers, groups and ids, delete unused state, or enlarge the heap. See docs/operations/memory.md.',
+      'Delete unused state of the named kind, or enlarge the heap. If one client has created most of it, correct that client. See docs/operations/memory.md.',
     alerts: ['NaruMemoryFillsUp'],
   },
   'memory-full': {
@@ -114,8 +114,9 @@ const catalog = {
     severity: 'warning',
     failsClients: true,
     over: 'new state is accepted again',
-    why: 'New producers, groups, transactional ids and partitions are refused, first those of the clients that hold the most.',
-    remedy: 'Stop the named client and delete its state, or enlarge the heap. See docs/operations/memory.md.',
+    why: 'A full broker refuses the new producers, groups, transactional ids and partitions of large clients. A full coordinator stops only new metadata.',
+    remedy:
+      'Delete unused state of the named kind, or enlarge the heap. If one client has created most of it, stop that client first. See docs/operations/memory.md.',
     alerts: ['NaruMemoryFull'],
   },
   'disk-low': {

@@ -72,15 +72,25 @@ test('new groups are refused while existing ones continue, also after a failover
   cluster.crashBroker(id);
   await commit('shipping');
   await cluster.sim.runFor(1_000);
-  // The next coordinator does not know the client yet.
+  // The next coordinator does not know the client yet, and gives it a sixth of the remaining 300 kB.
   const total = count + (await fill((i) => newGroup(count + i)));
-  expect([total < count + 5, await newGroup(0)]).toEqual([true, 'NONE']);
+  expect((total - count) * 6_000).toBeLessThan(300_000 / 6 + 6_000);
+  expect(await newGroup(0)).toBe('NONE');
   const groups = ['billing', 'shipping', ...Array.from({ length: total }, (_, i) => idOf(i))];
   await run(admin.deleteGroups(groups).orThrow());
   await cluster.sim.runFor(15_000);
   const shards = cluster.brokers.flatMap((broker) => broker.groups.shards);
   expect([conditions(), shards.map(({ committed }) => committed.footprint.groupsBytes)]).toEqual([[], [0]]);
   expect(await newGroup(count)).toBe('NONE');
+});
+
+test('an application is served after the failover of a full coordinator of groups', async () => {
+  const { cluster, commit, transact, newGroup, fill } = await start();
+  await fill(newGroup);
+  cluster.crashBroker(await cluster.untilLed('__consumer_offsets', 0));
+  await cluster.sim.runFor(20_000);
+  for (let i = 0; i < 12; i++) await commit(`shipping-${i}`);
+  await transact();
 });
 
 test('brokers keep room for the state of each other, and accept ids again when others have expired', async () => {

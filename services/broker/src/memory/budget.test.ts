@@ -1,5 +1,7 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MemoryBudget } from './budget.ts';
+import { type StateKind, stateKinds } from './sizes.ts';
 
 const mebibyte = 1_048_576;
 const application = { principal: 'User:a', clientId: 'producer-1', host: '10.0.0.1' };
@@ -63,7 +65,8 @@ test('memory that no estimate covers is counted until it is collected', () => {
 test('another node that is full stops only the large owners, and is named', () => {
   const { budget, create } = setUp();
   create({ clientId: 'large' }, 'orders', 10 * mebibyte);
-  budget.neighbours = { failoverBytes: 0, fullest: { name: 'broker 2', share: 1 } };
+  const full = { name: 'broker 2', share: 1, limitBytes: 100 * mebibyte, roomBytes: 0, mayHold: () => true };
+  budget.neighbours = { failoverBytes: 0, brokers: [full] };
   expect([create({ clientId: 'large' }), create()]).toEqual([expect.stringContaining('broker 2'), undefined]);
 });
 
@@ -87,4 +90,75 @@ test('the warning lasts while the use varies around its threshold', () => {
     return budget.isFilling;
   };
   expect([58, 61, 58, 54, 58].map(warnsAt)).toEqual([false, true, true, false, false]);
+});
+
+const kinds = Object.keys(stateKinds) as StateKind[];
+const metadataKinds: StateKind[] = ['partitions', 'settings'];
+const usageKinds = kinds.filter((kind) => !metadataKinds.includes(kind));
+
+/** A broker that has just started, and knows no owner of its state. Sizes are shares of the budget. */
+function restart(state: Partial<Record<StateKind, number>>, limitBytes = 128 * mebibyte) {
+  const budget = new MemoryBudget(limitBytes, { monotonicMs: () => 0 });
+  for (const kind of kinds) budget.count(kind, () => (state[kind] ?? 0) * limitBytes);
+  budget.update();
+  const admits = (clientId: string, kind: StateKind, share: number): boolean => {
+    if (budget.admit({ ...application, clientId }, { resource: '', bytes: { [kind]: share * limitBytes } }))
+      return false;
+    state[kind] = (state[kind] ?? 0) + share;
+    return true;
+  };
+  return { budget, admits };
+}
+
+test('an application with 2 % of the budget is served before and after a restart, whatever has filled the broker', () => {
+  const needs = fc.array(fc.constantFrom(...usageKinds), { minLength: 1 });
+  fc.assert(
+    fc.property(fc.constantFrom(...kinds), needs, fc.integer({ min: 64, max: 8_192 }), (filler, needed, heapMiB) => {
+      const state = {};
+      const start = () => restart(state, heapMiB * mebibyte).admits;
+      const admits = start();
+      while (admits(metadataKinds.includes(filler) ? 'shop' : 'greedy', filler, 0.001));
+      for (const kind of needed) expect(admits('shop', kind, 0.02 / needed.length)).toBe(true);
+      const admitsLater = start();
+      for (const kind of needed) expect(admitsLater('shop', kind, 0.02 / needed.length)).toBe(true);
+    }),
+  );
+});
+
+test.each([0, 0.05, 0.3])('a client that grows through five restarts leaves room for a failover of %d', (failover) => {
+  const state = {};
+  for (let starts = 0, i = 0; starts <= 5; starts++) {
+    const { budget, admits } = restart(state);
+    budget.neighbours = { failoverBytes: failover * budget.limitBytes, brokers: [] };
+    while (admits(`greedy-${i++}`, 'groups', 0.0001));
+    expect(budget.measure() + failover).toBeLessThan(0.9);
+    expect(admits('shop', 'members', 0.0003)).toBe(true);
+  }
+});
+
+test('a client that takes a new name after each refusal leaves room for a small one', () => {
+  const { budget, admits } = restart({ groups: 0.75 });
+  for (let i = 0; i < 40; i++) while (admits(letters(i), 'groups', 0.0001));
+  expect(budget.measure()).toBeLessThan(0.885);
+  expect(admits('shop', 'members', 0.0002)).toBe(true);
+});
+
+test('the partitions of any number of clients leave room to use them', () => {
+  const state = {};
+  const { admits } = restart(state);
+  for (let i = 0; i < 250; i++) while (admits(letters(i), 'partitions', 0.0002));
+  expect(restart(state).admits('shop', 'producers', 0.008)).toBe(true);
+});
+
+test('a full coordinator stops only metadata, also beside a client with much other state', () => {
+  const { budget, admits } = restart({ settings: 0.14 }, 1_024 * mebibyte);
+  budget.neighbours = { failoverBytes: 0, brokers: [], fullCoordinator: 'the coordinator' };
+  expect(usageKinds.filter((kind) => !admits('shop', kind, 0.1))).toEqual([]);
+  expect(metadataKinds.filter((kind) => admits('script', kind, 0.01))).toEqual([]);
+});
+
+test('the only client since a restart is not named as the cause of earlier state', () => {
+  const { budget, admits } = restart({ groups: 0.75 });
+  admits('shop', 'groups', 0.01);
+  expect(budget.describe()).toContain('before the last start, and in small part by client id "shop"');
 });

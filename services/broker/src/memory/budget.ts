@@ -1,26 +1,33 @@
 import { type Clock, type Heap, heapShares } from '@naru/runtime';
-import { type Client, Owners } from './owners.ts';
-import { type StateKind, stateKinds } from './sizes.ts';
+import { largeBytes, minimumBytes, type Pressure, refusedBytes, usageShare } from './allowance.ts';
+import { type Client, type Owner, Owners } from './owners.ts';
+import { isMetadata, type StateKind, stateKinds } from './sizes.ts';
 
 /** The state that a request would create. */
 export interface Growth {
   /** The topic, group or transactional id. */
   readonly resource: string;
   readonly bytes: Partial<Record<StateKind, number>>;
+  /** Only the replicas of this partition can come to hold the state. Without it, any broker can. */
+  readonly partition?: { readonly topic: string; readonly index: number };
+}
+
+export interface Neighbour extends Pressure {
+  readonly name: string;
+  mayHold(growth: Growth): boolean;
 }
 
 /** What the other nodes of the cluster mean for this budget. */
 export interface Neighbours {
   /** The most state that this broker would take over if one other broker failed. */
   readonly failoverBytes: number;
-  /** The fullest other node. What clients create here may be replicated to it, or move to it. */
-  readonly fullest: { readonly name: string; readonly share: number } | undefined;
+  /** The other brokers that are filling. What clients create here may be replicated to them, or move to them. */
+  readonly brokers: readonly Neighbour[];
+  /** The name of a coordinator that has no room for more metadata. */
+  readonly fullCoordinator?: string | undefined;
 }
 
-/** Within this share above `tight`, refusals spread from the largest owner to all but the small ones. */
-const spreadShare = 0.05;
-/** An owner is small while it holds less of a kind than this part of the remaining room, and than this size. */
-const small = { roomShare: 1 / 64, bytesMax: 2 * 1_048_576 };
+const thisBroker = 'this broker';
 /** A failover may use this share above `tight`, so only the rest of its state needs a reserve. */
 const failoverShare = 0.1;
 /** The measured heap varies by less than this share, so a warning does not end and begin with each collection. */
@@ -35,7 +42,7 @@ const kinds = Object.keys(stateKinds) as StateKind[];
 export class MemoryBudget {
   readonly limitBytes: number;
   readonly owners = new Owners();
-  neighbours: Neighbours = { failoverBytes: 0, fullest: undefined };
+  neighbours: Neighbours = { failoverBytes: 0, brokers: [] };
   refusalsCount = 0;
   isFilling = false;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -52,9 +59,12 @@ export class MemoryBudget {
     this.limitBytes = limitBytes;
     this.#clock = clock;
     this.#heap = heap;
-    heap?.onCollected(() => {
-      this.#otherBytes = Math.max(0, heap.liveBytes - this.#stateBytes);
-    });
+    heap?.onCollected(() => this.reconcile());
+  }
+
+  /** Charges the part of the last measurement that the estimates do not explain as `other`. */
+  reconcile(): void {
+    this.#otherBytes = Math.max(0, (this.#heap?.liveBytes ?? 0) - this.#stateBytes);
   }
 
   /** `bytes` is called several times a second, and must not walk the collection. */
@@ -85,6 +95,15 @@ export class MemoryBudget {
     return Math.max(0, this.neighbours.failoverBytes - failoverShare * this.limitBytes);
   }
 
+  get #freeBytes(): number {
+    return heapShares.full * this.limitBytes - this.#usedBytes;
+  }
+
+  /** What would remain free after a failover. */
+  get roomBytes(): number {
+    return this.#freeBytes - this.neighbours.failoverBytes;
+  }
+
   /** The use hovers around its limit while a client keeps asking, and an alert must not end with each dip. */
   get isFull(): boolean {
     return this.share >= heapShares.filling && this.#clock.monotonicMs() - this.#tightMs < fullMsMin;
@@ -104,40 +123,63 @@ export class MemoryBudget {
   }
 
   /** Charges the client, or returns the reason why the state must not be created now. */
-  admit(client: Client, { resource, bytes }: Growth): string | undefined {
+  admit(client: Client, growth: Growth): string | undefined {
+    const { resource, bytes } = growth;
     const grown = kinds.filter((kind) => (bytes[kind] ?? 0) > 0);
     if (grown.length === 0) return undefined;
     const addedBytes = grown.reduce((sum, kind) => sum + (bytes[kind] as number), 0);
     const owner = this.owners.find(client, this.#clock.monotonicMs(), resource);
-    const ownShare = this.share + addedBytes / this.limitBytes;
-    const { fullest } = this.neighbours;
-    const excess = Math.max(ownShare, fullest?.share ?? 0) - heapShares.tight;
-    const largeBytes = (this.owners.largestBytes / 2) * (1 - excess / spreadShare);
-    if (excess >= 0 && owner.bytes + addedBytes >= largeBytes) {
-      const roomBytes = heapShares.full * this.limitBytes - this.#usedBytes;
-      const smallBytes = Math.min(small.roomShare * roomBytes, small.bytesMax);
-      const kind = grown.find((each) => (owner.held[each] ?? 0) + (bytes[each] as number) > smallBytes);
-      if (kind !== undefined) return this.#refuse(kind, ownShare < heapShares.tight ? fullest?.name : undefined);
+    if (bytes.partitions && this.#freeBytes - addedBytes < usageShare * this.limitBytes)
+      return this.#refuse('partitions', thisBroker);
+    const bytesMin = minimumBytes(this.#freeBytes);
+    const kind = grown.find((each) => (owner.held[each] ?? 0) + (bytes[each] as number) > bytesMin);
+    if (kind !== undefined) {
+      const node = this.#nodeWithoutRoom(owner, growth, addedBytes, isMetadata(kind));
+      if (node !== undefined) return this.#refuse(kind, node);
     }
     for (const kind of grown) this.owners.charge(owner, kind, bytes[kind] as number);
     this.#usedBytes += addedBytes;
     return undefined;
   }
 
-  #refuse(kind: StateKind, otherNode: string | undefined): string {
-    if (otherNode === undefined) this.#tightMs = this.#clock.monotonicMs();
+  /** Names a node that would hold the state, and for which its owner is too large. */
+  #nodeWithoutRoom(owner: Owner, growth: Growth, addedBytes: number, addsMetadata: boolean): string | undefined {
+    const { limitBytes, owners, neighbours } = this;
+    // An application that has created its own topics must still be able to use them.
+    const heldBytes = addedBytes + (addsMetadata ? owner.metadataBytes : owner.bytes - owner.metadataBytes);
+    const refuses = (node: Pressure): boolean =>
+      heldBytes > largeBytes(node, addsMetadata) &&
+      owner.bytes + addedBytes >= refusedBytes(node.share, owners.largestBytes);
+    if (refuses({ share: this.share + addedBytes / limitBytes, limitBytes, roomBytes: this.roomBytes - addedBytes }))
+      return thisBroker;
+    const broker = neighbours.brokers.find((each) => refuses(each) && each.mayHold(growth));
+    if (broker !== undefined || !addsMetadata) return broker?.name;
+    return heldBytes >= refusedBytes(heapShares.tight, owners.largestMetadataBytes)
+      ? neighbours.fullCoordinator
+      : undefined;
+  }
+
+  #refuse(kind: StateKind, node: string): string {
+    if (node === thisBroker) this.#tightMs = this.#clock.monotonicMs();
     this.refusalsCount++;
-    const cause = `The memory of ${otherNode ?? 'this broker'} has no room for more ${stateKinds[kind]} of this client.`;
-    return `${cause} Reuse or delete the existing ones, or retry when they have expired. 'naru doctor' shows what fills it.`;
+    const cause = `The memory of ${node} has no room for more ${stateKinds[kind]} of this client.`;
+    return `${cause} 'naru doctor' shows what fills it. Retry when that state is deleted or has expired, or the heap is larger.`;
+  }
+
+  /** A client that is known for little of a kind may be a bystander, and must not appear to be the cause. */
+  #originOf(kind: StateKind): string {
+    const [major, minor] = [10, 1_000].map((part) => this.owners.describeLargest(kind, this.bytesOf(kind) / part));
+    if (major !== undefined) return `above all by ${minor}`;
+    const unknown = 'through other brokers or before the last start';
+    return minor === undefined ? unknown : `by many clients, ${unknown}, and in small part by ${minor}`;
   }
 
   /** Names the largest kind of state and its owner, for an operator. */
   describe(): string {
     const [kind = 'producers'] = kinds.toSorted((a, b) => this.bytesOf(b) - this.bytesOf(a));
     const { reservedBytes } = this;
-    const owner = this.owners.describeLargest(kind, this.bytesOf(kind) / 1_000);
     const reserved = reservedBytes > 0 ? `, and ${mebibytes(reservedBytes)} are reserved for a failover` : '';
-    const origin = owner === undefined ? 'through other brokers or before the last start' : `above all by ${owner}`;
+    const origin = this.#originOf(kind);
     const use = `${mebibytes(this.#usedBytes)} of ${mebibytes(this.limitBytes)} are in use${reserved}`;
     return `${use}; the largest state is ${stateKinds[kind]} with ${mebibytes(this.bytesOf(kind))}, created ${origin}`;
   }

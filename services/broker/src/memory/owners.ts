@@ -1,4 +1,4 @@
-import type { StateKind } from './sizes.ts';
+import { isMetadata, type StateKind } from './sizes.ts';
 
 export interface Client {
   readonly principal: string;
@@ -19,6 +19,8 @@ export class Owner {
   children: Map<string, Owner> | undefined;
   /** The sum of `held`, which does not include the children. */
   bytes = 0;
+  /** The part of `bytes` that is metadata. */
+  metadataBytes = 0;
   seenMs = 0;
 }
 
@@ -32,6 +34,7 @@ export class Owner {
 export class Owners {
   /** What the largest owner holds. */
   largestBytes = 0;
+  largestMetadataBytes = 0;
   readonly #root = new Owner();
   readonly #all = new Set([this.#root]);
   readonly #charged: Partial<Record<StateKind, number>> = {};
@@ -64,8 +67,10 @@ export class Owners {
   charge(owner: Owner, kind: StateKind, bytes: number): void {
     owner.held[kind] = (owner.held[kind] ?? 0) + bytes;
     owner.bytes += bytes;
+    if (isMetadata(kind)) owner.metadataBytes += bytes;
     this.#charged[kind] = (this.#charged[kind] ?? 0) + bytes;
     this.largestBytes = Math.max(this.largestBytes, owner.bytes);
+    this.largestMetadataBytes = Math.max(this.largestMetadataBytes, owner.metadataBytes);
   }
 
   /** Lowers the charges of a kind if they clearly exceed the state that exists. */
@@ -73,6 +78,7 @@ export class Owners {
     const charged = this.#charged[kind] ?? 0;
     if (charged <= 1.1 * existingBytes + 1) return;
     this.largestBytes = 0;
+    this.largestMetadataBytes = 0;
     for (const owner of this.#all) this.charge(owner, kind, (owner.held[kind] ?? 0) * (existingBytes / charged - 1));
   }
 

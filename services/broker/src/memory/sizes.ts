@@ -11,6 +11,11 @@ export const stateKinds = {
 
 export type StateKind = keyof typeof stateKinds;
 
+/** The coordinators hold these kinds too. */
+export function isMetadata(kind: StateKind): boolean {
+  return kind === 'partitions' || kind === 'settings';
+}
+
 /** The heap that each item occupies, without the names and texts that clients choose. */
 export const itemBytes = {
   /** In one replica. */

@@ -19,6 +19,7 @@ export interface CountedParts {
 
 /** Charges the collections of a broker to its budget of memory. `LogMemory` counts producers and segments. */
 export class MemoryCensus {
+  readonly #budget: MemoryBudget;
   readonly #parts: CountedParts;
   #counted = emptyImage;
   #topicsBytes = 0;
@@ -26,6 +27,7 @@ export class MemoryCensus {
 
   constructor(budget: MemoryBudget, parts: CountedParts) {
     const { groups, transactions, shares, schedules } = parts;
+    this.#budget = budget;
     this.#parts = parts;
     budget.count('transactional-ids', () => sum(transactions.allShards, (shard) => shard.transactions.bytes));
     budget.count('groups', () => sum(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
@@ -42,16 +44,21 @@ export class MemoryCensus {
   /** Counts the topics and ACLs that have changed. */
   *countMetadata(): Steps {
     const [before, after] = [this.#counted, this.#parts.image()];
-    this.#counted = after;
+    let [topicsBytes, aclsBytes] = [0, 0];
     for (const name of SharedMap.differences(before.topics, after.topics)) {
-      this.#topicsBytes += this.#bytesOfTopic(after.topics.get(name)) - this.#bytesOfTopic(before.topics.get(name));
+      topicsBytes += this.#bytesOfTopic(after.topics.get(name)) - this.#bytesOfTopic(before.topics.get(name));
       yield;
     }
     for (const key of SharedMap.differences(before.acls, after.acls)) {
       // The index of the authorizer is about as large as the metadata.
-      this.#aclsBytes += 2 * (bytesOf(after.acls.get(key)) - bytesOf(before.acls.get(key)));
+      aclsBytes += 2 * (bytesOf(after.acls.get(key)) - bytesOf(before.acls.get(key)));
       yield;
     }
+    this.#counted = after;
+    this.#topicsBytes += topicsBytes;
+    this.#aclsBytes += aclsBytes;
+    // A broker opens its logs before it has the metadata, so the measurement has already charged them as `other`.
+    if (before === emptyImage) this.#budget.reconcile();
   }
 
   #bytesOfTopic(topic: TopicImage | undefined): number {

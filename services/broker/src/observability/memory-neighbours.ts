@@ -1,6 +1,6 @@
 import { peerMethods, type replication } from '@naru/rpc';
 import { type Clock, heapShares } from '@naru/runtime';
-import type { MemoryBudget, Neighbours } from '../memory/budget.ts';
+import type { MemoryBudget, Neighbour, Neighbours } from '../memory/budget.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
 import type { CoordinatorSurvey } from './conditions/coordinator-survey.ts';
@@ -12,6 +12,8 @@ const renewalMs = 5_000;
 const notableShare = 0.005;
 /** The coordinators are asked about their memory whenever the metadata has grown by this much. */
 const surveyBytes = 1_048_576;
+/** Release 0.6.0 does not report its budget. It is taken to be this broker's, up to the smallest deployed heap. */
+const assumedBytesMax = 400 * 1_048_576;
 
 export interface MemoryNeighboursOptions {
   readonly brokerId: number;
@@ -33,7 +35,7 @@ const noReport: Report = { share: 0, failoverBytes: 0, atMs: 0 };
 /** Exchanges the state of the budget with the other nodes. The brokers of a young cluster send nothing. */
 export class MemoryNeighbours {
   readonly #options: MemoryNeighboursOptions;
-  readonly #received = new Map<number, Report>();
+  readonly #received = new Map<number, Report & Neighbour>();
   readonly #sent = new Map<number, Report>();
   #survey: { metadataBytes: number; atMs: number; full?: string | undefined } = { metadataBytes: 0, atMs: 0 };
 
@@ -42,15 +44,21 @@ export class MemoryNeighbours {
   }
 
   /** Serves `ReportMemory`. */
-  receive({
-    brokerId,
-    usedPermille,
-    failoverBytes,
-  }: replication.ReportMemoryRequest): replication.ReportMemoryResponse {
+  receive(report: replication.ReportMemoryRequest): replication.ReportMemoryResponse {
+    const { budget, clock, image } = this.#options;
+    const { brokerId, failoverBytes } = report;
+    const share = report.usedPermille / 1_000;
+    const limitBytes = report.limitBytes || Math.min(budget.limitBytes, assumedBytesMax);
     this.#received.set(brokerId, {
-      share: usedPermille / 1_000,
+      name: `broker ${brokerId}`,
+      share,
+      limitBytes,
+      roomBytes: report.limitBytes > 0 ? report.roomBytes : (heapShares.full - share) * limitBytes,
       failoverBytes,
-      atMs: this.#options.clock.monotonicMs(),
+      atMs: clock.monotonicMs(),
+      mayHold: ({ partition }) =>
+        (partition && image().topics.get(partition.topic)?.partitions[partition.index]?.replicas.includes(brokerId)) ??
+        true,
     });
     return {};
   }
@@ -58,18 +66,14 @@ export class MemoryNeighbours {
   get current(): Neighbours {
     const { clock, image } = this.#options;
     const { full } = this.#survey;
-    let fullest: Neighbours['fullest'] =
-      full === undefined ? undefined : { name: `the coordinator at ${full}`, share: heapShares.tight };
-    let mostBytes = 0;
-    for (const [id, { share, failoverBytes, atMs }] of this.#received) {
-      if (clock.monotonicMs() - atMs > validMs || !image().brokers.has(id)) {
-        this.#received.delete(id);
-        continue;
-      }
-      mostBytes = Math.max(mostBytes, failoverBytes);
-      if (share > (fullest?.share ?? 0)) fullest = { name: `broker ${id}`, share };
-    }
-    return { failoverBytes: mostBytes, fullest };
+    for (const [id, { atMs }] of this.#received)
+      if (clock.monotonicMs() - atMs > validMs || !image().brokers.has(id)) this.#received.delete(id);
+    const reports = [...this.#received.values()];
+    return {
+      failoverBytes: Math.max(0, ...reports.map(({ failoverBytes }) => failoverBytes)),
+      brokers: reports.filter(({ share }) => share > 0),
+      fullCoordinator: full && `the coordinator at ${full}`,
+    };
   }
 
   send(bySuccessor: ReadonlyMap<number, number>): void {
@@ -84,7 +88,8 @@ export class MemoryNeighbours {
       const last = this.#sent.get(id) ?? noReport;
       if (id === brokerId || !(differsFrom(last) || (differsFrom(noReport) && atMs - last.atMs >= renewalMs))) continue;
       this.#sent.set(id, { share, failoverBytes, atMs });
-      const report = { brokerId, usedPermille: Math.ceil(1_000 * share), failoverBytes };
+      const sizes = { limitBytes: Math.floor(budget.limitBytes), roomBytes: Math.max(0, Math.floor(budget.roomBytes)) };
+      const report = { brokerId, usedPermille: Math.ceil(1_000 * share), failoverBytes, ...sizes };
       // The next renewal replaces a report that was lost.
       peers.call(id, peerMethods.reportMemory, report, renewalMs).catch(() => {});
     }

@@ -149,7 +149,7 @@ export class Alteration {
     const bytes = {
       'scheduled-records': added + (receipts.has(this.#request.sender) ? 0 : receiptBytes(changes.length)),
     };
-    const reason = memory.admit(this.#owner, { resource: topic, bytes });
+    const reason = memory.admit(this.#owner, { resource: topic, partition: this.#shard.partition, bytes });
     if (reason === undefined) return changes;
     for (const change of changes) if (!change.isFound) change.refusal = refuse('THROTTLING_QUOTA_EXCEEDED', reason);
     return changes.filter(({ refusal }) => refusal === undefined);

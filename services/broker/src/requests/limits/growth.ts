@@ -39,7 +39,8 @@ export const admitOffsets: Admission<groups.OffsetCommitRequest> = (deps, { grou
     // The metadata of Kafka Streams, for example, changes its length slightly.
     if (added >= itemBytes.offset) bytes += added;
   }
-  return whileLoading(deps.memory.admit(caller, { resource: groupId, bytes: { groups: bytes } }));
+  const { partition } = found.shard;
+  return whileLoading(deps.memory.admit(caller, { resource: groupId, partition, bytes: { groups: bytes } }));
 };
 
 export const admitShareOffsets: Admission<{ readonly groupId: string; readonly offsets: readonly unknown[] }> = (

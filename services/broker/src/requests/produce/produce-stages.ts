@@ -152,7 +152,7 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
   #admitProducer(partition: Partition): boolean {
     const producerId = readInt64(this.records, batchLayout.producerId);
     if (producerId < 0 || partition.log.producers.knows(producerId)) return true;
-    const growth = { resource: partition.topic, bytes: { producers: itemBytes.producer } };
+    const growth = { resource: partition.topic, partition, bytes: { producers: itemBytes.producer } };
     const reason = this.#services.memory.admit(this.#context.caller, growth);
     // All producers retry after this error, and know that nothing was appended.
     if (reason)

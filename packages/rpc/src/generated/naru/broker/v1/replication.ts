@@ -75,6 +75,10 @@ export interface ReportMemoryRequest {
   usedPermille: number;
   /** The groups and transactional ids that the receiver would take over if the sender failed. */
   failoverBytes: number;
+  /** The sender's budget. Release 0.6.0 sends neither this field nor the next. */
+  limitBytes: number;
+  /** What the sender could still admit after a failover. */
+  roomBytes: number;
 }
 
 export interface ReportMemoryResponse {
@@ -428,7 +432,7 @@ export const RelayResponse: MessageFns<RelayResponse> = {
 };
 
 function createBaseReportMemoryRequest(): ReportMemoryRequest {
-  return { brokerId: 0, usedPermille: 0, failoverBytes: 0 };
+  return { brokerId: 0, usedPermille: 0, failoverBytes: 0, limitBytes: 0, roomBytes: 0 };
 }
 
 export const ReportMemoryRequest: MessageFns<ReportMemoryRequest> = {
@@ -441,6 +445,12 @@ export const ReportMemoryRequest: MessageFns<ReportMemoryRequest> = {
     }
     if (message.failoverBytes !== 0) {
       writer.uint32(24).int64(message.failoverBytes);
+    }
+    if (message.limitBytes !== 0) {
+      writer.uint32(32).int64(message.limitBytes);
+    }
+    if (message.roomBytes !== 0) {
+      writer.uint32(40).int64(message.roomBytes);
     }
     return writer;
   },
@@ -480,6 +490,22 @@ export const ReportMemoryRequest: MessageFns<ReportMemoryRequest> = {
             }
 
             message.failoverBytes = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.limitBytes = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.roomBytes = longToNumber(reader.int64());
             continue;
           }
         }

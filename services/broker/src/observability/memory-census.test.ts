@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { MemoryBudget } from '../memory/budget.ts';
+import { emptyImage, type TopicImage } from '../metadata/metadata-image.ts';
+import { type CountedParts, MemoryCensus } from './memory-census.ts';
+
+test('logs that were measured before the metadata arrived are never counted twice', () => {
+  const heap = { limitBytes: 1e8, liveBytes: 6e7, onCollected: () => {}, refresh: () => {} };
+  const budget = new MemoryBudget(heap.limitBytes, { monotonicMs: () => 0 }, heap);
+  let image = emptyImage;
+  const census = new MemoryCensus(budget, {
+    brokerId: 1,
+    image: () => image,
+    groups: { allShards: [] },
+    transactions: { allShards: [] },
+    shares: { partitionsCount: 0 },
+    schedules: { shards: { all: [] } },
+  } as unknown as CountedParts);
+  budget.reconcile();
+  Array.from(census.countMetadata());
+  const topic = { partitions: Array(3_000).fill({ replicas: [1] }) } as unknown as TopicImage;
+  image = { ...image, topics: image.topics.with(new Map([['orders', topic]])) };
+  expect([...Array.from(census.countMetadata(), () => budget.measure()), budget.measure()]).toEqual([0.6, 0.6]);
+  expect(budget.bytesOf('partitions')).toBeGreaterThan(4e7);
+});

@@ -1,0 +1,38 @@
+import type { replication } from '@naru/rpc';
+import { expect, test } from 'vitest';
+import { MemoryBudget } from '../memory/budget.ts';
+import { MemoryNeighbours, type MemoryNeighboursOptions } from './memory-neighbours.ts';
+
+const mebibyte = 1_048_576;
+const clock = { monotonicMs: () => 0 };
+const image = () => ({
+  brokers: new Map([1, 2].map((id) => [id, {}])),
+  topics: new Map([['orders', { partitions: [{ replicas: [1, 2] }, { replicas: [1] }] }]]),
+});
+
+function broker(brokerId: number, heapMiB: number, send?: (report: replication.ReportMemoryRequest) => unknown) {
+  const budget = new MemoryBudget(heapMiB * mebibyte, clock);
+  const peers = { call: async (_: number, __: unknown, report: replication.ReportMemoryRequest) => send?.(report) };
+  const options = { brokerId, budget, clock, image, peers } as unknown as MemoryNeighboursOptions;
+  return { budget, neighbours: new MemoryNeighbours(options) };
+}
+
+const earlier = { limitBytes: 0, roomBytes: 0 };
+
+test.each([
+  { name: 'with the same heap', heapMiB: 128, admittedMiB: 3 },
+  { name: 'with a smaller heap', heapMiB: 4_096, admittedMiB: 3 },
+  { name: 'of 0.6.0', heapMiB: 128, omitted: earlier, admittedMiB: 3 },
+  { name: 'of 0.6.0, without an own budget', heapMiB: Number.POSITIVE_INFINITY, omitted: earlier, admittedMiB: 11 },
+  { name: 'without a replica', heapMiB: 128, index: 1, admittedMiB: 95 },
+])('beside a full broker $name, a client gets $admittedMiB MiB', ({ heapMiB, omitted, index = 0, admittedMiB }) => {
+  const { budget, neighbours } = broker(1, heapMiB);
+  const full = broker(2, 128, (report) => neighbours.receive({ ...report, ...omitted }));
+  full.budget.count('partitions', () => 97 * mebibyte);
+  full.budget.update();
+  full.neighbours.send(new Map());
+  budget.neighbours = neighbours.current;
+  const growth = { resource: 'orders', partition: { topic: 'orders', index }, bytes: { producers: mebibyte } };
+  const reasons = Array.from({ length: 200 }, () => budget.admit({ principal: 'User:a', host: 'h' }, growth));
+  expect(reasons.filter((reason) => reason === undefined)).toHaveLength(admittedMiB);
+});
