@@ -90,7 +90,7 @@ export class MembershipChecker {
       const log = broker.replicas.partitionById(topicId, partition)?.log;
       // A broker that has reported a damaged log does not lead, even if it is elected.
       if (log === undefined || broker.replicas.damaged.includes(`${topicId}:${partition}`)) continue;
-      let end = flushBeforeAck ? log.flushedOffset : log.logEndOffset;
+      let end = flushBeforeAck ? log.flushedOffset : log.writtenOffset;
       if (end < truth.highWatermark) {
         // After a start on a full disk, a log does not count its synced batches until it can write its small files.
         const { tree } = this.#world.node(`b${member.brokerId}`).disk;

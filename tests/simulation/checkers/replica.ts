@@ -92,7 +92,7 @@ export class ReplicaChecker {
     const { state } = replica;
     const { role, leaderEpoch, highWatermark, logEndOffset } = state;
     // The log may know of a sync before the partition does, when another partition requested it.
-    const { flushedOffset } = replica.log;
+    const { flushedOffset, writtenOffset } = replica.log;
     this.#checkBounds(broker, replica);
     if (logEndOffset < seen.logEndOffset) this.#truncated(broker, seen, logEndOffset);
     if (seen.leaderEpoch < 0 && leaderEpoch >= 0) this.#checkReplaced(broker, seen);
@@ -127,7 +127,7 @@ export class ReplicaChecker {
     seen.lastStableOffset = replica.lastStableOffset;
     seen.logEndOffset = logEndOffset;
     seen.flushedOffset = flushedOffset;
-    seen.durable.set(broker.id, replica.log.config['flush.before.ack'] ? flushedOffset : logEndOffset);
+    seen.durable.set(broker.id, replica.log.config['flush.before.ack'] ? flushedOffset : writtenOffset);
   }
 
   /** R4: a leader keeps a follower's position for a whole epoch, so a process has only one log in each epoch. */
@@ -139,11 +139,12 @@ export class ReplicaChecker {
   }
 
   #checkBounds(broker: Broker, replica: Replica): void {
-    const { highWatermark, logStartOffset, logEndOffset, flushedOffset } = replica.state;
+    const { highWatermark, logStartOffset, logEndOffset, writtenOffset, flushedOffset } = replica.state;
     require(logStartOffset <= highWatermark &&
       highWatermark <= logEndOffset &&
-      flushedOffset <= logEndOffset, 'L3', () =>
-      `${at(broker, replica)}: start ${logStartOffset}, HW ${highWatermark}, flushed ${flushedOffset}, end ${logEndOffset}`);
+      flushedOffset <= writtenOffset &&
+      writtenOffset <= logEndOffset, 'L3', () =>
+      `${at(broker, replica)}: start ${logStartOffset}, HW ${highWatermark}, flushed ${flushedOffset}, written ${writtenOffset}, end ${logEndOffset}`);
   }
 
   #truncated({ id, self }: Broker, seen: Seen, logEndOffset: number): void {
@@ -252,7 +253,7 @@ export class ReplicaChecker {
       `b${broker.id} in epoch ${replica.leaderEpoch}`,
     );
     const { minInSync, flushBeforeAck } = this.#world.topicParameters(replica.topic);
-    const own = flushBeforeAck ? replica.log.flushedOffset : replica.state.logEndOffset;
+    const own = flushBeforeAck ? replica.log.flushedOffset : replica.log.writtenOffset;
     let holders = own >= highWatermark ? 1 : 0;
     // A broker that is no longer a replica may have deleted its log.
     for (const id of this.#world.control.replicasOfTopic(replica.topicId, replica.index)) {

@@ -21,9 +21,7 @@ export function segmentPaths(disk: SimulatedDisk, directory: string): readonly s
 
 /** The offset that the files of a log must reach. Only appends that still wait for their sync may be deferred. */
 export function writtenEndMin(log: Replica['log']): number {
-  const active = log.segments.at(-1);
-  const hasDeferred = active !== undefined && active.writtenBytes < active.sizeBytes;
-  return hasDeferred && log.config['flush.before.ack'] ? log.flushedOffset : log.logEndOffset;
+  return log.config['flush.before.ack'] ? log.writtenOffset : log.logEndOffset;
 }
 
 /** Remembers where the next batch of a log starts, so that a growing log is read only once. */

@@ -166,7 +166,11 @@ const rules = { minInSyncReplicas: 2, lagTimeMaxMs: 1, flushBeforeAck: true };
 function leaderOf(world: World) {
   const { state, replicas } = world;
   const log = replicaOf(world, state.leader);
-  const position = { logEndOffset: log.epochs.length, flushedOffset: log.epochs.length };
+  const position = {
+    logEndOffset: log.epochs.length,
+    writtenOffset: log.epochs.length,
+    flushedOffset: log.epochs.length,
+  };
   const epochStartOffset = endOf(log, state.leaderEpoch - 1).endOffset;
   const lastBatchEpoch = epochAt(log, epochStartOffset - 1);
   const leadership = {

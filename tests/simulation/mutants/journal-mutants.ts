@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant.ts';
 
 const log = 'services/broker/src/log/';
+const replication = 'services/broker/src/replication/';
 
 type Rule = readonly [name: string, file: string, line: string, wrong: string];
 
@@ -125,8 +126,8 @@ const replay: readonly Rule[] = [
 
 const deferral: readonly Rule[] = [
   ['roll-before-deferred-appends-are-written', 'segment-lifecycle.ts', 'this.#segments.active.writeDeferred();', ''],
-  ['commit-deferred-appends-on-a-full-disk', 'segment/segment-file.ts', 'this.wasSyncPartial = true;', ''],
-  ['forget-deferred-appends-on-a-full-disk', 'segment/segment.ts', 'this.isDirty ||= file.wasSyncPartial;', ''],
+  ['commit-deferred-appends-on-a-full-disk', 'segment/segment-file.ts', 'return stoppedAt;', 'return undefined;'],
+  ['forget-deferred-appends-on-a-full-disk', 'segment/segment.ts', 'this.isDirty ||= stoppedAt !== undefined;', ''],
   [
     'defer-an-append-with-acks-1',
     'partition-log.ts',
@@ -135,9 +136,35 @@ const deferral: readonly Rule[] = [
   ],
 ];
 
-function mutantsOf(rules: readonly Rule[], guard: string, testFile = 'journal/journal.test.ts'): Mutant[] {
-  const test = log + testFile;
-  return rules.map(([name, file, line, wrong]) => ({ name, file: log + file, line, wrong, guard, test }));
+const unwritten: readonly Rule[] = [
+  [
+    'stop-syncing-with-deferred-appends',
+    'local-replica.ts',
+    'return this.#log.logEndOffset > counted;',
+    'return this.#rules.flushBeforeAck && this.#log.logEndOffset > counted;',
+  ],
+  [
+    'count-deferred-appends-of-the-leader',
+    'core/partition-state-machine.ts',
+    'this.#writtenOffset = writtenOffset;',
+    'this.#writtenOffset = logEndOffset;',
+  ],
+  [
+    'count-deferred-appends-of-a-follower',
+    'core/leader-state.ts',
+    'const written = fetch.writtenOffset ?? fetch.fetchOffset;',
+    'const written = fetch.fetchOffset;',
+  ],
+];
+
+function mutantsOf(
+  rules: readonly Rule[],
+  guard: string,
+  testFile = 'journal/journal.test.ts',
+  folder = log,
+): Mutant[] {
+  const test = folder + testFile;
+  return rules.map(([name, file, line, wrong]) => ({ name, file: folder + file, line, wrong, guard, test }));
 }
 
 /** Wrong rules of the journal. */
@@ -145,12 +172,5 @@ export const journalMutants: readonly Mutant[] = [
   ...mutantsOf(durability, 'row 76'),
   ...mutantsOf(replay, 'row 77'),
   ...mutantsOf(deferral, 'row 76', 'deferred-appends.test.ts'),
-  {
-    name: 'stop-syncing-with-deferred-appends',
-    file: 'services/broker/src/replication/local-replica.ts',
-    line: 'const mustWait = !rules.flushBeforeAck && this.#log.hasDeferredAppends;',
-    wrong: 'const mustWait = false;',
-    guard: 'row 76',
-    test: 'services/broker/src/replication/local-replica.test.ts',
-  },
+  ...mutantsOf(unwritten, 'row 76', 'local-replica.test.ts', replication),
 ];

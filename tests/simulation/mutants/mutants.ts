@@ -98,7 +98,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'acknowledge-before-the-own-sync',
     file: leaderState,
-    line: 'let replicated = this.#rules.flushBeforeAck ? log.flushedOffset : log.logEndOffset;',
+    line: 'let replicated = this.#rules.flushBeforeAck ? log.flushedOffset : log.writtenOffset;',
     wrong: 'let replicated = log.logEndOffset;',
     guard: 'rows 8, 36: R2, R10',
     known: { seed: 1, taken: 1 },

@@ -61,7 +61,10 @@ test('appends beyond the budget are written immediately, and free the budget', a
 
 test('a log defers at most 512 appends', async () => {
   const { log, endAfterKill } = await started(100_000_000);
-  const areDeferred = Array.from({ length: 512 }, () => append(log, large(), true) && log.hasDeferredAppends);
+  const areDeferred = Array.from(
+    { length: 512 },
+    () => append(log, large(), true) && log.writtenOffset < log.logEndOffset,
+  );
   expect(areDeferred.indexOf(false)).toBe(511);
   expect(await endAfterKill()).toBe(515);
 });
@@ -72,7 +75,7 @@ test('appends are not deferred while the disk is nearly full', async () => {
   Object.assign(log.disk, { budgetAt: () => budget });
   const areDeferred = [2, 1, 2].map((freeGiB) => {
     budget.measured(freeGiB * 2 ** 30, 100 * 2 ** 30);
-    return append(log, large(), true) && log.hasDeferredAppends;
+    return append(log, large(), true) && log.writtenOffset < log.logEndOffset;
   });
   expect(areDeferred).toEqual([true, false, true]);
 });
@@ -115,6 +118,17 @@ describe('if the disk fills after an append was deferred', () => {
     await world.complete(commit(log));
     expect((await world.afterPowerLoss(log)).logEndOffset).toBe(3);
     expect(world.failures).toEqual([]);
+  });
+
+  test('a sync makes the written records durable', async () => {
+    const { world, log, disk } = await started();
+    append(log, large());
+    append(log, large(), true);
+    disk.fillUpAfter(100);
+    await expect(world.complete(log.commit())).rejects.toMatchObject({ code: 'full' });
+    expect([log.flushedOffset, log.writtenOffset, log.logEndOffset]).toEqual([4, 4, 5]);
+    disk.fillUpAfter(Infinity);
+    expect((await world.afterPowerLoss(log)).logEndOffset).toBe(4);
   });
 
   test('the journal can still be emptied', async () => {

@@ -18,7 +18,8 @@ export class LogDurability {
 
   /**
    * One round of group commit. Syncs the segments from oldest to newest, then the directory, then the leader epochs.
-   * The records count as durable only after all of these steps.
+   * The records count as durable only after all of these steps. If the disk has no space for the deferred appends, the
+   * round makes the earlier records durable and then rejects.
    */
   async sync(): Promise<void> {
     const { bounds, health, compactionMark, segments, leaderEpochs, aborted, producers, proofs } = this.#parts;
@@ -27,6 +28,7 @@ export class LogDurability {
     const { active } = segments;
     // The first batch of a segment changes its proof, which the journal cannot make durable.
     const namedSegment = active.isEmpty ? undefined : active;
+    let reached: number;
     let lease: JournalLease | undefined;
     try {
       lease = this.#journal.beforeSync();
@@ -36,14 +38,13 @@ export class LogDurability {
         segments.namesChanged();
       }
       if (compactionMark.isDirty) await compactionMark.persist();
-      await segments.sync();
+      reached = Math.min(target, (await segments.sync()) ?? target);
       // A segment without any proof is accepted, so these proofs can wait for the next sync of the directory.
       if (proofs.isDirty) await ignoreShortage(proofs.persist());
     } catch (error) {
       throw this.#parts.fail(error);
     }
     try {
-      if (active.wasSyncPartial) throw new DiskError('full', active.path(logSuffix), 'no space for deferred appends');
       if (leaderEpochs.isDirty) await leaderEpochs.persist();
       if (compactionMark.isUnsaved) await compactionMark.save();
       await aborted.persist();
@@ -53,10 +54,12 @@ export class LogDurability {
       // again.
       throw health.appendFailed(error);
     }
-    assert(target <= bounds.logEndOffset && target >= bounds.syncedOffset, 'flushed ≤ log end (L3)');
-    bounds.syncedOffset = target;
-    bounds.flushedOffset = Math.max(bounds.flushedOffset, target);
+    assert(reached >= bounds.syncedOffset, 'a sync does not lower the synced offset (L3)');
+    bounds.syncedOffset = reached;
+    bounds.flushedTo(reached);
     if (lease !== undefined) lease.namedSegment = namedSegment;
+    if (reached < target)
+      throw health.appendFailed(new DiskError('full', active.path(logSuffix), 'no space for deferred appends'));
   }
 
   /**

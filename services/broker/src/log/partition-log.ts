@@ -8,7 +8,7 @@ import { GroupCommit } from './group-commit.ts';
 import type { Journal } from './journal/journal.ts';
 import { JournalLink } from './journal/journal-link.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
-import type { LogBounds } from './log-bounds.ts';
+import { LogBounds } from './log-bounds.ts';
 import type { LogConfig } from './log-config.ts';
 import { LogDurability } from './log-durability.ts';
 import type { StorageError } from './log-errors.ts';
@@ -125,8 +125,7 @@ export class PartitionLog {
     this.#proofs = proofs;
     const files = { disk, directory, proofs, segments: this.#segments };
     this.#aborted = new AbortedTransactions({ ...files, logger, abortMark, producers, health });
-    const { logStartOffset, logEndOffset } = recovered;
-    this.#bounds = { logStartOffset, logEndOffset, flushedOffset: 0, syncedOffset: 0, truncations: 0 };
+    this.#bounds = new LogBounds(this.#segments, recovered.logStartOffset, recovered.logEndOffset);
     this.#tail = new LogTail(options.tailBudget);
     this.#commit = new GroupCommit(
       () => this.#durability.sync(),
@@ -238,6 +237,11 @@ export class PartitionLog {
     return this.#bounds.logEndOffset;
   }
 
+  /** Everything below this offset survives a killed process. */
+  get writtenOffset(): number {
+    return this.#bounds.writtenOffset;
+  }
+
   /** Everything below this offset is durable. */
   get flushedOffset(): number {
     return this.#bounds.flushedOffset;
@@ -278,11 +282,6 @@ export class PartitionLog {
   /** False if a full disk has prevented the creation of a proof. */
   get areProofsWritten(): boolean {
     return !this.#proofs.isDirty;
-  }
-
-  get hasDeferredAppends(): boolean {
-    const last = this.segments.at(-1);
-    return last !== undefined && last.writtenBytes < last.sizeBytes;
   }
 
   get segmentsCount(): number {
@@ -414,7 +413,7 @@ export class PartitionLog {
   updateConfig(config: LogConfig): void {
     this.#config = config;
     try {
-      // Deferred appends would now be acknowledged without a sync.
+      // A leader of an earlier release ignores the written offset, and would now count the deferred appends.
       if (!config['flush.before.ack']) this.#segments.snapshot().at(-1)?.writeDeferred();
     } catch (error) {
       this.#health.appendFailed(error);

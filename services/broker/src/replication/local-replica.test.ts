@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { batch, smallConfig } from '../log/testing/log-world.ts';
 import { ReplicaWorld } from './testing/replica-world.ts';
 
-test('flush.before.ack=false takes effect only after a full disk has accepted the deferred appends (row 76)', async () => {
+test('without flush.before.ack, a deferred append is acknowledged only after its write (row 76)', async () => {
   const world = new ReplicaWorld(1, { ...smallConfig, 'segment.bytes': 1_000_000 });
   world.tailBytes = 500_000;
   await world.start();
@@ -35,4 +35,26 @@ test('flush.before.ack=false takes effect only after a full disk has accepted th
   expect(replica.state).toMatchObject({ highWatermark: 3, flushedOffset: 2 });
   world.node.crash();
   expect((await world.open()).logEndOffset).toBe(3);
+});
+
+test('without flush.before.ack, the deferred appends of a follower do not count (row 76)', async () => {
+  const world = new ReplicaWorld(1);
+  await world.start();
+  const partition = await world.replica(0);
+  await world.lead(partition, 5, [1, 2]);
+  partition.replica.rulesChanged({ ...world.partitionOptions().rules, flushBeforeAck: false });
+  for (let i = 0; i < 2; i++) partition.append(batch(1), false);
+  const follower = partition.state.leader!.inSync.committed[1]!;
+  const fetch = {
+    ...follower,
+    leaderEpoch: 5,
+    lastFetchedEpoch: 5,
+    logStartOffset: 0,
+    fetchOffset: 2,
+    flushedOffset: 0,
+  };
+  partition.followerFetched({ ...fetch, writtenOffset: 1 });
+  expect(partition.highWatermark).toBe(1);
+  partition.followerFetched(fetch);
+  expect(partition.highWatermark).toBe(2);
 });

@@ -45,6 +45,7 @@ export type ReplicaState = Pick<
   | 'highWatermark'
   | 'logStartOffset'
   | 'logEndOffset'
+  | 'writtenOffset'
   | 'flushedOffset'
   | 'knowsLatestOffset'
   | 'supersedes'
@@ -82,8 +83,6 @@ export class LocalReplica {
   readonly #acks = new AckQueue();
   readonly #sync: LogSync;
   #rules: ReplicationRules;
-  /** Rules without `flush.before.ack` that wait until the log has written its deferred appends. */
-  #pendingRules: ReplicationRules | undefined;
   /** On a leader, the latest partition state. An ISR change keeps its other fields, such as the controller epoch. */
   #committed: { readonly state: PartitionState; readonly version: number } | undefined;
   /** The size of the last committed ISR that this replica saw as leader. Used only for metrics. */
@@ -102,8 +101,14 @@ export class LocalReplica {
     this.#log = log;
     this.#rules = options.rules;
     this.label = { topic: log.topic, partition: log.partition };
-    const { logStartOffset, logEndOffset, flushedOffset } = log;
-    const restored = { logStartOffset, logEndOffset, flushedOffset, highWatermark: options.highWatermark };
+    const { logStartOffset, logEndOffset, writtenOffset, flushedOffset } = log;
+    const restored = {
+      logStartOffset,
+      logEndOffset,
+      writtenOffset,
+      flushedOffset,
+      highWatermark: options.highWatermark,
+    };
     const isHeld = (): boolean => options.hold?.defers(this) ?? false;
     this.#machine = new PartitionStateMachine(restored, options.rules, options.registrations, isHeld);
     this.logView = new LogView(log, this.#machine);
@@ -123,7 +128,9 @@ export class LocalReplica {
 
   /** Whether the log has records that are being synced or are about to be synced. */
   get needsSync(): boolean {
-    return this.#rules.flushBeforeAck && this.#log.logEndOffset > this.#machine.flushedOffset;
+    // Appends may have been deferred before `flush.before.ack` was turned off. A sync writes them.
+    const counted = this.#rules.flushBeforeAck ? this.#machine.flushedOffset : this.#machine.writtenOffset;
+    return this.#log.logEndOffset > counted;
   }
 
   get state(): ReplicaState {
@@ -215,10 +222,7 @@ export class LocalReplica {
 
   rulesChanged(rules: ReplicationRules): void {
     this.#wake();
-    // On a full disk, deferred appends remain in memory. Only a sync retries their write, and may acknowledge them.
-    const mustWait = !rules.flushBeforeAck && this.#log.hasDeferredAppends;
-    this.#pendingRules = mustWait ? rules : undefined;
-    this.#rules = mustWait ? { ...rules, flushBeforeAck: true } : rules;
+    this.#rules = rules;
     this.#apply(this.#machine.rulesChanged(this.#rules, this.#options.clock.monotonicMs()));
     this.#sync.request();
   }
@@ -234,7 +238,6 @@ export class LocalReplica {
       return;
     }
     this.logStartMoved();
-    if (this.#pendingRules !== undefined) this.rulesChanged(this.#pendingRules);
     // On a follower, nothing else computes the last stable offset, and completed transactions would accumulate in
     // memory.
     this.#log.committed.lastStableOffset(this.#machine.highWatermark);
@@ -259,7 +262,7 @@ export class LocalReplica {
 
   appendedAsLeader(): void {
     this.#wake();
-    this.#apply(this.#machine.appended(this.#log.logEndOffset));
+    this.#apply(this.#machine.appended(this.#log.logEndOffset, this.#log.writtenOffset));
     this.logEndWatchers.wakeAll();
     this.#sync.request();
   }
@@ -294,7 +297,7 @@ export class LocalReplica {
 
   appendedAsFollower(): void {
     this.#wake();
-    this.#apply(this.#machine.appended(this.#log.logEndOffset));
+    this.#apply(this.#machine.appended(this.#log.logEndOffset, this.#log.writtenOffset));
     this.#sync.request();
   }
 
@@ -327,7 +330,7 @@ export class LocalReplica {
     this.#wake();
     const synced = this.#log.flushedOffset - this.#machine.flushedOffset;
     if (synced > 0) this.#options.traffic.syncedRecords.observe(synced);
-    this.#apply(this.#machine.flushed(this.#log.flushedOffset));
+    this.#apply(this.#machine.flushed(this.#log.flushedOffset, this.#log.writtenOffset));
     if (this.#machine.role === 'follower') this.#options.onFollowerProgress();
   }
 

@@ -12,9 +12,9 @@ export interface LogSyncOptions {
 
 /**
  * Schedules the syncs of one log. All appends in one turn of the event loop share a sync, and only one sync runs at a
- * time. The next sync covers all appends that arrived in the meantime. If the disk is too full to write the leader
- * epochs, the next `request` retries. Every other failure is permanent: the log has reported it to its owner, and is
- * never synced again (row 56).
+ * time. The next sync covers all appends that arrived in the meantime. After a sync that lacked disk space, the next
+ * `request` retries. Every other failure is permanent: the log has reported it to its owner, and is never synced again
+ * (row 56).
  */
 export class LogSync {
   readonly #options: LogSyncOptions;
@@ -43,5 +43,7 @@ export class LogSync {
 
   readonly #failed = (): void => {
     this.#isRunning = false;
+    // The records before the deferred appends may have become durable.
+    if (this.#options.log.state.kind === 'open') this.#options.onFlushed();
   };
 }

@@ -40,6 +40,8 @@ export interface FollowerRequest {
   readonly brokerEpoch: number;
   readonly leaderEpoch: number;
   readonly fetchOffset: number;
+  /** Absent if it equals `fetchOffset`. */
+  readonly writtenOffset?: number | undefined;
   readonly flushedOffset: number;
   readonly lastFetchedEpoch: number;
   readonly logStartOffset: number;

@@ -465,6 +465,7 @@ function positionOf({ partition, followed }: Assignment, maxBytes?: number): rep
     partition: index,
     leaderEpoch: followed.leaderEpoch,
     fetchOffset: log.logEndOffset,
+    writtenOffset: log.writtenOffset < log.logEndOffset ? log.writtenOffset : undefined,
     flushedOffset: Math.min(log.flushedOffset, log.logEndOffset),
     lastFetchedEpoch: log.latestEpoch,
     logStartOffset: log.logStartOffset,

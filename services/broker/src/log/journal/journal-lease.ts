@@ -1,4 +1,3 @@
-import { assert } from '@naru/runtime';
 import type { GroupCommit } from '../group-commit.ts';
 import { StorageError } from '../log-errors.ts';
 import type { LogParts } from '../log-parts.ts';
@@ -63,9 +62,7 @@ export class JournalLease {
   committed(offset: number): void {
     const { bounds, health } = this.#parts;
     if (this.state !== 'active' || health.state.kind === 'failed') return;
-    bounds.flushedOffset = Math.max(bounds.flushedOffset, offset);
-    const { syncedOffset, flushedOffset, logEndOffset } = bounds;
-    assert(syncedOffset <= flushedOffset && flushedOffset <= logEndOffset, 'synced ≤ flushed ≤ log end (L3)');
+    bounds.flushedTo(offset);
   }
 
   /** Whether the log depends on its entries below `offset`. */

@@ -22,7 +22,7 @@ async function exercise(inner: DiskFile, budget: DeferralBudget, random: SeededR
   const write = (): void => {
     const bytes = joinBytes([Buffer.alloc(1 + random.nextInt(40_000), random.nextBytes(7))]);
     try {
-      if (random.chance(0.2) || !file.defer(bytes, budget)) file.append([bytes]);
+      if (random.chance(0.2) || !file.defer(bytes, file.size, budget)) file.append([bytes]);
       expected = Buffer.concat([expected, bytes]);
     } catch (error) {
       expect(error).toMatchObject({ message: 'refused' });
@@ -31,10 +31,10 @@ async function exercise(inner: DiskFile, budget: DeferralBudget, random: SeededR
   };
   const sync = async (): Promise<void> => {
     const { size } = file;
-    await file.sync();
+    const stoppedAt = await file.syncAppends();
     const stored = readFileSync(file.path);
     expect(stored.equals(expected.subarray(0, file.size - file.deferredBytes))).toBe(true);
-    if (!file.wasSyncPartial) expect(stored.length).toBeGreaterThanOrEqual(size);
+    expect(stored.length).toBeGreaterThanOrEqual(stoppedAt ?? size);
     syncing = undefined;
   };
   for (let step = 0; step < 80; step++) {

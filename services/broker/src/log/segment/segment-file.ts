@@ -12,10 +12,10 @@ const threadedBytesMin = 32_768;
  * only if its acknowledgement waits for a sync of this file. Every other write first writes the deferred appends.
  */
 export class SegmentFile implements DiskFile {
-  /** The disk had no space for the deferred appends during the last sync, even if they have been written since. */
-  wasSyncPartial = false;
   readonly #file: DiskFile;
   readonly #deferred: Uint8Array[] = [];
+  /** For each deferred append, the log end offset before it. */
+  readonly #offsets: number[] = [];
   #deferredBytes = 0;
   #budget: DeferralBudget | undefined;
   /** The last write of deferred appends has failed. No more are accepted, so that producers receive the error. */
@@ -37,12 +37,18 @@ export class SegmentFile implements DiskFile {
     return this.#deferredBytes;
   }
 
+  /** The offset at which the deferred appends begin, if there are any. */
+  get deferredOffset(): number | undefined {
+    return this.#offsets.at(0);
+  }
+
   /** Returns false if the caller must use `append` instead. Otherwise the bytes must not change afterwards. */
-  defer(bytes: Uint8Array, budget: DeferralBudget, diskBytesMax?: number): boolean {
+  defer(bytes: Uint8Array, offset: number, budget: DeferralBudget, diskBytesMax?: number): boolean {
     if (this.#isBlocked || this.#deferred.length === deferredCountMax || !budget.admit(bytes, diskBytesMax))
       return false;
     this.#budget = budget;
     this.#deferred.push(bytes);
+    this.#offsets.push(offset);
     this.#deferredBytes += bytes.length;
     return true;
   }
@@ -91,13 +97,17 @@ export class SegmentFile implements DiskFile {
     if (this.#deferredBytes === 0) this.#file.truncate(size);
   }
 
-  /**
-   * On a full disk, the deferred appends remain deferred (`wasSyncPartial`). The rest of the file is
-   * synced nevertheless, because the journal, truncations and compaction depend on that. Syncs must not overlap.
-   */
   async sync(): Promise<void> {
+    await this.syncAppends();
+  }
+
+  /**
+   * Resolves with the offset at which the sync has stopped, if it has left appends in memory. On a full disk, the
+   * written part is synced nevertheless, because the journal, truncations and compaction depend on that. Syncs must not
+   * overlap.
+   */
+  async syncAppends(): Promise<number | undefined> {
     const count = this.#deferred.length;
-    this.wasSyncPartial = false;
     if (count > 0) {
       const { size } = this.#file;
       if (this.#deferredBytes >= threadedBytesMin) await this.#file.prepareAppend?.([...this.#deferred]);
@@ -106,10 +116,11 @@ export class SegmentFile implements DiskFile {
         if (this.#file.size === size) this.writeDeferred(count);
       } catch (error) {
         if (!isDiskShortage(error)) throw error;
-        this.wasSyncPartial = true;
       }
     }
+    const stoppedAt = this.deferredOffset;
     await this.#file.sync();
+    return stoppedAt;
   }
 
   /** A damaged log is closed without a sync for its repair, and should keep its end. */
@@ -141,6 +152,7 @@ export class SegmentFile implements DiskFile {
   }
 
   #drop(index: number, count: number): void {
+    this.#offsets.splice(index, count);
     for (const chunk of this.#deferred.splice(index, count)) {
       this.#deferredBytes -= chunk.length;
       this.#budget?.release(chunk);

@@ -52,6 +52,11 @@ export class SegmentList {
     return this.#segments.at(-1) as Segment;
   }
 
+  /** Only the active segment can have deferred appends. */
+  get deferredOffset(): number | undefined {
+    return this.#segments.at(-1)?.deferredOffset;
+  }
+
   /** A copy that does not follow later changes of the list. */
   snapshot(): readonly Segment[] {
     return [...this.#segments];
@@ -99,17 +104,20 @@ export class SegmentList {
     this.#isDirectoryDirty = true;
   }
 
-  /** Older segments come first, so that there is never a gap on disk. */
-  async syncBatches(): Promise<void> {
-    for (const segment of this.#unsynced()) await segment.sync();
+  /** Older segments come first, so that there is never a gap on disk. See `SegmentFile.syncAppends` for the result. */
+  async syncBatches(): Promise<number | undefined> {
+    let stoppedAt: number | undefined;
+    for (const segment of this.#unsynced()) stoppedAt = await segment.sync();
+    return stoppedAt;
   }
 
-  /** Makes all batches and file names durable. */
-  async sync(): Promise<void> {
-    await this.syncBatches();
-    if (!this.#isDirectoryDirty) return;
+  /** Like `syncBatches`, but also makes the file names durable. */
+  async sync(): Promise<number | undefined> {
+    const stoppedAt = await this.syncBatches();
+    if (!this.#isDirectoryDirty) return stoppedAt;
     this.#isDirectoryDirty = false;
     await this.#syncDirectory();
+    return stoppedAt;
   }
 
   /** Removes the last segment first, each durably before the next, so that a crash leaves no gap. */

@@ -135,9 +135,9 @@ export class Segment {
     return this.#sizeBytes - (this.#file?.deferredBytes ?? 0);
   }
 
-  /** Whether the last sync left deferred appends out, because the disk was full. */
-  get wasSyncPartial(): boolean {
-    return this.#file?.wasSyncPartial ?? false;
+  /** The offset at which the deferred appends begin, if there are any. */
+  get deferredOffset(): number | undefined {
+    return this.#file?.deferredOffset;
   }
 
   /** Offset after the last batch. */
@@ -192,7 +192,9 @@ export class Segment {
     }
     // The proof of a segment describes its first batch, so that batch is never deferred.
     const isDeferred =
-      deferrals && !this.isEmpty && file.defer(bytes, deferrals, budgetOf(disk, directory)?.deferredBytesMax);
+      deferrals &&
+      !this.isEmpty &&
+      file.defer(bytes, this.#nextOffset, deferrals, budgetOf(disk, directory)?.deferredBytesMax);
     if (!isDeferred) file.append([bytes]);
     this.#wasUsed = true;
     this.#outdateIndexFiles();
@@ -221,16 +223,17 @@ export class Segment {
 
   /**
    * Makes the batches durable, and also the indexes if the segment is sealed. Throws `DiskError`, which is a permanent
-   * failure. See also `wasSyncPartial`.
+   * failure. See `SegmentFile.syncAppends` for the result.
    */
-  async sync(): Promise<void> {
+  async sync(): Promise<number | undefined> {
     const file = await this.file();
     this.isDirty = false;
-    await file.sync();
-    this.isDirty ||= file.wasSyncPartial;
+    const stoppedAt = await file.syncAppends();
+    this.isDirty ||= stoppedAt !== undefined;
     // If the disk is full, the segment stays unsealed and the next sync retries. Missing indexes are rebuilt from the
     // batches when the log is opened.
-    if (this.needsSeal && !file.wasSyncPartial) await ignoreFullDisk(this.writeIndexes());
+    if (this.needsSeal && stoppedAt === undefined) await ignoreFullDisk(this.writeIndexes());
+    return stoppedAt;
   }
 
   /**

@@ -28,7 +28,7 @@ export class FollowerProgress {
   }
 
   /**
-   * The offset up to which this follower counts for the high watermark: synced or appended, depending on
+   * The offset up to which this follower counts for the high watermark: flushed or written, depending on
    * `flush.before.ack`.
    */
   get replicatedOffset(): number {

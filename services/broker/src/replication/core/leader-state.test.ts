@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { create } from '../../metadata/partition-change.ts';
 import { LeaderState } from './leader-state.ts';
 
-const log = { logEndOffset: 20, flushedOffset: 20 };
+const log = { logEndOffset: 20, writtenOffset: 20, flushedOffset: 20 };
 const member = (brokerId: number) => ({ brokerId, brokerEpoch: 1 });
 
 /** Broker 1 is alone in the ISR. Its last batches, from offset 10 to 20, have epoch 3. */

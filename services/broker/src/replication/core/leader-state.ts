@@ -19,8 +19,8 @@ export interface ReplicationRules {
   /** `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: number;
   /**
-   * `flush.before.ack`: if set, only the records that a replica has synced to disk count as replicated. Otherwise all
-   * appended records count.
+   * `flush.before.ack`: if set, only the records that a replica has synced to disk count as replicated. Otherwise the
+   * records that it has written to its files count.
    */
   readonly flushBeforeAck: boolean;
 }
@@ -48,6 +48,8 @@ export interface FollowerFetch {
   readonly brokerId: number;
   readonly brokerEpoch: number;
   readonly fetchOffset: number;
+  /** Absent if it equals `fetchOffset`. */
+  readonly writtenOffset?: number | undefined;
   readonly flushedOffset: number;
 }
 
@@ -57,6 +59,7 @@ export type Registrations = ReadonlyMap<number, number>;
 /** The leader's own log. */
 export interface LogPosition {
   readonly logEndOffset: number;
+  readonly writtenOffset: number;
   readonly flushedOffset: number;
 }
 
@@ -174,7 +177,8 @@ export class LeaderState {
       progress = new FollowerProgress(fetch.brokerEpoch, log.logEndOffset, nowMs);
       this.#followers.set(fetch.brokerId, progress);
     }
-    const replicated = this.#rules.flushBeforeAck ? fetch.flushedOffset : fetch.fetchOffset;
+    const written = fetch.writtenOffset ?? fetch.fetchOffset;
+    const replicated = this.#rules.flushBeforeAck ? fetch.flushedOffset : written;
     progress.fetched(fetch.fetchOffset, replicated, log.logEndOffset, nowMs);
     return true;
   }
@@ -222,7 +226,7 @@ export class LeaderState {
 
   /** Returns -1 if a member has not fetched. */
   #replicatedBy(members: readonly Member[], log: LogPosition): number {
-    let replicated = this.#rules.flushBeforeAck ? log.flushedOffset : log.logEndOffset;
+    let replicated = this.#rules.flushBeforeAck ? log.flushedOffset : log.writtenOffset;
     for (const member of members) {
       if (member.brokerId === this.leadership.self.brokerId) continue;
       const progress = this.#progressOf(member);

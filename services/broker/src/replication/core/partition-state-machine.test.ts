@@ -37,7 +37,7 @@ class Leader {
     rules = {},
     isUnconfirmed,
   }: Setup = {}) {
-    const restored = { logStartOffset: 0, logEndOffset: end, flushedOffset: end, highWatermark };
+    const restored = { logStartOffset: 0, logEndOffset: end, writtenOffset: end, flushedOffset: end, highWatermark };
     this.machine = new PartitionStateMachine(restored, { ...durable, ...rules }, everyone);
     const state = { ...stateOf(isr, elr), isUnconfirmed };
     this.#leadership = { self, replicas: [1, 2, 3], state, version: 7, epochStartOffset: end };
@@ -384,7 +384,7 @@ describe('roles', () => {
     machine.follow({ leader: 2, leaderEpoch: 6 });
     machine.leaderResponded(50);
     expect(machine.highWatermark).toBe(10);
-    machine.truncated({ logStartOffset: 0, logEndOffset: 4, flushedOffset: 4 });
+    machine.truncated({ logStartOffset: 0, logEndOffset: 4, writtenOffset: 4, flushedOffset: 4 });
     expect(machine.highWatermark).toBe(4);
   });
 });

@@ -60,7 +60,7 @@ export interface Restored extends LogPosition {
  * The calls are allowed in every role. The effect 'leadership-lost' occurs only on a leader.
  *
  * Invariants (tests/invariants.ts):
- * - L3: logStart ≤ HW ≤ LEO, flushed ≤ LEO.
+ * - L3: logStart ≤ HW ≤ LEO, flushed ≤ written ≤ LEO.
  * - R4: a leader's HW never decreases, and advances only with every member of the maximal ISR, in this leader epoch.
  * - R5: a replica's leader epoch never decreases, and it becomes leader of an epoch only once. It may follow another
  *   broker in the same epoch again, for example after it was idle.
@@ -73,6 +73,7 @@ export class PartitionStateMachine {
   #highWatermark: number;
   #logStartOffset: number;
   #logEndOffset: number;
+  #writtenOffset: number;
   #flushedOffset: number;
   #rules: ReplicationRules;
   #registrations: Registrations;
@@ -83,6 +84,7 @@ export class PartitionStateMachine {
     this.#isHeld = isHeld;
     this.#logStartOffset = restored.logStartOffset;
     this.#logEndOffset = restored.logEndOffset;
+    this.#writtenOffset = restored.writtenOffset;
     this.#flushedOffset = restored.flushedOffset;
     this.#highWatermark = Math.min(Math.max(restored.highWatermark, restored.logStartOffset), restored.logEndOffset);
     this.#rules = rules;
@@ -117,6 +119,10 @@ export class PartitionStateMachine {
 
   get logEndOffset(): number {
     return this.#logEndOffset;
+  }
+
+  get writtenOffset(): number {
+    return this.#writtenOffset;
   }
 
   get flushedOffset(): number {
@@ -171,19 +177,19 @@ export class PartitionStateMachine {
 
   // The local log.
 
-  appended(logEndOffset: number): readonly Effect[] {
+  appended(logEndOffset: number, writtenOffset = logEndOffset): readonly Effect[] {
     assert(logEndOffset >= this.#logEndOffset, 'an append does not shorten the log');
     this.#logEndOffset = logEndOffset;
+    this.#writtenOffset = writtenOffset;
     // With `flush.before.ack`, the leader's own log counts for the high watermark only once it is synced.
     return this.#rules.flushBeforeAck ? nothing : this.#advance();
   }
 
-  flushed(flushedOffset: number): readonly Effect[] {
+  flushed(flushedOffset: number, writtenOffset = flushedOffset): readonly Effect[] {
     // A sync that started before a truncation may report more than the log has.
-    const bounded = Math.min(flushedOffset, this.#logEndOffset);
-    if (bounded <= this.#flushedOffset) return nothing;
-    this.#flushedOffset = bounded;
-    return this.#rules.flushBeforeAck ? this.#advance() : nothing;
+    this.#writtenOffset = Math.max(this.#writtenOffset, Math.min(writtenOffset, this.#logEndOffset));
+    this.#flushedOffset = Math.max(this.#flushedOffset, Math.min(flushedOffset, this.#logEndOffset));
+    return this.#advance();
   }
 
   /** Called when retention or the leader's log start offset has removed the records below `logStartOffset`. */
@@ -194,14 +200,11 @@ export class PartitionStateMachine {
   }
 
   /** A follower truncated its log, or emptied it to restart at `logStartOffset`. */
-  truncated(log: {
-    readonly logStartOffset: number;
-    readonly logEndOffset: number;
-    readonly flushedOffset: number;
-  }): void {
+  truncated(log: Omit<Restored, 'highWatermark'>): void {
     assert(this.#role.kind !== 'leader', 'a leader never truncates');
     this.#logStartOffset = log.logStartOffset;
     this.#logEndOffset = log.logEndOffset;
+    this.#writtenOffset = log.writtenOffset;
     this.#flushedOffset = Math.min(log.flushedOffset, log.logEndOffset);
     this.#highWatermark = Math.min(Math.max(this.#highWatermark, log.logStartOffset), log.logEndOffset);
     this.#check();
@@ -326,7 +329,8 @@ export class PartitionStateMachine {
     const isOrdered =
       this.#logStartOffset <= this.#highWatermark &&
       this.#highWatermark <= this.#logEndOffset &&
-      this.#flushedOffset <= this.#logEndOffset;
+      this.#flushedOffset <= this.#writtenOffset &&
+      this.#writtenOffset <= this.#logEndOffset;
     if (!isOrdered) assert(false, `L3: ${this.#logStartOffset} ≤ ${this.#highWatermark} ≤ ${this.#logEndOffset}`);
   }
 }

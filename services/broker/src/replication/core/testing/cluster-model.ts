@@ -183,7 +183,7 @@ export class ClusterModel {
   }
 
   #machine(logEndOffset: number, flushedOffset: number, highWatermark: number): PartitionStateMachine {
-    const restored = { logStartOffset: 0, logEndOffset, flushedOffset, highWatermark };
+    const restored = { logStartOffset: 0, logEndOffset, writtenOffset: logEndOffset, flushedOffset, highWatermark };
     return new PartitionStateMachine(restored, this.#options.rules, new Map());
   }
 
@@ -294,7 +294,12 @@ export class ClusterModel {
     if (to < broker.log.length) this.counts.truncations++;
     broker.log.length = Math.min(broker.log.length, to);
     broker.flushed = Math.min(broker.flushed, to);
-    broker.machine.truncated({ logStartOffset: 0, logEndOffset: broker.log.length, flushedOffset: broker.flushed });
+    broker.machine.truncated({
+      logStartOffset: 0,
+      logEndOffset: broker.log.length,
+      writtenOffset: broker.log.length,
+      flushedOffset: broker.flushed,
+    });
   }
 
   /** The watch delivers the next state, and the broker takes its role, as in `ReplicaManager`. */

@@ -238,6 +238,10 @@ export interface ReplicaPartitionFetch {
   fetchOffset: number;
   /** All records below this offset are on the follower's disk (fdatasync); at most fetch_offset. */
   flushedOffset: number;
+  /** The records from this offset on are only in the follower's memory. Absent if there are none. */
+  writtenOffset?:
+    | number
+    | undefined;
   /**
    * Epoch of the follower's last batch, or -1 if the log is empty. If the logs diverge, the leader returns the
    * truncation point (KIP-595's rule).
@@ -1940,6 +1944,7 @@ function createBaseReplicaPartitionFetch(): ReplicaPartitionFetch {
     leaderEpoch: 0,
     fetchOffset: 0,
     flushedOffset: 0,
+    writtenOffset: undefined,
     lastFetchedEpoch: 0,
     maxBytes: undefined,
     logStartOffset: 0,
@@ -1963,6 +1968,9 @@ export const ReplicaPartitionFetch: MessageFns<ReplicaPartitionFetch> = {
     }
     if (message.flushedOffset !== 0) {
       writer.uint32(40).int64(message.flushedOffset);
+    }
+    if (message.writtenOffset !== undefined) {
+      writer.uint32(112).int64(message.writtenOffset);
     }
     if (message.lastFetchedEpoch !== 0) {
       writer.uint32(48).int32(message.lastFetchedEpoch);
@@ -2030,6 +2038,14 @@ export const ReplicaPartitionFetch: MessageFns<ReplicaPartitionFetch> = {
             }
 
             message.flushedOffset = longToNumber(reader.int64());
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.writtenOffset = longToNumber(reader.int64());
             continue;
           }
           case 6: {
