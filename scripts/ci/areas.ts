@@ -45,7 +45,7 @@ export const codeAreas: readonly Area[] = [
   },
   {
     paths: [`${broker}/log/directories/space-*`, 'services/coordinator/src/disk-reserve.ts'],
-    tests: ['chaos/{full-disks,reserve}'],
+    tests: ['chaos/{full-disks,reserve}', 'simulation/space/refused-appends'],
   },
   {
     paths: [`${broker}/{controller,metadata}/**`],

@@ -40,14 +40,14 @@ export class DiskImage implements Disposable {
   readonly path = join(this.#directory, 'mount');
 
   /** Throws if the host has no `mkfs` for it, no loop device or no permission to mount. */
-  constructor(bytes: number, fileSystem: FileSystem) {
+  constructor(bytes: number, fileSystem: FileSystem, mkfsOptions: readonly string[] = []) {
     this.#fileSystem = fileSystem;
     const { bytesMin, mkfs } = formats[fileSystem];
     try {
       mkdirSync(this.path);
       writeFileSync(this.#file, '');
       truncateSync(this.#file, Math.max(bytes, bytesMin));
-      execute(`mkfs.${fileSystem}`, '-q', ...mkfs, this.#file);
+      execute(`mkfs.${fileSystem}`, '-q', ...mkfs, ...mkfsOptions, this.#file);
       this.#mount();
       const surplusBytes = this.freeBytes - bytes;
       if (surplusBytes > 0) execute('fallocate', '-l', String(surplusBytes), join(this.path, 'surplus'));

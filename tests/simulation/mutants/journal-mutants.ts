@@ -67,14 +67,14 @@ const durability: readonly Rule[] = [
   [
     'remove-a-journal-that-is-needed',
     'log-manager.ts',
-    'const isEmpty = isDrained && (await succeeds(() => directory.journal.remove()));',
+    'const isEmpty = isUnused && (await succeeds(() => directory.journal.remove()));',
     'const isEmpty = (await succeeds(() => directory.journal.remove()));',
   ],
   [
     'keep-a-journal-after-a-clean-shutdown',
     'log-manager.ts',
-    'const isEmpty = isDrained && (await succeeds(() => directory.journal.remove()));',
-    'const isEmpty = isDrained && (await succeeds(() => directory.journal.close()));',
+    'const isEmpty = isUnused && (await succeeds(() => directory.journal.remove()));',
+    'const isEmpty = isUnused && (await succeeds(() => directory.journal.close()));',
   ],
   [
     'trust-a-clean-shutdown-beside-a-journal',
@@ -157,6 +157,27 @@ const unwritten: readonly Rule[] = [
   ],
 ];
 
+const discardsOfLogs: readonly Rule[] = [
+  ['discard-written-appends', 'log-truncation.ts', 'if (plan.offset !== bounds.writtenOffset) return;', ''],
+  ['keep-a-discarded-abort', 'log-truncation.ts', 'aborted.discardFrom(plan.offset);', ''],
+  [
+    'remove-the-journal-before-its-marks',
+    'log-manager.ts',
+    'const isUnused = isDrained && ![...directory.logs].some((log) => log.hasJournalMark);',
+    'const isUnused = isDrained;',
+  ],
+];
+
+const discardsOfReplicas: readonly Rule[] = [
+  [
+    'lead-with-refused-appends',
+    'local-replica.ts',
+    'if (this.#log.lifecycle.isBlocked) await this.trackTruncation(this.#log.discardDeferred());',
+    '',
+  ],
+  ['wait-for-a-refused-sync', 'local-replica.ts', 'this.refusedSyncWatchers.wakeAll();', ''],
+];
+
 function mutantsOf(
   rules: readonly Rule[],
   guard: string,
@@ -173,4 +194,14 @@ export const journalMutants: readonly Mutant[] = [
   ...mutantsOf(replay, 'row 77'),
   ...mutantsOf(deferral, 'row 76', 'deferred-appends.test.ts'),
   ...mutantsOf(unwritten, 'row 76', 'local-replica.test.ts', replication),
+  ...mutantsOf(discardsOfLogs, 'row 74', 'deferred-appends.test.ts'),
+  ...mutantsOf(discardsOfReplicas, 'row 74', 'local-replica.test.ts', replication),
+  {
+    name: 'keep-refused-appends',
+    file: `${replication}local-replica.ts`,
+    line: 'if (this.#log.lifecycle.isBlocked) this.#unblock(nowMs);',
+    wrong: 'if (false) this.#unblock(nowMs);',
+    guard: 'row 74',
+    test: 'tests/simulation/space/refused-appends.test.ts',
+  },
 ];

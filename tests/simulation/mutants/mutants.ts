@@ -252,8 +252,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'tell-a-stale-latest-offset',
     file: machine,
-    line: "return this.#role.kind === 'leader' && this.#highWatermark >= this.#role.state.leadership.epochStartOffset;",
-    wrong: "return this.#role.kind === 'leader';",
+    line: 'return keepsLatestOffset || this.#highWatermark >= epochStartOffset;',
+    wrong: 'return true;',
     guard: 'row 15: C10',
     known: { seed: 2, taken: 2 },
   },

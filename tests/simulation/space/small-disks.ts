@@ -1,6 +1,7 @@
 import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
 import { Client } from '@naru/client';
 import { createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
+import type { Logger } from '@naru/observability';
 import { createSimulation, type SimulatedNode, SimulatedSpace, type Simulation } from '@naru/runtime/simulated';
 import { RunLog } from '../swarm/run-log.ts';
 
@@ -25,6 +26,8 @@ export class SmallDisks {
   readonly servers: readonly string[];
   /** The errors with which nodes have exited. */
   readonly exits: string[] = [];
+  /** The messages that brokers have logged as errors. */
+  readonly errors: string[] = [];
   readonly log = new RunLog(process.env.NARU_SPACE_TRACE ? (line) => process.stdout.write(`${line}\n`) : undefined);
   readonly #options: SmallDisksOptions;
   readonly #brokers = new Map<string, Broker>();
@@ -114,7 +117,16 @@ export class SmallDisks {
       'transaction.state.log.num.partitions': 1,
       ...this.#options.brokerConfig,
     });
-    const broker = await createBroker(runtime, config, { logger: this.log.loggerOf(name) });
+    const trace = this.log.loggerOf(name);
+    const logger: Logger = {
+      ...trace,
+      error: (fields, message) => {
+        this.errors.push(message);
+        trace.error(fields, message);
+      },
+      child: () => logger,
+    };
+    const broker = await createBroker(runtime, config, { logger });
     this.#brokers.set(name, broker);
     return broker;
   }

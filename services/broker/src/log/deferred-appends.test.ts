@@ -7,6 +7,7 @@ import { ReadBuffer } from './segment/read-buffer.ts';
 import { append, commit, JournalWorld } from './testing/journal-world.ts';
 import { batch, readAll } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
+import { marker, transactionalBatch } from './testing/transactional-log.ts';
 
 const large = () => batch(1, { valueBytes: 40_000 });
 const deferredBytes = (log: PartitionLog) => log.segments.reduce((sum, each) => sum - each.writtenBytes, log.sizeBytes);
@@ -137,6 +138,77 @@ describe('if the disk fills after an append was deferred', () => {
     await world.complete(log.betweenSyncs(async () => {}));
     disk.fillUpAfter(Infinity);
     expect((await world.afterPowerLoss(log)).logEndOffset).toBe(2);
+  });
+
+  test('discarding it needs no space, and the next append receives the error', async () => {
+    const { world, log, disk } = await blocked();
+    disk.fillUpAfter(0);
+    await world.complete(log.discardDeferred());
+    expect(() => append(log, large(), true)).toThrow('the disk is full');
+    expect(log.logEndOffset).toBe(2);
+    disk.fillUpAfter(Infinity);
+    for (let i = 0; i < 20; i++) await world.write(log);
+    const content = await readAll(world, log);
+    expect((await readAll(world, await world.afterPowerLoss(log))).equals(content)).toBe(true);
+  });
+
+  test('a discard undoes its transactions, and a read in progress still finds the earlier aborts', async () => {
+    const { world, log, disk } = await started();
+    for (const each of [
+      transactionalBatch({ producerId: 1 }),
+      marker(1, 'abort'),
+      transactionalBatch({ producerId: 2 }),
+    ])
+      await world.write(log, each);
+    for (const each of [large(), marker(2, 'abort'), transactionalBatch({ producerId: 3 })]) append(log, each, true);
+    disk.fillUpAfter(0);
+    await expect(world.complete(log.commit())).rejects.toMatchObject({ code: 'full' });
+    const discarded = log.discardDeferred();
+    await world.simulation.runUntil(() => log.logEndOffset === 6);
+    expect(await log.committed.abortedBetween(0, 6)).toMatchObject([{ producerId: 1 }]);
+    await world.complete(discarded);
+    expect(log.committed.lastStableOffset(6)).toBe(5);
+    expect(log.producers.knows(3)).toBe(false);
+  });
+
+  test('it stays if it is written before the discard has reached it', async () => {
+    const { world, log, disk } = await blocked();
+    const discarded = log.discardDeferred();
+    await world.simulation.runFor(0);
+    disk.fillUpAfter(Infinity);
+    log.updateConfig({ ...log.config, 'flush.before.ack': false });
+    await world.complete(discarded);
+    expect(log.writtenOffset).toBe(3);
+  });
+
+  test.each(['discard', 'kill'])('a deletion stops before it, and frees its segment after a %s', async (end) => {
+    const { world, log, disk, endAfterKill } = await blocked();
+    disk.fillUpAfter(10_000);
+    await world.complete(log.lifecycle.deleteRecordsBefore(permit, 3));
+    await (end === 'kill' ? endAfterKill() : world.complete(log.discardDeferred()));
+    await world.complete(world.manager.completeDeletions(world.manager.logs));
+    const { logStartOffset, logEndOffset, sizeBytes } = world.manager.get(log.topicId, 0)!;
+    expect([logStartOffset, logEndOffset, sizeBytes]).toEqual([2, 2, 0]);
+  });
+
+  test('the shutdown is clean', async () => {
+    const { world, disk } = await blocked();
+    disk.fillUpAfter(10_000);
+    await world.complete(world.manager.close(7));
+    expect(world.pathsWith('.journalid')).toEqual([]);
+    expect((await world.start()).cleanShutdownEpoch).toBe(7);
+  });
+
+  test('a shutdown that cannot close the log keeps the journal for its marker file', async () => {
+    const { world, log, disk } = await started();
+    append(log, large());
+    append(log, large(), true);
+    const journal = () => world.pathsWith('').filter((path) => path.includes('/journal-'));
+    const before = journal();
+    disk.fillUpAfter(0);
+    await world.complete(world.manager.close(7));
+    expect(world.pathsWith('.journalid')).toHaveLength(1);
+    expect(journal()).toEqual(before);
   });
 
   test('a truncation discards the append', async () => {

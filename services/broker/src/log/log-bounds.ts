@@ -2,7 +2,7 @@ import { assert } from '@naru/runtime';
 import type { SegmentList } from './segment/segment-list.ts';
 
 /**
- * The offsets that delimit a log: synced ≤ flushed ≤ written ≤ log end, and log start ≤ log end (L3). All parts of a
+ * The offsets that delimit a log: synced ≤ flushed ≤ written ≤ log end, and log start ≤ written (L3). All parts of a
  * log share one object, which only these classes change:
  *
  * - `PartitionLog` advances `logEndOffset` after an append.

@@ -36,9 +36,9 @@ export class LogCleanup {
 
   /** See `SegmentLifecycle.deleteRecordsBefore`. The files are removed after `delayMs`. */
   async deleteBefore(offset: number, delayMs: number): Promise<void> {
-    const { bounds, health, tail, leaderEpochs, producers, segments, aborted } = this.#parts;
+    const { bounds, health, tail, leaderEpochs } = this.#parts;
     health.assertReadable();
-    const target = Math.min(offset, bounds.logEndOffset);
+    const target = Math.min(offset, bounds.writtenOffset);
     if (target <= bounds.logStartOffset) return;
     await this.#tryToSaveLogStart(target);
     bounds.logStartOffset = target;
@@ -47,6 +47,14 @@ export class LogCleanup {
     leaderEpochs.truncateFromStart(target);
     // The epoch checkpoint confirms the log start offset if its marker is lost (`logStartOf`).
     await ignoreFullDisk(leaderEpochs.persist());
+    await this.deleteSegments(delayMs);
+  }
+
+  /** Deletes the sealed segments below the log start offset. */
+  async deleteSegments(delayMs: number): Promise<void> {
+    const { bounds, health, producers, segments, aborted } = this.#parts;
+    health.assertReadable();
+    const target = bounds.logStartOffset;
     // Producer state outlives the deleted batches (row 41), so it must be on disk before they are deleted, unless the
     // disk is full.
     await ignoreFullDisk(producers.persist());

@@ -324,6 +324,11 @@ export class LogManager {
     }
   }
 
+  /** See `SegmentLifecycle.completeDeletion`. */
+  async completeDeletions(logs: Iterable<PartitionLog>): Promise<void> {
+    for (const log of [...logs]) await this.#report(() => log.lifecycle.completeDeletion());
+  }
+
   /** Cleans the compacted logs that are dirty enough, one at a time. */
   async compact(): Promise<void> {
     await this.#cleaner?.clean();
@@ -338,7 +343,7 @@ export class LogManager {
     await forEachConcurrently(this.directories.online, async (directory) => {
       const isDrained = await succeeds(() => directory.journal.drain());
       const isFlushed = await succeeds(async () => {
-        await forEachConcurrently(directory.logs, (log) => log.flush());
+        await forEachConcurrently(directory.logs, (log) => log.flushBeforeClose());
         await directory.checkpointRecoveryPoints();
         await directory.checkpointHighWatermarks(this.#options.highWatermarkOf);
       });
@@ -348,7 +353,9 @@ export class LogManager {
         if (!(await succeeds(() => log.close()))) isClosed = false;
       });
       if (this.directories.at(directory.path) === undefined) return;
-      const isEmpty = isDrained && (await succeeds(() => directory.journal.remove()));
+      // The next start would report a marker file without the journal as damage.
+      const isUnused = isDrained && ![...directory.logs].some((log) => log.hasJournalMark);
+      const isEmpty = isUnused && (await succeeds(() => directory.journal.remove()));
       await directory.close(isEmpty && isFlushed && isIntact && isClosed ? { brokerEpoch } : undefined);
     });
   }

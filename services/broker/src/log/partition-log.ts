@@ -284,6 +284,11 @@ export class PartitionLog {
     return !this.#proofs.isDirty;
   }
 
+  /** Whether the partition directory has the marker file of a lease. */
+  get hasJournalMark(): boolean {
+    return this.#journal.hasMark;
+  }
+
   get segmentsCount(): number {
     return this.#segments.count;
   }
@@ -370,6 +375,28 @@ export class PartitionLog {
    */
   flush(): Promise<void> {
     return this.#commit.flush();
+  }
+
+  /** Like `flush`, but discards the deferred appends if the disk has no space for them. */
+  flushBeforeClose(): Promise<void> {
+    return this.flush().catch(async (error: unknown) => {
+      if (!this.lifecycle.isBlocked) throw error;
+      await this.discardDeferred();
+      await this.flush();
+    });
+  }
+
+  /** See `SegmentLifecycle.discardDeferred`. Returns whether the log has become shorter. Throws `StorageError`. */
+  async discardDeferred(): Promise<boolean> {
+    const to = this.logEndOffset;
+    await this.lifecycle.discardDeferred();
+    const from = this.logEndOffset;
+    if (from < to)
+      this.#options.logger.warn(
+        { from, to },
+        'the disk is full; discarded records that this replica has not acknowledged',
+      );
+    return from < to;
   }
 
   /** Runs `work` while no sync, truncation or deletion of segments is in progress, and the log needs no journal. */

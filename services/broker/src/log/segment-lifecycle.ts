@@ -74,6 +74,11 @@ export class SegmentLifecycle {
     return this.#isTruncating;
   }
 
+  /** Whether the disk had no space for the deferred appends. Nothing can follow them, and their segment cannot roll. */
+  get isBlocked(): boolean {
+    return this.#isUsable && this.#segments.active.isBlocked;
+  }
+
   /** Seals the active segment, if there is one, and starts a new segment at `baseOffset`. */
   roll(baseOffset: number): void {
     if (this.#segments.count > 0) {
@@ -112,6 +117,7 @@ export class SegmentLifecycle {
    */
   truncateTo(_: RemovalPermit, offset: number): Promise<void> {
     return this.#truncate(async () => {
+      await this.#assertFreeSpace();
       if (offset < this.#bounds.logStartOffset) return this.#truncation.truncateFully(offset);
       this.#parts.leaderEpochs.truncateFromEnd(offset);
       if (offset < this.#bounds.logEndOffset || this.#health.state.kind === 'damaged')
@@ -121,25 +127,56 @@ export class SegmentLifecycle {
 
   /** Removes all records. The log then starts and ends at `offset`. Clears damage. */
   truncateFullyAndStartAt(_: RemovalPermit, offset: number): Promise<void> {
-    return this.#truncate(() => this.#truncation.truncateFully(offset));
+    return this.#truncate(() => this.#assertFreeSpace().then(() => this.#truncation.truncateFully(offset)));
   }
 
-  /** Moves the log start offset forward, at most to the log end, and deletes the segments below it. */
+  /**
+   * Truncates a blocked log to its written offset. This needs no permit, because the replica has never confirmed the
+   * deferred appends. A leader must not continue in its epoch, because followers may have copied them.
+   */
+  discardDeferred(): Promise<void> {
+    return this.#truncate(async () => {
+      if (this.#segments.active.isBlocked) await this.#truncation.discardDeferred();
+    });
+  }
+
+  #assertFreeSpace(): Promise<void> {
+    return assertFreeSpace(this.#options.disk, posix.dirname(this.#options.directory));
+  }
+
+  /** Moves the log start offset forward, at most to the written offset, and deletes the segments below it. */
   async deleteRecordsBefore(
     _: RemovalPermit,
     offset: number,
     delayMs = this.#options.config()['file.delete.delay.ms'],
   ): Promise<void> {
-    const { logEndOffset } = this.#bounds;
-    // The last segment can be deleted only after a roll.
-    if (offset >= logEndOffset && this.#isUsable && !this.#segments.active.isEmpty) {
-      try {
-        this.roll(logEndOffset);
-      } catch (error) {
-        if (!isShortage(error)) throw this.#parts.fail(error);
-      }
-    }
+    this.#prepareDeletion(offset);
     await this.#remove(() => this.#cleanup.deleteBefore(offset, delayMs));
+  }
+
+  /**
+   * Deletes a segment that has only deleted records. It has outlived their deletion if it then ended with records that
+   * were discarded later, or could not be rolled. Throws `StorageError`.
+   */
+  async completeDeletion(): Promise<void> {
+    if (!this.#isUsable) return;
+    const { logStartOffset } = this.#bounds;
+    this.#prepareDeletion(logStartOffset);
+    if (this.#segments.sealed().some(({ nextOffset }) => nextOffset <= logStartOffset))
+      await this.#remove(() => this.#cleanup.deleteSegments(this.#options.config()['file.delete.delay.ms']));
+  }
+
+  #prepareDeletion(offset: number): void {
+    if (!this.#isUsable || this.#segments.active.isEmpty) return;
+    const { logEndOffset, writtenOffset } = this.#bounds;
+    const { active } = this.#segments;
+    try {
+      // The last segment can be deleted only after a roll.
+      if (offset >= logEndOffset) this.roll(logEndOffset);
+      else if (offset > writtenOffset) active.writeDeferred();
+    } catch (error) {
+      if (!isShortage(error)) throw this.#parts.fail(error);
+    }
   }
 
   /**
@@ -209,7 +246,7 @@ export class SegmentLifecycle {
     assert(!this.#isTruncating, 'one truncation at a time');
     this.#isTruncating = true;
     try {
-      await this.#remove(() => assertFreeSpace(this.#options.disk, posix.dirname(this.#options.directory)).then(work));
+      await this.#remove(work);
       this.#parts.compactionMark.fitTo(this.#segments.snapshot(), this.#bounds.logEndOffset);
     } finally {
       this.#isTruncating = false;

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { batch, smallConfig } from '../log/testing/log-world.ts';
 import { ReplicaWorld } from './testing/replica-world.ts';
 
@@ -57,4 +57,46 @@ test('without flush.before.ack, the deferred appends of a follower do not count 
   expect(partition.highWatermark).toBe(1);
   partition.followerFetched(fetch);
   expect(partition.highWatermark).toBe(2);
+});
+
+describe('a leader whose disk has refused a deferred append (row 74)', () => {
+  /** The log has one written record before that append. */
+  async function blocked(replicas: number[]) {
+    const world = new ReplicaWorld(1, { ...smallConfig, 'segment.bytes': 1_000_000 });
+    world.tailBytes = 500_000;
+    await world.start();
+    const partition = await world.replica(0);
+    await world.lead(partition, 5, replicas);
+    partition.replica.stateObserved(partition.state.leader!.leadership.state, 5, replicas);
+    partition.append(batch(1), false);
+    partition.append(batch(1, { valueBytes: 40_000 }), true);
+    world.node.disk.fillUpAfter(10_000);
+    return { world, partition };
+  }
+
+  test('answers a request for the latest offset with the acknowledged records', async () => {
+    const { world, partition } = await blocked([1]);
+    await world.complete(partition.acknowledgedIsCommitted()!);
+    expect(partition.highWatermark).toBe(1);
+  });
+
+  test.each([
+    [6, true],
+    [7, false],
+  ])(
+    'discards it only in a new epoch, and in epoch %i knows the latest offset: %s',
+    async (epoch, knowsLatestOffset) => {
+      const { world, partition } = await blocked([1, 2]);
+      const acknowledged = vi.fn();
+      partition.awaitReplication(2, { acknowledged });
+      for (let i = 0; i < 6; i++) {
+        partition.replica.tick();
+        await world.simulation.runFor(1_000);
+      }
+      expect(partition.log.logEndOffset).toBe(2);
+      await world.lead(partition, epoch);
+      expect(acknowledged.mock.calls).toEqual([['storage-failed']]);
+      expect(partition.state).toMatchObject({ highWatermark: 0, logEndOffset: 1, knowsLatestOffset });
+    },
+  );
 });

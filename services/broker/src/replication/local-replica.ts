@@ -1,5 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { assert, type Clock, type TurnEnd, unreachable } from '@naru/runtime';
+import { StorageError } from '../log/log-errors.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import * as change from '../metadata/partition-change.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
@@ -18,6 +19,10 @@ import { LogView } from './log-view.ts';
 import type { FollowerRequest } from './partition-outcomes.ts';
 import { Watchers } from './watchers.ts';
 
+/** A leader with a full disk normally hands over within this time, which saves its followers a truncation. */
+const handoverMs = 3_000;
+const epochEndRetryMs = 1_000;
+
 export interface LocalReplicaOptions {
   readonly log: PartitionLog;
   /** The checkpointed high watermark, or 0 if there is none. */
@@ -32,6 +37,8 @@ export interface LocalReplicaOptions {
   readonly hold?: HighWatermarkHold;
   /** Called on a follower when its flushed offset or log start offset has increased. */
   readonly onFollowerProgress: () => void;
+  /** See `HostingEvents.endEpoch`. */
+  readonly endEpoch: (log: PartitionLog, leaderEpoch: number) => Promise<void>;
   /** Called when the replica needs ticks, until it is dormant again. */
   readonly onWake?: (replica: LocalReplica) => void;
 }
@@ -71,6 +78,8 @@ export class LocalReplica {
   readonly logEndWatchers = new Watchers();
   /** Notified when the replica stops being dormant, while its state is still unchanged. */
   readonly wakeWatchers = new Watchers();
+  /** Notified when a sync has lacked disk space. */
+  readonly refusedSyncWatchers = new Watchers();
   /** Holds only offsets that were reported in the current leader epoch. */
   readonly followerLogStarts = new FollowerLogStarts();
   readonly logView: LogView;
@@ -92,6 +101,10 @@ export class LocalReplica {
    * differ from the offsets of the log, nothing is appended, and the replica does not become leader.
    */
   #truncation: Promise<unknown> | undefined;
+  /** Set while this replica leads with a blocked log. */
+  #epochEnd: { dueMs: number } | undefined;
+  /** Set while `lead` assigns an epoch that starts at the log end. */
+  #isAssigningEpoch = false;
   #isDormant = false;
   #isStopped = false;
 
@@ -117,6 +130,10 @@ export class LocalReplica {
       turnEnd: options.turnEnd,
       isNeeded: () => this.needsSync,
       onFlushed: () => this.#flushed(),
+      onRefused: () => {
+        this.#flushed();
+        this.refusedSyncWatchers.wakeAll();
+      },
     });
     log.onStartAdvanced(() => this.#wake());
     options.onWake?.(this);
@@ -146,14 +163,24 @@ export class LocalReplica {
    * Rejects with `StorageError`.
    */
   async lead(leadership: Omit<Leadership, 'epochStartOffset'>, isStillWanted: () => boolean): Promise<void> {
-    this.becomeIdle();
-    await this.#truncation;
-    const epochStartOffset = this.#log.logEndOffset;
     const { leaderEpoch, uncleanEpoch } = leadership.state;
+    const { isBlocked } = this.#log.lifecycle;
+    // Followers with full disks may never reach the start of the new epoch.
+    const keepsLatestOffset =
+      isBlocked && this.#machine.knowsLatestOffset && leaderEpoch === this.#machine.leaderEpoch + 1;
+    this.becomeIdle(isBlocked ? 'storage-failed' : 'leadership-lost');
+    await this.#truncation;
+    if (this.#log.lifecycle.isBlocked) await this.trackTruncation(this.#log.discardDeferred());
+    const epochStartOffset = this.#log.logEndOffset;
     // If the coordinators' state is lost, the latest epoch on disk identifies the log that has all committed records.
     // An epoch without batches matters for that only if it commits or discards records of earlier epochs.
     const mayDefer = this.#machine.highWatermark === epochStartOffset && uncleanEpoch !== leaderEpoch;
-    await this.#log.assignEpoch(leaderEpoch, epochStartOffset, { mayDefer });
+    this.#isAssigningEpoch = true;
+    try {
+      await this.#log.assignEpoch(leaderEpoch, epochStartOffset, { mayDefer });
+    } finally {
+      this.#isAssigningEpoch = false;
+    }
     if (!isStillWanted()) return;
     assert(epochStartOffset === this.#log.logEndOffset, 'nothing is appended between two roles');
     const lastBatchEpoch = this.#log.leaderEpochs.epochOf(epochStartOffset - 1);
@@ -165,7 +192,7 @@ export class LocalReplica {
     this.#log.producers.forgetVerifications();
     this.#apply(
       this.#machine.lead(
-        { ...leadership, epochStartOffset, lastBatchEpoch, lastBatchEpochStart },
+        { ...leadership, epochStartOffset, lastBatchEpoch, lastBatchEpochStart, keepsLatestOffset },
         this.#options.clock.monotonicMs(),
       ),
     );
@@ -245,7 +272,32 @@ export class LocalReplica {
     this.#sync.request();
     const nowMs = this.#options.clock.monotonicMs();
     this.#apply(this.#machine.tick(nowMs));
+    if (this.#log.lifecycle.isBlocked) this.#unblock(nowMs);
+    else this.#epochEnd = undefined;
     if (this.#isSettled(nowMs)) this.#isDormant = true;
+  }
+
+  /**
+   * Deferred appends that the disk has refused would hold up transaction markers and the deletion of their segment, so
+   * the replica discards them. A leader does so in `lead`, after it has ended its epoch: followers may have copied the
+   * appends, and one epoch must never have two different records at an offset (R5).
+   */
+  #unblock(nowMs: number): void {
+    const { leader, leaderEpoch } = this.#machine;
+    if (leader !== undefined) {
+      this.#epochEnd ??= { dueMs: nowMs + (leader.isAlone ? 0 : handoverMs) };
+      const attempt = this.#epochEnd;
+      if (nowMs < attempt.dueMs) return;
+      attempt.dueMs = Number.POSITIVE_INFINITY;
+      void this.#options.endEpoch(this.#log, leaderEpoch).then(() => {
+        attempt.dueMs = this.#options.clock.monotonicMs() + epochEndRetryMs;
+      });
+    } else if (!this.isTruncating && !this.#isAssigningEpoch) {
+      this.trackTruncation(this.#log.discardDeferred()).then(this.#options.onFollowerProgress, (error: unknown) => {
+        // The log itself reports damage and permanent failures.
+        if (!(error instanceof StorageError)) throw error;
+      });
+    }
   }
 
   #isSettled(nowMs: number): boolean {

@@ -8,6 +8,8 @@ export interface LogSyncOptions {
   readonly isNeeded: () => boolean;
   /** Called when the `flushedOffset` of the log may have increased. */
   readonly onFlushed: () => void;
+  /** Called after a sync that lacked disk space. The records before the deferred appends may have become durable. */
+  readonly onRefused: () => void;
 }
 
 /**
@@ -43,7 +45,6 @@ export class LogSync {
 
   readonly #failed = (): void => {
     this.#isRunning = false;
-    // The records before the deferred appends may have become durable.
-    if (this.#options.log.state.kind === 'open') this.#options.onFlushed();
+    if (this.#options.log.state.kind === 'open') this.#options.onRefused();
   };
 }

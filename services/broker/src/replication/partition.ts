@@ -232,11 +232,23 @@ export class Partition {
    * offset before its own record. Kafka advances the high watermark before it acknowledges. In Naru the offset request
    * waits for the sync in progress instead, so that no returned offset is lost in a power failure and no write is
    * delayed. With several replicas, acks=1 implies nothing about the high watermark, as in Kafka.
+   *
+   * The wait also ends if the sync lacks disk space, because the request may be the one that frees space.
    */
   acknowledgedIsCommitted(): Promise<void> | undefined {
     const { leader, highWatermark, logEndOffset } = this.state;
     if (!leader?.isAlone || highWatermark >= logEndOffset) return undefined;
-    return new Promise((resolve) => this.awaitReplication(logEndOffset, { acknowledged: () => resolve() }));
+    const watchers = this.replica.refusedSyncWatchers;
+    return new Promise((resolve) => {
+      const watcher = {
+        wake: (): void => {
+          watchers.delete(watcher);
+          resolve();
+        },
+      };
+      watchers.add(watcher);
+      this.awaitReplication(logEndOffset, { acknowledged: watcher.wake });
+    });
   }
 
   get lastStableOffset(): EndOffset {

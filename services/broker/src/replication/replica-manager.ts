@@ -368,6 +368,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       traffic: this.traffic,
       remote: this.#options.remote,
       hold: this.highWatermarks,
+      endEpoch: this.#events.endEpoch,
       onWake: this.#onWake,
       onFollowerProgress: this.#onFollowerProgress,
     };
@@ -399,12 +400,13 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       this.#revision++;
       this.#options.onDamagedChanged();
     },
-    endEpoch: async (identity, leaderEpoch) => {
-      const { state, stateVersion = -1 } =
-        this.#image?.topics.get(identity.topic)?.partitions[identity.partition] ?? {};
+    endEpoch: async ({ topic, topicId, partition }, leaderEpoch) => {
+      const { state, stateVersion = -1 } = this.#image?.topics.get(topic)?.partitions[partition] ?? {};
       if (this.#self === undefined || state?.leaderEpoch !== leaderEpoch) return;
       const current = {
-        ...identity,
+        topic,
+        topicId,
+        partition,
         state: nextEpoch(state),
         expectedVersion: stateVersion,
         self: this.#self,

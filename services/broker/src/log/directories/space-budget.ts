@@ -103,6 +103,8 @@ export class SpaceBudget {
       file.append(chunks);
     } catch (error) {
       if (!isOutOfSpace(error) || this.#held === undefined) throw error;
+      // Other logs would otherwise accept and defer appends until the next tick.
+      this.#measureNow();
       const purpose = this.#purposeOf(file.path, chunks);
       if (purpose !== 'state' && purpose !== 'recovery') throw error;
       const keptBytes = purpose === 'state' ? Math.floor(this.#wantedReserveBytes / 2) : 0;

@@ -60,6 +60,7 @@ export class SpaceUpkeep {
   async #reclaim(directory: LogDirectory): Promise<void> {
     // Only committed records expire, and after a crash, full replicas may be unable to commit them again.
     await ignoreShortage(directory.checkpointHighWatermarks(this.#options.highWatermarkOf));
+    await this.#logs.completeDeletions(directory.logs);
     if (this.#options.retentionIntervalMs < suspendedMs) await this.#logs.applyRetention(directory.logs);
   }
 }

@@ -42,6 +42,10 @@ export class JournalLink {
     this.#marks = marks;
   }
 
+  get hasMark(): boolean {
+    return this.#marks.length > 0;
+  }
+
   /** Whether an append of this size stays out of the journal, so that its commit syncs the segment. */
   isBypassedBy(bytes: number): boolean {
     const journal = this.#held?.journal ?? this.#options.journal();

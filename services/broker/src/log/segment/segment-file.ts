@@ -18,8 +18,8 @@ export class SegmentFile implements DiskFile {
   readonly #offsets: number[] = [];
   #deferredBytes = 0;
   #budget: DeferralBudget | undefined;
-  /** The last write of deferred appends has failed. No more are accepted, so that producers receive the error. */
-  #isBlocked = false;
+  /** The last write lacked space. No append is deferred until one succeeds, so that producers receive the error. */
+  #isFull = false;
 
   constructor(file: DiskFile) {
     this.#file = file;
@@ -42,10 +42,14 @@ export class SegmentFile implements DiskFile {
     return this.#offsets.at(0);
   }
 
+  /** Whether the disk had no space for the deferred appends. */
+  get isBlocked(): boolean {
+    return this.#isFull && this.#deferredBytes > 0;
+  }
+
   /** Returns false if the caller must use `append` instead. Otherwise the bytes must not change afterwards. */
   defer(bytes: Uint8Array, offset: number, budget: DeferralBudget, diskBytesMax?: number): boolean {
-    if (this.#isBlocked || this.#deferred.length === deferredCountMax || !budget.admit(bytes, diskBytesMax))
-      return false;
+    if (this.#isFull || this.#deferred.length === deferredCountMax || !budget.admit(bytes, diskBytesMax)) return false;
     this.#budget = budget;
     this.#deferred.push(bytes);
     this.#offsets.push(offset);
@@ -56,14 +60,13 @@ export class SegmentFile implements DiskFile {
   /** Writes the oldest deferred appends to the page cache. Throws `DiskError`, in which case they remain deferred. */
   writeDeferred(count = this.#deferred.length): void {
     if (count === 0) return;
-    this.#isBlocked = true;
-    this.#file.append(this.#deferred.slice(0, count));
+    this.#write(this.#deferred.slice(0, count));
     this.#drop(0, count);
   }
 
   append(chunks: readonly Uint8Array[]): void {
     this.writeDeferred();
-    this.#file.append(chunks);
+    this.#write(chunks);
   }
 
   writeAt(position: number, bytes: Uint8Array): void {
@@ -151,12 +154,21 @@ export class SegmentFile implements DiskFile {
     return bytes;
   }
 
+  #write(chunks: readonly Uint8Array[]): void {
+    try {
+      this.#file.append(chunks);
+      this.#isFull = false;
+    } catch (error) {
+      this.#isFull = isDiskError(error, 'full');
+      throw error;
+    }
+  }
+
   #drop(index: number, count: number): void {
     this.#offsets.splice(index, count);
     for (const chunk of this.#deferred.splice(index, count)) {
       this.#deferredBytes -= chunk.length;
       this.#budget?.release(chunk);
     }
-    this.#isBlocked = false;
   }
 }

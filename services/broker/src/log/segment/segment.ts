@@ -140,6 +140,11 @@ export class Segment {
     return this.#file?.deferredOffset;
   }
 
+  /** Whether the disk had no space for the deferred appends. */
+  get isBlocked(): boolean {
+    return this.#file?.isBlocked ?? false;
+  }
+
   /** Offset after the last batch. */
   get nextOffset(): number {
     return this.#nextOffset;

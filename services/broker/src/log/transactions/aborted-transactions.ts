@@ -191,6 +191,13 @@ export class AbortedTransactions {
     await this.#removeFiles((base) => base >= segment.baseOffset);
   }
 
+  /** Forgets the markers of discarded appends, which no index file has. Reads in progress still find the others. */
+  discardFrom(offset: number): void {
+    const { active } = this.#options.segments;
+    const kept = this.#bySegment.get(active)?.entries?.filter(({ markerOffset }) => markerOffset < offset);
+    if (kept !== undefined) this.#set(active, kept);
+  }
+
   /** Called after the segments below `offset` were deleted. */
   removeBelow(offset: number): Promise<void> {
     return this.#removeFiles((base) => base < offset);

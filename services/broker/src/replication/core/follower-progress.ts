@@ -13,7 +13,7 @@ export class FollowerProgress {
   readonly brokerEpoch: number;
   /** Whether the partition is in the follower's fetch session. This does not affect the ISR. */
   isFetching = false;
-  #fetchOffset = -1;
+  #writtenOffset = -1;
   #replicatedOffset = -1;
   #caughtUpAtMs = Number.NEGATIVE_INFINITY;
   #markOffset: number;
@@ -48,13 +48,13 @@ export class FollowerProgress {
     return this.#caughtUpAtMs;
   }
 
-  fetched(fetchOffset: number, replicatedOffset: number, leaderEndOffset: number, nowMs: number): void {
+  fetched(writtenOffset: number, replicatedOffset: number, leaderEndOffset: number, nowMs: number): void {
     this.isFetching = true;
     this.#mayJoin = true;
-    // Within one incarnation and epoch, the fetch offset only decreases when the follower has lost its log and starts
+    // Within one incarnation and epoch, the written offset only decreases when the follower has lost its log and starts
     // again. The replicated offset also decreases when `flush.before.ack` is switched on, until the next sync.
-    if (fetchOffset < this.#fetchOffset) this.#regressed = true;
-    this.#fetchOffset = fetchOffset;
+    if (writtenOffset < this.#writtenOffset) this.#regressed = true;
+    this.#writtenOffset = writtenOffset;
     this.#replicatedOffset = replicatedOffset;
     if (replicatedOffset < this.#markOffset) return;
     this.#caughtUpAtMs = replicatedOffset >= leaderEndOffset ? nowMs : this.#markedAtMs;

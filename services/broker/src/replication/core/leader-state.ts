@@ -41,6 +41,8 @@ export interface Leadership {
   readonly lastBatchEpoch?: number;
   /** The offset at which `lastBatchEpoch` starts. */
   readonly lastBatchEpochStart?: number | undefined;
+  /** This replica has led the preceding epoch, and no client has seen a higher high watermark than its own. */
+  readonly keepsLatestOffset?: boolean;
 }
 
 /** A fetch or progress report that passed the checks of leader epoch and log reconciliation. */
@@ -179,7 +181,7 @@ export class LeaderState {
     }
     const written = fetch.writtenOffset ?? fetch.fetchOffset;
     const replicated = this.#rules.flushBeforeAck ? fetch.flushedOffset : written;
-    progress.fetched(fetch.fetchOffset, replicated, log.logEndOffset, nowMs);
+    progress.fetched(written, replicated, log.logEndOffset, nowMs);
     return true;
   }
 

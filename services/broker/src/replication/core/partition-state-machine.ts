@@ -134,7 +134,9 @@ export class PartitionStateMachine {
    * clients have already seen (row 15). During that time the leader must not return the latest offset.
    */
   get knowsLatestOffset(): boolean {
-    return this.#role.kind === 'leader' && this.#highWatermark >= this.#role.state.leadership.epochStartOffset;
+    if (this.#role.kind !== 'leader') return false;
+    const { epochStartOffset, keepsLatestOffset = false } = this.#role.state.leadership;
+    return keepsLatestOffset || this.#highWatermark >= epochStartOffset;
   }
 
   /**
