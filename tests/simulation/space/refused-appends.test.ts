@@ -111,6 +111,8 @@ describe.each(seeds)('disks fill between an append and its sync, seed %i', { tim
 
   test('a leader that alone has written the append frees its segment with a second deletion', async () => {
     const { cluster, workload, retried } = await stage(['written', 'deferred', 'deferred'], seed);
+    // A follower has space again after one partition, and would keep the files of the other for this delay.
+    await workload.configure('large', { 'file.delete.delay.ms': 0 });
     await cluster.sim.complete(
       workload.admin.deleteRecords(workload.partitions.map((each) => ({ ...each, beforeOffset: -1 }))).orThrow(),
     );
