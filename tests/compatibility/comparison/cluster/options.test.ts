@@ -21,7 +21,9 @@ const protocols = ['naru', 'kafka'] as const;
 /** Each call without options, with each value of each option, and with random combinations. */
 function inputsOf(call: string, index: number): Input[] {
   const labels = [...choicesOf(call).keys()];
-  const combination = fc.uniqueArray(fc.constantFrom(...labels), {
+  // A call with both an aborted signal and an invalid option may report either.
+  const combinable = labels.filter((label) => !label.includes('aborted: true'));
+  const combination = fc.uniqueArray(fc.constantFrom(...combinable), {
     minLength: 2,
     maxLength: 3,
     selector: (label) => label.split('=')[0],
