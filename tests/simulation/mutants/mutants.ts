@@ -255,7 +255,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return keepsLatestOffset || this.#highWatermark >= epochStartOffset;',
     wrong: 'return true;',
     guard: 'row 15: C10',
-    known: { seed: 2, taken: 2 },
+    known: { seed: 3, taken: 3 },
   },
   {
     name: 'keep-waiting-acks-over-a-change-of-leader',
