@@ -163,6 +163,12 @@ export function computeBatchCrc(bytes: Uint8Array, position: number, sizeBytes: 
   return crc32c(bytes.subarray(position + batchLayout.attributes, position + sizeBytes));
 }
 
+/** Writes the CRC of the batch at `position`, after a change of its bytes. */
+export function updateBatchCrc(bytes: Uint8Array, position: number): void {
+  const size = batchSizeAt(bytes, position) as number;
+  writeInt32(bytes, position + batchLayout.crc, computeBatchCrc(bytes, position, size));
+}
+
 /** Changes the batch in place. The CRC does not cover the base offset. */
 export function setBaseOffset(bytes: Uint8Array, position: number, baseOffset: number): void {
   writeInt64(bytes, position + batchLayout.baseOffset, baseOffset);
@@ -178,11 +184,10 @@ export function setPartitionLeaderEpoch(bytes: Uint8Array, position: number, lea
  * CRC.
  */
 export function setMaxTimestampAndLogAppendTime(bytes: Uint8Array, position: number, timestampMs: number): void {
-  const size = batchSizeAt(bytes, position) as number;
   const attributes = readInt16(bytes, position + batchLayout.attributes);
   writeInt16(bytes, position + batchLayout.attributes, attributes | attributeBits.logAppendTime);
   writeInt64(bytes, position + batchLayout.maxTimestamp, timestampMs);
-  writeInt32(bytes, position + batchLayout.crc, computeBatchCrc(bytes, position, size));
+  updateBatchCrc(bytes, position);
 }
 
 /** Sets the producer of a closed batch that was never appended, in place, and recomputes the CRC. */
@@ -196,8 +201,7 @@ export function setProducer(
   writeInt64(bytes, position + batchLayout.producerId, producerId);
   writeInt16(bytes, position + batchLayout.producerEpoch, producerEpoch);
   writeInt32(bytes, position + batchLayout.baseSequence, baseSequence);
-  const size = batchSizeAt(bytes, position) as number;
-  writeInt32(bytes, position + batchLayout.crc, computeBatchCrc(bytes, position, size));
+  updateBatchCrc(bytes, position);
 }
 
 /**

@@ -110,7 +110,7 @@ interface Lz4Module {
 }
 
 /**
- * Loads the native module at first use, since a broker never needs a codec. If the module is not installed or does not
+ * Loads the native module at first use, since it may never be needed. If the module is not installed or does not
  * support this machine, `fallback` in TypeScript is used, which is several times slower.
  */
 function nativeOr<Codec, Module>(name: string, wrap: (native: Module) => Codec, fallback: Codec): () => Codec {

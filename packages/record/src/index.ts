@@ -5,6 +5,7 @@ export * from './compression.ts';
 export * from './crc32c.ts';
 export * from './decode-budget.ts';
 export * from './errors.ts';
+export * from './record-frames.ts';
 export * from './record-reader.ts';
 export * from './sequence-number.ts';
 export * from './transaction-marker.ts';

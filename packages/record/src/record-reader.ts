@@ -65,6 +65,11 @@ export class RecordReader {
     this.#left = recordsCount;
   }
 
+  /** The bytes of all records, after decompression. */
+  get content(): Uint8Array {
+    return this.#reader.bytes;
+  }
+
   /** Moves to the next record; false after the last. */
   next(): boolean {
     const reader = this.#reader;

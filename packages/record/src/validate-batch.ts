@@ -74,7 +74,7 @@ function validateHeader(bytes: Uint8Array, position: number, source: BatchLimits
   const codec = readInt16(bytes, position + batchLayout.attributes) & attributeBits.compression;
   if (codec >= compressions.length) return invalid('bad-compression', `unknown compression type ${codec}`);
   const header = readBatchHeader(bytes, position);
-  const { recordsCount, lastOffsetDelta, baseOffset } = header;
+  const { recordsCount, lastOffsetDelta } = header;
   if (recordsCount < 0) return invalid('bad-count', `${recordsCount} records`);
   if (lastOffsetDelta < 0) return invalid('bad-last-offset-delta', `last offset delta ${lastOffsetDelta}`);
   if (source === 'producer') {
@@ -84,15 +84,20 @@ function validateHeader(bytes: Uint8Array, position: number, source: BatchLimits
     }
     if (header.isControl) return invalid('control-batch', 'clients must not write control batches');
   }
-  const isInRange =
-    baseOffset >= 0 &&
+  if (!hasValidNumbers(header)) return invalid('bad-number', 'offset, timestamp or producer id out of range');
+  return { kind: 'valid', header, end: position + header.sizeBytes };
+}
+
+/** The last check of `validateBatch`. A batch with the reason `bad-number` has passed all others. */
+export function hasValidNumbers(header: BatchHeader): boolean {
+  return (
+    header.baseOffset >= 0 &&
     Number.isSafeInteger(header.lastOffset) &&
     isTimestamp(header.baseTimestampMs) &&
     isTimestamp(header.maxTimestampMs) &&
     header.producerId >= none &&
-    Number.isSafeInteger(header.producerId);
-  if (!isInRange) return invalid('bad-number', 'offset, timestamp or producer id out of range');
-  return { kind: 'valid', header, end: position + header.sizeBytes };
+    Number.isSafeInteger(header.producerId)
+  );
 }
 
 function isTimestamp(timestampMs: number): boolean {

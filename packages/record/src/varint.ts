@@ -103,6 +103,19 @@ export class VarintReader {
     return this.#readLongVarlong();
   }
 
+  /** Accepts all 64 bits, and rounds values outside the safe integers. */
+  readRoundedVarlong(): number {
+    const first = this.readByte();
+    if (first < 0x80) return (first >>> 1) ^ -(first & 1);
+    let magnitude = (first & 0x7f) >>> 1;
+    for (let scale = 64; scale <= 2 ** 62; scale *= 128) {
+      const byte = this.readByte();
+      magnitude += (byte & 0x7f) * scale;
+      if (byte < 0x80) return first & 1 ? -1 - magnitude : magnitude;
+    }
+    throw new RecordError('corrupt', 'varlong is longer than 64 bits');
+  }
+
   #readLongVarlong(): number {
     let zigzag = 0n;
     for (let shift = 0n; ; shift += 7n) {

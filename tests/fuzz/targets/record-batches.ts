@@ -8,8 +8,11 @@ import {
   computeBatchCrc,
   type DecodedRecord,
   decodeRecords,
+  decompress,
   encodeBatch,
   RecordError,
+  reframeBatch,
+  summarizeRecords,
   validateBatch,
   writeInt32,
 } from '@naru/record';
@@ -39,7 +42,19 @@ export const target: FuzzTarget = {
     if (validation.kind === 'invalid') return false;
     const batch = bytes.subarray(0, validation.end);
     const read = decoded(() => [...decodeRecords(batch, contentBytesMax)], RecordError);
+    const { header } = validation;
+    const framed = decoded(() => {
+      const content = decompress(header.compression, batch.subarray(batchHeaderBytes), contentBytesMax);
+      return { ...summarizeRecords(header, content), batch: reframeBatch(batch, content) };
+    }, RecordError);
     if (read === undefined) return false;
+    if (header.timestampType === 'CreateTime' && read.every(({ timestampMs }) => Number.isSafeInteger(timestampMs))) {
+      assert.strictEqual(
+        framed?.maxTimestampMs,
+        read.reduce((max, { timestampMs }) => Math.max(max, timestampMs), -1),
+      );
+      assert.deepStrictEqual(contents([...decodeRecords(framed.batch)]), contents(read));
+    }
     assert.deepStrictEqual(contents([...decodeRecords(encodeBatch({ records: read }))]), contents(read));
     return true;
   },

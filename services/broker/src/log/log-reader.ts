@@ -2,16 +2,16 @@ import type { Logger } from '@naru/observability';
 import type { LeaderEpochs } from './leader-epochs.ts';
 import type { LogBounds } from './log-bounds.ts';
 import type { LogConfig } from './log-config.ts';
-import { StorageError } from './log-errors.ts';
 import type { LogHealth } from './log-health.ts';
 import { emptyReadAt, type LogTail } from './log-tail.ts';
-import type { DamagedBatch, FetchedBatches, ReadResult, TimestampOffset } from './log-types.ts';
+import type { DamagedBatch, FetchedBatches, ReadResult } from './log-types.ts';
 import { isExpired, showsAge } from './retention.ts';
-import { confirmLargestTimestamp, largestTimestamp } from './segment/batch-lookup.ts';
+import { confirmLargestTimestamp } from './segment/batch-lookup.ts';
 import { findCorruptOffset } from './segment/offset-check.ts';
 import { logSuffix, type Segment, timeIndexSuffix } from './segment/segment.ts';
 import type { SegmentList } from './segment/segment-list.ts';
-import { findTimestamp, readBatches } from './segment/segment-reader.ts';
+import { readBatches } from './segment/segment-reader.ts';
+import { hasUnderstatedBatches, ScanBudget } from './segment/understated-batches.ts';
 
 export interface LogReaderParts {
   readonly bounds: Readonly<LogBounds>;
@@ -89,38 +89,6 @@ export class LogReader {
     return reason === undefined ? undefined : { kind: 'damaged', damage: { ...place, reason } };
   }
 
-  /** The first record whose timestamp is at least `timestampMs`; undefined when there is none. */
-  async offsetForTimestamp(timestampMs: number): Promise<TimestampOffset | undefined> {
-    for (const segment of this.#parts.segments.snapshot()) {
-      this.#parts.health.assertReadable();
-      if (segment.nextOffset <= this.#parts.bounds.logStartOffset || segment.isEmpty) continue;
-      const found = await this.readDisk(segment, async () => {
-        if ((await largestTimestamp(segment)) < timestampMs) return undefined;
-        return findTimestamp(segment, timestampMs, this.#parts.bounds.logStartOffset);
-      });
-      if (found === undefined) {
-        // The segment was replaced by a cleaned segment, which may contain the record.
-        if (segment.isGone && segment.nextOffset > this.#parts.bounds.logStartOffset)
-          return this.offsetForTimestamp(timestampMs);
-        continue;
-      }
-      if (!('kind' in found)) return found.offset < this.#parts.bounds.logEndOffset ? found : undefined;
-      this.#parts.health.noteDamage(found.damage);
-      throw new StorageError('damaged', found.damage.reason);
-    }
-    return undefined;
-  }
-
-  /** The first record with the largest timestamp (KIP-734). */
-  async maxTimestampOffset(): Promise<TimestampOffset | undefined> {
-    let largest = -1;
-    for (const segment of this.#parts.segments.snapshot()) {
-      if (segment.nextOffset <= this.#parts.bounds.logStartOffset || segment.isEmpty) continue;
-      largest = Math.max(largest, (await this.readDisk(segment, () => largestTimestamp(segment))) ?? -1);
-    }
-    return largest < 0 ? undefined : this.offsetForTimestamp(largest);
-  }
-
   /**
    * Returns the end offset of the records that retention deletes, which is never above the high watermark. The age of
    * each segment is verified against its batches. If they do not show it, the modification time of the file counts,
@@ -146,6 +114,7 @@ export class LogReader {
 
   async #expiredEnd(nowMs: number, highWatermark: number, config: LogConfig, fileTimesEnd: number): Promise<number> {
     let end = this.#parts.bounds.logStartOffset;
+    const budget = new ScanBudget();
     let logBytes = this.#parts.segments.sizeBytes;
     for (const segment of this.#parts.segments.snapshot()) {
       // Uncommitted records are never deleted.
@@ -156,8 +125,14 @@ export class LogReader {
       const { maxTimestampMs } = content;
       const isTold = showsAge(maxTimestampMs, config, nowMs);
       const usesFileTime = !isTold && segment.nextOffset <= fileTimesEnd;
-      const newestMs = isTold ? maxTimestampMs : usesFileTime ? await writtenMs(segment, nowMs) : nowMs;
+      const newestMs = isTold ? maxTimestampMs : usesFileTime ? ((await segment.writtenMs()) ?? nowMs) : nowMs;
       if (!isExpired({ sizeBytes, newestMs }, logBytes, config, nowMs)) break;
+      // The headers of understated batches do not show their age, so the last write must be old enough too.
+      if (isTold && segment.hasUnderstatedBatches !== false) {
+        const written = { sizeBytes, newestMs: (await segment.writtenMs()) ?? nowMs };
+        const isRecent = !isExpired(written, logBytes, config, nowMs);
+        if (isRecent && (await this.readDisk(segment, () => hasUnderstatedBatches(segment, budget)))) break;
+      }
       if (usesFileTime && maxTimestampMs >= 0) {
         const details = { file: segment.path(logSuffix), maxTimestampMs, writtenMs: newestMs };
         this.#parts.logger?.warn(
@@ -184,9 +159,4 @@ export class LogReader {
       throw this.#parts.fail(error);
     }
   }
-}
-
-/** Returns the modification time of the file, or the current time if it is unknown. */
-async function writtenMs(segment: Segment, nowMs: number): Promise<number> {
-  return (await segment.place.disk.stat(segment.path(logSuffix)))?.modifiedMs ?? nowMs;
 }

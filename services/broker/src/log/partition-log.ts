@@ -25,8 +25,10 @@ import type { CompactionMark } from './segment/compaction-mark.ts';
 import type { DeferralBudget } from './segment/deferral-budget.ts';
 import type { Segment } from './segment/segment.ts';
 import { mustRoll, SegmentList } from './segment/segment-list.ts';
+import { ScanBudget } from './segment/understated-batches.ts';
 import { SegmentLifecycle } from './segment-lifecycle.ts';
 import { repeatableStepFailed } from './shortage.ts';
+import { TimestampSearch } from './timestamp-search.ts';
 import type { AbortMark } from './transactions/abort-mark.ts';
 import { AbortedTransactions } from './transactions/aborted-transactions.ts';
 import { CommittedReader } from './transactions/committed-reader.ts';
@@ -418,13 +420,18 @@ export class PartitionLog {
   }
 
   /** The first record whose timestamp is at least `timestampMs`; undefined when there is none. */
-  offsetForTimestamp(timestampMs: number): Promise<TimestampOffset | undefined> {
-    return this.#reader.offsetForTimestamp(timestampMs);
+  offsetForTimestamp(timestampMs: number, budget: ScanBudget = new ScanBudget()): Promise<TimestampOffset | undefined> {
+    return this.#search(budget).first(timestampMs);
   }
 
   /** The first record with the largest timestamp (KIP-734). */
-  maxTimestampOffset(): Promise<TimestampOffset | undefined> {
-    return this.#reader.maxTimestampOffset();
+  maxTimestampOffset(budget: ScanBudget = new ScanBudget()): Promise<TimestampOffset | undefined> {
+    return this.#search(budget).largest();
+  }
+
+  #search(budget: ScanBudget): TimestampSearch {
+    const parts = { bounds: this.#bounds, segments: this.#segments, health: this.#health };
+    return new TimestampSearch(parts, this.#reader, this.#config, budget);
   }
 
   /** Called when the cleaner or the scrubber finds a corrupt batch (row 21). */

@@ -2,6 +2,7 @@ import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-p
 import { type broker, brokerMethods } from '@naru/rpc';
 import type { TurnScheduler } from '@naru/runtime';
 import { StorageError } from '../log/log-errors.ts';
+import { ScanBudget } from '../log/segment/understated-batches.ts';
 import { codeOf } from '../replication/error-codes.ts';
 import type { LeaderConfirmation } from '../replication/leader-confirmation.ts';
 import type { Isolation, Partition } from '../replication/partition.ts';
@@ -65,8 +66,15 @@ export class ListOffsetsHandler {
   readonly #replicas: ReplicaManager;
   readonly #leaders: LeaderConfirmation;
   readonly #scheduler: TurnScheduler;
+  readonly #scannedBytesMax: number;
 
-  constructor(replicas: ReplicaManager, leaders: LeaderConfirmation, scheduler: TurnScheduler) {
+  constructor(
+    replicas: ReplicaManager,
+    leaders: LeaderConfirmation,
+    scheduler: TurnScheduler,
+    scannedBytesMax: number,
+  ) {
+    this.#scannedBytesMax = scannedBytesMax;
     this.#replicas = replicas;
     this.#leaders = leaders;
     this.#scheduler = scheduler;
@@ -74,7 +82,7 @@ export class ListOffsetsHandler {
 
   readonly handle = async (request: broker.ListOffsetsRequest): Promise<broker.ListOffsetsResponse> => {
     const isolation = isolationOf(request);
-    const searches = new Searches(this.#scheduler);
+    const searches = new Searches(this.#scheduler, new ScanBudget(this.#scannedBytesMax));
     return {
       partitions: await this.#scheduler.map(request.partitions, (requested) =>
         this.#offsetOf(requested, isolation, searches),
@@ -126,7 +134,9 @@ export class ListOffsetsHandler {
       }
       if (!searches.admits(partition)) return tooManySearches(requested);
       return await searches.add(async () =>
-        partition.isLeader ? lookUp(requested, partition, isolation) : resultOf(requested, codeOf['not-leader']),
+        partition.isLeader
+          ? lookUp(requested, partition, isolation, searches.budget)
+          : resultOf(requested, codeOf['not-leader']),
       );
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
@@ -137,11 +147,13 @@ export class ListOffsetsHandler {
 
 /** The timestamp searches of one request. They run sequentially, each in a separate turn of the event loop. */
 class Searches {
+  readonly budget: ScanBudget;
   readonly #scheduler: TurnScheduler;
   readonly #counts = new Map<Partition, number>();
   #last: Promise<unknown> | undefined;
 
-  constructor(scheduler: TurnScheduler) {
+  constructor(scheduler: TurnScheduler, budget: ScanBudget) {
+    this.budget = budget;
     this.#scheduler = scheduler;
   }
 
@@ -168,6 +180,7 @@ async function lookUp(
   requested: broker.PartitionTimestamp,
   partition: Partition,
   isolation: Isolation,
+  budget?: ScanBudget,
 ): Promise<broker.PartitionOffset> {
   const { retained } = partition;
   const { knowsLatestOffset } = partition.state;
@@ -194,8 +207,8 @@ async function lookUp(
     default: {
       const record =
         requested.timestamp === maxTimestamp
-          ? await retained.maxTimestampOffset()
-          : await retained.offsetForTimestamp(requested.timestamp);
+          ? await retained.maxTimestampOffset(budget)
+          : await retained.offsetForTimestamp(requested.timestamp, budget);
       if (record === undefined) return found;
       if (record.offset < partition.endFor(isolation)) {
         return { ...found, offset: record.offset, timestamp: record.timestampMs, leaderEpoch: record.leaderEpoch };

@@ -110,7 +110,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
     }),
     fetch: new FetchHandler({ authorizer, replicas, leaders, selector, deadlines, turnEnd, responseBytesMax }),
     shares: new ShareSessions(serving.shares, authorizer),
-    listOffsets: new ListOffsetsHandler(replicas, leaders, scheduler),
+    listOffsets: new ListOffsetsHandler(replicas, leaders, scheduler, context.config['request.max.scanned.bytes']),
     logs: { runtime, replicas, deadlines, publisher, storage: replication.logs, volume: runtime.disk },
     backup: serving.backup.admin,
     health: serving.activity,

@@ -44,6 +44,12 @@ export const requestLimitSettings = {
     min: 1_024,
     doc: 'Like batch.max.decoded.bytes, for all batches of a Produce request together. 100 times the size of the request is always allowed.',
   },
+  'request.max.scanned.bytes': {
+    type: 'long',
+    default: 64 * mebibyte,
+    min: 0,
+    doc: 'How many bytes of segments the searches by time of one request may read to detect batches that a release before 0.7.0 has stored with a wrong largest timestamp. Further segments are only sampled. Each segment is examined once after a start.',
+  },
   'request.max.entries': {
     type: 'int',
     default: 25_000,

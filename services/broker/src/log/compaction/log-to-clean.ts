@@ -2,6 +2,7 @@ import { isCompacted } from '../log-config.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { Segment } from '../segment/segment.ts';
 import { headerAt } from '../segment/stored-header.ts';
+import { hasUnderstatedBatches, ScanBudget } from '../segment/understated-batches.ts';
 
 /** A log and the part of it that can be cleaned now. */
 export interface LogToClean {
@@ -47,11 +48,14 @@ export async function findLogToClean(
 async function cleanableSegments(log: PartitionLog, limit: number, nowMs: number): Promise<Segment[]> {
   const lagMs = log.config['min.compaction.lag.ms'];
   const segments: Segment[] = [];
+  const budget = new ScanBudget();
   for (const segment of log.sealedSegments) {
     if (segment.nextOffset > limit || segment.isDirty || segment.needsSeal) break;
     if (lagMs > 0) {
       const { maxTimestampMs } = await segment.use(() => segment.content());
       if ((maxTimestampMs >= 0 ? maxTimestampMs : segment.createdMs) > nowMs - lagMs) break;
+      const isRecent = segment.createdMs > nowMs - lagMs;
+      if (isRecent && (await segment.use(() => hasUnderstatedBatches(segment, budget)))) break;
     }
     segments.push(segment);
   }

@@ -1,12 +1,13 @@
 import {
   type BatchHeader,
+  batchesOf,
   batchHeaderBytes,
   batchSizeAt,
   DecodeBudget,
   decodedBatchBytesMax,
   RecordError,
   RecordReader,
-  readBatchHeader,
+  understatesTimestamp,
   validateBatch,
 } from '@naru/record';
 import { releaseAll, releaseBytes, takeBytes } from '@naru/runtime';
@@ -187,20 +188,27 @@ function damaged(segment: Segment, offset: number, position: number, reason: str
   return { kind: 'damaged', damage };
 }
 
-/** The first record of the segment, from `fromOffset` on, whose timestamp is at least `timestampMs`. */
+/** Selects the first record, from `fromOffset` on, whose timestamp is at least `timestampMs`. */
+export interface TimestampTarget {
+  readonly timestampMs: number;
+  readonly fromOffset: number;
+  /** Whether a batch is also decoded if its header understates its timestamps. */
+  readonly includesUnderstated?: boolean;
+}
+
+/** Searches the segment from the batch that contains the offset `start`. */
 export async function findTimestamp(
   segment: Segment,
-  timestampMs: number,
-  fromOffset: number,
+  target: TimestampTarget,
+  start: number,
 ): Promise<TimestampOffset | DamagedBatch | undefined> {
-  const { times } = await segment.content();
-  let offset = Math.max(fromOffset, times.offsetFor(timestampMs));
   const budget = new DecodeBudget(decodedBatchBytesMax / 4);
-  while (offset < segment.nextOffset) {
+  for (let offset = start; offset < segment.nextOffset; ) {
     const result = await readBatches(segment, offset, readBytesMin, Number.MAX_SAFE_INTEGER);
     if (result.kind === 'damaged') return result;
     for (const bytes of result.records) {
-      const found = findInBatches(bytes, timestampMs, fromOffset, budget);
+      for (const { header } of batchesOf(bytes)) segment.noteHeader(header);
+      const found = findInBatches(bytes, target, budget);
       if (found !== undefined) return found;
     }
     releaseAll(result.records);
@@ -216,38 +224,33 @@ export async function findTimestamp(
  */
 export function findInBatches(
   bytes: Uint8Array,
-  timestampMs: number,
-  fromOffset: number,
+  { timestampMs, fromOffset, includesUnderstated }: TimestampTarget,
   budget: DecodeBudget,
 ): TimestampOffset | undefined {
-  for (let at = 0; at < bytes.length; ) {
-    const size = batchSizeAt(bytes, at) as number;
-    const batch = bytes.subarray(at, at + size);
-    at += size;
-    if (readBatchHeader(batch).maxTimestampMs < timestampMs) continue;
-    if (budget.isSpent) return headerMatch(batch, timestampMs, fromOffset);
+  for (const { header, bytes: batch } of batchesOf(bytes)) {
+    if (header.maxTimestampMs < timestampMs && !(includesUnderstated && understatesTimestamp(header))) continue;
+    if (budget.isSpent) return headerMatch(header, timestampMs, fromOffset);
     try {
       const reader = new RecordReader(batch, budget);
       while (reader.next()) {
         if (reader.timestampMs >= timestampMs && reader.offset >= fromOffset) {
-          const { offset, timestampMs: found, header } = reader;
-          return { offset, timestampMs: found, leaderEpoch: header.partitionLeaderEpoch };
+          return { offset: reader.offset, timestampMs: reader.timestampMs, leaderEpoch: header.partitionLeaderEpoch };
         }
       }
     } catch (error) {
       // The client encoded the records incorrectly, they are too large, or their codec is unavailable. Fall back to the
       // batch header.
       if (!(error instanceof RecordError)) throw error;
-      const found = headerMatch(batch, timestampMs, fromOffset);
-      if (found !== undefined) return found;
+      return headerMatch(header, timestampMs, fromOffset);
     }
   }
   return undefined;
 }
 
-function headerMatch(batch: Uint8Array, timestampMs: number, fromOffset: number): TimestampOffset | undefined {
-  const validation = validateBatch(batch, 0, { maxBatchBytes: storedBatchBytesMax, source: 'log' });
-  if (validation.kind === 'invalid' || validation.header.maxTimestampMs < timestampMs) return undefined;
-  const { baseOffset, maxTimestampMs, partitionLeaderEpoch } = validation.header;
-  return { offset: Math.max(baseOffset, fromOffset), timestampMs: maxTimestampMs, leaderEpoch: partitionLeaderEpoch };
+function headerMatch(header: BatchHeader, timestampMs: number, fromOffset: number): TimestampOffset {
+  return {
+    offset: Math.max(header.baseOffset, fromOffset),
+    timestampMs: Math.max(header.maxTimestampMs, Math.floor(timestampMs)),
+    leaderEpoch: header.partitionLeaderEpoch,
+  };
 }

@@ -1,4 +1,12 @@
-import { type BatchHeader, batchLayout, batchSizeAt, readInt32, readInt64 } from '@naru/record';
+import {
+  type BatchHeader,
+  batchLayout,
+  batchSizeAt,
+  readBatchHeader,
+  readInt32,
+  readInt64,
+  understatesTimestamp,
+} from '@naru/record';
 import { assert, type Disk, DiskError } from '@naru/runtime';
 import { currentPath } from '../directories/movable-directory.ts';
 import { budgetOf } from '../directories/space-budget.ts';
@@ -76,6 +84,8 @@ export class Segment {
   needsSeal = false;
   /** Whether the segment was deleted, truncated or replaced. A read that fails for this reason is retried. */
   isGone = false;
+  /** See `understated-batches.ts`. Undefined until this process has seen the headers. */
+  hasUnderstatedBatches: boolean | undefined;
 
   readonly place: SegmentPlace;
   #file: SegmentFile | undefined;
@@ -104,6 +114,7 @@ export class Segment {
     this.createdMs = state.createdMs;
     this.#sizeBytes = state.sizeBytes;
     this.#nextOffset = state.nextOffset;
+    if (state.sizeBytes === 0) this.hasUnderstatedBatches = false;
     this.#indexFiles = state.hasIndexFile === false ? 'none' : 'unknown';
   }
 
@@ -211,6 +222,15 @@ export class Segment {
     this.#file?.writeDeferred();
   }
 
+  /** The modification time of the file, if it exists. */
+  async writtenMs(): Promise<number | undefined> {
+    return (await this.place.disk.stat(this.path(logSuffix)))?.modifiedMs;
+  }
+
+  noteHeader(header: BatchHeader): void {
+    if (understatesTimestamp(header)) this.hasUnderstatedBatches = true;
+  }
+
   /** Counts and indexes batches that were written at the end. */
   addBatches(records: Uint8Array): void {
     const content = this.active;
@@ -220,6 +240,8 @@ export class Segment {
       const maxTimestampMs = readInt64(records, at + batchLayout.maxTimestamp);
       const recordsCount = readInt32(records, at + batchLayout.recordsCount);
       content.add({ lastOffset, maxTimestampMs, sizeBytes, recordsCount }, this.place.indexIntervalBytes);
+      if (maxTimestampMs < readInt64(records, at + batchLayout.baseTimestamp))
+        this.noteHeader(readBatchHeader(records, at));
       at += sizeBytes;
     }
     this.#sizeBytes = content.sizeBytes;
@@ -459,10 +481,12 @@ export class Segment {
     const content = new SegmentContent(this.baseOffset);
     const from = { position: 0, offset: this.baseOffset, end, mayHaveGaps: this.mayHaveGaps };
     const { bad } = await scanBatches(await this.file(), from, (header, _, batch) => {
+      this.noteHeader(header);
       const objection = visit(header, batch);
       if (objection === undefined) content.add(header, this.place.indexIntervalBytes);
       return objection;
     });
+    if (bad === undefined) this.hasUnderstatedBatches ??= false;
     return { content, bad };
   }
 }

@@ -10,6 +10,7 @@ import { topicById } from '../../metadata/metadata-image.ts';
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
 import { unlessUnreachable } from '../tiering/saved-logs.ts';
 import { expiredRemoteEnd } from '../tiering/tiering-rules.ts';
+import { remoteRecordsOf } from '../tiering/understated-objects.ts';
 import { termsOf, witnessTimeoutMs } from './cleanup-witnesses.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
 
@@ -58,10 +59,11 @@ export class Expiry {
 
   /** Remote records expire first, and only according to `manifest`. */
   async expiredOf(log: PartitionLog, manifest?: Manifest): Promise<Expired> {
-    const { witnesses, highWatermarkOf } = this.#options;
+    const { witnesses, highWatermarkOf, saved } = this.#options;
+    const remoteRecords = manifest && remoteRecordsOf(saved, manifest);
     const endAt = async (atMs: number, config: LogConfig, fileTimesEnd?: number): Promise<number> => {
       const start = this.startOf(log);
-      const remote = manifest && expiredRemoteEnd({ pages: this.#options.saved, manifest }, start, log, config, atMs);
+      const remote = remoteRecords && expiredRemoteEnd(remoteRecords, start, log, config, atMs);
       const remoteEnd = remote === undefined ? start : ((await remote.catch(unlessUnreachable)) ?? start);
       if (remoteEnd < log.logStartOffset) return remoteEnd;
       const highWatermark = highWatermarkOf(log) ?? 0;

@@ -8,6 +8,7 @@ import { findInBatches } from '../../log/segment/segment-reader.ts';
 import { DownloadCache } from './download-cache.ts';
 import { SavedLogs, type SavedLogsOptions, unlessUnreachable } from './saved-logs.ts';
 import { UndeliveredReads } from './undelivered-reads.ts';
+import { UnderstatedObjects } from './understated-objects.ts';
 
 export const cachedBytesMax = 32 * 1_048_576;
 const cacheLimits = { bytesMax: cachedBytesMax, patienceMs: 3_000 };
@@ -23,6 +24,7 @@ const readerIdleMs = 2_000;
 export class RemoteReader {
   readonly saved: SavedLogs;
   readonly undelivered: UndeliveredReads;
+  readonly understated: UnderstatedObjects;
   readonly #options: SavedLogsOptions;
   readonly #cache: DownloadCache;
   /** Where the recent reads have ended, with their times, oldest first. A read that begins there is sequential. */
@@ -33,6 +35,7 @@ export class RemoteReader {
     this.#cache = new DownloadCache({ ...options, ...(options.runtime.hasTinyLimits ? tinyCacheLimits : cacheLimits) });
     this.saved = new SavedLogs(options);
     this.undelivered = new UndeliveredReads(this.#cache);
+    this.understated = new UnderstatedObjects(this.saved, options.runtime.clock);
   }
 
   /** Like `LogReader.read`. The records are not pooled, so several responses can share them. */
@@ -87,7 +90,8 @@ export class RemoteReader {
         const batches = (await this.#download(manifest, object, [block])[0]) as Uint8Array;
         this.#cache.release(keyOf(manifest, object, block));
         for (const { header, bytes } of batchesOf(batches)) {
-          const found = header.lastOffset < from ? undefined : findInBatches(bytes, timestampMs, from, budget);
+          const found =
+            header.lastOffset < from ? undefined : findInBatches(bytes, { timestampMs, fromOffset: from }, budget);
           if (found !== undefined) return found.offset < to ? found : undefined;
         }
       }

@@ -3,6 +3,7 @@ import { between, holding, unpack } from '../../backup/core/pages.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { EpochEndOffset, FetchedBatches, TimestampOffset } from '../../log/log-types.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import type { ScanBudget } from '../../log/segment/understated-batches.ts';
 import { visibleStart } from '../../metadata/log-start.ts';
 import type { RemoteReader } from './remote-reader.ts';
 import { type SavedLogs, unlessUnreachable } from './saved-logs.ts';
@@ -60,34 +61,41 @@ export class RetainedLog {
   }
 
   /** The first record whose timestamp is at least `timestampMs`. */
-  async offsetForTimestamp(timestampMs: number): Promise<TimestampOffset | undefined> {
+  async offsetForTimestamp(timestampMs: number, budget?: ScanBudget): Promise<TimestampOffset | undefined> {
     for (let from = this.startOffset; ; ) {
       const to = this.#log.logStartOffset;
-      if (from < to) {
-        const search = this.#manifestWith(to - 1).then((manifest) =>
-          this.#reader.findTimestamp(manifest, timestampMs, from, to),
-        );
-        const remote = await this.#saved.within(searchTimeoutMs, search);
-        if (remote !== undefined) return remote;
-      }
-      const local = await this.#log.offsetForTimestamp(timestampMs);
+      const remote = from < to ? await this.#findRemote(timestampMs, from, to) : undefined;
+      if (remote !== undefined) return remote;
+      const local = await this.#log.offsetForTimestamp(timestampMs, budget);
       // Records that have left the disk in the meantime were in neither search.
       from = Math.max(to, this.startOffset);
       if (from >= this.#log.logStartOffset) return local;
     }
   }
 
+  async #findRemote(timestampMs: number, from: number, to: number): Promise<TimestampOffset | undefined> {
+    const loading = this.#manifestWith(to - 1);
+    const search = loading.then((manifest) => this.#reader.findTimestamp(manifest, timestampMs, from, to));
+    const indexed = await this.#saved.within(searchTimeoutMs, search);
+    const earlier = this.#reader.understated.find(await loading, timestampMs, from, indexed?.offset ?? to);
+    return (await this.#saved.within(searchTimeoutMs, earlier)) ?? indexed;
+  }
+
   /** The first record with the largest timestamp (KIP-734). */
-  async maxTimestampOffset(): Promise<TimestampOffset | undefined> {
-    const local = await this.#log.maxTimestampOffset();
+  async maxTimestampOffset(budget?: ScanBudget): Promise<TimestampOffset | undefined> {
+    const local = await this.#log.maxTimestampOffset(budget);
     const [from, to] = [this.startOffset, this.#log.logStartOffset];
     if (from === to) return local;
-    const { entries } = await this.#saved.within(searchTimeoutMs, this.#unpackedAt(to - 1, from));
-    const remote = entries.filter(between(from, to));
+    const manifest = await this.#saved.within(searchTimeoutMs, this.#unpackedAt(to - 1, from));
+    const remote = manifest.entries.filter(between(from, to));
+    const localMs = local?.timestampMs ?? 0;
     // The largest timestamp of the first object may belong to a deleted record.
     for (const candidates of [remote, remote.slice(1)]) {
-      const largestMs = candidates.reduce((largest, { maxTimestampMs }) => Math.max(largest, maxTimestampMs), -1);
-      const found = largestMs >= (local?.timestampMs ?? 0) ? await this.offsetForTimestamp(largestMs) : local;
+      const statedMs = candidates.reduce((largest, entry) => Math.max(largest, entry.maxTimestampMs), localMs - 1);
+      const start = Math.max(from, candidates[0]?.baseOffset ?? to);
+      const search = this.#reader.understated.largest(manifest, statedMs, start, to);
+      const largestMs = await this.#saved.within(searchTimeoutMs, search);
+      const found = largestMs >= localMs ? await this.offsetForTimestamp(largestMs, budget) : local;
       if (found !== undefined) return found;
     }
     return local;

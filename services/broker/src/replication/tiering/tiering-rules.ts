@@ -94,9 +94,19 @@ export function bytesBetween(
   return count > 0 ? Math.ceil((sizeBytes * count) / (endOffset - baseOffset)) : 0;
 }
 
+export interface RemoteRecords {
+  readonly pages: PageSource;
+  readonly manifest: Manifest;
+  /** Whether there is an understated batch near the offset. This needs a download. */
+  readonly isUnderstatedAt?: (offset: number) => Promise<boolean>;
+}
+
+/** An object whose newest record is within this share of the retention from its upload is not worth a download. */
+const recentShare = 0.01;
+
 /** Applies the total retention to the records from `from` to the local start. Objects expire like segments. */
 export async function expiredRemoteEnd(
-  { pages, manifest }: { readonly pages: PageSource; readonly manifest: Manifest },
+  { pages, manifest, isUnderstatedAt }: RemoteRecords,
   from: number,
   { logStartOffset: to, sizeBytes: localBytes }: LocalLog,
   config: LogConfig,
@@ -106,13 +116,20 @@ export async function expiredRemoteEnd(
   const sized = config['retention.bytes'] === unlimited ? manifest : await unpack(pages, manifest, holding(from, to));
   let totalBytes = sized.entries.reduce((sum, entry) => sum + bytesBetween(entry, from, to), localBytes);
   let end = from;
-  const stays = (entry: Entry): boolean => {
+  let mayFollowUnderstated = true;
+  const stays = async (entry: Entry): Promise<boolean> => {
     const { maxTimestampMs, savedMs } = entry;
     const sizeBytes = bytesBetween(entry, from, to);
     const ownMs = showsAge(maxTimestampMs, config, nowMs) ? maxTimestampMs : savedMs;
     // A page expires unread only if all its objects do, whichever of their times counts.
     const newestMs = isPage(entry) ? Math.max(maxTimestampMs, savedMs) : ownMs;
     if (!isExpired({ sizeBytes, newestMs }, totalBytes, config, nowMs)) return true;
+    // In an upgrade, a producer's last batches with -1 can share an object with its first corrected ones, which may
+    // have old timestamps. Such an object expires by its upload, like its predecessors.
+    const isSuspect = mayFollowUnderstated && savedMs - newestMs > recentShare * config['retention.ms'];
+    const isRecent = !isExpired({ sizeBytes, newestMs: savedMs }, totalBytes, config, nowMs);
+    if (isSuspect && isRecent && (await isUnderstatedAt?.(entry.baseOffset))) return true;
+    mayFollowUnderstated = maxTimestampMs < 0 || isPage(entry);
     totalBytes -= sizeBytes;
     end = Math.min(entry.endOffset, to);
     return false;

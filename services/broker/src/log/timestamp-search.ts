@@ -1,0 +1,122 @@
+import { DecodeBudget, readBatchHeader } from '@naru/record';
+import { releaseAll } from '@naru/runtime';
+import type { LogConfig } from './log-config.ts';
+import { StorageError } from './log-errors.ts';
+import type { LogReader, LogReaderParts } from './log-reader.ts';
+import type { DamagedBatch, TimestampOffset } from './log-types.ts';
+import { largestTimestamp } from './segment/batch-lookup.ts';
+import type { Segment } from './segment/segment.ts';
+import { findTimestamp, readBatches } from './segment/segment-reader.ts';
+import {
+  decodeMaxTimestamp,
+  hasUnderstatedBatches,
+  type ScanBudget,
+  UnderstatedIndex,
+} from './segment/understated-batches.ts';
+
+/** An index is valid until its log is truncated. */
+const understatedIndexes = new WeakMap<Segment, { readonly index: UnderstatedIndex; readonly truncations: number }>();
+
+/** One search by time in the segments of a log. The methods throw `StorageError`. */
+export class TimestampSearch {
+  readonly #parts: Pick<LogReaderParts, 'bounds' | 'segments' | 'health'>;
+  readonly #reader: LogReader;
+  readonly #aheadMsMax: number;
+  readonly #budget: ScanBudget;
+
+  constructor(
+    parts: Pick<LogReaderParts, 'bounds' | 'segments' | 'health'>,
+    reader: LogReader,
+    config: LogConfig,
+    budget: ScanBudget,
+  ) {
+    this.#parts = parts;
+    this.#reader = reader;
+    this.#aheadMsMax = config['message.timestamp.after.max.ms'];
+    this.#budget = budget;
+  }
+
+  /** The first record whose timestamp is at least `timestampMs`; undefined when there is none. */
+  async first(timestampMs: number): Promise<TimestampOffset | undefined> {
+    const { bounds, health, segments } = this.#parts;
+    for (const segment of segments.snapshot()) {
+      health.assertReadable();
+      if (!this.#hasRecords(segment)) continue;
+      const found = await this.#reader.readDisk(segment, () => this.#firstIn(segment, timestampMs));
+      if (found === undefined) {
+        // The segment was replaced by a cleaned segment, which may contain the record.
+        if (segment.isGone && segment.nextOffset > bounds.logStartOffset) return this.first(timestampMs);
+        continue;
+      }
+      if ('kind' in found) throw this.#errorOf(found);
+      return found.offset < bounds.logEndOffset ? found : undefined;
+    }
+    return undefined;
+  }
+
+  /** The first record with the largest timestamp (KIP-734). */
+  async largest(): Promise<TimestampOffset | undefined> {
+    let largestMs = -1;
+    let holder: Segment | undefined;
+    // The newest segment usually rules out the understated batches of the others.
+    for (const segment of this.#parts.segments.snapshot().toReversed()) {
+      if (!this.#hasRecords(segment)) continue;
+      const damaged = await this.#reader.readDisk(segment, async () => {
+        const statedMs = await largestTimestamp(segment);
+        if (statedMs > largestMs) [largestMs, holder] = [statedMs, segment];
+        const understated = await this.#understatedOf(segment, largestMs);
+        const outcome = await understated?.extendTo(Number.POSITIVE_INFINITY);
+        largestMs = Math.max(largestMs, understated?.maxTimestampMs ?? -1);
+        return outcome;
+      });
+      if (damaged !== undefined) throw this.#errorOf(damaged);
+    }
+    if (largestMs < 0) return undefined;
+    return (await this.first(largestMs)) ?? (holder && this.#largestOfOverstated(holder));
+  }
+
+  /** The header of an undecoded batch can exceed all its records. kafka-go often rounds it up by a millisecond. */
+  async #largestOfOverstated(segment: Segment): Promise<TimestampOffset | undefined> {
+    const read = await this.#reader.readDisk(segment, async () =>
+      readBatches(segment, (await segment.content()).maxTimestampOffset, 1, Number.MAX_SAFE_INTEGER),
+    );
+    if (read?.kind !== 'batches') return undefined;
+    const [batch] = read.records;
+    const largestMs = (batch && decodeMaxTimestamp(readBatchHeader(batch), batch, new DecodeBudget(1))) ?? -1;
+    releaseAll(read.records);
+    return largestMs < 0 ? undefined : this.first(largestMs);
+  }
+
+  async #firstIn(segment: Segment, timestampMs: number): Promise<TimestampOffset | DamagedBatch | undefined> {
+    const mayMatch = (await largestTimestamp(segment)) >= timestampMs;
+    const fromOffset = this.#parts.bounds.logStartOffset;
+    const start = Math.max(fromOffset, (await segment.content()).times.offsetFor(timestampMs));
+    const indexed = mayMatch ? await findTimestamp(segment, { timestampMs, fromOffset }, start) : undefined;
+    if (indexed && ('kind' in indexed || indexed.offset <= Math.max(fromOffset, segment.baseOffset))) return indexed;
+    const other = await (await this.#understatedOf(segment, timestampMs))?.find(timestampMs, fromOffset);
+    if (indexed === undefined || other === undefined) return indexed ?? other;
+    return 'kind' in other || other.offset < indexed.offset ? other : indexed;
+  }
+
+  /** Returns undefined if the segment has no understated batch that can reach the timestamp. */
+  async #understatedOf(segment: Segment, timestampMs: number): Promise<UnderstatedIndex | undefined> {
+    if (segment.hasUnderstatedBatches === false) return undefined;
+    const isReached = timestampMs <= (understatedIndexes.get(segment)?.index.maxTimestampMs ?? -1);
+    if (!isReached && timestampMs > ((await segment.writtenMs()) ?? timestampMs) + this.#aheadMsMax) return undefined;
+    if (!(await hasUnderstatedBatches(segment, this.#budget))) return undefined;
+    const { truncations } = this.#parts.bounds;
+    if (understatedIndexes.get(segment)?.truncations !== truncations) {
+      understatedIndexes.set(segment, { index: new UnderstatedIndex(segment), truncations });
+    }
+    return understatedIndexes.get(segment)?.index;
+  }
+
+  #hasRecords(segment: Segment): boolean {
+    return segment.nextOffset > this.#parts.bounds.logStartOffset && !segment.isEmpty;
+  }
+
+  #errorOf({ damage }: DamagedBatch): StorageError {
+    this.#parts.health.noteDamage(damage);
+    return new StorageError('damaged', damage.reason);
+  }
+}
