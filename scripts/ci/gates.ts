@@ -130,9 +130,9 @@ const release: readonly Stage[] = [
   },
   {
     name: 'administration',
-    command: 'npm run test:conformance -- --only administration',
+    command: 'npm run test:conformance -- --only administration,batches',
     minutesMax: 20,
-    programs: java,
+    programs: ['go', 'kcat', ...java],
   },
   // These cells include queues, Streams, the backup, ext4, XFS and the controls.
   chaos('more-chaos', '--runs 17', 25),

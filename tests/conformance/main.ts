@@ -7,6 +7,8 @@ import { Unavailable } from '../harness/installed.ts';
 import { KafkaRelease } from '../harness/kafka-release.ts';
 import { type TestResult, writeReport } from '../harness/report.ts';
 import { administration } from './administration/suite.ts';
+import { goProducers } from './batches/go-producers.ts';
+import { generatedBatches } from './batches/suite.ts';
 import { type Check, CheckList } from './check-list.ts';
 import { runChecks } from './checks.ts';
 import { connectSuites } from './connect-suites.ts';
@@ -54,6 +56,8 @@ const all: readonly (Suite | OwnSuite)[] = [
   sdkOnKafka('4.4.0'),
   shareGroups(new KafkaRelease('4.4.0')),
   ...administration,
+  generatedBatches,
+  goProducers,
   ...suitesOf(newest),
   ...connectSuites(newest.version, '3.7.1.Final'),
   nearestReplica(newest),

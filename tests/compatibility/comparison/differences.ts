@@ -1,5 +1,6 @@
 /** The reviewed list of the differences between releases that the probes observe. See README.md. */
 import * as streams from '../../streams/claims.ts';
+import { correctedBatches } from './cluster/batch-claims.ts';
 import { absent, type Difference } from './compare.ts';
 import * as connect from './connect/claims.ts';
 
@@ -345,5 +346,20 @@ export const differences: readonly Difference[] = [
       before: 'false',
       after: 'true',
     })),
+  },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary: 'A batch is refused if its header has a wrong number of records, and wrong offsets in it are corrected.',
+    wrongBecause: 'The batch was acknowledged, but no consumer could read it or continue after it.',
+    claims: correctedBatches(/(countAndDelta|records)=.*/),
+  },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary:
+      'The leader takes the largest timestamp of a batch from its records, and applies the limits to each record.',
+    wrongBecause: 'Searches missed records, retention deleted new ones, and the documented limits were not applied.',
+    claims: correctedBatches(/.*/),
   },
 ];

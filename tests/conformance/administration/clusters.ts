@@ -22,10 +22,10 @@ export interface Cluster extends Target {
 }
 
 /** What runs on a new cluster of each kind. */
-export interface Scenario {
+export interface Scenario<Result = Transcripts> {
   readonly nodes: number;
   readonly settings: Readonly<Record<string, string>>;
-  run(cluster: Cluster): Promise<Transcripts>;
+  run(cluster: Cluster): Promise<Result>;
 }
 
 function clusterOf(ports: readonly number[], apply: (broker: number, change: Change) => unknown): Cluster {
@@ -41,7 +41,7 @@ function clusterOf(ports: readonly number[], apply: (broker: number, change: Cha
   };
 }
 
-export async function runOnKafka({ nodes, settings, run }: Scenario): Promise<Transcripts> {
+export async function runOnKafka<Result>({ nodes, settings, run }: Scenario<Result>): Promise<Result> {
   await using kafka = await ApacheKafka.start({
     classPath: await release.classPath(),
     javaOptions: ['-Xms192M', '-Xmx384M', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'],
@@ -57,14 +57,17 @@ export async function runOnKafka({ nodes, settings, run }: Scenario): Promise<Tr
 }
 
 /** The nodes have the same roles and listeners as those of Kafka. */
-export async function runOnNaru({ nodes: length, settings, run }: Scenario): Promise<Transcripts> {
+export async function runOnNaru<Result>(
+  { nodes: length, settings, run }: Scenario<Result>,
+  root = join(import.meta.dirname, '../../..'),
+): Promise<Result> {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'naru-'));
   const freePorts = (): Promise<number[]> => Array.fromAsync({ length }, () => freePort());
   const [ports, plaintext, controllers] = [await freePorts(), await freePorts(), await freePorts()];
   const nodes = ports.map(
     (port, i) =>
       new NodeProcess(directory.path, `broker-${i + 1}`, {
-        command: [join(import.meta.dirname, '../../../bin/naru'), 'broker'],
+        command: [join(root, 'bin/naru'), 'broker'],
         settings: {
           ...settings,
           'node.id': i + 1,

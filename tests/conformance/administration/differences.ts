@@ -1,3 +1,4 @@
+import { batchDifferences } from '../batches/differences.ts';
 import { aclOperations, aclTypes } from './security-actions.ts';
 
 /** An intended difference from Apache Kafka. `npm run generate` writes these into the manual. */
@@ -48,7 +49,7 @@ const behaviour: readonly Difference[] = [
   { subject: 'Default `listeners`', naru: 'The loopback interface', kafka: 'All interfaces' },
   {
     subject: 'Batch validation',
-    naru: 'Checks only the checksum and the header, unless the topic is compacted or has `check.records=true`. A malformed record from a faulty producer causes an error in consumers',
+    naru: 'Checks the number and the [timestamps](timestamps.md) of the records, but does not decompress a batch whose header has the current time. Keys, values and headers are checked only if the topic is compacted or has `check.records=true`. Otherwise, a malformed record causes an error in consumers',
     kafka: 'Checks every record',
   },
   {
@@ -512,6 +513,7 @@ export const sections = {
   'Descriptions of settings': settings,
   Groups: groups,
   'Brokers and replicas': replicas,
+  'Produced batches': batchDifferences,
   'Other responses': others,
 } as const;
 

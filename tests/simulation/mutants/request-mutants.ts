@@ -14,7 +14,7 @@ const tests = {
 
 const guard = 'row 75';
 
-/** Limits for expensive requests that are left out. */
+/** Limits and checks of requests that are left out. */
 export const requestMutants: readonly Mutant[] = [
   {
     name: 'decode-a-request-without-a-budget',
@@ -59,10 +59,26 @@ export const requestMutants: readonly Mutant[] = [
   {
     name: 'search-a-timestamp-without-a-budget',
     file: 'services/broker/src/log/segment/segment-reader.ts',
-    line: 'if (budget.isSpent) return headerMatch(batch, timestampMs, fromOffset);',
+    line: 'if (budget.isSpent) return headerMatch(header, timestampMs, fromOffset);',
     wrong: '',
     guard,
     test: tests.cluster,
+  },
+  {
+    name: 'believe-any-compressed-header',
+    file: `${requests}produce/record-validation.ts`,
+    line: 'if (times === undefined || isCurrent(header, times, config)) verdict = verdictOfHeader(header, times);',
+    wrong: 'verdict = verdictOfHeader(header, times);',
+    guard: 'row 110',
+    test: 'tests/simulation/kafka-wire/recorded-batches.test.ts',
+  },
+  {
+    name: 'expire-by-an-understated-header',
+    file: 'services/broker/src/log/log-reader.ts',
+    line: 'if (isTold && segment.hasUnderstatedBatches !== false) {',
+    wrong: 'if (false) {',
+    guard: 'row 110',
+    test: 'services/broker/src/log/timestamp-search.test.ts',
   },
   {
     name: 'poll-beyond-the-budget',

@@ -15,10 +15,10 @@ test.each([
   const batch = builder.close();
   const budget = new DecodeBudget(1.5 * valueBytes);
   const isTooLarge = async (): Promise<boolean> => {
-    const steps = checker.check(batch, readBatchHeader(batch), { rule: 'readable', firstIndex: 0 }, budget);
+    const steps = checker.check(batch, readBatchHeader(batch), { fields: 'readable', firstIndex: 0 }, budget);
     let step = steps.next();
     for (; !step.done; step = steps.next()) if (typeof step.value !== 'number') await step.value;
-    return step.value.isTooLarge === true;
+    return step.value.kind === 'undecoded';
   };
   const results = await simulation.complete(Promise.all([isTooLarge(), isTooLarge(), isTooLarge()]));
   expect(results).toEqual([false, false, true]);

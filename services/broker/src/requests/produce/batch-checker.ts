@@ -1,6 +1,6 @@
 import { type BatchHeader, type DecodeBudget, elementBytes } from '@naru/record';
 import { TaskMemory, type Workers } from '@naru/runtime';
-import { type BadRecords, checkBatch, checkBatchTask, type RecordRule, tooLarge } from './record-check.ts';
+import { checkBatch, checkBatchTask, isTooLarge, type RecordRules, tooLarge, type Verdict } from './record-check.ts';
 import type { CheckStep } from './validation-queue.ts';
 
 /** Decoding this much takes less than a millisecond, so a hand-over to a thread would gain little. */
@@ -33,9 +33,9 @@ export class BatchChecker {
   *check(
     batch: Uint8Array,
     header: BatchHeader,
-    wanted: { readonly rule: RecordRule; readonly firstIndex: number },
+    rules: RecordRules,
     budget: DecodeBudget,
-  ): Generator<CheckStep, BadRecords> {
+  ): Generator<CheckStep, Verdict> {
     yield 0;
     if (budget.isSpent) return requestTooLarge(budget);
     const decodedBytesMax = budget.limitFor(batch.length);
@@ -43,22 +43,22 @@ export class BatchChecker {
     const isSmall = !isCompressed || batch.length <= inlineCompressedBytesMax;
     if (isSmall && header.recordsCount * elementBytes <= inlineBytesMax) {
       const limit = Math.min(decodedBytesMax, inlineBytesMax + (isCompressed ? 0 : batch.length));
-      const checked = checkBatch(batch, { ...wanted, decodedBytesMax: limit });
-      const isFinal = !checked.isTooLarge || limit === decodedBytesMax;
+      const checked = checkBatch(batch, { ...rules, decodedBytesMax: limit });
+      const isFinal = !isTooLarge(checked.verdict) || limit === decodedBytesMax;
       if (isFinal) budget.spentBytes += checked.decodedBytes;
       yield checked.decodedBytes;
-      if (isFinal) return checked;
+      if (isFinal) return checked.verdict;
     }
     const slot = this.#slotOf(budget);
-    let result: () => BadRecords = () => requestTooLarge(budget);
+    let result: () => Verdict = () => requestTooLarge(budget);
     const done = slot.last.then(async () => {
       if (budget.isSpent) return;
       try {
         slot.memory.reserve(batch.length).set(batch);
-        const input = { ...wanted, decodedBytesMax };
+        const input = { ...rules, decodedBytesMax };
         const checked = await this.#workers.run(checkBatchTask, input, { memory: [slot.memory] });
         budget.spentBytes += checked.decodedBytes;
-        result = () => checked;
+        result = () => checked.verdict;
       } catch (error) {
         result = () => {
           throw error;
@@ -83,6 +83,6 @@ export class BatchChecker {
   }
 }
 
-function requestTooLarge({ totalBytesMax }: DecodeBudget): BadRecords {
+function requestTooLarge({ totalBytesMax }: DecodeBudget): Verdict {
   return tooLarge('The batches of the request exceed request.max.decoded.bytes', totalBytesMax);
 }

@@ -1,5 +1,5 @@
 import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
-import { batchLayout, type DecodeBudget, isTransactional, readInt64 } from '@naru/record';
+import { batchLayout, isTransactional, readInt64 } from '@naru/record';
 import type { broker } from '@naru/rpc';
 import { type Clock, WorkerError } from '@naru/runtime';
 import { isInternalTopic } from '../../controller/core/topic-name.ts';
@@ -18,7 +18,7 @@ import type { BatchChecker } from './batch-checker.ts';
 import type { LeadershipQueue } from './leadership-queue.ts';
 import { type PendingProduce, partitionResult } from './pending-produce.ts';
 import { produceDenial } from './produce-authorization.ts';
-import { validateRecords } from './record-validation.ts';
+import { type DecodeBudgets, validateRecords } from './record-validation.ts';
 import type { ProducedTransaction, TransactionalAppend, TransactionVerifier } from './transaction-verifier.ts';
 import type { UnknownProducerAppend, UnknownProducers } from './unknown-producers.ts';
 import type { CheckStep, ValidationQueue } from './validation-queue.ts';
@@ -49,7 +49,7 @@ export interface ProduceContext {
   readonly transaction: ProducedTransaction;
   readonly response: PendingProduce;
   readonly hasManyPartitions: boolean;
-  readonly budget: DecodeBudget;
+  readonly budgets: DecodeBudgets;
 }
 
 /**
@@ -67,6 +67,8 @@ export interface ProduceContext {
  * Records that waited for leadership, the coordinator or their predecessors continue in `resume`.
  */
 export class PartitionProduce implements Append, TransactionalAppend, UnknownProducerAppend {
+  /** Stage 3 may replace them with a corrected copy. */
+  records: Uint8Array;
   verifiedGuard: VerificationGuard | undefined;
   beginsSequence = false;
   readonly #requested: broker.PartitionRecords;
@@ -79,14 +81,11 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
   #validatedFor: Partition | undefined;
 
   constructor(requested: broker.PartitionRecords, context: ProduceContext, services: ProduceServices) {
+    this.records = requested.records;
     this.#requested = requested;
     this.#context = context;
     this.#services = services;
     this.#position = context.response.reserve();
-  }
-
-  get records(): Uint8Array {
-    return this.#requested.records;
   }
 
   get requiresAll(): boolean {
@@ -129,21 +128,22 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
 
   /** Stage 3. */
   *#validate(partition: Partition): Generator<CheckStep, void> {
-    const { hasManyPartitions, budget } = this.#context;
+    const { hasManyPartitions, budgets } = this.#context;
     if (hasManyPartitions) yield partitionWorkBytes;
     partition.traffic.produceRequests.add();
     const nowMs = this.#services.clock.wallMs();
-    let invalid: broker.PartitionAppended | undefined;
+    let result: broker.PartitionAppended | Uint8Array;
     try {
-      invalid = yield* validateRecords(this.#requested, partition.log.config, nowMs, budget, this.#services.checker);
+      result = yield* validateRecords(this.#requested, partition.log.config, nowMs, budgets, this.#services.checker);
     } catch (error) {
       if (!(error instanceof WorkerError)) throw error;
       // Nothing was appended, and producers retry after this error.
-      invalid = partitionResult(this.#requested, errorCodes.REQUEST_TIMED_OUT, error.message);
+      result = partitionResult(this.#requested, errorCodes.REQUEST_TIMED_OUT, error.message);
     }
-    if (invalid !== undefined) this.#respondRejected(invalid, partition);
+    if ('errorCode' in result) this.#respondRejected(result, partition);
     else if (!partition.isLeader) this.#reject('not-leader');
     else if (this.#admitProducer(partition)) {
+      this.records = result;
       this.#validatedFor = partition;
       this.#verifyTransaction(partition, 'batched');
     }

@@ -11,7 +11,7 @@ import { BatchChecker } from './batch-checker.ts';
 import { LeadershipQueue } from './leadership-queue.ts';
 import { PendingProduce, type Produced, partitionResult } from './pending-produce.ts';
 import { PartitionProduce, type ProduceContext, type ProduceServices } from './produce-stages.ts';
-import { type DecodeLimits, decodeBudgetOf } from './record-validation.ts';
+import { type DecodeLimits, decodeBudgetsOf } from './record-validation.ts';
 import { TransactionVerifier } from './transaction-verifier.ts';
 import { UnknownProducers } from './unknown-producers.ts';
 import { ValidationQueue } from './validation-queue.ts';
@@ -100,7 +100,7 @@ export class ProduceHandler {
       transaction: { transactionalId: request.transactionalId, isRegistered: client.registersPartitions },
       response: new PendingProduce(request, this.#options, done),
       hasManyPartitions: request.partitions.length > partitionsPerTurn,
-      budget: decodeBudgetOf(request, this.#options.decodeLimits),
+      budgets: decodeBudgetsOf(request, this.#options.decodeLimits),
     };
     for (const requested of request.partitions) new PartitionProduce(requested, context, this.#services).resume();
     context.response.allReserved();

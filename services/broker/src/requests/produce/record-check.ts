@@ -1,33 +1,55 @@
-import { DecodeBudget, RecordError, RecordReader } from '@naru/record';
+import { errorCodes } from '@naru/kafka-protocol';
+import {
+  type BatchHeader,
+  batchHeaderBytes,
+  DecodeBudget,
+  none,
+  RecordError,
+  RecordFrames,
+  RecordReader,
+  readBatchHeader,
+  reframeBatch,
+  summarizeRecords,
+} from '@naru/record';
 import type { Task, TaskMemory } from '@naru/runtime/workers';
 import { workerProgram } from '../../log/worker-program.ts';
+import { isWithin, type TimestampLimits, timestampMessage } from './timestamp-limits.ts';
 
 /** Maximum number of invalid records that a response lists. */
 const badRecordsMax = 1_000;
 
-export interface TimeRange {
-  readonly firstMs: number;
-  readonly lastMs: number;
-}
-
-/** What each record must satisfy: it can be decoded, it also has a key, or its timestamp is within a range. */
-export type RecordRule = 'readable' | 'keyed' | TimeRange;
-
-export interface BatchCheck {
-  readonly rule: RecordRule;
+export interface RecordRules {
+  /** Whether all fields of each record must be readable, and whether it also needs a key. */
+  readonly fields?: 'readable' | 'keyed' | undefined;
+  /** Undefined if the timestamps of the records are not used. */
+  readonly times?: TimestampLimits | undefined;
   /** The index of the batch's first record among the records of the partition. */
   readonly firstIndex: number;
+}
+
+export interface BatchCheck extends RecordRules {
   readonly decodedBytesMax: number;
 }
 
-/** The invalid records with the message of the first one, or the reason why the batch cannot be read. */
-export interface BadRecords {
-  readonly records: { index: number; message: string }[];
-  readonly message: string | undefined;
-  readonly isTooLarge?: boolean;
+export interface Acceptance {
+  readonly kind: 'accepted';
+  readonly maxTimestampMs: number;
+  /** The same records in a form that every release can read, if the batch does not have that form. */
+  readonly replacement?: Uint8Array;
 }
 
-export interface CheckedBatch extends BadRecords {
+export interface Refusal {
+  /** `undecoded`: the batch is too large or cannot be decompressed, so nothing is known about its records. */
+  readonly kind: 'refused' | 'undecoded';
+  readonly errorCode: number;
+  readonly message: string;
+  readonly records: { index: number; message: string }[];
+}
+
+export type Verdict = Acceptance | Refusal;
+
+export interface CheckedBatch {
+  readonly verdict: Verdict;
   readonly decodedBytes: number;
 }
 
@@ -38,25 +60,30 @@ class BatchBudget extends DecodeBudget {
   }
 }
 
-/** Decodes the records of a batch, and lists those that violate the rule. */
-export function checkBatch(batch: Uint8Array, { rule, firstIndex, decodedBytesMax }: BatchCheck): CheckedBatch {
-  const budget = new BatchBudget(decodedBytesMax);
-  const records: BadRecords['records'] = [];
+/**
+ * The common case: accepts a batch whose records agree with its header, apart from the largest timestamp, and are
+ * within the limits. Returns undefined for other batches, which need `checkBatch`.
+ */
+export function acceptPlainBatch(
+  header: BatchHeader,
+  content: Uint8Array,
+  times: TimestampLimits | undefined,
+): Acceptance | undefined {
   try {
-    const reader = new RecordReader(batch, budget);
-    for (let index = firstIndex; reader.next(); index++) {
-      const message = violationOf(rule, reader);
-      if (message !== undefined && records.length < badRecordsMax) records.push({ index, message });
-    }
-    return { records, message: records[0]?.message, decodedBytes: budget.spentBytes };
+    const { minTimestampMs, maxTimestampMs, hasConsecutiveOffsets } = summarizeRecords(header, content);
+    const isPlain = hasConsecutiveOffsets && header.baseTimestampMs >= none;
+    const isAccepted = isPlain && isWithin(minTimestampMs, times) && isWithin(maxTimestampMs, times);
+    return isAccepted ? { kind: 'accepted', maxTimestampMs } : undefined;
   } catch (error) {
-    if (!(error instanceof RecordError)) throw error;
-    const bad: BadRecords =
-      error.code === 'too-large'
-        ? tooLarge('The batch exceeds batch.max.decoded.bytes', decodedBytesMax)
-        : { records: [], message: `The records cannot be read (${error.message})` };
-    return { ...bad, decodedBytes: budget.spentBytes };
+    if (error instanceof RecordError) return undefined;
+    throw error;
   }
+}
+
+/** Decodes the records of a batch, and applies the rules to them. */
+export function checkBatch(batch: Uint8Array, check: BatchCheck): CheckedBatch {
+  const budget = new BatchBudget(check.decodedBytesMax);
+  return { verdict: verdictOf(batch, check, budget), decodedBytes: budget.spentBytes };
 }
 
 /** Applies `checkBatch` to the batch at the start of the memory. */
@@ -67,18 +94,59 @@ export const checkBatchTask: Task<BatchCheck, CheckedBatch> = {
   run: (check, [memory]) => checkBatch((memory as TaskMemory).bytes, check),
 };
 
-export function tooLarge(cause: string, bytesMax: number): BadRecords {
-  return { records: [], message: `${cause} (${bytesMax} bytes) after decompression`, isTooLarge: true };
+/** Producers split a batch that is too large, and send the parts. */
+export function tooLarge(cause: string, bytesMax: number): Refusal {
+  const message = `${cause} (${bytesMax} bytes) after decompression`;
+  return { kind: 'undecoded', errorCode: errorCodes.MESSAGE_TOO_LARGE, message, records: [] };
 }
 
-/** Records without a timestamp (-1) are always accepted. They are considered as old as their segment. */
-export function isWithin(timestampMs: number, { firstMs, lastMs }: TimeRange): boolean {
-  return timestampMs < 0 || (timestampMs >= firstMs && timestampMs <= lastMs);
+export function isTooLarge(verdict: Verdict): boolean {
+  return verdict.kind === 'undecoded' && verdict.errorCode === errorCodes.MESSAGE_TOO_LARGE;
 }
 
-function violationOf(rule: RecordRule, { key, timestampMs }: RecordReader): string | undefined {
-  if (rule === 'readable') return undefined;
+function verdictOf(batch: Uint8Array, check: BatchCheck, budget: BatchBudget): Verdict {
+  const header = readBatchHeader(batch);
+  let content: Uint8Array | undefined;
+  try {
+    const reader = check.fields && new RecordReader(batch, budget);
+    const stored = batch.subarray(batchHeaderBytes, header.sizeBytes);
+    content = reader?.content ?? budget.decompress(header.compression, stored, check.decodedBytesMax);
+    const verdict: Verdict = acceptPlainBatch(header, content, check.times) ??
+      refusalOfTimes(new RecordFrames(header, content), check) ?? {
+        kind: 'accepted',
+        maxTimestampMs: summarizeRecords(header, content).maxTimestampMs,
+        replacement: reframeBatch(batch, content),
+      };
+    if (reader === undefined || verdict.kind !== 'accepted') return verdict;
+    const { replacement } = verdict;
+    return refusalOfFields(replacement ? new RecordReader(replacement, budget) : reader, check) ?? verdict;
+  } catch (error) {
+    if (!(error instanceof RecordError)) throw error;
+    if (error.code === 'too-large') return tooLarge('The batch exceeds batch.max.decoded.bytes', check.decodedBytesMax);
+    const kind = content === undefined || error.code !== 'corrupt' ? 'undecoded' : 'refused';
+    const message = `The records cannot be read (${error.message})`;
+    return { kind, errorCode: errorCodes.INVALID_RECORD, message, records: [] };
+  }
+}
+
+function refusalOfTimes(frames: RecordFrames, { times, firstIndex }: RecordRules): Refusal | undefined {
+  if (times === undefined) return undefined;
+  const records: Refusal['records'] = [];
+  let message: string | undefined;
+  while (frames.next() && records.length < badRecordsMax) {
+    if (isWithin(frames.timestampMs, times)) continue;
+    message ??= timestampMessage(frames.timestampMs, times);
+    records.push({ index: firstIndex + frames.index, message: `timestamp ${frames.timestampMs} is out of range` });
+  }
+  return message ? { kind: 'refused', errorCode: errorCodes.INVALID_TIMESTAMP, message, records } : undefined;
+}
+
+function refusalOfFields(reader: RecordReader, { fields, firstIndex }: RecordRules): Refusal | undefined {
   // A record without a key could never be replaced by compaction.
-  if (rule === 'keyed') return key === null ? 'Compacted topic cannot accept message without key' : undefined;
-  return isWithin(timestampMs, rule) ? undefined : `timestamp ${timestampMs} is out of range`;
+  const message = 'Compacted topic cannot accept message without key';
+  const records: Refusal['records'] = [];
+  for (let index = firstIndex; reader.next(); index++) {
+    if (fields === 'keyed' && reader.key === null && records.length < badRecordsMax) records.push({ index, message });
+  }
+  return records.length > 0 ? { kind: 'refused', errorCode: errorCodes.INVALID_RECORD, message, records } : undefined;
 }

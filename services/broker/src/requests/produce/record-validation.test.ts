@@ -1,17 +1,22 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import {
   BatchBuilder,
+  batchesOf,
   batchHeaderBytes,
   batchLayout,
   type Compression,
   computeBatchCrc,
   DecodeBudget,
+  decodeRecords,
+  readBatchHeader,
+  validateBatch,
   writeInt32,
 } from '@naru/record';
 import { workersOf } from '@naru/runtime';
 import { createSimulation } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
 import { defaultLogConfig, type LogConfig } from '../../log/log-config.ts';
+import { batchStating } from '../../log/testing/understated-batch.ts';
 import { BatchChecker } from './batch-checker.ts';
 import { validateRecords } from './record-validation.ts';
 
@@ -44,8 +49,9 @@ function start(config: Partial<LogConfig>, batches: readonly Uint8Array[]) {
   const node = simulation.addNode('b1');
   const requested = { topic: 't', topicId: '', partition: 0, records: Buffer.concat(batches) };
   const checker = new BatchChecker(workersOf(node.runtime));
-  const steps = validateRecords(requested, { ...defaultLogConfig, ...config }, nowMs, new DecodeBudget(1e9), checker);
-  return { simulation, node, steps };
+  const budgets = { fields: new DecodeBudget(1e9, 4e6), times: new DecodeBudget(1e9, 4e6) };
+  const steps = validateRecords(requested, { ...defaultLogConfig, ...config }, nowMs, budgets, checker);
+  return { simulation, node, steps, budgets };
 }
 
 /** Checks batches that must not need a worker thread. */
@@ -53,7 +59,7 @@ function check(config: Partial<LogConfig>, ...batches: readonly Uint8Array[]) {
   const { steps } = start(config, batches);
   let step = steps.next();
   for (; !step.done; step = steps.next()) expect(step.value).toBeTypeOf('number');
-  const answer = step.value;
+  const answer = 'errorCode' in step.value ? step.value : undefined;
   return answer && { ...answer, bad: answer.badRecords?.records.map(({ index }) => index) };
 }
 
@@ -90,7 +96,7 @@ describe.each([
   }
 
   test('the invalid record is found', async () => {
-    expect((await checkOnThread(0))?.badRecords?.records).toMatchObject([{ index: length - 1 }]);
+    expect(await checkOnThread(0)).toMatchObject({ badRecords: { records: [{ index: length - 1 }] } });
   });
 
   test('the batch is not accepted if its worker thread dies', async () => {
@@ -113,7 +119,8 @@ describe('record timestamps', () => {
 
   test('nanoseconds, which exceed the safe integers, are rejected with the same message', () => {
     const bytes = Buffer.from(batch([{}]));
-    bytes.writeBigInt64BE(BigInt(nowMs) * 1_000_000n, batchLayout.maxTimestamp);
+    for (const at of [batchLayout.baseTimestamp, batchLayout.maxTimestamp])
+      bytes.writeBigInt64BE(BigInt(nowMs) * 1_000_000n, at);
     writeInt32(bytes, batchLayout.crc, computeBatchCrc(bytes, 0, bytes.length));
     expect(check({}, bytes)).toMatchObject({
       errorCode: errorCodes.INVALID_TIMESTAMP,
@@ -134,5 +141,45 @@ describe('record timestamps', () => {
     const append = { 'message.timestamp.type': 'LogAppendTime' } as const;
     expect(check(append, batch([{ timeMs: nowMs * 1_000 }]))).toBeUndefined();
     expect(check({ 'message.timestamp.before.max.ms': hourMs }, batch([{ timeMs: -1 }]))).toBeUndefined();
+  });
+});
+
+describe('the header that is stored', () => {
+  async function stored(batches: Uint8Array[], config: Partial<LogConfig> = {}, deaths = 0) {
+    const { simulation, node, steps, budgets } = start(config, batches);
+    node.workers.deaths = deaths;
+    let step = steps.next();
+    for (; !step.done; step = steps.next()) if (typeof step.value !== 'number') await simulation.complete(step.value);
+    expect(step.value).toBeInstanceOf(Uint8Array);
+    // Otherwise, a compacted topic of the same request could be refused.
+    expect(budgets.fields.spentBytes).toBe(0);
+    const results = Array.from(batchesOf(step.value as Uint8Array), ({ bytes }) => bytes);
+    for (const bytes of results)
+      expect(validateBatch(bytes, 0, { maxBatchBytes: 1e9, source: 'log' }).kind).toBe('valid');
+    return { results, largest: results.map((bytes) => readBatchHeader(bytes).maxTimestampMs) };
+  }
+
+  test('is corrected in each batch of a request, also on a worker thread and for a time before 1970', async () => {
+    const times = [[3, 9, 1], [-500, 7], Array.from({ length: 20_000 }, (_, i) => i % 777), [-9, 4, 2]];
+    const batches = times.map((each, i) =>
+      i === 3 ? batchStating(-1, each, 'gzip', 400_000) : batchStating(-1, each, 'none', 1),
+    );
+    const { results, largest } = await stored(batches);
+    expect(largest).toEqual([9, 7, 776, 4]);
+    expect(results.map((bytes) => Array.from(decodeRecords(bytes), ({ timestampMs }) => timestampMs))).toEqual(times);
+  });
+
+  test('is believed for a compressed batch only if that is harmless for the retention', async () => {
+    const sent = batchStating(nowMs - 5_000, [nowMs - 6_000, nowMs, nowMs - 5_000], 'zstd');
+    expect((await stored([sent])).largest).toEqual([nowMs - 5_000]);
+    expect((await stored([sent], { 'retention.ms': 4_000 })).largest).toEqual([nowMs]);
+  });
+
+  test.each([
+    ['is too large to decode', 3_000_000, 0],
+    ['loses its worker thread', 400_000, 2],
+  ])('has the current time if it is evidently wrong and the batch %s', async (_, valueBytes, deaths) => {
+    const batches = [-1, 9].map((statedMs) => batchStating(statedMs, [5, 9], 'zstd', valueBytes));
+    expect((await stored(batches, {}, deaths)).largest).toEqual([nowMs, 9]);
   });
 });
