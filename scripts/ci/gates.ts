@@ -59,7 +59,7 @@ const pullRequest: readonly Stage[] = [
     name: 'connect',
     // The shorter files among those that need no other program than PostgreSQL.
     command:
-      'NARU_POSTGRES_VERSIONS=15 npm run test:connect -- sql-own-tables later-tables tasks/sink tasks/source tasks/user-code worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
+      'NARU_POSTGRES_VERSIONS=15 npm run test:connect -- sql-own-tables later-tables unselected-tables tasks/sink tasks/source tasks/user-code worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
     minutesMax: 12,
     programs: ['pg_ctlcluster'],
     runs: 'paired',
@@ -89,7 +89,7 @@ const ofAreas: readonly Stage[] = [
   {
     name: 'comparison',
     command: 'npx vitest run tests/compatibility/comparison',
-    minutesMax: 30,
+    minutesMax: 45,
     programs: ['pg_ctlcluster'],
   },
   { name: 'deploy', command: 'npm run test:deploy -- --short', minutesMax: 10, programs: deployChecks, runs: 'paired' },

@@ -125,6 +125,13 @@ test('a program of release 0.6.0 continues with its schedules, store and merged 
   await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
   await runProgram({ project, version: '0.6.0', mode: 'check', data, cluster });
   expect(await missingRoutes('0.6.0', cluster)).toEqual([]);
+
+  // The headers of these batches have -1, and their records are a minute apart.
+  for (const offset of [0, 15, 333, 599]) {
+    const time = offset === 599 ? 'max-timestamp' : `${1_700_000_000_000 + 60_000 * offset - 1}`;
+    const found = await cluster.tool('kafka-get-offsets.sh', '--topic', 'unset-timestamps.*', '--time', time);
+    expect(found.trim().split('\n')).toEqual([`unset-timestamps:0:${offset}`, `unset-timestamps-tiered:0:${offset}`]);
+  }
 }, 400_000);
 
 async function missingRoutes(version: string, cluster: RestoredCluster): Promise<string[]> {

@@ -1,6 +1,7 @@
 /** The reviewed list of the differences between releases that the probes observe. See README.md. */
 import * as streams from '../../streams/claims.ts';
 import { correctedBatches } from './cluster/batch-claims.ts';
+import * as options from './cluster/option-claims.ts';
 import { absent, type Difference } from './compare.ts';
 import * as connect from './connect/claims.ts';
 
@@ -340,12 +341,61 @@ export const differences: readonly Difference[] = [
     kind: 'corrected result',
     summary: 'An admin call that cannot apply `validateOnly` throws a `TypeError` instead of making the change.',
     wrongBecause: 'Every release documents the option as changing nothing.',
-    claims: ['naru', 'kafka'].map((protocol) => ({
-      probe: 'scripts',
-      key: `${protocol}: a topic outlasts a deletion with validateOnly`,
-      before: 'false',
-      after: 'true',
-    })),
+    claims: [
+      ...options.refusedValidations,
+      ...['naru', 'kafka'].map((protocol) => ({
+        probe: 'scripts',
+        key: `${protocol}: a topic outlasts a deletion with validateOnly`,
+        before: 'false',
+        after: 'true',
+      })),
+    ],
+  },
+  {
+    since: '0.6.0',
+    kind: 'addition',
+    summary: '`send` has the option `timeoutMs`, which it used to ignore.',
+    claims: options.sendTimeouts,
+  },
+  {
+    since: '0.6.0',
+    kind: 'corrected result',
+    summary: 'The callbacks of `send` run in the `AsyncLocalStorage` context of `client.producer`.',
+    wrongBecause: 'The callback of the second send has the store of the first.',
+    claims: options.callbackContexts,
+  },
+  {
+    since: '0.6.0',
+    kind: 'addition',
+    summary: '`describeCluster` has the option `includeFencedBrokers`.',
+    claims: options.fencedBrokers,
+  },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary: 'The changes of `admin.rebalancer` again support `validateOnly`.',
+    wrongBecause: 'The same calls validate with 0.5.0, and change nothing.',
+    claims: options.validatedRebalances,
+  },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary: '`send` ignores a `timeoutMs` that is not a positive number, with a warning.',
+    wrongBecause: 'The same calls send their records with 0.5.0.',
+    claims: options.ignoredSendTimeouts,
+  },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary: "`createAcls` does not mistake a field such as `description: 'db: orders'` for a host.",
+    wrongBecause: 'The same call succeeds with 0.5.0, and the field asks for no restriction.',
+    claims: options.describedAcls,
+  },
+  {
+    since: '0.7.0',
+    kind: 'addition',
+    summary: '`listDeadJobs` accepts `validateOnly`, and `retryDeadJobs` accepts `validateOnly: false`.',
+    claims: options.optionsOfDeadJobs,
   },
   {
     since: '0.7.0',
@@ -361,5 +411,50 @@ export const differences: readonly Difference[] = [
       'The leader takes the largest timestamp of a batch from its records, and applies the limits to each record.',
     wrongBecause: 'Searches missed records, retention deleted new ones, and the documented limits were not applied.',
     claims: correctedBatches(/.*/),
+  },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary:
+      'A broker that is short of memory serves small applications after a restart, and a full coordinator stops only metadata.',
+    wrongBecause: 'Release 0.5.0 serves the same application with the same heaps.',
+    claims: [{ probe: 'small heaps', key: /.*/, before: 'refused', after: 'served' }],
+  },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary: 'A cron rule with fixed times runs once for each of them when the clocks change.',
+    wrongBecause: 'A time of day was silently lost in spring, and delivered twice in autumn.',
+    claims: [{ probe: 'cron', key: /fixed times: .*/, before: /after .* instead of .*/, after: 'as in the model' }],
+  },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary: 'A row of an unselected table does not stop change capture.',
+    wrongBecause: 'PostgreSQL has committed the orders, and 0.5.0 delivers all of them.',
+    claims: [
+      {
+        probe: 'unselected',
+        key: /orders beside unprintable rows in \w+/,
+        before: 'the task fails',
+        after: 'each once',
+      },
+      { probe: 'unselected', key: 'orders beside large rows', before: 'the task fails', after: 'each once' },
+    ],
+  },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary: "A table that a stream looks up does not make the stream's records late in a repartition topic.",
+    wrongBecause: 'The events are ordered, and both a plain count and 0.5.0 count all of them.',
+    claims: [{ probe: 'table-lookups', key: /newer rows: .*/, before: 'too few', after: 'all' }],
+  },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary:
+      'A record that is far ahead, and that a filter drops before a repartition topic, does not make other records late.',
+    wrongBecause: 'The records that reach the window are ordered, and a plain count has all of them.',
+    claims: [{ probe: 'table-lookups', key: /dropped outliers: .*/, before: 'too few', after: 'all' }],
   },
 ];

@@ -86,7 +86,7 @@ export interface Case {
 
 /** Every wrong value of every field in every topic, with and without compression. */
 export function casesOf(seed: number): Case[] {
-  const dice = new Dice(seed);
+  const dice = new Dice(`${seed}`);
   const time = (): Time =>
     dice.pick(dice.chance(0.8) ? (['now', 'now', 'recent', 'late', 'old'] as const) : (Object.keys(times) as Time[]));
   return Object.entries(changes).flatMap(([field, values]) =>

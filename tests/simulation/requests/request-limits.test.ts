@@ -69,12 +69,14 @@ describe('row 75: decompression', () => {
   test('a search by timestamp stops decoding when batch headers announce records that are not there', async () => {
     await start({});
     const builder = new BatchBuilder({ compression: 'zstd' });
-    builder.append(null, Buffer.alloc(3 * mebibyte), 1_000);
+    // The leader corrects a header unless it is close to the clock.
+    const nowMs = Math.floor(cluster.client.runtime.clock.wallMs());
+    builder.append(null, Buffer.alloc(3 * mebibyte), nowMs);
     const misleading = Buffer.from(builder.close());
-    misleading.writeBigInt64BE(9_000n, batchLayout.maxTimestamp);
+    misleading.writeBigInt64BE(BigInt(nowMs + 9_000), batchLayout.maxTimestamp);
     misleading.writeUInt32BE(computeBatchCrc(misleading, 0, misleading.length) >>> 0, batchLayout.crc);
-    await produce([0, ...range(10).map(() => misleading), batch(1, 'zstd', 9_000)]);
-    const partitions = [{ topic, partition: 0, currentLeaderEpoch: -1, timestamp: 5_000 }];
+    await produce([0, ...range(10).map(() => misleading), batch(1, 'zstd', nowMs + 9_000)]);
+    const partitions = [{ topic, partition: 0, currentLeaderEpoch: -1, timestamp: nowMs + 5_000 }];
     const found = await cluster.sim.complete(
       (await connect()).call(brokerMethods.listOffsets, { isolationLevel: 0, partitions }),
     );
