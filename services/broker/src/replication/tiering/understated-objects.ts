@@ -35,7 +35,8 @@ export function remoteRecordsOf(saved: SavedLogs, manifest: Manifest): RemoteRec
 
 /** Whether a block with one of these offsets has an understated batch (see `understated-batches.ts`). */
 async function isUnderstatedAt(saved: SavedLogs, manifest: Manifest, ...offsets: number[]): Promise<boolean> {
-  const objects = await Array.fromAsync(objectsOf(saved, manifest, holding(...offsets)));
+  const objects: DataObject[] = [];
+  for await (const object of objectsOf(saved, manifest, holding(...offsets))) objects.push(object);
   const verdicts = objects.map(async (object) => {
     const { blocks } = await saved.loadFooter(manifest, object);
     const own = offsets.filter((offset) => holding(offset)(object));
