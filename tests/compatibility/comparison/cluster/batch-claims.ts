@@ -10,7 +10,12 @@ const cases = new Map(casesOf(recordedSeed).map((sent) => [nameOf(sent), sent]))
 export function correctedBatches(key: RegExp): Claim[] {
   const accepts = (before: string, after: string, name: string): boolean => {
     const [sent, kafka] = [cases.get(name), ofKafka[name]];
-    if (sent === undefined || kafka === undefined || before === JSON.stringify(kafka)) return false;
+    if (sent === undefined || kafka === undefined) return false;
+    // Kafka too stores batches that no consumer can read, and the answer to a batch with two faults may follow either.
+    const isMalformed =
+      kafka.served === 'unreadable' ||
+      (kafka.code !== 'NONE' && /^(baseOffset|attributes|producerId)$/.test(sent.field));
+    if (before === JSON.stringify(kafka) && !isMalformed) return false;
     return unlistedOf(sent, JSON.parse(after), kafka).length === 0;
   };
   return [{ probe: 'batches', key, accepts }];
