@@ -103,7 +103,8 @@ const release: readonly Stage[] = [
   ...ofAreas,
   {
     name: 'slow',
-    command: 'npm run test:slow -- tests/package/ rolling-upgrade frozen-node refused-appends backup tier restore/move connect/lives/',
+    command:
+      'npm run test:slow -- tests/package/ rolling-upgrade frozen-node refused-appends backup tier restore/move connect/lives/',
     minutesMax: 45,
     programs: ['chromium', 'kcat', ...arm64, ...connectServers, ...faults],
   },
