@@ -21,6 +21,7 @@ export * from './object-store/object-store.ts';
 export * from './random.ts';
 export * from './runtime.ts';
 export * from './scheduling/index.ts';
+export * from './slowness.ts';
 export * from './space-reserve.ts';
 export * from './store.ts';
 export * from './tls.ts';
