@@ -1,7 +1,7 @@
 import type { Clock, Timers } from './clock.ts';
 import type { DescriptorBudget } from './descriptors/descriptor-budget.ts';
 import type { Disk } from './disk.ts';
-import type { Network } from './network.ts';
+import type { Address, Network } from './network.ts';
 import type { ObjectStoreAccess } from './object-store/object-store.ts';
 import type { Random } from './random.ts';
 import type { StoreFactory } from './store.ts';
@@ -19,6 +19,11 @@ export interface Runtime extends ObjectStoreAccess {
   readonly disk: Disk;
   readonly stores: StoreFactory;
   readonly network: Network;
+  /**
+   * Looks up the host names of peers in the background, so that `network.connect` does not wait for the DNS when a
+   * failover needs one of them. Names that are already known cost nothing.
+   */
+  readonly resolveAhead?: (peers: Iterable<Address>) => void;
   /** Equal for all processes that share a kernel, and with it a wall clock. Read it with `hostIdOf`. */
   readonly machineId?: string | undefined;
   /** Read it with `workersOf`, which runs tasks on the event loop if it is absent. */
