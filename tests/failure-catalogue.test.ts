@@ -29,7 +29,7 @@ interface Row {
 
 /** `### Row 57: torn tail or corruption`, up to the next heading. */
 const rowPattern = /^### Row (\d+): \S.*\n((?:(?!#).*\n)*)/gm;
-const rows = [...readFileSync(join(root, 'docs/reference/failure-catalogue.md'), 'utf8').matchAll(rowPattern)].map(
+const rows = [...readFileSync(join(root, 'docs/internals/failure-catalogue.md'), 'utf8').matchAll(rowPattern)].map(
   ([, row, section]): Row => {
     const fields = fieldsOf(section as string);
     return { row: Number(row), fields, code: fields.Code ?? '', guard: fields.Guard ?? '' };
@@ -59,7 +59,7 @@ const cites = (text: string, row: number): boolean =>
 /** Documented behaviour (14, 95), requests that do not exist (19). */
 const withoutCode = [14, 19, 95];
 
-describe('docs/reference/failure-catalogue.md', () => {
+describe('docs/internals/failure-catalogue.md', () => {
   test('has rows 1 to 110 in order', () => {
     expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 110 }, (_, i) => i + 1));
   });

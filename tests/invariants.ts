@@ -1,6 +1,6 @@
 /**
  * The properties that hold under every fault. Checkers, failure reports and test titles use these labels, and
- * docs/reference/invariants.md lists them with their checkers. A record is *committed* if it is below the highest high
+ * docs/internals/invariants.md lists them with their checkers. A record is *committed* if it is below the highest high
  * watermark that any leader of the partition has ever used.
  */
 export const invariants: Readonly<Record<string, string>> = {

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { invariants } from '../../tests/invariants.ts';
 
-const path = 'docs/reference/invariants.md';
+const path = 'docs/internals/invariants.md';
 
 /** Folders of the checkers, by the names that the page gives them. */
 const checkers: Readonly<Record<string, readonly string[]>> = {

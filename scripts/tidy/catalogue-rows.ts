@@ -1,6 +1,6 @@
 import type { Repository } from './repository.ts';
 
-const cataloguePath = 'docs/reference/failure-catalogue.md';
+const cataloguePath = 'docs/internals/failure-catalogue.md';
 
 /** Two words of a comment may be separated by a line break. */
 const blank = /(?:\s|\*|\/\/)+/.source;

@@ -15,7 +15,7 @@ test('every row that is cited has a heading in the failure catalogue', () => {
   const cited = (path: string, text: string): string[] =>
     missingRows(
       repository({
-        'docs/reference/failure-catalogue.md': '### Row 7: a\n### Row 8: b\n### Row 9: c\n### Row 12: d\n',
+        'docs/internals/failure-catalogue.md': '### Row 7: a\n### Row 8: b\n### Row 9: c\n### Row 12: d\n',
         [path]: text,
       }),
     );
@@ -89,7 +89,7 @@ test.each([
 
 test('every label in a page or a comment is an invariant', () => {
   const problems = (path: string, text: string): string[] =>
-    unknownLabels(repository({ 'docs/reference/invariants.md': '| C1 | a |', [path]: text }));
+    unknownLabels(repository({ 'docs/internals/invariants.md': '| C1 | a |', [path]: text }));
   expect(problems('a.ts', 'const T9 = 1; // C1, X509, S3')).toEqual([]);
   expect(problems('a.ts', '\n/** (C1, X3) */')).toEqual([expect.stringMatching(/^a\.ts:2: there is no invariant X3:/)]);
   expect(problems('a.test.ts', "test('C1, X4: a', () => {\n});")).toEqual([expect.stringContaining('no invariant X4')]);

@@ -93,7 +93,7 @@ const otherNames = ['S3'];
 
 /** Reports labels such as `C1` in pages, comments and test titles that the page of invariants does not define. */
 export function unknownLabels({ sources, pages }: Repository): string[] {
-  const invariants = new Set(pages.find(({ path }) => path === 'docs/reference/invariants.md')?.text.match(label));
+  const invariants = new Set(pages.find(({ path }) => path === 'docs/internals/invariants.md')?.text.match(label));
   const unknownIn = (text: string): string[] =>
     (text.match(label) ?? []).filter((name) => !invariants.has(name) && !otherNames.includes(name));
   const report = (path: string, parts: readonly Omit<PagePart, 'isBlock'>[]): string[] =>

@@ -72,6 +72,7 @@ describe('names on the pages exist', () => {
 
 test('the index links to every page of the manual', () => {
   const index = read('docs/README.md');
-  const others = manualPages.map((page) => page.slice('docs/'.length)).filter((page) => page !== 'README.md');
+  // The pages beside the index only point to a new address.
+  const others = manualPages.map((page) => page.slice('docs/'.length)).filter((page) => page.includes('/'));
   expect(others.filter((page) => !index.includes(`](${page})`))).toEqual([]);
 });
