@@ -40,6 +40,7 @@ export const invariants: Readonly<Record<string, string>> = {
   C11: 'after the faults have healed, every consumer reaches the end of the log within the time limit',
   C13: 'a write that has definitely failed is not in the log',
   C14: 'a replaced leader returns neither a stale log end offset nor stale group offsets',
+  C15: 'a fault of one host delays no operation by over 3 s, and latency is normal from 5 s on, while the fault lasts',
   // Groups.
   G1: 'no partition has two owners in a group, and each has one when the group is stable',
   G2: 'generations increase, and each generation is in the log before a member receives it',

@@ -2,6 +2,9 @@ import type { EventLoop } from './event-loop.ts';
 import type { EventOwner } from './event-queue.ts';
 import type { Delay, SeededRandom } from './seeded-random.ts';
 
+/** The first retransmission timeouts of Linux. Each further one is twice as long, up to the maximum. */
+const retransmitMs = { data: 200, handshake: 1_000, max: 120_000 };
+
 /**
  * One direction between two hosts. A cut link loses no data. Like TCP, which retransmits, it delays all data until the
  * link is healed. Neither side is notified.
@@ -15,6 +18,8 @@ export class Link {
   #clogEndsMs = 0;
   #stalled: (() => void)[] = [];
   delay: Delay;
+  /** The share of the packets that are lost, and therefore sent again. Below 1. */
+  loss = 0;
 
   constructor(loop: EventLoop, random: SeededRandom, delay: Delay, receiver: string) {
     this.#loop = loop;
@@ -44,9 +49,17 @@ export class Link {
     this.#clogEndsMs = Math.max(this.#clogEndsMs, this.#loop.nowMs + durationMs);
   }
 
+  /** Transmits a SYN, or the response to it. */
+  transmitHandshake(arrive: () => void): void {
+    this.transmit(arrive, 0, 'handshake');
+  }
+
   /** Calls `arrive` when the packet arrives, not before `notBeforeMs`. Returns the expected time of arrival. */
-  transmit(arrive: () => void, notBeforeMs = 0): number {
-    const sentMs = Math.max(this.#loop.nowMs, this.#clogEndsMs);
+  transmit(arrive: () => void, notBeforeMs = 0, kind: 'data' | 'handshake' = 'data'): number {
+    let sentMs = Math.max(this.#loop.nowMs, this.#clogEndsMs);
+    for (let waitMs = retransmitMs[kind]; this.loss > 0 && this.#random.chance(this.loss); waitMs *= 2) {
+      sentMs += Math.min(waitMs, retransmitMs.max);
+    }
     const arrivalMs = Math.max(sentMs + this.#random.delayMs(this.delay), notBeforeMs);
     this.#loop.schedule(arrivalMs - this.#loop.nowMs, this.#receiver, () => {
       if (this.#cut) this.#stalled.push(arrive);

@@ -1,3 +1,4 @@
+import { assert } from '../assert.ts';
 import { formatMs } from '../clock.ts';
 import {
   type Address,
@@ -90,6 +91,12 @@ export class SimulatedNetwork {
 
   setDelay(a: string, b: string, delay: Delay, direction?: Direction): void {
     for (const link of this.#linksBetween(a, b, direction)) link.delay = delay;
+  }
+
+  /** Loses this share of the packets. A lost packet arrives late, and delays the later ones of its connection. */
+  setLoss(a: string, b: string, share: number, direction?: Direction): void {
+    assert(share < 1, 'a link that loses every packet is a cut');
+    for (const link of this.#linksBetween(a, b, direction)) link.loss = share;
   }
 
   /** Resets the connections between two hosts, or all connections of one host. Returns their number. */
@@ -204,11 +211,11 @@ export class SimulatedNetwork {
     const there = this.#link(process.host, target.name);
     const back = this.#link(target.name, process.host);
     const localPort = this.#freePort(this.#host(process.host));
-    there.transmit(() => {
+    there.transmitHandshake(() => {
       if (!target.powered) return;
       const listening = target.ports.get(address.port);
       if (listening === undefined) {
-        back.transmit(() => process.after(0, answer.refused));
+        back.transmitHandshake(() => process.after(0, answer.refused));
         return;
       }
       if (!process.alive) return;
@@ -231,7 +238,7 @@ export class SimulatedNetwork {
         if (isPlain) listening.onConnection(theirs);
         else acceptAt(listening, theirs, refusal?.reason);
       });
-      back.transmit(() =>
+      back.transmitHandshake(() =>
         process.after(0, () => {
           if (refusal?.refusedBy !== 'client') return answer.connected(ours);
           ours.destroy();

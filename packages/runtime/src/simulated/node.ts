@@ -64,7 +64,7 @@ export class SimulatedNode {
   }
 
   get paused(): boolean {
-    return this.#process.paused;
+    return this.#process.pauses.has('stopped');
   }
 
   /** Number of starts of the node. */
@@ -97,11 +97,31 @@ export class SimulatedNode {
 
   /** SIGSTOP: no code of the process runs, its connections stay open, and events that become due wait for `resume`. */
   pause(): void {
-    this.#process.pause();
+    this.#process.pause('stopped');
   }
 
   resume(): void {
-    this.#process.resume();
+    this.#process.resume('stopped');
+  }
+
+  /**
+   * Lets the processes of the machine run only for the last `share` of each period, as under a CPU limit. Returns the
+   * function that ends the fault.
+   */
+  starve(share: number, periodMs: number): () => void {
+    let isOver = false;
+    const resume = (): void => this.#process.resume('starved');
+    const period = (): void => {
+      if (isOver) return;
+      this.#process.pause('starved');
+      this.#loop.schedule((1 - share) * periodMs, undefined, resume);
+      this.#loop.schedule(periodMs, undefined, period);
+    };
+    period();
+    return () => {
+      isOver = true;
+      resume();
+    };
   }
 
   /** Sets the error of the wall clock from now on. The monotonic clock is not affected. */

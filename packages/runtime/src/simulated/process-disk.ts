@@ -13,7 +13,7 @@ import { nameOf, namesOf, parentOf } from './paths.ts';
 import type { SimulatedProcess } from './process.ts';
 import { simulatedReserve } from './space.ts';
 
-const hungPollMs = 100;
+export const hungPollMs = 100;
 
 /** Faults of file descriptors; they can be changed at any time. */
 export interface DescriptorFaults {

@@ -2,6 +2,7 @@ import { BatchQueue } from '../batch-queue.ts';
 import { bytesOfOperations, type Store, StoreError, type StoreFactory, type StoreOperation } from '../store.ts';
 import type { SimulatedDisk } from './disk.ts';
 import type { SimulatedProcess } from './process.ts';
+import { hungPollMs } from './process-disk.ts';
 import { StoreContent } from './store-content.ts';
 
 /** The stores of a process on the disk of its machine. Their locks are released when the process exits. */
@@ -109,6 +110,7 @@ class SimulatedStore implements Store {
     }
     await this.#process.wait(sync ? this.#disk.syncMs() : this.#disk.operationMs());
     if (!sync) return;
+    while (this.#disk.hasFault(this.#path, 'hung')) await this.#process.wait(hungPollMs);
     if (this.#disk.takeSyncFault(this.#path)) {
       this.#content.forget();
       throw new StoreError('io', `cannot write the store ${this.#path}: the device reports an input/output error`);

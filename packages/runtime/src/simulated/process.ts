@@ -2,6 +2,8 @@ import type { Clock, Timer, Timers } from '../clock.ts';
 import type { EventLoop } from './event-loop.ts';
 import type { EventOwner, SimulatedEvent } from './event-queue.ts';
 
+type PauseReason = 'stopped' | 'starved';
+
 /**
  * One process of a node, from its start to its crash. All activity in the node consists of events that this process
  * owns, so a crash stops all of it immediately. Code that waits for a timer, a disk or a peer never continues.
@@ -14,7 +16,8 @@ export class SimulatedProcess implements EventOwner {
   readonly host: string;
   readonly #loop: EventLoop;
   #alive = true;
-  #paused = false;
+  /** The process runs only while there is no reason for a pause. */
+  readonly pauses = new Set<PauseReason>();
   #held: SimulatedEvent[] = [];
 
   constructor(host: string, loop: EventLoop) {
@@ -27,7 +30,7 @@ export class SimulatedProcess implements EventOwner {
   }
 
   get paused(): boolean {
-    return this.#paused;
+    return this.pauses.size > 0;
   }
 
   /** Runs `callback` as an event of this process. */
@@ -50,12 +53,13 @@ export class SimulatedProcess implements EventOwner {
     this.#held.push(event);
   }
 
-  pause(): void {
-    this.#paused = true;
+  pause(reason: PauseReason): void {
+    this.pauses.add(reason);
   }
 
-  resume(): void {
-    this.#paused = false;
+  resume(reason: PauseReason): void {
+    this.pauses.delete(reason);
+    if (this.paused) return;
     const held = this.#held;
     this.#held = [];
     for (const event of held) {
