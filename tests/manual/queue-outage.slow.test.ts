@@ -1,4 +1,4 @@
-// Runs the mailer of the page on job queues, while its mail service is down and all nodes and workers restart.
+// Runs the mailer of the page on outages, while its mail service is down and all nodes and workers restart.
 // `OUTAGE_SECONDS=600` extends the outage, which lasts at least as long as the restarts.
 import { once } from 'node:events';
 import { symlink, writeFile } from 'node:fs/promises';
@@ -47,7 +47,7 @@ test('every job completes after an outage with a rolling restart', { timeout: ou
     client.producer().sendMany(values.map((value) => ({ topic: 'emails', key: value, value })));
   await add(jobs.slice(0, 300));
 
-  const page = read('docs/clients/queues.md')
+  const page = read('docs/clients/queue-outages.md')
     .replaceAll('localhost:9092', bootstrapServers)
     .replaceAll('localhost:8025', `127.0.0.1:${(service.address() as AddressInfo).port}`);
   await writeFile(
