@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { freePort, freePortOffset } from '../harness/ports.ts';
 import { launcher, Program, runTool } from '../harness/processes.ts';
 
-/** The commands of docs/operations/backup.md, in the working directory `cwd`. */
+/** The commands of docs/operations/backup.md and docs/operations/restore.md, in the working directory `cwd`. */
 function terminal(cwd: string) {
   const run = async (status: number, line: string, input = ''): Promise<string> => {
     const output = await runTool('naru', line.split(' '), { cwd, input, timeoutMs: 120_000 });
