@@ -3,6 +3,7 @@ import { createRpcWith, type Rpc, coordinator as wire } from '@naru/rpc';
 import { type Address, backoffMs, formatAddress, formatMs, type Runtime, sleep } from '@naru/runtime';
 import { coordinatorStatus } from './administration.ts';
 import { ClientWatch } from './client-watch.ts';
+import { type Election, ElectionWatch } from './election-watch.ts';
 import { KnownQuorum } from './known-quorum.ts';
 import { type Link, openLink } from './link.ts';
 import { PendingRequests } from './pending-requests.ts';
@@ -79,6 +80,9 @@ class ClientSession implements CoordinatorSession {
   #lastTerm = 0;
   readonly #witnessedZxid: Zxid | undefined;
   #pinger: Pinger | undefined;
+  readonly #elections: ElectionWatch | undefined;
+  /** The current attempt at `server`, or the pause between two rounds. */
+  #step: { readonly server: string | undefined; readonly interruption: AbortController } | undefined;
   #onClosed: (() => void) | undefined;
 
   constructor(runtime: Runtime, options: SessionOptions, logger: Logger) {
@@ -89,10 +93,18 @@ class ClientSession implements CoordinatorSession {
     this.#timeoutMs = options.timeoutMs ?? defaultSessionTimeoutMs;
     this.#servers = new ServerList(options.servers, runtime.random);
     this.#known = options.known ?? new KnownQuorum();
-    this.#servers.follow(this.#known.addresses);
+    this.#followMembers();
     // Coordinators of earlier releases ignore the generation, but reject a zxid that they have not reached.
     this.#lastZxid = this.#known.generation;
     this.#witnessedZxid = options.witnessedZxid;
+    if (options.watchesElections) {
+      this.#elections = new ElectionWatch(this.#rpc, runtime.timers, (election) => this.#onElected(election));
+    }
+    this.#ended.signal.addEventListener('abort', () => {
+      this.#elections?.stop();
+      // An attempt runs to its end, because its error explains why the session could not be opened.
+      if (this.#step?.server === undefined) this.#step?.interruption.abort();
+    });
   }
 
   get id(): string {
@@ -211,14 +223,27 @@ class ClientSession implements CoordinatorSession {
     let lastError: Error | undefined;
     for (let round = 0; !this.#ended.signal.aborted; ) {
       lastError = (await this.#attempt(round)) ?? lastError;
-      if (this.#link !== undefined || this.#hasEnded()) break;
+      if (this.#link !== undefined || this.#ended.signal.aborted) break;
       if (!this.#servers.roundCompleted()) continue;
       const waitMsMax = backoffMs(round, retryMsMin, retryMsMax);
       const jitterMs = this.#runtime.random.nextFloat() * (waitMsMax - retryMsMin);
       const waitMs = round++ === 0 ? firstRetryMs : retryMsMin + jitterMs;
-      await sleep(this.#runtime.timers, waitMs, this.#ended.signal).catch(() => {});
+      await sleep(this.#runtime.timers, waitMs, this.#beginStep()).catch(() => {});
     }
     return lastError;
+  }
+
+  #beginStep(server?: string): AbortSignal {
+    this.#step = { server, interruption: new AbortController() };
+    return this.#step.interruption.signal;
+  }
+
+  /** The leader of an earlier term can commit nothing more, so its link is useless even if it appears healthy. */
+  #onElected({ leaderId, leaderAddress }: Election): void {
+    const link = this.#link;
+    this.#servers.elected(leaderAddress, leaderId);
+    if (link) link.broken(new CoordinatorError('connection-loss', `coordinator ${leaderId} has become the leader`));
+    else if (this.#step?.server !== leaderAddress) this.#step?.interruption.abort();
   }
 
   async #attempt(round: number): Promise<Error | undefined> {
@@ -242,9 +267,10 @@ class ClientSession implements CoordinatorSession {
     const { reach } = this.#options;
     reach?.trying(formatAddress(address));
     const connectTimeoutMs = isReconnecting ? this.#reconnectTimeoutMs : attemptMs;
-    const outcome = await openLink(this.#rpc, this.#runtime.timers, address, connect, { connectTimeoutMs, timeoutMs });
     const server = formatAddress(address);
-    if (this.#ended.signal.aborted) {
+    const options = { connectTimeoutMs, timeoutMs, signal: this.#beginStep(server) };
+    const outcome = await openLink(this.#rpc, this.#runtime.timers, address, connect, options);
+    if (this.#ended.signal.aborted || options.signal.aborted) {
       if (outcome.kind === 'connected') void outcome.link.close();
       return undefined;
     }
@@ -353,7 +379,13 @@ class ClientSession implements CoordinatorSession {
   #learn(view: wire.QuorumView | undefined): void {
     if (view === undefined) return;
     this.#known.learn(view.addresses.length > 0 ? view : { ...view, addresses: [this.#leaderAddress] });
+    this.#elections?.follow(view.addresses, this.#lastTerm);
+    this.#followMembers();
+  }
+
+  #followMembers(): void {
     this.#servers.follow(this.#known.addresses);
+    this.#runtime.resolveAhead?.(this.#servers.all);
   }
 
   #sawZxid(zxid: Zxid): void {

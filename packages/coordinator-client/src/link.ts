@@ -61,22 +61,30 @@ export class Link {
   }
 }
 
+interface LinkOptions {
+  readonly connectTimeoutMs: number;
+  readonly timeoutMs: number;
+  /** Makes the attempt fail immediately. */
+  readonly signal: AbortSignal;
+}
+
 /** Connects within `connectTimeoutMs`, opens a stream and sends `connect`. Waits `timeoutMs` for the response. */
 export async function openLink(
   rpc: Rpc,
   timers: Timers,
   address: Address,
   connect: wire.Connect,
-  { connectTimeoutMs, timeoutMs }: { readonly connectTimeoutMs: number; readonly timeoutMs: number },
+  { connectTimeoutMs, timeoutMs, signal }: LinkOptions,
 ): Promise<LinkOutcome> {
-  let channel: RpcChannel;
-  try {
-    channel = await rpc.connect(address, { timeoutMs: connectTimeoutMs });
-  } catch (error) {
-    return { kind: 'failed', error: error as Error };
-  }
-  const outcome = await connectSession(channel, timers, connect, timeoutMs);
-  if (outcome.kind !== 'connected') void channel.close();
+  const connecting = rpc.connect(address, { timeoutMs: connectTimeoutMs });
+  const outcome = await new Promise<LinkOutcome>((resolve) => {
+    const fail = (error: Error): void => resolve({ kind: 'failed', error });
+    signal.addEventListener('abort', () => fail(signal.reason), { once: true });
+    connecting
+      .then(async (channel) => signal.aborted || resolve(await connectSession(channel, timers, connect, timeoutMs)))
+      .catch(fail);
+  });
+  if (outcome.kind !== 'connected') connecting.then((channel) => channel.close()).catch(() => {});
   return outcome;
 }
 

@@ -48,6 +48,10 @@ export class ServerList {
     this.#position = random.nextInt(servers.length);
   }
 
+  get all(): readonly Address[] {
+    return this.#servers;
+  }
+
   /** The leader that has been unreachable since the last success, or 0 if there is none. */
   get unreachableLeaderId(): number {
     return this.#unreachableLeaderId;
@@ -87,10 +91,12 @@ export class ServerList {
     if (this.#leader === undefined || !isSame(server, this.#leader.address)) return;
     this.#unreachableLeaderId = this.#leader.id;
     this.#skipped = server;
+    if (isSame(server, this.#hint)) this.#hint = undefined;
   }
 
   /** The session's connection has broken. The leader is tried first. */
   connectionLost(): void {
+    if (this.#hint !== undefined) return;
     this.#hint = this.#leader?.address;
     this.#isReconnecting = this.#hint !== undefined;
   }
@@ -106,6 +112,14 @@ export class ServerList {
     return true;
   }
 
+  /** A new leader is tried next, whatever the earlier attempts have shown. */
+  elected(leaderAddress: string, leaderId: number): void {
+    const address = parseAddress(leaderAddress);
+    this.succeeded({ id: leaderId, address });
+    this.#hint = address;
+    this.#isReconnecting = false;
+  }
+
   /** Returns true once after every server has been tried. The caller then pauses. */
   roundCompleted(): boolean {
     if (this.#hint !== undefined || this.#triedInRound < this.#servers.length) return false;
@@ -119,12 +133,13 @@ export class ServerList {
     this.#triedInRound = 0;
     this.#hintsInRow = 0;
     this.#leader = leader;
+    this.#hint = undefined;
     this.#unreachableLeaderId = 0;
     this.#skipped = undefined;
   }
 }
 
-function isAddress(text: string): boolean {
+export function isAddress(text: string): boolean {
   try {
     return parseAddress(text).port > 0;
   } catch {

@@ -116,6 +116,8 @@ export interface SessionOptions {
   readonly known?: KnownQuorum;
   /** The last change that earlier sessions have seen. A majority that lacks it keeps waiting for missing nodes. */
   readonly witnessedZxid?: Zxid;
+  /** Keeps a connection to every coordinator, and moves to a new leader as soon as it is elected. Default false. */
+  readonly watchesElections?: boolean;
   /** The gRPC implementation. The default is the built-in transport, which short-lived tools load faster. */
   readonly transport?: Transport;
 }

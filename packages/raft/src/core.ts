@@ -22,6 +22,7 @@ export interface CoreOptions {
   /** A number in [0, 1). */
   readonly random: () => number;
   readonly limits: RaftLimits;
+  readonly ordersCampaigns?: boolean | undefined;
   readonly start?: Sender | undefined;
   readonly trustsVoters?: (() => boolean) | undefined;
 }
@@ -146,6 +147,19 @@ export class RaftCore {
     this.reset(term);
     this.role = 'follower';
     this.leader = leader;
+    this.takeTurn();
+  }
+
+  /**
+   * Gives each follower of a leader its own election timeout, within the range of the random ones. The first third of
+   * that range stays free, so that the lease has expired on all voters, and a pause just below the timeout is harmless.
+   */
+  takeTurn(): void {
+    const { electionTicks, ordersCampaigns } = this.options;
+    if (!ordersCampaigns || this.leader === 0) return;
+    const rivals = this.log.configuration.voters.filter((id) => id !== this.leader && id !== this.id);
+    const turn = rivals.filter((id) => id < this.id).length / Math.max(4, rivals.length + 1);
+    this.electionDue = Math.floor((electionTicks * (4 + 2 * turn)) / 3);
   }
 
   /** Enters `term` and clears the state of the previous role. */

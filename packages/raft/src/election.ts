@@ -98,8 +98,10 @@ export function handleVoteRequest(core: RaftCore, request: VoteRequest): void {
     // A granted pre-vote carries the requested term. A rejected pre-vote carries the term of this node.
     const answer = { kind: 'pre-vote-response', from: core.id, to: from, reject: !granted } as const;
     core.send({ ...answer, term: granted ? term : core.term });
-    // An election among unconfirmed voters may need every vote, and then only the longest log can win.
-    const isNeeded = core.standing !== 'confirmed' && core.leader === 0 && !core.log.isUpToDate(lastIndex, lastTerm);
+    if (granted && yieldsTo(core, request)) core.becomeFollower(core.term, 0);
+    // An election with missing or unconfirmed voters may need every vote, and then only the longest log can win.
+    const isEager = core.options.ordersCampaigns || core.standing !== 'confirmed';
+    const isNeeded = isEager && core.leader === 0 && !core.log.isUpToDate(lastIndex, lastTerm);
     if (isNeeded && core.role !== 'candidate' && mayCampaign(core)) campaign(core, 'pre-vote');
     return;
   }
@@ -108,6 +110,13 @@ export function handleVoteRequest(core: RaftCore, request: VoteRequest): void {
     core.electionElapsed = 0;
   }
   core.sendAfterSync({ kind: 'vote-response', from: core.id, to: from, term: core.term, reject: !granted });
+}
+
+/** Two simultaneous pre-candidates with equal logs would grant each other's pre-votes, and then split the vote. */
+function yieldsTo(core: RaftCore, { from, lastIndex, lastTerm }: VoteRequest): boolean {
+  if (!core.options.ordersCampaigns || core.role !== 'pre-candidate' || core.forcedTicks > 0) return false;
+  const isTie = lastIndex === core.log.lastIndex && lastTerm === core.log.lastTerm;
+  return isTie && from < core.id && core.standing === 'confirmed';
 }
 
 export function handleVoteResponse(core: RaftCore, response: VoteResponse): void {

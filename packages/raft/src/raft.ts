@@ -52,7 +52,7 @@ export class Raft {
   #writing: Ready | undefined;
 
   constructor(options: RaftOptions) {
-    const { id, electionTicks, heartbeatTicks, random, stored, start, trustsVoters } = options;
+    const { id, electionTicks, heartbeatTicks, random, stored, start, trustsVoters, ordersCampaigns } = options;
     assert(id > 0, 'a node id is positive');
     assert(
       heartbeatTicks > 0 && electionTicks > heartbeatTicks,
@@ -66,7 +66,7 @@ export class Raft {
     assert(log.lastTerm <= hardState.term, 'the stored term is not older than the log');
     const limits = { ...defaultRaftLimits, ...options.limits };
     this.#core = new RaftCore(
-      { id, electionTicks, heartbeatTicks, random, limits, start, trustsVoters },
+      { id, electionTicks, heartbeatTicks, random, limits, start, trustsVoters, ordersCampaigns },
       log,
       hardState.term,
       hardState.vote,

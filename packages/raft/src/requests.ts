@@ -40,6 +40,8 @@ export interface RaftOptions {
   /** A follower campaigns after one to two times this many ticks without a message from the leader. */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
+  /** The first election after the loss of a leader avoids split votes by an order of the voters. Default false. */
+  readonly ordersCampaigns?: boolean | undefined;
   /** A number in [0, 1), for the election timeouts. */
   readonly random: () => number;
   readonly limits?: Partial<RaftLimits>;

@@ -116,6 +116,11 @@ export const coordinatorConfigDefinition = defineConfig({
     min: 5,
     doc: 'Interval between heartbeats of the leader, in milliseconds.',
   },
+  'fast.failover.enable': {
+    type: 'boolean',
+    default: true,
+    doc: 'A leader that is much slower than the other coordinators transfers its leadership, and the followers of a silent leader campaign in a fixed order, which avoids split votes.',
+  },
   'recovery.wait.max.ms': {
     type: 'int',
     default: recoveryWaitMsDefault,

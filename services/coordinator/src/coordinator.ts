@@ -18,6 +18,7 @@ import { registerDiskMetrics, registerMetrics } from './coordinator-metrics.ts';
 import { holdReserve } from './disk-reserve.ts';
 import { openChangePolicy } from './http-changes.ts';
 import { type ClientServices, coordinatorService, relayService, statusOf } from './listeners/coordinator-service.ts';
+import { ElectionWaits } from './listeners/election-waits.ts';
 import { ReadBarrier } from './listeners/read-barrier.ts';
 import { RecoveryElection } from './listeners/recovery-election.ts';
 import { SessionExpiry } from './listeners/session-expiry.ts';
@@ -236,6 +237,7 @@ function openQuorum(
       listenAddress: { host: config['listen.host'], port: config['peer.port'] },
       electionTimeoutMs: config['election.timeout.ms'],
       heartbeatMs: config['heartbeat.interval.ms'],
+      fastFailover: config['fast.failover.enable'],
       snapshots: { thresholdEntries: config['snapshot.threshold.entries'] },
       rpc: createRpcWith(config['coordinator.transport'], security.runtime),
       listening: security.listening,
@@ -299,6 +301,7 @@ function sessionServices(
     roles: security.roles,
     recovery,
     relays,
+    elections: new ElectionWaits(log, runtime.timers),
     hostId: hostIdOf(runtime, config['host.id'], config['listen.host']),
     configuredIds: initialMembers(config).map(({ id }) => id),
   };

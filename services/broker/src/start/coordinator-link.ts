@@ -86,10 +86,11 @@ export class CoordinatorLink {
     const { coordinatorRuntime, runtime, logger, health } = this.#context;
     this.#opened ??= this.#backup.open();
     await this.#opened;
+    const sessions = { ...this.#options.sessions, watchesElections: true };
     for (;;) {
       const known = new KnownQuorum();
       known.learn(this.#known);
-      const options = { ...this.#options.sessions, known, witnessedZxid: this.#backup.zxid, signal };
+      const options = { ...sessions, known, witnessedZxid: this.#backup.zxid, signal };
       const session = await openSession(coordinatorRuntime, options, logger);
       let isReady = false;
       try {

@@ -10,6 +10,7 @@ import {
 import type { MembershipChange, QuorumMember } from '../quorum/state-machine.ts';
 import { treeIdOf } from '../tree/identity.ts';
 import { acceptSession } from './accept-session.ts';
+import type { ElectionWaits } from './election-waits.ts';
 import type { RecoveryElection } from './recovery-election.ts';
 import type { SessionRelays } from './session-relay.ts';
 import { type SessionServices, SessionStream } from './session-stream.ts';
@@ -23,6 +24,7 @@ export interface ClientServices extends SessionServices {
   readonly health?: { describe(): wire.NodeHealth };
   readonly recovery: RecoveryElection;
   readonly relays: SessionRelays;
+  readonly elections: ElectionWaits;
 }
 
 /** The methods of the client port. The leader serves sessions, and every coordinator serves status requests. */
@@ -36,9 +38,14 @@ export function coordinatorService(services: ClientServices, version: string): r
         return relays.open(each, connect, peer) ?? new SessionStream(each, services, peer);
       });
     }),
-    unary(coordinatorMethods.status, ({ withConditions }, { peer }) => {
-      allow(roles.refuseClient(peer));
-      return { ...statusOf(services, version), health: withConditions ? services.health?.describe() : undefined };
+    unary(coordinatorMethods.status, async ({ withConditions, election }, call) => {
+      allow(roles.refuseClient(call.peer));
+      const hasWaited = election && (await services.elections.wait(election, call.signal));
+      return {
+        ...statusOf(services, version),
+        hasWaited,
+        health: withConditions ? services.health?.describe() : undefined,
+      };
     }),
     unary(coordinatorMethods.changeMembership, (request, { peer }) => {
       allow(roles.refuseAdministration(peer));

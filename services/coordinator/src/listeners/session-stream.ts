@@ -146,7 +146,11 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
 
   async #connect(request: wire.Connect): Promise<void> {
     if ((request.generation ?? 0) > generationOf(this.#services.machine.tree)) return this.#refuse('behind');
-    const status = this.#services.log.status();
+    const { log } = this.#services;
+    // A new leader serves after its first commit, for which a read waits. A refusal would send the client elsewhere.
+    if (log.raftState().role === 'leader' && !log.status().serving) await log.read();
+    if (this.#state === 'ended') return;
+    const status = log.status();
     if (!status.serving) {
       this.#finish(notLeader(status));
       return;

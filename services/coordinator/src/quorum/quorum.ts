@@ -58,6 +58,8 @@ export interface QuorumOptions {
   readonly electionTimeoutMs?: number;
   /** Default 100. */
   readonly heartbeatMs?: number;
+  /** `fast.failover.enable`. Default true. */
+  readonly fastFailover?: boolean;
   readonly snapshots?: Partial<SnapshotPolicy>;
   readonly rpc?: Rpc;
   /** The TLS options of the peer port. By default the port is not encrypted. */
@@ -156,6 +158,7 @@ export class Quorum implements ReplicatedLog {
         standing: opened.directory.state === 'damaged' ? 'damaged' : 'unconfirmed',
       },
       trustsVoters: options.trustsVoters,
+      ordersCampaigns: options.fastFailover ?? true,
       electionTicks,
       heartbeatTicks: 2,
       random: () => runtime.random.nextFloat(),

@@ -348,6 +348,13 @@ export interface WatchFailed {
 
 export interface StatusRequest {
   withConditions?: boolean | undefined;
+  election?: ElectionWait | undefined;
+}
+
+/** Delays the response until the node knows the leader of a term after `after_term`, for at most `wait_ms`. */
+export interface ElectionWait {
+  afterTerm: number;
+  waitMs: number;
 }
 
 export interface StatusResponse {
@@ -393,7 +400,11 @@ export interface StatusResponse {
     | NodeHealth
     | undefined;
   /** The node's host.id. Absent before release 0.5.0. */
-  hostId?: string | undefined;
+  hostId?:
+    | string
+    | undefined;
+  /** The request was held for `election`. A coordinator of an earlier release responds immediately. */
+  hasWaited?: boolean | undefined;
 }
 
 export interface NodeHealth {
@@ -2756,13 +2767,16 @@ export const WatchFailed: MessageFns<WatchFailed> = {
 };
 
 function createBaseStatusRequest(): StatusRequest {
-  return { withConditions: undefined };
+  return { withConditions: undefined, election: undefined };
 }
 
 export const StatusRequest: MessageFns<StatusRequest> = {
   encode(message: StatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.withConditions !== undefined) {
       writer.uint32(8).bool(message.withConditions);
+    }
+    if (message.election !== undefined) {
+      ElectionWait.encode(message.election, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -2786,6 +2800,71 @@ export const StatusRequest: MessageFns<StatusRequest> = {
             }
 
             message.withConditions = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.election = ElectionWait.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseElectionWait(): ElectionWait {
+  return { afterTerm: 0, waitMs: 0 };
+}
+
+export const ElectionWait: MessageFns<ElectionWait> = {
+  encode(message: ElectionWait, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.afterTerm !== 0) {
+      writer.uint32(8).int64(message.afterTerm);
+    }
+    if (message.waitMs !== 0) {
+      writer.uint32(16).int32(message.waitMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ElectionWait {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseElectionWait();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.afterTerm = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.waitMs = reader.int32();
             continue;
           }
         }
@@ -2823,6 +2902,7 @@ function createBaseStatusResponse(): StatusResponse {
     trouble: undefined,
     health: undefined,
     hostId: undefined,
+    hasWaited: undefined,
   };
 }
 
@@ -2887,6 +2967,9 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     }
     if (message.hostId !== undefined) {
       writer.uint32(162).string(message.hostId);
+    }
+    if (message.hasWaited !== undefined) {
+      writer.uint32(168).bool(message.hasWaited);
     }
     return writer;
   },
@@ -3062,6 +3145,14 @@ export const StatusResponse: MessageFns<StatusResponse> = {
             }
 
             message.hostId = reader.string();
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.hasWaited = reader.bool();
             continue;
           }
         }
