@@ -35,6 +35,6 @@ jobs:
         with:
           name: release
           path: release/
-      - run: gh release create "$GITHUB_REF_NAME" release/* --draft --verify-tag --notes "See CHANGELOG.md."
+      - run: gh release create "$GITHUB_REF_NAME" release/* --draft --verify-tag --notes "See docs/releases/${GITHUB_REF_NAME#v}.md."
         env:
           GH_TOKEN: ${{ github.token }}

@@ -27,7 +27,7 @@ export interface Difference {
   /** The first release with the new behaviour. The entry explains nothing about that release or a later one. */
   readonly since: string;
   readonly kind: 'addition' | 'corrected result' | 'closed security hole';
-  /** The first cell of its row in docs/operations/upgrading.md, with links reduced to their text. */
+  /** The first cell of its row in the note of that release, with links reduced to their text. */
   readonly summary: string;
   /** Why the earlier result in the claims is wrong, and not merely different. A correction since 0.6.0 must have it. */
   readonly wrongBecause?: string;

@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { releases } from '../releases.ts';
 import { type Difference, isBefore, isNarrow } from './compare.ts';
 import { differences } from './differences.ts';
 
@@ -9,12 +10,11 @@ const claims = differences.flatMap((entry) => entry.claims);
 const textOf = ({ since, kind, summary }: Note): string => `${since}: ${kind}: ${summary}`;
 const needsCases = ({ since }: Note): boolean => !isBefore(since, '0.6.0');
 
-const page = readFileSync(new URL('../../../docs/operations/upgrading.md', import.meta.url), 'utf8');
-/** The rows of the tables below the headings "Upgrading to VERSION". */
-const notes = page.split(/^## /m).flatMap((section): Note[] => {
-  const since = /^Upgrading to (\S+)/.exec(section)?.[1];
-  if (since === undefined) return [];
-  const rows = section.replace(/^.*\n\|---.*/gm, '').replace(/\[([^[\]]*)\]\([^)]*\)/g, '$1');
+const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
+const versions = new Set<string>([...Object.keys(releases), JSON.parse(read('package.json')).version]);
+/** The rows of all tables in the release notes. Every version must have a note. */
+const notes = [...versions].flatMap((since): Note[] => {
+  const rows = read(`docs/releases/${since}.md`).replace(/^.*\n\|---.*/gm, '').replace(/\[([^[\]]*)\]\([^)]*\)/g, '$1');
   return Array.from(rows.matchAll(/^\| (.*?) \|(.*?)\|/gm), ([, summary = '', kind = '']) => ({
     since,
     summary,
@@ -22,7 +22,11 @@ const notes = page.split(/^## /m).flatMap((section): Note[] => {
   }));
 });
 
-test('every claim has an upgrade note', () => {
+test.each(['CHANGELOG.md', 'docs/operations/upgrading.md'])('%s links to every release note', (page) => {
+  expect([...versions].filter((version) => !read(page).includes(`/releases/${version}.md)`))).toEqual([]);
+});
+
+test('every claim has a row in the note of its release', () => {
   const documented = notes.map(textOf);
   expect(differences.map(textOf).filter((text) => !documented.includes(text))).toEqual([]);
 });
