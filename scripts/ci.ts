@@ -26,7 +26,8 @@ await runCommand(async () => {
   const plan = planOf(process.argv.slice(2));
   if (plan.change !== undefined) console.log(plan.change);
   if (plan.action === 'help') console.log(usage);
-  else if (plan.action === 'list') for (const stage of plan.stages) console.log(`${stage.name}: ${stage.command}`);
+  else if (plan.action === 'list')
+    for (const { name, description, command } of plan.stages) console.log(`${name}: ${description}\n    ${command}`);
   else {
     await (plan.exploration === undefined ? runAll(plan) : explore(plan.exploration));
     printSummary();

@@ -20,7 +20,11 @@ export const pageAreas: readonly Area[] = [
   { paths: ['docs/**', '**/*.md'], tests: ['manual/{names,samples}'] },
   { paths: ['README.md'], tests: ['manual/quick-start'] },
   { paths: ['docs/releases/**', 'CHANGELOG.md'], tests: ['compatibility/comparison/differences'] },
-  { paths: ['docs/reference/**', 'docs/internals/invariants.md'], tests: ['compatibility/interfaces'], stages: ['static'] },
+  {
+    paths: ['docs/reference/**', 'docs/internals/invariants.md'],
+    tests: ['compatibility/interfaces'],
+    stages: ['static'],
+  },
   { paths: ['docs/operations/{ansible,kubernetes}.md'], stages: ['deploy'] },
 ];
 

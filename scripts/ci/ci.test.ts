@@ -53,7 +53,8 @@ describe('a stage', () => {
   async function run(command: string, minutesMax = 1, machine = strict) {
     const folder = mkdtempSync(join(tmpdir(), 'naru-ci-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
-    const outcome = await runStage({ name: 'a', command, minutesMax }, folder, new AbortController().signal, machine);
+    const stage = { name: 'a', description: '', command, minutesMax };
+    const outcome = await runStage(stage, folder, new AbortController().signal, machine);
     const files = readdirSync(folder).map((file) => [file, readFileSync(join(folder, file), 'utf8')]);
     return { ...outcome, files: Object.fromEntries(files) };
   }

@@ -4,6 +4,7 @@ import { arm64, connectServers, deployChecks, deployHosts, faults, java } from '
 
 export interface Search {
   readonly name: string;
+  readonly description: string;
   /** The command of one turn, which gives `{seed}`, `{minutes}` and `{shard}` their values. */
   readonly command: string;
   /** The time that a turn needs. A turn is never interrupted, because that could hide a failure that it has found. */
@@ -13,13 +14,25 @@ export interface Search {
   readonly programs?: readonly string[];
 }
 
-const simulation: Search = { name: 'seeds', command: 'npm run sim -- --from {seed} --minutes {minutes}', minutes: 5 };
+const simulation: Search = {
+  name: 'seeds',
+  description: 'Random faults in the simulation',
+  command: 'npm run sim -- --from {seed} --minutes {minutes}',
+  minutes: 5,
+};
 
 export const searches: readonly Search[] = [
   simulation,
-  { name: 'fuzz', command: 'npm run fuzz -- --seed {seed} --minutes 2 --shard {shard}', minutes: 3, shardsCount: 8 },
+  {
+    name: 'fuzz',
+    description: 'Generated input for every decoder',
+    command: 'npm run fuzz -- --seed {seed} --minutes 2 --shard {shard}',
+    minutes: 3,
+    shardsCount: 8,
+  },
   {
     name: 'chaos',
+    description: 'All cells of real processes under faults',
     command: `npm run chaos -- --seed {seed} --shard {shard} --out ${reportsFolder}/chaos-{seed}`,
     minutes: 3,
     shardsCount: 53,
@@ -27,16 +40,28 @@ export const searches: readonly Search[] = [
   },
   {
     name: 'connect',
+    description: 'All connectors against their servers, with more generated values and histories',
     command:
       'NARU_HISTORY_SEED={seed} NARU_ORACLE_SEED={seed} NARU_SEED={seed} NARU_HISTORIES=500 NARU_ORACLE_VALUES=25 NARU_SERDE_VALUES=50000 npm run test:connect -- --shard {shard}',
     minutes: 20,
     shardsCount: 8,
     programs: connectServers,
   },
-  { name: 'damage', command: 'npm run sim:damage -- --seed {seed} --minutes 4', minutes: 5 },
-  { name: 'properties', command: 'NARU_TEST_SEED={seed} npm test', minutes: 2 },
+  {
+    name: 'damage',
+    description: 'All cases of damaged files',
+    command: 'npm run sim:damage -- --seed {seed} --minutes 4',
+    minutes: 5,
+  },
+  {
+    name: 'properties',
+    description: 'Property tests with new cases',
+    command: 'NARU_TEST_SEED={seed} npm test',
+    minutes: 2,
+  },
   {
     name: 'slow',
+    description: 'All files of the slow tier',
     command: 'NARU_TEST_SEED={seed} npm run test:slow -- --shard {shard}',
     minutes: 10,
     shardsCount: 8,
@@ -44,26 +69,35 @@ export const searches: readonly Search[] = [
   },
   {
     name: 'mutants',
+    description: 'Planted bugs, which the simulation must detect',
     command: 'npm run sim:mutants -- --from {seed} --minutes 5 --shard {shard}',
     minutes: 5,
     shardsCount: 40,
   },
   {
     name: 'lives',
+    description: 'Copies of databases through generated histories',
     command: 'node tests/connect/lives/run-lives.ts --seed {seed} --lives 25 --parallel 1',
     minutes: 5,
     programs: connectServers,
   },
   {
     name: 'conformance',
+    description: 'All third-party clients and tools',
     command: 'NARU_ORACLE_SEED={seed} npm run test:conformance -- --shard {shard}',
     minutes: 10,
     shardsCount: 10,
     programs: ['kcat', 'pg_ctlcluster', 'go', 'ip', ...java],
   },
-  { name: 'topologies', command: 'node tests/streams/properties/main.ts --from {seed} --seeds 2000', minutes: 1 },
+  {
+    name: 'topologies',
+    description: 'Generated topologies of Streams',
+    command: 'node tests/streams/properties/main.ts --from {seed} --seeds 2000',
+    minutes: 1,
+  },
   {
     name: 'deploy',
+    description: 'All deployment tests',
     command: 'npm run test:deploy -- --shard {shard}',
     minutes: 25,
     shardsCount: 14,
@@ -71,20 +105,33 @@ export const searches: readonly Search[] = [
   },
   {
     name: 'comparison',
+    description: 'More generated inputs, compared with earlier releases',
     command: 'NARU_COMPARISON_SEED={seed} NARU_COMPARISON_SIZE=2 npx vitest run tests/compatibility/comparison',
     minutes: 15,
     programs: ['pg_ctlcluster', 'mariadbd'],
   },
-  { name: 'exhaustive', command: 'npm run sim:exhaustive', minutes: 3 },
+  {
+    name: 'exhaustive',
+    description: 'Every order of events for one partition',
+    command: 'npm run sim:exhaustive',
+    minutes: 3,
+  },
   {
     name: 'streams',
+    description: 'The tests of Streams with more seeds and interruptions',
     command: 'NARU_TEST_SEED={seed} NARU_SEEDS=100 NARU_INTERRUPTIONS=25 npm run test:streams',
     minutes: 20,
     programs: java,
   },
-  { name: 'fuzz-mutants', command: 'npm run fuzz -- --mutants --seed {seed} --inputs 2000000', minutes: 5 },
+  {
+    name: 'fuzz-mutants',
+    description: 'Planted bugs, which the fuzzer must detect',
+    command: 'npm run fuzz -- --mutants --seed {seed} --inputs 2000000',
+    minutes: 5,
+  },
   {
     name: 'partitions',
+    description: '100,000 simulated partitions, which need about 10 GB of memory',
     command: 'NARU_PARTITIONS=100000 NODE_OPTIONS=--max-old-space-size=12288 npx vitest run idle-partitions',
     minutes: 15,
   },

@@ -6,6 +6,8 @@ import { arm64, connectServers, deployChecks, faults, java } from './programs.ts
 
 export interface Stage {
   readonly name: string;
+  /** What the stage tests, for `--list`. */
+  readonly description: string;
   /** A shell command, which runs in the root of the repository. */
   readonly command: string;
   /** A stage that runs longer is considered hung. It is killed and fails. */
@@ -23,13 +25,14 @@ export interface Stage {
 export const reportsFolder = '.ci/reports';
 
 /** A stage in the background may have to wait for all other stages, which its time limit must allow. */
-function inBackground(name: string, command: string, minutesMax: number): Stage {
-  return { name, command, runs: 'background', minutesMax: minutesMax + 60 };
+function inBackground(name: string, description: string, command: string, minutesMax: number): Stage {
+  return { name, description, command, runs: 'background', minutesMax: minutesMax + 60 };
 }
 
-function chaos(name: string, selection: string, minutesMax = 6): Stage {
+function chaos(name: string, description: string, selection: string, minutesMax = 6): Stage {
   return {
     name,
+    description,
     command: `npm run chaos -- ${selection} --out ${reportsFolder}/${name}`,
     minutesMax,
     programs: faults,
@@ -37,19 +40,37 @@ function chaos(name: string, selection: string, minutesMax = 6): Stage {
 }
 
 const pullRequest: readonly Stage[] = [
-  { name: 'static', command: 'npm run check', minutesMax: 5 },
-  { name: 'tests', command: 'npm test', minutesMax: 12 },
-  { name: 'simulation', command: 'npm run test:simulation', minutesMax: 20 },
+  {
+    name: 'static',
+    description: 'Types, lint, formatting and generated files',
+    command: 'npm run check',
+    minutesMax: 5,
+  },
+  { name: 'tests', description: 'The quick tier: unit and property tests', command: 'npm test', minutesMax: 12 },
+  {
+    name: 'simulation',
+    description: 'Scenarios on simulated clusters',
+    command: 'npm run test:simulation',
+    minutesMax: 20,
+  },
   {
     name: 'system',
+    description: 'The quick start, and the unit tests that need a program or a device',
     command: 'npm run test:end-to-end -- manual/quick-start packages/ services/ scripts/',
     minutesMax: 10,
     programs: ['openssl', ...faults],
   },
-  { name: 'conformance', command: 'npm run test:conformance -- --short', minutesMax: 12, programs: ['kcat', ...java] },
-  chaos('chaos', '--short'),
+  {
+    name: 'conformance',
+    description: "kcat, KafkaJS and Java's client, also with TLS and SASL",
+    command: 'npm run test:conformance -- --short',
+    minutesMax: 12,
+    programs: ['kcat', ...java],
+  },
+  chaos('chaos', 'Real processes with a killed leader, a power failure and killed members of a group', '--short'),
   {
     name: 'compatibility',
+    description: 'The interfaces, programs and data of every release',
     command: "npm run test:compatibility -- --exclude 'tests/compatibility/comparison/*/*'",
     minutesMax: 15,
     programs: ['pg_ctlcluster'],
@@ -57,6 +78,7 @@ const pullRequest: readonly Stage[] = [
   },
   {
     name: 'connect',
+    description: 'Tasks, REST APIs, commands, and the tables and publications that connectors create in PostgreSQL',
     // The shorter files among those that need no other program than PostgreSQL.
     command:
       'NARU_POSTGRES_VERSIONS=15 npm run test:connect -- sql-own-tables later-tables unselected-tables tasks/sink tasks/source tasks/user-code worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
@@ -64,23 +86,43 @@ const pullRequest: readonly Stage[] = [
     programs: ['pg_ctlcluster'],
     runs: 'paired',
   },
-  { name: 'arm64', command: 'npm run test:slow -- package/arm64', minutesMax: 10, programs: arm64, runs: 'paired' },
+  {
+    name: 'arm64',
+    description: 'The SDK and the codecs on two emulated processors',
+    command: 'npm run test:slow -- package/arm64',
+    minutesMax: 10,
+    programs: arm64,
+    runs: 'paired',
+  },
   // From 20 seeds on, a sweep also applies statistical checks, which a sample this small could fail by chance.
-  inBackground('seeds', 'npm run sim -- --seeds 8 --from code', 5),
-  inBackground('damage', 'npm run sim:damage -- --covering --seed code', 10),
+  inBackground('seeds', 'Random faults in the simulation', 'npm run sim -- --seeds 8 --from code', 5),
+  inBackground(
+    'damage',
+    'Damaged files: past failures, and every pair of file type and damage',
+    'npm run sim:damage -- --covering --seed code',
+    10,
+  ),
 ];
 
 /** These stages run for a release, and for a change of their areas. */
 const ofAreas: readonly Stage[] = [
-  { name: 'workflows', command: 'node scripts/ci/check-workflows.ts', minutesMax: 2, programs: ['actionlint'] },
+  {
+    name: 'workflows',
+    description: 'The files of the workflows, with actionlint',
+    command: 'node scripts/ci/check-workflows.ts',
+    minutesMax: 2,
+    programs: ['actionlint'],
+  },
   {
     name: 'end-to-end',
+    description: 'Commands on real processes, the samples in the manual, and the console in Chromium',
     command: 'npm run test:end-to-end',
     minutesMax: 20,
     programs: ['chromium', 'openssl', 'kubectl', ...faults],
   },
   {
     name: 'oracles',
+    description: "Generated values and histories, which PostgreSQL and Java's libraries judge",
     command:
       "NARU_POSTGRES_VERSIONS=15 npm run test:connect -- oracle/values oracle/histories oracle/java -t '^(?!.*other databases)'",
     minutesMax: 10,
@@ -88,14 +130,21 @@ const ofAreas: readonly Stage[] = [
   },
   {
     name: 'comparison',
+    description: 'Generated inputs, compared with earlier releases',
     command: 'npx vitest run tests/compatibility/comparison',
     minutesMax: 45,
     programs: ['pg_ctlcluster'],
   },
-  { name: 'deploy', command: 'npm run test:deploy -- --short', minutesMax: 10, programs: deployChecks, runs: 'paired' },
-  // Fails if a public name of the SDK has no documentation.
-  inBackground('docs', 'npm run docs -- --emit none', 5),
-  inBackground('kept-seeds', 'npm run sim -- --kept', 15),
+  {
+    name: 'deploy',
+    description: 'The deployment tests that need no hosts',
+    command: 'npm run test:deploy -- --short',
+    minutesMax: 10,
+    programs: deployChecks,
+    runs: 'paired',
+  },
+  inBackground('docs', 'Every public name has documentation', 'npm run docs -- --emit none', 5),
+  inBackground('kept-seeds', 'The seeds that have found a fault', 'npm run sim -- --kept', 15),
 ];
 
 const release: readonly Stage[] = [
@@ -103,6 +152,7 @@ const release: readonly Stage[] = [
   ...ofAreas,
   {
     name: 'slow',
+    description: 'Packages, the rolling upgrade, suddenly full disks, backup, tiering and the lives of databases',
     command:
       'npm run test:slow -- tests/package/ rolling-upgrade frozen-node refused-appends backup tier restore/move connect/lives/',
     minutesMax: 45,
@@ -110,6 +160,7 @@ const release: readonly Stage[] = [
   },
   {
     name: 'applications',
+    description: 'Streams with several instances, scheduled records, and SQL connectors during migrations',
     command:
       'NARU_POSTGRES_VERSIONS=15 npm run test:slow -- several-instances properties/distributed schedul capture-locks sql-gaps',
     minutesMax: 25,
@@ -117,6 +168,7 @@ const release: readonly Stage[] = [
   },
   {
     name: 'hosted-databases',
+    description: 'SQL connectors behind a pooler, and their deletions',
     command: 'npm run test:connect -- pooler sql-deletions',
     minutesMax: 10,
     programs: connectServers,
@@ -124,27 +176,28 @@ const release: readonly Stage[] = [
   },
   {
     name: 'aged',
-    // A tenth of the aged cluster, and one case from each of the other two files.
+    description: 'A tenth of the aged cluster, a client that fills the heap, and restarts on a full XFS disk',
     command: "npm run test:slow -- tests/aged/ full-disks -t 'an aged cluster|producers, groups and|restart on xfs'",
     minutesMax: 20,
     programs: faults,
   },
   {
     name: 'administration',
+    description: 'Generated requests and batches, and the batches of two Go libraries, compared with Kafka',
     command: 'npm run test:conformance -- --only administration,batches',
     minutesMax: 20,
     programs: ['go', 'kcat', ...java],
   },
-  // These cells include queues, Streams, the backup, ext4, XFS and the controls.
-  chaos('more-chaos', '--runs 17', 25),
+  chaos('more-chaos', 'Cells with queues, Streams, the backup, ext4, XFS and the controls', '--runs 17', 25),
   {
     name: 'aws',
+    description: 'The playbooks for AWS against a mock, with the newest Ansible',
     command: 'npm run test:deploy -- aws-newest-ansible',
     minutesMax: 20,
     programs: [...deployChecks, 'ssh'],
     runs: 'paired',
   },
-  inBackground('more-seeds', 'npm run sim -- --seeds 400 --from code', 120),
+  inBackground('more-seeds', 'Further random faults in the simulation', 'npm run sim -- --seeds 400 --from code', 120),
 ];
 
 /** On two cores, the first gate may take 15 minutes and the second 90. What does not fit moves to the next level. */
@@ -157,9 +210,9 @@ export const gates: Readonly<Record<'pull-request' | 'release', readonly Stage[]
 export const selectableStages: readonly Stage[] = [
   ...pullRequest,
   ...ofAreas,
-  inBackground('exhaustive', 'npm run sim:exhaustive', 30),
-  inBackground('backup-seeds', 'npm run sim -- --from 3000000001 --seeds 16', 10),
-  inBackground('queue-seeds', 'npm run sim -- --from 2000000001 --seeds 16', 10),
-  chaos('backup-chaos', '--once --cell backup/power-loss'),
-  chaos('queue-chaos', '--once --cell queue/kill-leader'),
+  inBackground('exhaustive', 'Every order of events for one partition', 'npm run sim:exhaustive', 30),
+  inBackground('backup-seeds', 'Simulated faults with a backup', 'npm run sim -- --from 3000000001 --seeds 16', 10),
+  inBackground('queue-seeds', 'Simulated faults with a share group', 'npm run sim -- --from 2000000001 --seeds 16', 10),
+  chaos('backup-chaos', 'A backup during power failures', '--once --cell backup/power-loss'),
+  chaos('queue-chaos', 'A queue whose leader is killed', '--once --cell queue/kill-leader'),
 ];

@@ -15,7 +15,7 @@ export const usage = `.ci/run [pull-request | release | --since COMMIT] [--list]
    --since COMMIT   check the files that differ from this commit, and stop after the first stage that fails
    --minutes 60     explore for about this time, or until a search fails
    --seed N         selects the inputs and the order of the searches; by default, a new one
-   --list           print the stages or searches instead of running them
+   --list           describe the stages or searches instead of running them
 Exit status 1: a stage failed. 2: wrong arguments. 130: interrupted.`;
 
 export interface Plan {

@@ -65,7 +65,9 @@ export function stagesFor(changed: readonly string[], files: readonly string[] =
 
 function stageOf(name: string, command: string, operands: readonly string[], separator = ' '): Stage[] {
   const quoted = operands.map((word) => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`));
-  return operands.length === 0 ? [] : [{ name, command: `${command} ${quoted.join(separator)}`, minutesMax: 120 }];
+  if (operands.length === 0) return [];
+  const description = 'The checks that cover the changed files';
+  return [{ name, description, command: `${command} ${quoted.join(separator)}`, minutesMax: 120 }];
 }
 
 function commandOfTier(test: string): string {

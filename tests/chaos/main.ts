@@ -1,4 +1,4 @@
-/** `npm run chaos -- [--minutes N] [--cell NAME] [--list] …`: see docs/internals/testing.md. */
+/** `npm run chaos -- [--minutes N] [--cell NAME] [--list] …`: see README.md. */
 import { interruptedStatus, interruption, runCommand } from '../harness/command-line.ts';
 import { type ChaosOptions, parseArguments, usage } from './arguments.ts';
 import type { Cell } from './cells.ts';

@@ -5,6 +5,7 @@
 import { inShard, parseOptions, positiveNumber, runCommand, UsageError } from '../harness/command-line.ts';
 import { Unavailable } from '../harness/installed.ts';
 import { KafkaRelease } from '../harness/kafka-release.ts';
+import { listingOf } from '../harness/listing.ts';
 import { type TestResult, writeReport } from '../harness/report.ts';
 import { administration } from './administration/suite.ts';
 import { goProducers } from './batches/go-producers.ts';
@@ -12,6 +13,7 @@ import { generatedBatches } from './batches/suite.ts';
 import { type Check, CheckList } from './check-list.ts';
 import { runChecks } from './checks.ts';
 import { connectSuites } from './connect-suites.ts';
+import { descriptions } from './descriptions.ts';
 import { franzGoRelease } from './franz-go.ts';
 import { javaClient } from './java-client.ts';
 import { suitesOf } from './java-suites.ts';
@@ -84,7 +86,7 @@ const usage = `npm run test:conformance -- [--short] [--only kcat,java] [--shard
    --only kcat,java   run only the suites whose names start with one of these prefixes
    --shard 2/4        run only every fourth of the selected suites, starting with the second
    --minutes 7        skip the suites that have not started after this time
-   --list             print the names of the suites
+   --list             describe the suites instead of running them
 Exit status 1: a check failed. 2: invalid arguments.`;
 
 interface Options {
@@ -104,7 +106,7 @@ await runCommand(async () => {
   });
   const suites = inShard(chosen(values.short ? short : all, values.only), values.shard);
   if (values.help) console.log(usage);
-  else if (values.list) for (const { name } of suites) console.log(name);
+  else if (values.list) console.log(listingOf(suites, descriptions));
   if (values.help || values.list) return 0;
   const minutes = values.minutes === undefined ? Number.POSITIVE_INFINITY : positiveNumber('minutes', values.minutes);
   // The short suites inject no faults, so they can share the machine.

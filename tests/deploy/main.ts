@@ -4,11 +4,13 @@
  */
 import { parseArgs } from 'node:util';
 import { inShard, interruptedStatus, runCommand, UsageError } from '../harness/command-line.ts';
+import { listingOf } from '../harness/listing.ts';
 import { countsOf, type TestResult, writeReport } from '../harness/report.ts';
 import { part as ansible } from './ansible/part.ts';
 import { parts as aws } from './aws/part.ts';
 import { part as checks } from './checks/part.ts';
 import { part as container } from './container/part.ts';
+import { descriptions } from './descriptions.ts';
 import { parts as hosts } from './hosts/part.ts';
 import {
   part as kubernetes,
@@ -33,10 +35,11 @@ const parts: readonly Part[] = [
 /** The default parts of `--short`. They need no host image, no release archive and no Kubernetes build. */
 const shortParts: readonly Part[] = [checks, ansible, container, kubernetes, monitoring];
 
-const usage = `npm run test:deploy -- [PART …] [--short] [--shard 2/4]
+const usage = `npm run test:deploy -- [PART …] [--short] [--shard 2/4] [--list]
    PART      ${parts.map(({ name }) => name).join(', ')}; default: all
    --short   run a fixed subset of the checks; default parts: ${shortParts.map(({ name }) => name).join(', ')}
    --shard   2/4 runs only every fourth of the selected parts, starting with the second
+   --list    describe the parts instead of running them
 Exit status 1: a check failed. 2: invalid arguments.`;
 
 // The processes that a part has started exit with this process.
@@ -45,7 +48,12 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 await runCommand(async () => {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { short: { type: 'boolean' }, shard: { type: 'string' }, help: { type: 'boolean' } },
+    options: {
+      short: { type: 'boolean' },
+      shard: { type: 'string' },
+      list: { type: 'boolean' },
+      help: { type: 'boolean' },
+    },
   });
   if (values.help) {
     console.log(usage);
@@ -55,6 +63,10 @@ await runCommand(async () => {
   if (unknown.length > 0) throw new UsageError(`unknown part: ${unknown.join(', ')}`);
   const defaults = values.short ? shortParts : parts;
   const chosen = positionals.length === 0 ? defaults : parts.filter(({ name }) => positionals.includes(name));
+  if (values.list) {
+    console.log(listingOf(inShard(chosen, values.shard), descriptions));
+    return 0;
+  }
   const all: TestResult[] = [];
   for (const part of inShard(chosen, values.shard))
     all.push(...(await run(part, values.short ? 'short' : 'whole')).all);

@@ -14,7 +14,9 @@ const read = (path: string): string => readFileSync(new URL(`../../../${path}`, 
 const versions = new Set<string>([...Object.keys(releases), JSON.parse(read('package.json')).version]);
 /** The rows of all tables in the release notes. Every version must have a note. */
 const notes = [...versions].flatMap((since): Note[] => {
-  const rows = read(`docs/releases/${since}.md`).replace(/^.*\n\|---.*/gm, '').replace(/\[([^[\]]*)\]\([^)]*\)/g, '$1');
+  const rows = read(`docs/releases/${since}.md`)
+    .replace(/^.*\n\|---.*/gm, '')
+    .replace(/\[([^[\]]*)\]\([^)]*\)/g, '$1');
   return Array.from(rows.matchAll(/^\| (.*?) \|(.*?)\|/gm), ([, summary = '', kind = '']) => ({
     since,
     summary,
