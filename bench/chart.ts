@@ -1,4 +1,4 @@
-import { amountOf, type Comparison } from './headlines.ts';
+import { amountOf, type Comparison, medianOf } from './headlines.ts';
 
 const [width, left, barWidth, top, rowHeight] = [760, 16, 590, 44, 62];
 
@@ -18,7 +18,7 @@ export function chartOf(figures: readonly Comparison[], peer: string): string {
         1,
         Math.round((barWidth * amountOf(amount)) / (Math.max(amountOf(naru), amountOf(kafka)) || 1)),
       );
-      const label = text(left + length + 6, barY + 12, `${amount} ${unit}`);
+      const label = text(left + length + 6, barY + 12, `${medianOf(amount)} ${unit}`);
       return `<rect class="${system}" x="${left}" y="${barY}" width="${length}" height="14" rx="2"/>${label}`;
     };
     const title = `${name} (${unit === 'records/s' ? 'more' : 'less'} is better)`;

@@ -1,9 +1,9 @@
 /** Selects the README's figures from the page of results, so that they may come from separate runs and never differ. */
 
-/** One figure of Naru beside one of Kafka, as the page prints them. */
+/** One figure of Naru beside one of Kafka. An amount is a cell of the page: a median, and the range of several runs. */
 export interface Comparison {
   readonly benchmark: string;
-  /** The workload and the figure. */
+  /** `workload: figure` on the page of results, and a label for people in the README. */
   readonly name: string;
   readonly unit: string;
   readonly naru: string;
@@ -15,39 +15,65 @@ export interface Comparison {
 const fullBatches = '100 partitions, batches of 16 KiB';
 const tenMinutes = '24 partitions, 5,000/s for ten minutes';
 const chosen = [
-  ['light', `${fullBatches}: acknowledged`],
-  ['light', `${fullBatches}: memory of a broker`],
-  ['sustained', `${tenMinutes}: p50`],
-  ['sustained', `${tenMinutes}: p99`],
+  ['light', `${fullBatches}: acknowledged`, 'Write throughput on 100 partitions'],
+  ['light', `${fullBatches}: memory of a broker`, 'Memory of a broker at full load'],
+  ['sustained', `${tenMinutes}: p50`, 'Median write latency at 5,000 records/s'],
+  ['sustained', `${tenMinutes}: p99`, 'p99 write latency at 5,000 records/s'],
 ] as const;
 /** The best and the worst result are a rate or a cost. Latencies of short runs mostly show the wait for a core. */
 const rankedUnits = ['records/s', 'µs'];
+/** A measurement can make any row the best or the worst. The test of the README then asks for its label. */
+const rankedLabels: Readonly<Record<string, string>> = {
+  '100 partitions, batches of 1 KiB: CPU per record': 'CPU time to write a record without batching',
+  '24 partitions, replay of JSON: CPU per consumed record': 'CPU time to read an old record of 200 bytes',
+};
 
-export const amountOf = (text: string): number => Number(text.replaceAll(',', ''));
+export const medianOf = (cell: string): string => cell.replace(/ .*/, '');
+export const amountOf = (cell: string): number => Number(medianOf(cell).replaceAll(',', ''));
 const isSynced = ({ peer }: Comparison): boolean => peer.includes('with syncs');
 
 export function headlinesOf(page: string): Comparison[] {
   const all = [...comparisonsIn(page)];
-  const rows = chosen.flatMap(([benchmark, name]) => {
+  const rows = chosen.flatMap(([benchmark, name, label]) => {
     const found = all.filter((each) => each.benchmark === benchmark && each.name === name);
     if (found.length === 0) throw new Error(`the README needs '${name}' of '${benchmark}' beside Kafka`);
     return found.flatMap((each) => {
-      if (!isSynced(each)) return each;
-      return each.unit === 'records/s' ? { ...each, name: `${name}, when Kafka also syncs` } : [];
+      if (!isSynced(each)) return headline(each, label);
+      return each.unit === 'records/s' ? headline(each, `${label}, if Kafka also syncs`) : [];
     });
   });
   const ranked = all
     .filter((each) => rankedUnits.includes(each.unit) && !isSynced(each))
     .sort((a, b) => advantageOf(b) - advantageOf(a));
-  const labelled = (row: Comparison, label: string): Comparison => ({ ...row, name: `${row.name}, Naru's ${label}` });
-  return [...rows, labelled(ranked[0]!, 'best result'), labelled(ranked.at(-1)!, 'worst result')];
+  const extreme = (row: Comparison, rank: string): Comparison =>
+    headline(row, `Naru's ${rank} result: ${rankedLabels[row.name] ?? row.name}`);
+  return [...rows, extreme(ranked[0]!, 'best'), extreme(ranked.at(-1)!, 'worst')];
+}
+
+/** The cells of a row in the README. */
+export function rowOf({ name, naru, kafka, unit }: Comparison): string[] {
+  return [name, ...[naru, kafka].map((cell) => cell.replace(/^\S+/, `$& ${unit}`))];
+}
+
+/** Runs differ by a tenth and more, so a third digit would be noise. */
+function headline(row: Comparison, label: string): Comparison {
+  const { format } = new Intl.NumberFormat('en-US', { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
+  const rounded = (cell: string): string =>
+    cell.replace(/[\d,.]+/g, (amount) => format(amountOf(amount))).replace(/ \((.+)–\1\)/, '');
+  const isOneRun = [row.naru, row.kafka].some((cell) => cell === medianOf(cell));
+  return {
+    ...row,
+    name: isOneRun ? `${label}, from one run` : label,
+    naru: rounded(row.naru),
+    kafka: rounded(row.kafka),
+  };
 }
 
 function advantageOf({ naru, kafka, unit }: Comparison): number {
   return (amountOf(naru) / amountOf(kafka)) ** (unit === 'records/s' ? 1 : -1);
 }
 
-/** Reads the medians of all comparisons under load. */
+/** Reads all comparisons under load. */
 function* comparisonsIn(page: string): Generator<Comparison> {
   for (const [section, benchmark = ''] of page.matchAll(/<!-- figures of ([\w-]+).*?<!-- end of figures -->/gs)) {
     const [header = [], ...rows] = section.match(/(?<=^\| ).*(?= \|$)/gm)?.map((line) => line.split(' | ')) ?? [];
@@ -56,9 +82,8 @@ function* comparisonsIn(page: string): Generator<Comparison> {
     for (const cells of rows) {
       workload = cells[0] || workload;
       const [, figure, unit = ''] = /^(.+) \((.+)\)$/.exec(cells[1] ?? '') ?? [];
-      const medians = cells.map((cell) => cell.split(' ')[0]);
       for (const [column, peer] of header.entries()) {
-        const [naru, kafka] = [medians[2], medians[column]];
+        const [naru, kafka] = [cells[2], cells[column]];
         if (peer.startsWith('Kafka') && naru && kafka)
           yield { benchmark, name: `${workload}: ${figure}`, unit, naru, kafka, peer };
       }

@@ -1,13 +1,14 @@
 /**
- * `node bench/publish.ts FILE...`: publishes the files that `npm run bench -- --json FILE` has saved. Each benchmark in
+ * `node bench/publish.ts [FILE...]`: publishes the files that `npm run bench -- --json FILE` has saved. Each benchmark in
  * them replaces its section of the page of results, from which the README's figures and the chart are then selected.
+ * Without a file, only the README and the chart are written.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { chartOf } from './chart.ts';
-import { headlinesOf } from './headlines.ts';
-import { cellsOf, footnotesOf, type Run } from './report.ts';
+import { headlinesOf, rowOf } from './headlines.ts';
+import { cellsOf, type Figure, footnotesOf, type Run } from './report.ts';
 
 const root = join(import.meta.dirname, '..');
 const resultsPath = 'docs/reference/benchmarks.md';
@@ -36,30 +37,34 @@ function replaceFigures(page: string, name: string, blocks: readonly string[]): 
   writeFileSync(path, text.replace(section, fill));
 }
 
+/** Aims, the warm-up and other checkouts help to judge a run, but are no results of the product. */
+function resultsOf(figures: readonly Figure[]): Figure[] {
+  return figures
+    .filter(({ name }) => !/(warm-up|JVM compilers)$/i.test(name))
+    .map(({ runs, ...figure }) => {
+      const systems = Object.entries(runs ?? {}).filter(([title]) => !title.startsWith('Baseline'));
+      return { ...figure, aim: undefined, ...(runs && { runs: Object.fromEntries(systems) }) };
+    });
+}
+
 function publish(name: string, run: Run): void {
   const { cores, cpu, memoryBytes, node } = run.machine;
   const command = ['npm run bench -- --only', name, ...run.flags].join(' ').replace(/(--baseline) \S+/, '$1 DIRECTORY');
   const machine = `${cores} cores (${cpu}) with ${Math.round(memoryBytes / 2 ** 30)} GiB and Node ${node}`;
   const source = [`Measured by \`${command}\` on ${machine}.`, ...footnotesOf(run.figures)].join('\n');
-  const withoutAims = run.figures.map((figure) => ({ ...figure, aim: undefined }));
-  replaceFigures(resultsPath, name, [source, markdownTable(cellsOf(withoutAims, run.kafka))]);
+  replaceFigures(resultsPath, name, [source, markdownTable(cellsOf(resultsOf(run.figures), run.kafka))]);
 }
 
 function publishHeadlines(): void {
   const headlines = headlinesOf(readFileSync(join(root, resultsPath), 'utf8'));
   const { peer } = headlines[0]!;
-  const rows = headlines.map(({ name, naru, kafka, unit }) => [name, `${naru} ${unit}`, `${kafka} ${unit}`]);
+  const rows = headlines.map(rowOf);
   writeFileSync(join(root, chartPath), chartOf(headlines, peer));
   const image = `![The figures of the following table as bars](${chartPath})`;
   replaceFigures('README.md', 'headlines', [image, markdownTable([['Figure', 'Naru', peer], ...rows])]);
 }
 
-const runs = process.argv.slice(2).map(readRun);
-if (runs.length === 0) {
-  console.error('usage: node bench/publish.ts FILE...');
-  process.exit(1);
-}
-for (const run of runs) {
+for (const run of process.argv.slice(2).map(readRun)) {
   for (const [name, figures] of Map.groupBy(run.figures, ({ benchmark }) => String(benchmark)))
     publish(name, { ...run, figures });
 }
