@@ -168,7 +168,7 @@ const release: readonly Stage[] = [
   },
   {
     name: 'hosted-databases',
-    description: 'SQL connectors behind a pooler, and their deletions',
+    description: 'SQL connectors behind a pooler, and the rows that a repair deletes',
     command: 'npm run test:connect -- pooler sql-deletions',
     minutesMax: 10,
     programs: connectServers,
