@@ -3,6 +3,7 @@ import { groupMethods, type groups, shareMethods, type shares, type UnaryMethod 
 import { groupBy } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { hasCoordinatorMoved } from '../cluster/coordinator-link.ts';
 import { wireOffset } from '../consumer/groups/offset-commits.ts';
 import { type KafkaError, TopicAuthorizationError, UnsupportedVersionError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
@@ -10,8 +11,8 @@ import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions, isListOf, isText, mustBe } from '../usage.ts';
 import type { AdminCallOptions } from './admin-options.ts';
 import { checkGroup, checkMembers, checkNames } from './admin-usage.ts';
+import { askAllCoordinators } from './all-coordinators.ts';
 import type { TimeLimit } from './call-runner.ts';
-import { liveBrokerIds } from './cluster-admin.ts';
 import { describedByCoordinator, describedClassic, describedShareGroup } from './group-description.ts';
 import type {
   GroupDescription,
@@ -63,32 +64,29 @@ export class GroupAdmin {
     limit: TimeLimit,
   ): Promise<GroupListing[]> {
     const deadlineMs = limit.deadlineMs();
-    const brokerIds = await retried(this.#cluster, deadlineMs, async () => {
-      const ids = await liveBrokerIds(this.#cluster, limit);
-      // A single broker that has lost its session lists no brokers, which does not mean that there are no groups.
-      if (ids.length === 0) throw errorFromCode(errorCodes.COORDINATOR_NOT_AVAILABLE, 'No broker is registered.', {});
-      return ids;
-    });
     warnOfUnknownFields(this.#cluster.logger, 'listGroups', [filter], ['states', 'types', ...callOptions]);
     const { states = [], types = [] } = filter;
     const request = { states: [...states], types: [...types] };
-    const responses = await Promise.all(
-      brokerIds.map((id) => retried(this.#cluster, deadlineMs, () => this.#askForList(id, request, deadlineMs))),
+    const responses = await askAllCoordinators(
+      this.#cluster,
+      '__consumer_offsets',
+      deadlineMs,
+      async (broker, hasMoved) => {
+        const response = await this.#cluster.calls.sendOnce(
+          broker,
+          groupMethods.listGroups,
+          request,
+          deadlineMs,
+          hasMoved,
+        );
+        if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage, { broker });
+        return response;
+      },
     );
     const listed = responses.flatMap((response) => response.groups);
     return listed
       .map((group) => ({ ...group, state: commonState(group.state) }))
       .sort((a, b) => (a.groupId < b.groupId ? -1 : 1));
-  }
-
-  async #askForList(
-    brokerId: number,
-    request: groups.ListGroupsRequest,
-    deadlineMs: number,
-  ): Promise<groups.ListGroupsResponse> {
-    const response = await this.#cluster.calls.sendOnce(brokerId, groupMethods.listGroups, request, deadlineMs);
-    if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage, { broker: brokerId });
-    return response;
   }
 
   /**
@@ -266,7 +264,9 @@ export class GroupAdmin {
       const coordinator = coordinators[0] as groups.Coordinator;
       const missing = toError(coordinator);
       if (missing !== undefined) throw missing;
-      const response = await this.#cluster.calls.sendOnce(coordinator.nodeId, method, request, deadlineMs);
+      const response = await this.#cluster.calls.sendOnce(coordinator.nodeId, method, request, deadlineMs, (id) =>
+        hasCoordinatorMoved(this.#cluster, lookup, id),
+      );
       const outcome = outcomeOf(response);
       if (outcome !== undefined && isElsewhere(outcome.errorCode)) throw toError(outcome) as KafkaError;
       return { response, coordinator };
@@ -285,7 +285,9 @@ export class GroupAdmin {
     const responses = new Map<string, Placed<Result>>();
     const ask = async (coordinator: groups.Coordinator, ids: string[]): Promise<KafkaError | undefined> => {
       const { nodeId: id, host, port } = coordinator;
-      const { groups: results } = await this.#cluster.calls.sendOnce(id, method, { groupIds: ids }, deadlineMs);
+      const { groups: results } = await this.#cluster.calls.sendOnce(id, method, { groupIds: ids }, deadlineMs, () =>
+        hasCoordinatorMoved(this.#cluster, { keyType: groupKeyType, keys: ids }, id),
+      );
       let elsewhere: KafkaError | undefined;
       for (const [i, response] of results.entries()) {
         if (isElsewhere(response.errorCode)) elsewhere = toError(response);

@@ -13,7 +13,7 @@ export async function retried<Result>(
       return await attempt();
     } catch (cause) {
       const error = errorFromRpc(cause);
-      const pauseMs = cluster.retryPauseMs(count);
+      const pauseMs = cluster.retryPauseMs(count, error);
       const isLate = cluster.nowMs() + pauseMs >= deadlineMs;
       if (!error.retriable || isLate || cluster.isClosed) throw error;
       cluster.metadata.requestRefresh();

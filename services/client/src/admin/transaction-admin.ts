@@ -8,10 +8,12 @@ import {
 } from '@naru/rpc';
 import type { Target } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { hasCoordinatorMoved } from '../cluster/coordinator-link.ts';
 import { KafkaError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions, isCount, isListOf, isObject, isPartition, isText, mustBe } from '../usage.ts';
+import { askAllCoordinators } from './all-coordinators.ts';
 import type { TimeLimit } from './call-runner.ts';
 import { callOptions, warnOfUnknownFields } from './ignored-arguments.ts';
 import { retried } from './retried.ts';
@@ -54,18 +56,20 @@ export class TransactionAdmin {
       ['states', 'producerIds', 'durationMs', 'pattern', ...callOptions],
     );
     const request = { states: [...states], producerIds: [...producerIds], durationMs, pattern };
-    await this.#cluster.metadata.fetchWithRetries({ topics: [], allTopics: false }, deadlineMs);
-    const listed = [...this.#cluster.metadata.image.brokers.keys()].map((coordinator) =>
-      retried(this.#cluster, deadlineMs, async () => {
+    const listed = askAllCoordinators(
+      this.#cluster,
+      '__transaction_state',
+      deadlineMs,
+      async (coordinator, hasMoved) => {
         const method = transactionMethods.listTransactions;
-        const response = await this.#cluster.calls.sendOnce(coordinator, method, request, deadlineMs);
+        const response = await this.#cluster.calls.sendOnce(coordinator, method, request, deadlineMs, hasMoved);
         throwErrorOf(response, { broker: coordinator });
         return response.transactions.map(({ state, ...one }) => {
           return { ...one, coordinator, state: state as TransactionState };
         });
-      }),
+      },
     );
-    const all = (await Promise.all(listed)).flat();
+    const all = (await listed).flat();
     return all.sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1));
   }
 
@@ -180,7 +184,8 @@ export class TransactionAdmin {
       const [coordinator] = coordinators;
       if (coordinator !== undefined) throwErrorOf(coordinator);
       const nodeId = coordinator?.nodeId ?? -1;
-      return resultOf(await this.#cluster.calls.sendOnce(nodeId, method, request, deadlineMs), nodeId);
+      const hasMoved = (): Promise<boolean> => hasCoordinatorMoved(this.#cluster, lookup, nodeId);
+      return resultOf(await this.#cluster.calls.sendOnce(nodeId, method, request, deadlineMs, hasMoved), nodeId);
     });
   }
 }

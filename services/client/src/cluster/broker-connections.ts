@@ -9,14 +9,16 @@ import { parseBootstrapServers } from './addresses.ts';
 import { authenticatorOf } from './authentication.ts';
 import { BrokerLink, type LinkSettings } from './broker-link.ts';
 import { type ClusterContext, closedError } from './cluster-context.ts';
+import { type Contender, firstResponse } from './first-response.ts';
 import { emptyImage, type MetadataImage } from './metadata.ts';
+import { overdueAfterMs } from './pending-request.ts';
 import { tlsFailureOf } from './tls-failure.ts';
 import type { Connector, Protocol } from './transport.ts';
 import { type KnownProtocols, Transport } from './transport.ts';
 
 /**
- * Time limit for one broker to respond to a request that any broker can handle. The next broker is tried afterwards.
- * If all brokers exceed the limit, it is doubled, up to `request.timeout.ms`.
+ * Time limit for one broker to respond to a request that any broker can handle. If all brokers exceed the limit,
+ * it is doubled, up to `request.timeout.ms`.
  */
 const metadataAttemptMs = 2_000;
 
@@ -35,6 +37,34 @@ const usualResponseMs = 500;
 /** An unresponsive broker delays a request by less than this time before another broker responds. */
 const frozenMs = 4_000;
 
+/** For this time after a broker was overtaken or has failed, it is asked last. */
+const avoidedMs = 3_000;
+
+/**
+ * A single bootstrap address often leads to several brokers. While its first connection is not ready, further ones are
+ * opened at this interval, because they may reach another broker.
+ */
+const spare = { intervalMs: 800, count: 2 } as const;
+
+/** One request that any broker can handle. */
+interface Round<Response> {
+  readonly send: (channel: RpcChannel) => Promise<Response>;
+  readonly deadlineMs: number;
+  /** The links that were asked. The failure is undefined while the response is outstanding. */
+  readonly asked: Map<BrokerLink, Failure | undefined>;
+}
+
+interface Failure {
+  readonly text: string;
+  readonly isTimeout: boolean;
+  readonly isRejection: boolean;
+}
+
+export interface Responded<Response> {
+  readonly response: Response;
+  readonly address: Address;
+}
+
 /** The connections of one producer, consumer or admin to the brokers, by address. */
 export class BrokerConnections {
   readonly #context: ClusterContext;
@@ -46,6 +76,9 @@ export class BrokerConnections {
   /** Links that use Kafka's protocol even if the cluster is a Naru cluster. */
   readonly #kafkaLinks = new Map<string, BrokerLink<KafkaChannel>>();
   #rotation = 0;
+  #sparesCount = 0;
+  /** The time that the last request to any broker took. */
+  #previousDelayMs = 0;
   #attemptMs = metadataAttemptMs;
   /** The failure of each address during the last round in which no broker responded. */
   #unreachableReason: string | undefined;
@@ -96,66 +129,115 @@ export class BrokerConnections {
     return new BrokerLink(this.#context.runtime, this.#transport, address, this.#settings);
   }
 
+  /** Asks other brokers first, until this broker responds. */
+  suspect(brokerId: number): void {
+    const link = this.link(brokerId);
+    if (link !== undefined) link.isSuspect = true;
+  }
+
   /**
-   * Sends a request to each broker in turn until one responds. Fails with a `NetworkError` that lists all addresses.
-   * No further broker is tried after `deadlineMs`.
+   * Sends a request that may be repeated to one broker, and also to the next whenever a broker fails or is overdue.
+   * Fails with a `NetworkError` that lists all addresses. An overdue broker is the last one after `deadlineMs`.
    */
   async callAny<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Request,
-    deadlineMs = Number.POSITIVE_INFINITY,
+    deadlineMs?: number,
   ): Promise<Response> {
-    const failures: string[] = [];
+    return (await this.askAny(method, request, deadlineMs)).response;
+  }
+
+  /** Same as `callAny`, and also returns the address that has responded. */
+  async askAny<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Request,
+    deadlineMs = Number.POSITIVE_INFINITY,
+  ): Promise<Responded<Response>> {
+    const { problems, runtime, config } = this.#context;
+    if (this.#context.isClosed) throw closedError();
     const timeoutMs = this.#attemptMs;
-    let rejections = 0;
-    let timeouts = 0;
-    for (const link of this.#candidates()) {
-      if (timeouts > 0 && this.#context.nowMs() >= deadlineMs) break;
-      const askedMs = this.#context.nowMs();
-      // If brokers have responded before, only this broker may be frozen. The next broker is tried before anything is
-      // logged.
-      const logAfterMs = this.#image() === emptyImage ? undefined : frozenMs;
-      const describe = (): string | undefined => {
-        if (this.#unreachableReason !== undefined) return this.#unreachableReason;
-        const isUsual = failures.length === 0 && this.#context.nowMs() - askedMs < usualResponseMs;
-        if (isUsual) return undefined;
-        const asked = `${formatAddress(link.address)} (no response yet)`;
-        if (failures.length > timeouts) return unreachableMessage([...failures, asked]);
-        return this.#image() === emptyImage
-          ? `waiting for the first response from ${formatAddress(link.address)}`
-          : slow;
-      };
-      this.#context.problems.report(unreachable, describe, { logAfterMs });
-      try {
-        const channel = await link.connect();
-        const response = await channel.call(method, request, { timeoutMs });
-        link.confirm();
-        if (this.#context.nowMs() - askedMs < metadataAttemptMs) this.#attemptMs = metadataAttemptMs;
-        this.#unreachableReason = undefined;
-        this.#context.problems.clear(unreachable);
-        return response;
-      } catch (error) {
-        if (this.#context.isClosed) throw closedError();
-        const known = errorFromCall(error);
-        if (known instanceof SerializationError || error instanceof UnsupportedVersionError) {
-          this.#context.problems.clear(unreachable);
-          throw known;
-        }
-        if (error instanceof RpcError && error.code === 'deadline-exceeded') {
-          link.isSuspect = true;
-          timeouts++;
-        }
-        if (known instanceof AuthenticationError || this.#isRejection(error)) rejections++;
-        failures.push(describeFailure(link.address, known instanceof AuthenticationError ? known : error));
-      }
+    const send = (channel: RpcChannel): Promise<Response> => channel.call(method, request, { timeoutMs });
+    const round: Round<Response> = { send, deadlineMs, asked: new Map() };
+    const startMs = this.#context.nowMs();
+    // If brokers have responded before, only one broker may be frozen. The others are tried before anything is logged.
+    const logAfterMs = this.#image() === emptyImage ? undefined : frozenMs;
+    problems.report(unreachable, () => this.#describe(round, startMs), { logAfterMs });
+    const first = await firstResponse(runtime.timers, this.#contenders(round)).catch((error: unknown) => {
+      problems.clear(unreachable);
+      throw error;
+    });
+    if (first !== undefined) {
+      this.#unreachableReason = undefined;
+      problems.clear(unreachable);
+      return first;
     }
-    const message = unreachableMessage(failures);
-    const isSlow = timeouts === failures.length;
-    if (isSlow)
-      this.#attemptMs = Math.max(timeoutMs, Math.min(2 * timeoutMs, this.#context.config['request.timeout.ms']));
+    const failures = [...round.asked.values()] as Failure[];
+    const message = unreachableMessage(round);
+    const isSlow = failures.every(({ isTimeout }) => isTimeout);
+    if (isSlow) this.#attemptMs = Math.max(timeoutMs, Math.min(2 * timeoutMs, config['request.timeout.ms']));
     this.#unreachableReason = isSlow ? slow : message;
-    if (rejections === failures.length) throw new AuthenticationError(message);
+    if (failures.every(({ isRejection }) => isRejection)) throw new AuthenticationError(message);
     throw new NetworkError(message, { outcome: 'definite' });
+  }
+
+  *#contenders<Response>(round: Round<Response>): Generator<Contender<Responded<Response>>> {
+    const links = this.#candidates();
+    this.#context.runtime.resolveAhead?.(links.map(({ address }) => address));
+    const only = links.length === 1 && this.#image() === emptyImage ? links[0] : undefined;
+    const headStartMs = only === undefined ? overdueAfterMs(this.#previousDelayMs) : spare.intervalMs;
+    for (const link of links) {
+      yield { headStartMs, ask: (isDecided) => this.#ask(link, round, isDecided) };
+      // The broker has failed or is overdue.
+      link.avoidedUntilMs = this.#context.nowMs() + avoidedMs;
+      if (round.asked.get(link)?.isTimeout === false) continue;
+      link.isSuspect = true;
+      if (this.#context.nowMs() >= round.deadlineMs) return;
+    }
+    while (this.#sparesCount < spare.count && only?.isFirstAttempt && !this.#context.isClosed) {
+      this.#sparesCount++;
+      const link = this.dedicatedLink(only.address);
+      yield { headStartMs, ask: (isDecided) => this.#ask(link, round, isDecided).finally(() => void link.close()) };
+    }
+  }
+
+  async #ask<Response>(
+    link: BrokerLink,
+    { send, asked }: Round<Response>,
+    isDecided: () => boolean,
+  ): Promise<Responded<Response> | undefined> {
+    const askedMs = this.#context.nowMs();
+    asked.set(link, undefined);
+    try {
+      const channel = await link.connect();
+      if (isDecided()) return undefined;
+      this.#context.closing.throwIfAborted();
+      const sentMs = this.#context.nowMs();
+      const response = await send(channel);
+      // A broker that was overtaken remains suspect.
+      if (isDecided()) return undefined;
+      link.confirm();
+      this.#previousDelayMs = this.#context.nowMs() - sentMs;
+      if (this.#context.nowMs() - askedMs < metadataAttemptMs) this.#attemptMs = metadataAttemptMs;
+      return { response, address: link.address };
+    } catch (error) {
+      if (this.#context.isClosed) throw closedError();
+      const known = errorFromCall(error);
+      if (known instanceof SerializationError || error instanceof UnsupportedVersionError) throw known;
+      asked.set(link, {
+        text: describeFailure(link.address, known instanceof AuthenticationError ? known : error),
+        isTimeout: error instanceof RpcError && error.code === 'deadline-exceeded',
+        isRejection: known instanceof AuthenticationError || this.#isRejection(error),
+      });
+      return undefined;
+    }
+  }
+
+  #describe(round: Round<unknown>, startMs: number): string | undefined {
+    if (this.#unreachableReason !== undefined) return this.#unreachableReason;
+    if ([...round.asked.values()].some((failure) => failure?.isTimeout === false)) return unreachableMessage(round);
+    if (this.#context.nowMs() - startMs < usualResponseMs) return undefined;
+    const addresses = new Set([...round.asked.keys()].map(({ address }) => formatAddress(address)));
+    return this.#image() === emptyImage ? `waiting for the first response from ${[...addresses].join(', ')}` : slow;
   }
 
   /** Closes the links to addresses that the metadata no longer contains, for example after a broker has moved. */
@@ -201,6 +283,8 @@ export class BrokerConnections {
     const rotated = [...known.slice(start), ...known.slice(0, start)];
     const all = [...new Set([...rotated, ...this.#bootstrap.map((address) => this.linkTo(address))])];
     const rank = (link: BrokerLink): number => {
+      // A silent follower makes all leaders suspect, so a broker's own silence counts for more.
+      if (link.avoidedUntilMs > this.#context.nowMs()) return 4;
       if (link.isSuspect) return 3;
       if (link.channel !== undefined) return 0;
       return link.pauseMs === 0 ? 1 : 2;
@@ -232,6 +316,9 @@ function describeFailure(address: Address, error: unknown): string {
   return `${name} (${reason.replace(`cannot connect to ${name}: `, '').replace(`${name}: `, '')})`;
 }
 
-function unreachableMessage(addresses: readonly string[]): string {
-  return `no broker could be reached: ${addresses.join(', ')}`;
+function unreachableMessage({ asked }: Round<unknown>): string {
+  const texts = [...asked].map(
+    ([link, failure]) => failure?.text ?? `${formatAddress(link.address)} (no response yet)`,
+  );
+  return `no broker could be reached: ${[...new Set(texts)].join(', ')}`;
 }

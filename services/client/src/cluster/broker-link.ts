@@ -29,6 +29,8 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   #connecting: Promise<Channel> | undefined;
   /** True if the broker recently failed to respond in time. Other brokers are preferred until it responds. */
   isSuspect = false;
+  /** Until this monotonic time, even suspect brokers are preferred. */
+  avoidedUntilMs = 0;
   #failuresCount = 0;
   #notBeforeMs = 0;
   #reauthenticationTimer: Timer | undefined;
@@ -45,6 +47,11 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   /** The open connection, if there is one. */
   get channel(): Channel | undefined {
     return this.#channel;
+  }
+
+  /** Whether the link is connecting, and no attempt has failed yet. */
+  get isFirstAttempt(): boolean {
+    return this.#connecting !== undefined && this.#failuresCount === 0;
   }
 
   /** Milliseconds until the next connection attempt is allowed; 0 when it is allowed now. */
@@ -120,6 +127,7 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   confirm(): void {
     this.#failuresCount = 0;
     this.isSuspect = false;
+    this.avoidedUntilMs = 0;
   }
 
   /** Closes an unresponsive connection. All pending calls on the connection fail. */

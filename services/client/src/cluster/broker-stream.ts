@@ -4,6 +4,7 @@ import { errorFromRpc } from '../errors-from-wire.ts';
 import type { Throttle } from '../kafka/throttles.ts';
 import { TranslatedStream } from '../kafka/translated-stream.ts';
 import type { BrokerLink } from './broker-link.ts';
+import { PendingRequest } from './pending-request.ts';
 
 export interface BrokerStreamEvents<Response> {
   /** Called for each response. */
@@ -23,6 +24,7 @@ export class BrokerStream<Request, Response> {
   #stream: RpcStream<Request, Response> | undefined;
   #isOpening = false;
   #isBlocked = false;
+  #wait: PendingRequest | undefined;
 
   constructor(
     { brokerId, link }: { readonly brokerId: number; readonly link: BrokerLink },
@@ -58,10 +60,12 @@ export class BrokerStream<Request, Response> {
         this.#isOpening = false;
         const stream = channel.open(this.#method);
         this.#stream = stream;
+        this.#wait = undefined;
         stream.handle({
           onMessage: (response) => this.#events.onResponse(response),
           onDrain: () => {
             this.#isBlocked = false;
+            this.#wait = undefined;
             this.#events.onWritable();
           },
           onEnd: () => stream.end(),
@@ -76,6 +80,12 @@ export class BrokerStream<Request, Response> {
         this.#onBroken(error);
       },
     );
+  }
+
+  /** The wait for the stream to become writable. It begins with the first call, and outlasts failed connections. */
+  wait(nowMs: number, previousDelayMs: number): PendingRequest {
+    this.#wait ??= new PendingRequest(nowMs, previousDelayMs);
+    return this.#wait;
   }
 
   /** Sends a request, even when the stream is not writable. Does nothing when it is not open. */

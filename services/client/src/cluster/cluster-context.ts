@@ -14,7 +14,7 @@ export interface ClusterContext {
   readonly closing: AbortSignal;
   readonly isClosed: boolean;
   nowMs(): number;
-  retryPauseMs(attempt: number): number;
+  retryPauseMs(attempt: number, error?: KafkaError): number;
 }
 
 export function closedError(): KafkaError {

@@ -1,7 +1,8 @@
 import type { Runtime } from '@naru/runtime';
 import type { CommonConfig } from '../config.ts';
+import type { KafkaError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
-import { jitteredBackoffMs } from './backoff.ts';
+import { backoffStep, jitteredBackoffMs } from './backoff.ts';
 import { BrokerCalls } from './broker-calls.ts';
 import { BrokerConnections } from './broker-connections.ts';
 import { type ClusterContext, closedError } from './cluster-context.ts';
@@ -47,10 +48,14 @@ export class Cluster implements ClusterContext {
     return this.runtime.clock.monotonicMs();
   }
 
-  /** Returns the pause before a retry: `retry.backoff.ms`, doubled with each attempt up to `retry.backoff.max.ms`. */
-  retryPauseMs(attempt: number): number {
+  /**
+   * Returns the pause before a retry: `retry.backoff.ms`, doubled with each attempt up to `retry.backoff.max.ms`.
+   * Callers whose retries are limited by time, not by number, pass the error: see `backoffStep`.
+   */
+  retryPauseMs(attempt: number, error?: KafkaError): number {
     const { config, runtime } = this;
-    return jitteredBackoffMs(attempt, config['retry.backoff.ms'], config['retry.backoff.max.ms'], runtime.random);
+    const step = backoffStep(attempt, error);
+    return jitteredBackoffMs(step, config['retry.backoff.ms'], config['retry.backoff.max.ms'], runtime.random);
   }
 
   async close(): Promise<void> {

@@ -1,10 +1,12 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { groupMethods, type groups, type RpcChannel, type UnaryMethod } from '@naru/rpc';
 import { type Address, formatAddress, type Timer } from '@naru/runtime';
+import { abortable } from '../abortable.ts';
 import { DisconnectError, type KafkaError, NotCoordinatorError, RetriableError } from '../errors.ts';
 import { errorFromCall, errorFromCode } from '../errors-from-wire.ts';
 import type { BrokerLink } from './broker-link.ts';
 import type { Cluster } from './cluster.ts';
+import { whileOverdue } from './pending-request.ts';
 
 /**
  * While a call is in flight, the client checks at this interval whether the broker is still the coordinator. The
@@ -26,7 +28,9 @@ const keyTypes = { group: 0, transaction: 1 } as const;
 export interface CoordinatorCallOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** If false, the coordinator is not checked during the call; default: true. */
+  /** The time for which the coordinator normally holds the request; default: 0. */
+  readonly heldMs?: number;
+  /** If false, the coordinator itself is not checked during the call; default: true. */
   readonly isProbed?: boolean;
   /**
    * Called when the coordinator responds to a check during the call, with the monotonic time at which the check was
@@ -46,7 +50,8 @@ interface CoordinatorResponse {
  * heartbeat must neither queue behind megabytes of records nor fail when a fetch is cancelled.
  *
  * A JoinGroup may be in flight for minutes. The coordinator is checked in the meantime, so that a frozen or
- * disconnected coordinator does not block the client for that long.
+ * disconnected coordinator does not block the client for that long. While a call is overdue, other brokers are asked
+ * whether the coordinator has moved.
  */
 export class CoordinatorLink {
   readonly #cluster: Cluster;
@@ -56,6 +61,9 @@ export class CoordinatorLink {
   #isKnown = false;
   #nodeId = -1;
   #finding: Promise<BrokerLink> | undefined;
+  #checking: Promise<void> | undefined;
+  /** The duration of the last call that the coordinator had no reason to hold. */
+  #previousDelayMs = 0;
   #isClosed = false;
 
   constructor(cluster: Cluster, of: Coordinated, sessionTimeoutMs = Number.POSITIVE_INFINITY) {
@@ -79,20 +87,24 @@ export class CoordinatorLink {
     options: CoordinatorCallOptions,
   ): Promise<Response> {
     let link: BrokerLink | undefined;
+    let nodeId = this.#nodeId;
     try {
       options.signal?.throwIfAborted();
       link = await this.#find();
-      const channel = await link.connect();
-      const { timeoutMs, isProbed = true, signal: ownSignal } = options;
-      const send = (signal: AbortSignal | undefined): Promise<Response> =>
-        channel.call(method, request, { timeoutMs, ...(signal && { signal }) });
-      const response = await (isProbed ? this.#probed(channel, options, send) : send(ownSignal));
+      nodeId = this.#nodeId;
+      const channel = await this.#connect(link, options.signal);
+      const { timeoutMs } = options;
+      const response = await this.#watched(link, options, (signal) =>
+        channel.call(method, request, { timeoutMs, signal }),
+      );
       link.confirm();
       this.#checkCoordinator(response);
       return response;
     } catch (cause) {
       if (options.signal?.aborted) throw options.signal.reason;
-      const error = errorFromCall(cause, { broker: this.#nodeId });
+      const error = errorFromCall(cause, { broker: nodeId });
+      // A broker that is cut off from the others would name itself again.
+      if (error.retriable && link !== undefined) this.#cluster.connections.suspect(nodeId);
       // An unresponsive coordinator may have been replaced.
       if (error.retriable && error.code !== errorCodes.COORDINATOR_LOAD_IN_PROGRESS) this.#forget(link);
       throw error;
@@ -112,17 +124,34 @@ export class CoordinatorLink {
     if (isElsewhere) throw errorFromCode(errorCode, errorMessage, { broker: this.#nodeId });
   }
 
+  #connect(link: BrokerLink, signal: AbortSignal | undefined): Promise<RpcChannel> {
+    if (link.channel?.closed === false) return link.connect();
+    return this.#watched(link, { signal, isProbed: false }, (cancelled) => abortable(link.connect(), cancelled));
+  }
+
   #find(): Promise<BrokerLink> {
     if (this.#isKnown && this.#link !== undefined) return Promise.resolve(this.#link);
-    this.#finding ??= this.#lookUp().finally(() => {
-      this.#finding = undefined;
-    });
+    this.#finding ??= this.#lookUp()
+      .then((found) => this.#use(found))
+      .finally(() => {
+        this.#finding = undefined;
+      });
     return this.#finding;
   }
 
-  async #lookUp(): Promise<BrokerLink> {
-    const response = await this.#cluster.connections.callAny(groupMethods.findCoordinator, this.#lookup());
-    const found = coordinatorIn(response);
+  async #lookUp(): Promise<groups.Coordinator> {
+    return coordinatorIn(await this.#cluster.connections.callAny(groupMethods.findCoordinator, this.#lookup()));
+  }
+
+  /** Changes to the successor of an overdue coordinator, which ends all calls to the latter. */
+  async #followMove(link: BrokerLink): Promise<void> {
+    if (link !== this.#link) return;
+    this.#cluster.connections.suspect(this.#nodeId);
+    const found = await this.#lookUp();
+    if (link === this.#link && found.nodeId !== this.#nodeId) this.#use(found);
+  }
+
+  #use(found: groups.Coordinator): BrokerLink {
     if (this.#isClosed) throw new DisconnectError('the client is closed');
     const address: Address = { host: found.host, port: found.port };
     if (this.#link === undefined || formatAddress(this.#link.address) !== formatAddress(address)) {
@@ -147,19 +176,24 @@ export class CoordinatorLink {
     if (link === undefined || link === this.#link) this.#isKnown = false;
   }
 
-  /** Cancels the call if the coordinator does not respond to a check, or reports that another broker has taken over. */
-  async #probed<Response>(
-    channel: RpcChannel,
-    options: CoordinatorCallOptions,
+  /** Cancels the call if the coordinator does not respond to a check, or if another broker has taken over. */
+  async #watched<Response>(
+    link: BrokerLink,
+    options: Omit<CoordinatorCallOptions, 'timeoutMs'>,
     call: (signal: AbortSignal) => Promise<Response>,
   ): Promise<Response> {
     const { timers } = this.#cluster.runtime;
+    const { channel } = link;
+    const { heldMs = 0, isProbed = true } = options;
+    const [broker, sentMs] = [this.#nodeId, this.#cluster.nowMs()];
+    options.signal?.throwIfAborted();
     const cancelled = new AbortController();
     const onAbort = (): void => cancelled.abort(options.signal?.reason);
     options.signal?.addEventListener('abort', onAbort, { once: true });
     let timer: Timer | undefined;
     let hasEnded = false;
     const schedule = (): void => {
+      if (channel === undefined || !isProbed) return;
       timer = timers.after(this.#probeIntervalMs, () => {
         const askedAtMs = this.#cluster.nowMs();
         this.#probe(channel).then(
@@ -172,12 +206,24 @@ export class CoordinatorLink {
       });
     };
     schedule();
+    const expectation = { heldMs, previousDelayMs: this.#previousDelayMs, intervalMsMax: probeIntervalMs };
+    const watch = whileOverdue(this.#cluster, expectation, async () => {
+      this.#checking ??= this.#followMove(link).finally(() => {
+        this.#checking = undefined;
+      });
+      await this.#checking;
+      if (link === this.#link) return;
+      const message = `broker ${broker} did not respond, and broker ${this.#nodeId} has replaced it`;
+      cancelled.abort(new DisconnectError(message, { broker }));
+    });
     try {
       return await call(cancelled.signal);
     } catch (error) {
       throw cancelled.signal.aborted ? cancelled.signal.reason : error;
     } finally {
       hasEnded = true;
+      if (heldMs === 0 && channel !== undefined) this.#previousDelayMs = this.#cluster.nowMs() - sentMs;
+      watch.cancel();
       timer?.cancel();
       options.signal?.removeEventListener('abort', onAbort);
     }
@@ -196,6 +242,16 @@ export class CoordinatorLink {
       broker: this.#nodeId,
     });
   }
+}
+
+/** Whether another broker than this one now coordinates one of the keys. */
+export async function hasCoordinatorMoved(
+  cluster: Cluster,
+  lookup: groups.FindCoordinatorRequest,
+  brokerId: number,
+): Promise<boolean> {
+  const { coordinators } = await cluster.connections.callAny(groupMethods.findCoordinator, lookup);
+  return coordinators.some(({ errorCode, nodeId }) => errorCode === 0 && nodeId !== brokerId);
 }
 
 function coordinatorIn(response: groups.FindCoordinatorResponse): groups.Coordinator {

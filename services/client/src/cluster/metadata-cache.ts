@@ -8,6 +8,7 @@ import {
   UnknownTopicOrPartitionError,
 } from '../errors.ts';
 import { errorFromCode, errorFromRpc } from '../errors-from-wire.ts';
+import type { TopicPartition } from '../topic-partition.ts';
 import type { BrokerConnections } from './broker-connections.ts';
 import { type ClusterContext, closedError } from './cluster-context.ts';
 import {
@@ -26,6 +27,9 @@ import { Waiters, type WaitOptions } from './waiters.ts';
  * immediately after it.
  */
 const quickRefreshesMax = 30;
+
+/** A refresh after this time without one has a new cause, so it starts with the shortest backoff again. */
+const quietMs = 2_000;
 
 export interface TopicOptions {
   /** Waits until the topic has at least this many partitions; default: 1. */
@@ -66,6 +70,20 @@ export class MetadataCache {
     return this.#image.topics.get(topic)?.partitions[partition];
   }
 
+  /** Whether a broker other than this one leads the partition. */
+  hasOtherLeader({ topic, partition }: TopicPartition, brokerId: number): boolean {
+    const leaderId = this.partition(topic, partition)?.leaderId ?? -1;
+    return leaderId >= 0 && leaderId !== brokerId;
+  }
+
+  /**
+   * Whether an election has given the partition to another broker. Services that spread their clients by naming
+   * arbitrary leaders have no leader epochs.
+   */
+  hasElectedOther(place: TopicPartition, brokerId: number): boolean {
+    return this.hasOtherLeader(place, brokerId) && (this.partition(place.topic, place.partition)?.leaderEpoch ?? 0) > 0;
+  }
+
   /**
    * Returns the reason why the partition is unavailable according to the metadata. Returns undefined if the topic is
    * unknown or the partition has a leader.
@@ -104,6 +122,7 @@ export class MetadataCache {
     this.#refreshWanted = true;
     if (this.#isRefreshing || this.#context.isClosed) return;
     this.#isRefreshing = true;
+    if (this.#context.nowMs() > this.#nextRefreshMs + quietMs) this.#unchangedRefreshes = 0;
     void this.#refreshWhileWanted();
   }
 
@@ -112,8 +131,7 @@ export class MetadataCache {
    * broker may not respond to that request either.
    */
   suspect(brokerId: number): void {
-    const info = this.#image.brokers.get(brokerId);
-    if (info !== undefined) this.#connections.linkTo(info).isSuspect = true;
+    this.#connections.suspect(brokerId);
     this.requestRefresh();
   }
 
@@ -247,6 +265,7 @@ export class MetadataCache {
     this.#image = next;
     for (const listener of this.#imageListeners) listener();
     this.#connections.closeUnused();
+    this.#context.runtime.resolveAhead?.(next.brokers.values());
     this.#ageTimer?.cancel();
     if (this.#context.isClosed) return;
     const maxAgeMs = this.#context.config['metadata.max.age.ms'];

@@ -1,30 +1,36 @@
-import { type Runtime, sleep } from '@naru/runtime';
-import { DisconnectError } from '../errors.ts';
-import type { TopicPartition } from '../topic-partition.ts';
+import type { Timer } from '@naru/runtime';
+import type { ClusterContext } from './cluster-context.ts';
 import type { MetadataCache } from './metadata-cache.ts';
 
-/** The parts of a `Cluster` that this module needs. */
-interface LeaderLookup {
-  readonly runtime: Pick<Runtime, 'timers'>;
-  nowMs(): number;
-  readonly metadata: Pick<MetadataCache, 'partition' | 'suspect'>;
-}
+/** A response that is missing for this long after it was due is reported as a problem. */
+const lateAfterMs = 2_000;
+/** The longest interval between two refreshes of the metadata for an overdue request. */
+const refreshIntervalMsMax = 500;
 
 /**
- * When a response is overdue by this time, the client asks other brokers whether the broker is still the leader. A
- * frozen or disconnected broker does not respond, and waiting for `request.timeout.ms` would take half a minute.
+ * Returns the delay after which a response is overdue. The client then asks other brokers whether the broker still has
+ * its role, because a silent broker cannot say so itself. A broker that is always busy or distant causes no questions.
  */
-const lateAfterMs = 2_000;
-const checkIntervalMs = 500;
+export function overdueAfterMs(previousDelayMs: number): number {
+  return Math.min(1_500, Math.max(250, 2 * previousDelayMs));
+}
 
-/** A request in flight. Determines whether waiting for the response is still useful. */
+/** Checks are frequent during the first seconds, in which the cluster replaces a silent broker. */
+function checkIntervalMs(delayMs: number, maxMs: number): number {
+  return Math.min(maxMs, Math.max(150, delayMs / 12));
+}
+
+/** A request on a stream, or the wait for that stream. Keeps the metadata fresh while the broker is overdue. */
 export class PendingRequest {
+  /** The monotonic time by which the response normally arrives. */
+  readonly dueMs: number;
   #nextCheckMs: number;
-  #isLate = false;
+  /** The delay at the last check. */
+  #delayMs = 0;
 
-  /** `dueMs` is the monotonic time by which the response normally arrives. */
-  constructor(dueMs: number) {
-    this.#nextCheckMs = dueMs + lateAfterMs;
+  constructor(dueMs: number, previousDelayMs = 0) {
+    this.dueMs = dueMs;
+    this.#nextCheckMs = dueMs + overdueAfterMs(previousDelayMs);
   }
 
   /** Monotonic time of the next check. */
@@ -32,58 +38,53 @@ export class PendingRequest {
     return this.#nextCheckMs;
   }
 
-  /** Whether the response is overdue. */
-  get isLate(): boolean {
-    return this.#isLate;
+  get isOverdue(): boolean {
+    return this.#delayMs > 0;
   }
 
-  /**
-   * Returns true if every partition of the request now has a different leader, so that waiting is pointless. Requests
-   * fresh metadata when a check is due.
-   */
-  isReplaced(cluster: LeaderLookup, brokerId: number, partitions: Iterable<TopicPartition>): boolean {
-    if (cluster.nowMs() >= this.#nextCheckMs) {
-      this.#nextCheckMs = cluster.nowMs() + checkIntervalMs;
-      this.#isLate = true;
-      cluster.metadata.suspect(brokerId);
+  /** Whether the delay is longer than a busy broker explains. */
+  get isLate(): boolean {
+    return this.#delayMs >= lateAfterMs;
+  }
+
+  /** Requests fresh metadata from another broker if a check is due. Returns the time of the next check. */
+  check(metadata: Pick<MetadataCache, 'suspect'>, brokerId: number, nowMs: number): number {
+    if (nowMs >= this.#nextCheckMs) {
+      this.#delayMs = nowMs - this.dueMs;
+      this.#nextCheckMs = nowMs + checkIntervalMs(this.#delayMs, refreshIntervalMsMax);
+      metadata.suspect(brokerId);
     }
-    if (!this.#isLate) return false;
-    return [...partitions].every(({ topic, partition }) => {
-      const leaderId = cluster.metadata.partition(topic, partition)?.leaderId ?? -1;
-      return leaderId >= 0 && leaderId !== brokerId;
-    });
+    return this.#nextCheckMs;
   }
 }
 
-/**
- * Cancels an overdue attempt as soon as the metadata names a different broker for it. A frozen controller does not
- * respond, and its successor is elected long before `request.timeout.ms` elapses. `responsible` returns the id of the
- * broker that is now responsible, or undefined if that broker is unknown.
- */
-export async function unlessReplaced<Response>(
-  cluster: Pick<LeaderLookup, 'runtime' | 'metadata'>,
-  brokerId: number,
-  responsible: () => number | undefined,
-  attempt: (signal: AbortSignal) => Promise<Response>,
-): Promise<Response> {
-  const replaced = new AbortController();
-  const responded = new AbortController();
-  const watch = async (): Promise<void> => {
-    await sleep(cluster.runtime.timers, lateAfterMs, responded.signal);
-    while ((responsible() ?? brokerId) === brokerId) {
-      cluster.metadata.suspect(brokerId);
-      await sleep(cluster.runtime.timers, checkIntervalMs, responded.signal);
-    }
-    const message = `broker ${brokerId} did not respond, and broker ${responsible()} has replaced it`;
-    replaced.abort(new DisconnectError(message, { broker: brokerId, outcome: 'indefinite' }));
+export interface Expectation {
+  /** The time for which a healthy broker may hold the request. */
+  readonly heldMs?: number;
+  readonly previousDelayMs?: number;
+  readonly intervalMsMax?: number;
+}
+
+/** Repeats `check` from the time at which a call is overdue until the result is cancelled. */
+export function whileOverdue(
+  context: Pick<ClusterContext, 'runtime' | 'nowMs' | 'isClosed'>,
+  { heldMs = 0, previousDelayMs = 0, intervalMsMax = refreshIntervalMsMax }: Expectation,
+  check: () => Promise<void>,
+): Timer {
+  const { timers } = context.runtime;
+  const sentMs = context.nowMs();
+  let isCancelled = false;
+  const repeat = (): void => {
+    if (isCancelled || context.isClosed) return;
+    timer = timers.after(checkIntervalMs(context.nowMs() - sentMs, intervalMsMax), run);
   };
-  // Stops when the attempt has ended.
-  watch().catch(() => {});
-  try {
-    return await attempt(replaced.signal);
-  } catch (error) {
-    throw replaced.signal.aborted ? replaced.signal.reason : error;
-  } finally {
-    responded.abort();
-  }
+  // A failed check proves nothing about the call, which has its own time limit.
+  const run = (): void => void (context.isClosed || check().then(repeat, repeat));
+  let timer = timers.after(heldMs + overdueAfterMs(previousDelayMs), run);
+  return {
+    cancel: () => {
+      isCancelled = true;
+      timer.cancel();
+    },
+  };
 }

@@ -17,7 +17,7 @@ export interface OpenFetch {
 export type FetchTerms = Pick<broker.FetchRequest, 'maxWaitMs' | 'minBytes' | 'maxBytes' | 'isolationLevel'>;
 
 export interface FetchLaneEvents<K, V> {
-  onResponse(lane: FetchLane<K, V>, response: broker.FetchResponse): void;
+  onResponse(lane: FetchLane<K, V>, response: broker.FetchResponse, fetch: OpenFetch | undefined): void;
   onWritable(): void;
   /** The stream has ended, and the fetch session with it. */
   onBroken(lane: FetchLane<K, V>, error: KafkaError): void;
@@ -38,6 +38,8 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
   readonly #forgotten = new Map<string, broker.ForgottenPartition>();
   readonly #stream: BrokerStream<broker.FetchRequest, broker.FetchResponse>;
   #open: OpenFetch | undefined;
+  /** For how long the last response was due. */
+  previousDelayMs = 0;
 
   constructor(brokerId: number, link: BrokerLink, events: FetchLaneEvents<K, V>) {
     this.brokerId = brokerId;
@@ -87,9 +89,10 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
     if (!this.#added.delete(state)) this.#forgotten.set(partitionKey(topic, partition), { topic, partition });
   }
 
-  /** `onWritable` or `onBroken` reports the result. */
-  ensureOpen(): void {
+  /** `onWritable` or `onBroken` reports the result. Returns the wait for it. */
+  ensureOpen(nowMs: number): PendingRequest {
     this.#stream.ensureOpen();
+    return this.#stream.wait(nowMs, this.previousDelayMs);
   }
 
   /** Sends a fetch. It is small, so it need not wait for a slow stream to drain. */
@@ -117,9 +120,10 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
   }
 
   #onResponse(response: broker.FetchResponse): void {
+    const fetch = this.#open;
     this.#open = undefined;
     this.link.confirm();
-    this.#events.onResponse(this, response);
+    this.#events.onResponse(this, response, fetch);
   }
 
   #onBroken(error: KafkaError): void {

@@ -157,7 +157,11 @@ export class Fetcher<K, V> {
       const { openFetch, brokerId } = lane;
       if (openFetch === undefined) continue;
       const { deadlineMs, pending } = openFetch;
-      if (deadlineMs <= nowMs || pending.isReplaced(this.#cluster, brokerId, lane.partitions)) {
+      const { metadata } = this.#cluster;
+      // Partitions leave the lane with the refresh that names their new leader.
+      pending.check(metadata, brokerId, nowMs);
+      const isReplaced = pending.isLate && [...lane.partitions].every((one) => metadata.hasOtherLeader(one, brokerId));
+      if (deadlineMs <= nowMs || isReplaced) {
         this.#cluster.logger.warn({ broker: brokerId }, 'fetch timed out');
         lane.reset();
         continue;
@@ -191,7 +195,7 @@ export class Fetcher<K, V> {
       return;
     }
     if (lane === undefined) this.#cluster.metadata.requestRefresh();
-    else lane.ensureOpen();
+    else this.#wakeups.wakeAt(lane.ensureOpen(nowMs).check(this.#cluster.metadata, brokerId, nowMs));
     const connectByMs = states.find(({ replica }) => replica.followerId === brokerId)?.replica.connectByMs;
     if (connectByMs === undefined) return;
     if (nowMs < connectByMs) this.#wakeups.wakeAt(connectByMs);
@@ -225,7 +229,7 @@ export class Fetcher<K, V> {
       isolationLevel: this.#isolationLevel,
     };
     for (const lane of idle) {
-      const pending = new PendingRequest(nowMs + maxWaitMs);
+      const pending = new PendingRequest(nowMs + maxWaitMs, lane.previousDelayMs);
       const deadlineMs = nowMs + maxWaitMs + this.#config['request.timeout.ms'];
       lane.fetch({ deadlineMs, pending }, terms, this.#partitionFetch);
       this.#wakeups.wakeAt(pending.nextCheckMs);
@@ -256,7 +260,10 @@ export class Fetcher<K, V> {
     if (known?.link === link) return known;
     known?.reset();
     const lane = new FetchLane<K, V>(brokerId, link, {
-      onResponse: (responded, response) => this.#onResponse(responded, response),
+      onResponse: (responded, response, fetch) => {
+        if (fetch !== undefined) responded.previousDelayMs = this.#cluster.nowMs() - fetch.pending.dueMs;
+        this.#onResponse(responded, response);
+      },
       onWritable: () => this.wake(),
       onBroken: (broken, error) => this.#onBroken(broken, error),
     });
@@ -412,7 +419,9 @@ export class Fetcher<K, V> {
     this.#cluster.logger.debug({ err: error, topic, partition }, 'retrying fetch');
     const describe = (): string => `${topic}-${partition} cannot be read: ${error.message}`;
     this.#cluster.problems.report(problemKey(state), describe);
-    state.retryAtMs = isLeaderKnown ? 0 : this.#cluster.nowMs() + this.#cluster.retryPauseMs(state.failedAttempts);
+    state.retryAtMs = isLeaderKnown
+      ? 0
+      : this.#cluster.nowMs() + this.#cluster.retryPauseMs(state.failedAttempts, error);
   }
 
   #onBroken(lane: FetchLane<K, V>, error: KafkaError): void {

@@ -65,7 +65,7 @@ async function lookupUntilFound(
       cluster.problems.clear('offsets');
       return found;
     }
-    const pauseMs = cluster.retryPauseMs(attempt);
+    const pauseMs = cluster.retryPauseMs(attempt, failure);
     const isLate = cluster.nowMs() + pauseMs >= options.deadlineMs;
     if (failure !== undefined && (!failure.retriable || isLate)) throw failure;
     if (isLate) throw new TimeoutError('the offsets were not returned in time');
@@ -112,7 +112,12 @@ async function askLeader(
   let failure: KafkaError | undefined;
   try {
     const request = { isolationLevel: options.isolationLevel, partitions };
-    const response = await cluster.calls.sendOnce(leaderId, brokerMethods.listOffsets, request, options.deadlineMs);
+    const { deadlineMs } = options;
+    const hasMoved = async (): Promise<boolean> => {
+      await cluster.metadata.nextRefresh(cluster.nowMs() + cluster.config['request.timeout.ms']);
+      return partitions.some((one) => cluster.metadata.hasElectedOther(one, leaderId));
+    };
+    const response = await cluster.calls.sendOnce(leaderId, brokerMethods.listOffsets, request, deadlineMs, hasMoved);
     for (const result of response.partitions) {
       const { topic, partition, errorCode, offset, timestamp, leaderEpoch } = result;
       if (errorCode === 0) found.set(keyOf(result), { topic, partition, offset, timestamp, leaderEpoch });

@@ -6,10 +6,6 @@ import { TransactionEpochs } from './transaction-epochs.ts';
 export class ClientState {
   /** Names of the topics that a coordinator has assigned by id. */
   assignedTopics: ReadonlyMap<string, string> = new Map();
-  /** The controller in the last metadata. */
-  controllerId = -1;
-  /** The number of calls to the controller that are in flight. */
-  openChangesCount = 0;
   /** The last status of a streams group, and whether the last heartbeat has failed. */
   readonly streamsMember: { status: groups.StreamsStatus[]; isResponseMissing: boolean } = {
     status: [],

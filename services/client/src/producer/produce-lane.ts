@@ -43,6 +43,8 @@ export class ProduceLane {
   #onFinished: (() => void) | undefined;
   /** The maximum request size that the broker has asked for while it throttles this client. */
   requestBytesMax = Number.POSITIVE_INFINITY;
+  /** For how long the last response was due. */
+  previousDelayMs = 0;
 
   constructor(brokerId: number, link: BrokerLink, events: LaneEvents) {
     this.brokerId = brokerId;
@@ -72,9 +74,10 @@ export class ProduceLane {
     return this.#stream.throttle;
   }
 
-  /** `onWritable` or `onBroken` reports the result. */
-  ensureOpen(): void {
+  /** `onWritable` or `onBroken` reports the result. Returns the wait for it. */
+  ensureOpen(nowMs: number): PendingRequest {
     this.#stream.ensureOpen();
+    return this.#stream.wait(nowMs, this.previousDelayMs);
   }
 
   /** Sends a request. The request remains in flight until its response arrives, except with acks=0. */

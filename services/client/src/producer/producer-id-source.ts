@@ -1,5 +1,6 @@
 import { brokerMethods } from '@naru/rpc';
 import { sleep } from '@naru/runtime';
+import { toAnyBroker } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { type KafkaError, NetworkError, UnsupportedVersionError } from '../errors.ts';
 import { errorFromCode, errorFromRpc } from '../errors-from-wire.ts';
@@ -15,7 +16,6 @@ export class ProducerIdSource {
   readonly #onRejected: (error: KafkaError) => void;
   #identity: ProducerIdentity | undefined;
   #isAsking = false;
-  #rotation = 0;
 
   /** `onRejected` is called when the brokers will never return an id. */
   constructor(cluster: Cluster, onReady: () => void, onRejected: (error: KafkaError) => void) {
@@ -51,11 +51,12 @@ export class ProducerIdSource {
         if (this.#cluster.isClosed) return;
         const error = errorFromRpc(cause);
         if (!error.retriable) return this.#onRejected(explained(error));
+        this.#cluster.calls.passOver();
         this.#cluster.logger.debug({ err: error }, 'could not get a producer id yet');
         // An unreachable cluster is reported as a separate problem.
         const problem = error instanceof NetworkError ? undefined : `cannot get a producer id: ${error.message}`;
         this.#cluster.problems.report('producer id', () => problem);
-        await sleep(this.#cluster.runtime.timers, this.#cluster.retryPauseMs(attempt));
+        await sleep(this.#cluster.runtime.timers, this.#cluster.retryPauseMs(attempt, error));
       }
     }
   }
@@ -63,11 +64,9 @@ export class ProducerIdSource {
   async #askOnce(): Promise<ProducerIdentity> {
     const deadlineMs = this.#cluster.nowMs() + attemptMs;
     while (this.#cluster.metadata.image.brokers.size === 0) await this.#cluster.metadata.nextRefresh(deadlineMs);
-    const brokerIds = [...this.#cluster.metadata.image.brokers.keys()];
-    const brokerId = brokerIds[this.#rotation++ % brokerIds.length] as number;
     const request = { transactionalId: '', transactionTimeoutMs: 0, current: undefined };
-    const response = await this.#cluster.calls.sendOnce(brokerId, brokerMethods.initProducerId, request, deadlineMs);
-    if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage, { broker: brokerId });
+    const response = await this.#cluster.calls.sendOnce(toAnyBroker, brokerMethods.initProducerId, request, deadlineMs);
+    if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage);
     return { producerId: response.producerId, epoch: response.producerEpoch };
   }
 }

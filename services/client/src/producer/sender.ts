@@ -201,7 +201,7 @@ export class Sender {
     for (const lane of this.#lanes.values()) {
       for (const request of lane.openRequests) {
         const checkMs = Math.min(request.deadlineMs, request.pending.nextCheckMs, request.expiresMs);
-        if (nowMs < checkMs && !request.pending.isLate && lane.throttle === undefined) {
+        if (nowMs < checkMs && !request.pending.isOverdue && lane.throttle === undefined) {
           nextMs = Math.min(nextMs, checkMs);
           continue;
         }
@@ -212,8 +212,10 @@ export class Sender {
           request.deadlineMs = resumeMs + this.#settings.requestTimeoutMs;
           request.pending = new PendingRequest(resumeMs);
         }
-        if (request.deadlineMs <= nowMs || request.pending.isReplaced(this.#cluster, lane.brokerId, queues)) {
-          this.#cluster.logger.warn({ broker: lane.brokerId }, 'produce request timed out');
+        request.pending.check(this.#cluster.metadata, lane.brokerId, nowMs);
+        if (request.deadlineMs <= nowMs || this.#isReplaced(request.pending, lane.brokerId, queues)) {
+          const level = request.deadlineMs <= nowMs || request.pending.isLate ? 'warn' : 'debug';
+          this.#cluster.logger[level]({ broker: lane.brokerId }, 'produce request timed out');
           lane.reset();
           break;
         }
@@ -223,6 +225,14 @@ export class Sender {
       }
     }
     return nextMs;
+  }
+
+  /** Without idempotence, a retry can duplicate records, so the former leader has more time to respond. */
+  #isReplaced(pending: PendingRequest, brokerId: number, queues: readonly PartitionQueue[]): boolean {
+    const { metadata } = this.#cluster;
+    if (pending.isLate && queues.every((queue) => metadata.hasOtherLeader(queue, brokerId))) return true;
+    const mayRepeat = pending.isOverdue && this.#settings.isIdempotent;
+    return mayRepeat && queues.some((queue) => metadata.hasElectedOther(queue, brokerId));
   }
 
   /** If the broker is throttling the producer, records the quota as the reason why these partitions are waiting. */
@@ -289,7 +299,8 @@ export class Sender {
       return;
     }
     if (!lane.isWritable) {
-      lane.ensureOpen();
+      if (lane.throttle === undefined)
+        this.wakeAt(lane.ensureOpen(nowMs).check(this.#cluster.metadata, leaderId, nowMs));
       return;
     }
     const resumeMs = this.#throttledUntilMs(lane, queues);
@@ -337,7 +348,7 @@ export class Sender {
     const open = {
       correlationId,
       deadlineMs: nowMs + requestTimeoutMs,
-      pending: new PendingRequest(nowMs),
+      pending: new PendingRequest(nowMs, lane.previousDelayMs),
       expiresMs,
       parts,
     };
@@ -359,7 +370,10 @@ export class Sender {
     // The broker has moved to another address. Requests on the old connection end with it.
     if (known !== undefined && known.openCount > 0) return undefined;
     const lane = new ProduceLane(brokerId, link, {
-      onResponse: (_lane, request, response) => this.#responses.onResponse(request, response),
+      onResponse: (responded, request, response) => {
+        responded.previousDelayMs = this.#cluster.nowMs() - request.pending.dueMs;
+        this.#responses.onResponse(request, response);
+      },
       onWritable: () => this.wake(),
       onBroken: (broken, open, error) => this.#onBroken(broken, open, error),
     });

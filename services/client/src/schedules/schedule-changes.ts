@@ -19,6 +19,9 @@ export interface ChangeOptions {
   readonly prepare?: (deadlineMs: number) => Promise<void> | undefined;
 }
 
+/** The sender of requests without changes, which must not affect the receipts of a real sender. */
+const probeSender = '00000000-0000-4000-8000-000000000000';
+
 interface Pending extends ChangeOptions {
   readonly change: schedules.ScheduleChange;
   readonly deadlineMs: number;
@@ -98,10 +101,9 @@ export class ScheduleChanges {
       isUncertain = true;
     };
     try {
-      const { results } = await this.link.call(scheduleMethods.alterSchedules, request, {
-        deadlineMs,
-        onUnknownOutcome,
-      });
+      const probe = { topic, sender: probeSender, sequence: 0, changes: [] };
+      const options = { deadlineMs, onUnknownOutcome };
+      const { results } = await this.link.call(scheduleMethods.alterSchedules, request, options, probe);
       for (const [i, result] of results.entries()) {
         if (result.errorCode === 0) batch[i]?.settle(undefined, result);
         else batch[i]?.settle(errorFromCode(result.errorCode, result.errorMessage, { topic, outcome: 'definite' }));

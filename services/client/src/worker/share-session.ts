@@ -3,6 +3,7 @@ import type { BrokerLink } from '../cluster/broker-link.ts';
 import { BrokerStream } from '../cluster/broker-stream.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { BrokerInfo } from '../cluster/metadata.ts';
+import { overdueAfterMs } from '../cluster/pending-request.ts';
 import type { ConsumerConfig } from '../config.ts';
 import { channels } from '../diagnostics/channels.ts';
 import { announceReceived } from '../diagnostics/consumer-messages.ts';
@@ -29,13 +30,14 @@ export type Demand = Pick<shares.ShareDemand, 'maxRecords' | 'maxWaitMs' | 'refu
 
 interface Pending {
   readonly sentMs: number;
+  readonly maxWaitMs?: number;
   /** For how long the response has been due, without stalls of this process and throttles. */
   lateMs: number;
 }
 
 /** The revision of the share protocol that the worker implements. */
 export const sessionRevision = 1;
-/** After this time without a due response, the worker turns to other leaders and checks the metadata. */
+/** After this time without a due response, the worker turns to other leaders. */
 const overdueMs = 1_000;
 /** Limits the finished jobs that run again if the leader cannot store their acknowledgements. */
 const unconfirmedMax = 2_000;
@@ -61,10 +63,14 @@ export class ShareSession {
   #unconfirmedCount = 0;
   #lockDurationMs = Number.POSITIVE_INFINITY;
   #ending: Pending | undefined;
+  readonly #createdMs: number;
+  /** The time that the last acknowledgement took. */
+  #previousDelayMs = 0;
 
   constructor(broker: BrokerInfo, parts: SessionParts) {
     this.#brokerId = broker.id;
     this.#parts = parts;
+    this.#createdMs = parts.cluster.nowMs();
     this.#batches = new HeldBatches(parts.config['check.crcs']);
     this.#link = parts.cluster.connections.dedicatedLink(broker);
     this.#stream = new BrokerStream({ brokerId: broker.id, link: this.#link }, shareMethods.shareFetch, {
@@ -124,13 +130,20 @@ export class ShareSession {
     for (const locks of this.#locks.values()) locks.check(cluster.nowMs(), this.#lockDurationMs);
     if (this.#stream.throttle !== undefined) return;
     let lateMs = 0;
+    let dueMs = this.#stream.isOpen ? Number.POSITIVE_INFINITY : this.#createdMs;
     for (const pending of [...this.#demands.values(), ...this.#acks.values(), this.#ending ?? []].flat()) {
       pending.lateMs += elapsedMs;
       lateMs = Math.max(lateMs, pending.lateMs);
+      dueMs = Math.min(dueMs, pending.sentMs + (pending.maxWaitMs ?? 0));
     }
-    if (lateMs >= overdueMs) cluster.metadata.suspect(this.#brokerId);
-    if (lateMs < Math.max(overdueMs, config['request.timeout.ms'])) return;
     const broker = this.#brokerId;
+    if (cluster.nowMs() >= dueMs + overdueAfterMs(this.#previousDelayMs)) cluster.metadata.suspect(broker);
+    if (lateMs < overdueMs) return;
+    // The locks have ended with the leadership, and their jobs would occupy the worker until the timeout.
+    if ([...this.#locks.values()].every(({ place }) => cluster.metadata.hasElectedOther(place, broker))) {
+      this.close(new TimeoutError(`broker ${broker} did not respond, and another broker has replaced it`, { broker }));
+    }
+    if (lateMs < config['request.timeout.ms']) return;
     this.close(new TimeoutError(`broker ${broker} has not responded within request.timeout.ms`, { broker }));
   }
 
@@ -186,7 +199,7 @@ export class ShareSession {
   #onAcknowledged(requestId: number, errorOf: (partition: SharedPartition) => KafkaError | undefined): void {
     const { partitions = [], sentMs = 0 } = this.#acks.get(requestId) ?? {};
     const { cluster, start } = this.#parts;
-    this.#acks.delete(requestId);
+    if (this.#acks.delete(requestId)) this.#previousDelayMs = cluster.nowMs() - sentMs;
     for (const one of partitions) {
       const { topic, partition, recordsCount } = one;
       const error = errorOf(one);

@@ -13,6 +13,8 @@ import type { ListScheduledOptions, ScheduledOutcome, ScheduledRecord, Scheduled
 /** The limit of the brokers. */
 const recordsPerRequest = 1_000;
 const brokerTimeoutMs = 5_000;
+/** After this time, other brokers have taken over the part of a silent broker, so they are asked again. */
+const failoverMs = 2_100;
 
 /** The calls of `Admin` for scheduled records. */
 export abstract class ScheduleCalls {
@@ -37,7 +39,8 @@ export abstract class ScheduleCalls {
       do {
         options.signal?.throwIfAborted();
         const request = { topic, id, after, maxRecords: Math.min(countMax - records.length, recordsPerRequest) };
-        const page = await scheduleChanges.link.call(scheduleMethods.listSchedules, request, { deadlineMs });
+        const probe = { ...request, maxRecords: 1 };
+        const page = await scheduleChanges.link.call(scheduleMethods.listSchedules, request, { deadlineMs }, probe);
         records.push(...page.records.map((record) => toRecord(topic, record)));
         after = page.next;
       } while (after !== '' && records.length < countMax);
@@ -103,21 +106,28 @@ function change(
 async function scheduledTopics(cluster: Cluster, deadlineMs: number): Promise<ScheduledTopic[]> {
   for (let attempt = 1; ; attempt++) {
     await cluster.metadata.fetchWithRetries({ topics: [], allTopics: false }, deadlineMs);
-    const untilMs = Math.min(deadlineMs, cluster.nowMs() + brokerTimeoutMs);
-    const ask = (id: number): Promise<schedules.DescribeSchedulesResponse | KafkaError> =>
-      cluster.calls.sendOnce(id, scheduleMethods.describeSchedules, {}, untilMs).catch((error: KafkaError) => error);
-    const results = await Promise.all([...cluster.metadata.image.brokers.keys()].map(ask));
-    const responses = results.flatMap((result) => (result instanceof KafkaError ? [] : result));
-    const { size } = new Set(responses.flatMap(({ shards }) => shards));
-    if (responses.length > 0 && responses.every(({ shardsCount }) => shardsCount <= size)) {
+    const untilMs = Math.min(deadlineMs, cluster.nowMs() + (attempt === 1 ? failoverMs : brokerTimeoutMs));
+    const responses: schedules.DescribeSchedulesResponse[] = [];
+    const isCovered = (): boolean => {
+      const { size } = new Set(responses.flatMap(({ shards }) => shards));
+      return responses.length > 0 && responses.every(({ shardsCount }) => shardsCount <= size);
+    };
+    const isDispensable = async (): Promise<boolean> => isCovered();
+    const ask = (id: number): Promise<KafkaError | undefined> =>
+      cluster.calls.sendOnce(id, scheduleMethods.describeSchedules, {}, untilMs, isDispensable).then(
+        (response) => void responses.push(response),
+        (error: KafkaError) => error,
+      );
+    const errors = await Promise.all([...cluster.metadata.image.brokers.keys()].map(ask));
+    if (isCovered()) {
       const byName = new Map(
         responses.flatMap(({ topics }) => topics.map((row) => [row.topic, toTopic(row)] as const)),
       );
       return [...byName.values()].sort((a, b) => (a.topic < b.topic ? -1 : 1));
     }
     // Once a broker has responded, the error of an earlier release must not suggest that nothing is scheduled.
-    const error = responses.length === 0 ? (results[0] as KafkaError | undefined) : undefined;
-    const pauseMs = cluster.retryPauseMs(attempt);
+    const error = responses.length === 0 ? errors[0] : undefined;
+    const pauseMs = cluster.retryPauseMs(attempt, errors.find(Boolean));
     if (error?.retriable === false || cluster.nowMs() + pauseMs >= deadlineMs) {
       throw (
         error ?? new CoordinatorNotAvailableError("some scheduled records have no coordinator; 'naru doctor' shows why")

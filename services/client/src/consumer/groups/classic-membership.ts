@@ -9,6 +9,9 @@ import { errorFromCode } from '../../errors-from-wire.ts';
 import type { GroupMembership, MemberIdentity } from './group-host.ts';
 import { joinProblemOptions } from './join-problems.ts';
 
+/** A join waits for the other members, so it is not overdue before this time. */
+const usualJoinMs = 1_500;
+
 /** An allowance for network delay. The broker responds to a join within the rebalance timeout. */
 const joinGraceMs = 5_000;
 /**
@@ -156,18 +159,22 @@ export class ClassicMembership implements GroupMembership {
     try {
       for (let attempt = 1; ; attempt++) {
         this.#awaitMembers();
+        let failure: KafkaError | undefined;
         const outcome = await this.#joinOnce(plan(), attempt).catch((error: KafkaError) => {
           if (this.#isEnding || this.#closing.signal.aborted) throw error;
           if (joining.signal.aborted) return 'again' as const;
           if (!error.retriable) throw error;
           this.#onJoinFailed(error);
+          failure = error;
           return 'again' as const;
         });
         if (this.#isLost) return { kind: 'lost' };
         if (outcome === 'at-once') continue;
         if (outcome !== 'again') return outcome;
         const { signal } = this.#callOptions(0);
-        await sleep(this.#cluster.runtime.timers, this.#cluster.retryPauseMs(attempt), signal).catch(() => undefined);
+        await sleep(this.#cluster.runtime.timers, this.#cluster.retryPauseMs(attempt, failure), signal).catch(
+          () => undefined,
+        );
         if (this.#isEnding || this.#closing.signal.aborted) throw signal.reason;
         if (this.#isLost) return { kind: 'lost' };
       }
@@ -279,7 +286,7 @@ export class ClassicMembership implements GroupMembership {
     this.#isAwaitingGeneration = true;
     let response: groups.JoinGroupResponse;
     try {
-      response = await this.#link.call(groupMethods.joinGroup, request, options);
+      response = await this.#link.call(groupMethods.joinGroup, request, { ...options, heldMs: usualJoinMs });
     } finally {
       this.#isAwaitingGeneration = false;
     }
@@ -458,7 +465,7 @@ export class ClassicMembership implements GroupMembership {
       // wait does not extend the session.
       const { signal } = this.#callOptions(timeoutMs);
       const request = { ...claim, maxWaitMs, report: this.#report?.() };
-      const response = await this.#link.call(groupMethods.heartbeat, request, { timeoutMs, signal });
+      const response = await this.#link.call(groupMethods.heartbeat, request, { timeoutMs, signal, heldMs: maxWaitMs });
       if (epoch !== this.#epoch) return;
       this.#failedHeartbeats = 0;
       this.#cluster.problems.clear('heartbeat');

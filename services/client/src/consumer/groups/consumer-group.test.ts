@@ -288,8 +288,7 @@ describe('concurrent rebalances and commits (librdkafka#2933, row 49)', () => {
     const iterating = iterate().catch(() => undefined);
     await until(cluster, () => seen.length === 5);
     const b = new Member(consumer()).start();
-    await until(cluster, () => b.partitions.length === 1, 6_000);
-    expect(slow.assignment()).toHaveLength(1);
+    await until(cluster, () => b.partitions.length === 1 && slow.assignment().length === 1, 6_000);
     await until(cluster, () => new Set([...seen, ...b.read.map(textOf)]).size === 600, 100_000);
     expect(seen.length + b.read.length, 'no duplicates').toBe(600);
     await cluster.run(Promise.all([slow.close(), b.stop()]));

@@ -17,6 +17,7 @@ export type HeartbeatResponse = Pick<
 export interface HeartbeatOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
+  readonly heldMs?: number;
   readonly isProbed?: boolean;
 }
 

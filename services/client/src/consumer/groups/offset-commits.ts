@@ -106,7 +106,7 @@ export class OffsetCommits {
         return await this.#fetchOnce(partitions, identity, deadlineMs);
       } catch (cause) {
         const error = cause as KafkaError;
-        const pauseMs = this.#cluster.retryPauseMs(attempt);
+        const pauseMs = this.#cluster.retryPauseMs(attempt, error);
         if (!error.retriable || this.#cluster.nowMs() + pauseMs >= deadlineMs) throw error;
         await sleep(this.#cluster.runtime.timers, pauseMs, this.#parts.signal);
       }
@@ -121,7 +121,7 @@ export class OffsetCommits {
         return await this.#commitOnce(offsets, identity, deadlineMs);
       } catch (cause) {
         const error = cause as KafkaError;
-        const pauseMs = this.#cluster.retryPauseMs(attempt);
+        const pauseMs = this.#cluster.retryPauseMs(attempt, error);
         if (!error.retriable || error instanceof CommitFailedError) throw error;
         if (this.#cluster.nowMs() + pauseMs >= deadlineMs) {
           throw new TimeoutError(`the offsets were not committed in time: ${error.message}`, { cause: error });

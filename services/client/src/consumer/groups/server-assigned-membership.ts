@@ -120,7 +120,7 @@ export class ServerAssignedMembership implements GroupMembership {
         const isHeld = error instanceof UnreleasedInstanceIdError;
         if (this.#hasEnded || !(error.retriable || isHeld)) throw error;
         this.#onFailedAttempt(error, 'retrying to join the group');
-        await this.#pause(this.#cluster.retryPauseMs(attempt));
+        await this.#pause(this.#cluster.retryPauseMs(attempt, error));
       }
       if (this.#hasEnded) throw new DisconnectError('the subscription has ended');
     }
@@ -293,7 +293,7 @@ export class ServerAssignedMembership implements GroupMembership {
     const request = this.#request(memberEpoch, maxWaitMs);
     return this.#interruptible((signal) => {
       // The time limit is shorter than a check of the coordinator would take.
-      const options = { timeoutMs, signal, isProbed: false };
+      const options = { timeoutMs, signal, heldMs: maxWaitMs, isProbed: false };
       return this.#parts.heartbeats.send(request, options);
     });
   }

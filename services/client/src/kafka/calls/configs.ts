@@ -3,7 +3,7 @@ import { type broker, brokerMethods } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import type { KafkaConnection } from '../connection.ts';
 import { ConnectionPool } from '../connection-pool.ts';
-import { keepingController, metadataOf } from './lookups.ts';
+import { metadataOf } from './lookups.ts';
 import { type CallContext, inOrderOf, type Translation, translate, withMessage } from './translation.ts';
 
 const typeCodes = new Map([
@@ -56,7 +56,7 @@ const alterConfigs = translate(brokerMethods.alterConfigs, async (request, conte
   for (const [brokerId, resources] of byBroker) {
     const part = { ...request, resources };
     const change = brokerId === '' ? alter(context.connection, part) : alterAtBroker(context, brokerId, part);
-    results.push(...(await keepingController(context, change)));
+    results.push(...(await change));
   }
   const keyOf = ({ resource }: Pick<broker.ConfigAlteration, 'resource'>): string =>
     `${resource?.type} ${resource?.name}`;

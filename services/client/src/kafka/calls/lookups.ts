@@ -3,7 +3,7 @@ import { type broker, brokerMethods, groupMethods, RpcError } from '@naru/rpc';
 import { flattened, nested } from '../by-topic.ts';
 import type { KafkaConnection } from '../connection.ts';
 import { coordinatorsOf } from '../coordinator-lookup.ts';
-import { type CallContext, type Translation, translate } from './translation.ts';
+import { type Translation, translate } from './translation.ts';
 
 type Metadata = Decoded<typeof apis.metadata.response.fields>;
 
@@ -21,16 +21,14 @@ export function metadataOf(connection: KafkaConnection, names: readonly string[]
   return connection.call(apis.metadata, { topics, allowAutoTopicCreation: false }, { min: 4 });
 }
 
-const metadata = translate(brokerMethods.metadata, async ({ topics, allTopics }, { connection, state }) => {
+const metadata = translate(brokerMethods.metadata, async ({ topics, allTopics }, { connection }) => {
   const response = await metadataOf(connection, allTopics ? undefined : topics);
   if (response.brokers.length === 0) throw new RpcError('unavailable', 'the broker does not know its cluster yet');
-  const isKept = state.openChangesCount > 0 && response.brokers.some(({ nodeId }) => nodeId === state.controllerId);
-  if (!isKept) state.controllerId = response.controllerId;
   // Earlier versions may report a stale epoch during a reassignment. Java's clients ignore these epochs too.
   const hasEpochs = connection.requiredVersion(apis.metadata) >= 9;
   return {
     clusterId: response.clusterId ?? '',
-    controllerId: state.controllerId,
+    controllerId: response.controllerId,
     brokers: response.brokers.map(({ nodeId, host, port, rack }) => ({
       id: nodeId,
       host,
@@ -41,16 +39,6 @@ const metadata = translate(brokerMethods.metadata, async ({ topics, allTopics },
     topics: response.topics.map((topic) => topicOf(topic, hasEpochs)),
   };
 });
-
-/**
- * Kafka reports a random broker as the controller, and that broker forwards changes. The SDK would interpret a
- * different controller id as an election and resend a slow change. The id is therefore kept while a change is in flight
- * and that broker is alive.
- */
-export function keepingController<Response>({ state }: CallContext, change: Promise<Response>): Promise<Response> {
-  state.openChangesCount++;
-  return change.finally(() => state.openChangesCount--);
-}
 
 function topicOf(
   { errorCode, name, topicId, isInternal, partitions }: Metadata['topics'][number],

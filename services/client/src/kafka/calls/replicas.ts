@@ -4,7 +4,6 @@ import { type broker, brokerMethods } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import { errorFromCode } from '../../errors-from-wire.ts';
 import { flattened, nested, partitionNumbers } from '../by-topic.ts';
-import { keepingController } from './lookups.ts';
 import { inPartitionOrderOf, type Translation, translate, withMessage } from './translation.ts';
 
 const electLeaders = translate(brokerMethods.electLeaders, async (request, context) => {
@@ -12,7 +11,7 @@ const electLeaders = translate(brokerMethods.electLeaders, async (request, conte
   const body = { electionType: unclean ? 1 : 0, topicPartitions: allPartitions ? null : partitionNumbers(partitions) };
   const versions = unclean ? { min: 1, feature: 'unclean elections on request' } : {};
   const change = context.connection.call(apis.electLeaders, { ...body, timeoutMs }, versions);
-  const { errorCode, replicaElectionResults } = await keepingController(context, change);
+  const { errorCode, replicaElectionResults } = await change;
   const results = replicaElectionResults.flatMap(({ topic, partitionResult }) =>
     partitionResult.map((one) => ({ ...withMessage(one), topic, partition: one.partitionId })),
   );
@@ -29,7 +28,7 @@ const reassign = translate(brokerMethods.alterPartitionReassignments, async (req
   const body = { topics, timeoutMs, allowReplicationFactorChange: !keepReplicationFactor };
   const versions = keepReplicationFactor ? { min: 1, feature: "the option 'allowReplicationFactorChange'" } : {};
   const change = context.connection.call(apis.alterPartitionReassignments, body, versions);
-  const { errorCode, errorMessage, responses } = withMessage(await keepingController(context, change));
+  const { errorCode, errorMessage, responses } = withMessage(await change);
   if (errorCode !== errorCodes.NONE)
     return { partitions: partitions.map((one) => ({ ...one, errorCode, errorMessage })) };
   return { partitions: inPartitionOrderOf(partitions, flattened(responses)) };
@@ -83,7 +82,7 @@ const alterReplicaLogDirs = translate(brokerMethods.alterReplicaLogDirs, async (
 });
 
 const unregisterBroker = translate(brokerMethods.unregisterBroker, async ({ brokerId }, context) =>
-  withMessage(await keepingController(context, context.connection.call(apis.unregisterBroker, { brokerId }))),
+  withMessage(await context.connection.call(apis.unregisterBroker, { brokerId })),
 );
 
 export const replicaCalls: readonly Translation[] = [

@@ -2,7 +2,7 @@ import { apis, errorCodes, zeroUuid } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
 import { flattened, nested } from '../by-topic.ts';
 import { repeatUntil } from '../quick-retries.ts';
-import { keepingController, metadataOf } from './lookups.ts';
+import { metadataOf } from './lookups.ts';
 import { type CallContext, inOrderOf, inPartitionOrderOf, type Translation, translate } from './translation.ts';
 
 /** Kafka's own message does not name the quota. */
@@ -27,7 +27,7 @@ const createTopics = translate(brokerMethods.createTopics, async (request, conte
   const versions = usesDefaults ? withDefaults : { min: 1 };
   const change = context.connection.call(apis.createTopics, { ...request, topics }, versions);
   // Before version 5, the response does not repeat the sizes.
-  const results = resultsOf(topics, (await keepingController(context, change)).topics).map((result, i) => ({
+  const results = resultsOf(topics, (await change).topics).map((result, i) => ({
     ...result,
     numPartitions: Math.max(result.numPartitions, topics[i]?.numPartitions ?? -1),
     replicationFactor: result.replicationFactor > 0 ? result.replicationFactor : (topics[i]?.replicationFactor ?? -1),
@@ -39,7 +39,7 @@ const createTopics = translate(brokerMethods.createTopics, async (request, conte
 const deleteTopics = translate(brokerMethods.deleteTopics, async ({ names, timeoutMs }, context) => {
   const topics = names.map((name) => ({ name }));
   const change = context.connection.call(apis.deleteTopics, { topics, topicNames: names, timeoutMs });
-  const results = resultsOf(topics, (await keepingController(context, change)).topics);
+  const results = resultsOf(topics, (await change).topics);
   await untilVisible(context, results, (count) => count === 0);
   return { topics: results };
 });
@@ -50,7 +50,7 @@ const createPartitions = translate(brokerMethods.createPartitions, async (reques
     assignments: one.assignments.length > 0 ? one.assignments : null,
   }));
   const change = context.connection.call(apis.createPartitions, { ...request, topics });
-  const results = resultsOf(topics, (await keepingController(context, change)).results);
+  const results = resultsOf(topics, (await change).results);
   const wanted = new Map(topics.map(({ name, count }) => [name, count]));
   if (!request.validateOnly) await untilVisible(context, results, (count, name) => count >= (wanted.get(name) ?? 0));
   return { topics: results };
@@ -107,7 +107,7 @@ async function untilVisible(
     ({ topics }) => topics.every(({ name, partitions }) => isDone(partitions.length, name ?? '')),
   );
   // The change has been applied. An error here would make the SDK repeat it.
-  await keepingController(context, visible).catch(() => {});
+  await visible.catch(() => {});
 }
 
 export const topicCalls: readonly Translation[] = [createTopics, deleteTopics, createPartitions, deleteRecords];

@@ -147,7 +147,7 @@ export class TransactionCalls {
         return result;
       } catch (cause) {
         const error = cause as KafkaError;
-        const pauseMs = this.#cluster.retryPauseMs(count);
+        const pauseMs = this.#cluster.retryPauseMs(count, error);
         if (!error.retriable || this.#cluster.nowMs() + pauseMs >= deadlineMs) {
           problems.clear(name);
           throw error;
