@@ -157,7 +157,7 @@ groups:
             condition!~"disk-filling|broker-busy|requests-waiting|compaction-failed|transactions-hanging",
             condition!~"backup-overdue|backup-suspended|backup-damaged|address-shared|memory-filling|memory-full",
             condition!~"certificate-expiring|certificate-expired|records-lost|jobs-discarded",
-            condition!~"scheduled-overdue|scheduled-lost"
+            condition!~"scheduled-overdue|scheduled-lost|broker-slow"
           } == 1
         for: 2m
         labels: { severity: warning }
@@ -262,6 +262,19 @@ groups:
             Every acknowledgement waits for a sync. Check whether other programs use the disk, the volume type is too
             slow, or its burst credits are exhausted.
           runbook: docs/operations/alerts.md#narudiskslow
+
+      - alert: NaruBrokerSlow
+        expr: max by (cluster, broker, host, operation) (naru_slow_broker_seconds)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The {{ $labels.operation }} of broker {{ $labels.broker }} on {{ $labels.host }} take
+            {{ $value | humanizeDuration }}, much longer than those of the other brokers
+          description: >-
+            Partitions with enough other replicas continue without this broker, and have one in-sync replica fewer.
+            Repair or replace the disk, processor or network of its host.
+          runbook: docs/operations/alerts.md#narubrokerslow
 
       - alert: NaruBrokerBusy
         expr: kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1

@@ -151,6 +151,14 @@ const catalog = {
     alerts: ['NaruLogDirectoryOffline', 'NaruNodeCondition'],
     delaysMoves: true,
   },
+  'broker-slow': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'this broker no longer reports a slow broker',
+    why: 'A broker is silent, or much slower than the others. While it is set aside, its partitions have one in-sync replica fewer. The controller reports this.',
+    remedy: 'Repair or replace the disk, processor or network of the named host. See docs/operations/slow-hosts.md.',
+    alerts: ['NaruBrokerSlow'],
+  },
   impaired: {
     of: ['broker'],
     severity: 'warning',

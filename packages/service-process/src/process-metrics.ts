@@ -13,6 +13,8 @@ const delayIntervalMs = 470;
 export interface ProcessLoad {
   /** Idle share of the event loop in the last minute, from 0 to 1. */
   readonly idleShare: () => number;
+  /** The CPU time that the process has used, in milliseconds. */
+  readonly cpuMs?: (() => number) | undefined;
   readonly heap?: Heap;
 }
 
@@ -42,6 +44,7 @@ export function measureProcess(metrics: Metrics, runtime: Runtime): ProcessLoad 
   repeat(tickMs, () => metrics.tick(runtime.clock.monotonicMs()));
   return {
     idleShare,
+    cpuMs,
     heap,
     stop: () => {
       collections.disconnect();
@@ -70,11 +73,13 @@ function registerMemory(metrics: Metrics, heap: Heap): void {
   metrics.gauge('java.lang:type=Memory:NonHeapMemoryUsage_used', help, () => memory().external);
 }
 
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}
+
 function registerCpu(metrics: Metrics, { clock }: Runtime): void {
-  metrics.total('process_cpu_seconds_total', 'CPU time in user and kernel mode', () => {
-    const { user, system } = process.cpuUsage();
-    return (user + system) / 1e6;
-  });
+  metrics.total('process_cpu_seconds_total', 'CPU time in user and kernel mode', () => cpuMs() / 1_000);
   const startedSeconds = clock.wallMs() / 1_000 - process.uptime();
   metrics.gauge('process_start_time_seconds', 'Process start time since the Unix epoch', () => startedSeconds);
 }

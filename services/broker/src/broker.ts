@@ -51,6 +51,7 @@ import { createHandlers, type ServingParts, serve } from './start/requests.ts';
 import { RunningParts } from './start/running-parts.ts';
 import { coordinateSchedules } from './start/schedules.ts';
 import { leadShares } from './start/shares.ts';
+import { watchSlowHosts } from './start/slow-hosts.ts';
 import { openStorage, watchDisks } from './start/storage.ts';
 import { openListenerTls } from './start/tls.ts';
 import { coordinateTransactions, type TransactionParts } from './start/transactions.ts';
@@ -164,7 +165,8 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   });
   const cluster = prepareMembership(context, { sessions, clusterId, endpoints, logs });
   const replication = replicate(context, cluster, logs, rpc);
-  reportImpairments(context, cluster, { disk, logs, replicas: replication.replicas, rpc });
+  const faults = reportImpairments(context, cluster, { disk, logs, replicas: replication.replicas, rpc });
+  const probe = watchSlowHosts(context, cluster, replication, { rpc, isFetchOverdue: () => faults.isFetchOverdue });
   limitReplicaWait(context, cluster);
   const control = prepareController(context, cluster, replication.peers);
   const rules = clientRulesOf(context, cluster.publisher, links.gate);
@@ -172,7 +174,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const { groups, transactions, shares, schedules } = parts;
   const activity = prepareActivity(context, cluster, replication, groups.coordinator, transactions.coordinator);
   const backup = prepareBackup(context, cluster, replication);
-  const counted = { ...parts, rpc, rules, backup, activity, logins, gate: links.gate, logThreshold };
+  const counted = { ...parts, rpc, rules, backup, activity, logins, gate: links.gate, logThreshold, probe };
   const serving = { ...counted, neighbours: watchMemory(context, counted) };
   const handlers = createHandlers(context, serving);
 
@@ -275,7 +277,7 @@ async function joinCluster({ parts }: BrokerContext, cluster: Cluster, { control
 }
 
 async function close(
-  { runtime, config, logger, health, parts }: BrokerContext,
+  { runtime, config, logger, health, parts, late }: BrokerContext,
   { membership }: Cluster,
   { forwarder }: Control,
   replicas: ReplicaManager,
@@ -286,7 +288,10 @@ async function close(
     health.phase = 'leaving';
     health.begin('stop-slow', 'stopping: moving partition leadership to other brokers');
     const timeoutMs = config['controlled.shutdown.timeout.ms'];
-    const result = await leaveGracefully({ forwarder, clock: runtime.clock }, self, timeoutMs);
+    const { clock } = runtime;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    await late.recall?.complete(timeoutMs / 2);
+    const result = await leaveGracefully({ forwarder, clock }, self, deadlineMs - clock.monotonicMs());
     logger.info({ ...result }, 'controlled shutdown');
     await returnConsumers(
       replicas.hosted.flatMap(({ partition }) => partition ?? []),

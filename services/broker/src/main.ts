@@ -62,7 +62,9 @@ export async function startRoles(
     if (error instanceof StorageError && error.code === 'foreign-directory') throw error;
   });
   const host = config['host.id'] === undefined ? {} : { 'host.id': config['host.id'] };
-  const load = config.ownCoordinator.isAlone ? edges.load : { idleShare: edges.load.idleShare };
+  const load = config.ownCoordinator.isAlone
+    ? edges.load
+    : { idleShare: edges.load.idleShare, cpuMs: edges.load.cpuMs };
   const coordinator = await startCoordinator(
     runtime,
     { ...config.ownCoordinator.settings, ...host },

@@ -95,6 +95,7 @@ tests:
       - { series: 'kafka_network_requestchannel_requestqueuesize{cluster="a",instance="broker-1"}', values: "3x60" }
       - { series: 'process_open_fds{job="naru",cluster="a",instance="broker-1"}', values: "900x60" }
       - { series: 'process_max_fds{job="naru",cluster="a",instance="broker-1"}', values: "1000x60" }
+      - { series: 'naru_slow_broker_seconds{cluster="a",broker="2",host="b2",operation="syncs"}', values: "0.3x60" }
       - { series: 'naru_uncleanable_logs{cluster="a",instance="broker-1"}', values: "1x60" }
       - { series: 'kafka_server_replicamanager_partitionswithlatetransactionscount{cluster="a"}', values: "2x60" }
     promql_expr_test:
@@ -104,6 +105,7 @@ tests:
           - { labels: '{alertname="NaruNodeCondition"}', value: 2 }
           - { labels: '{alertname="NaruDiskFillsUp"}', value: 1 }
           - { labels: '{alertname="NaruDiskSlow"}', value: 1 }
+          - { labels: '{alertname="NaruBrokerSlow"}', value: 1 }
           - { labels: '{alertname="NaruBrokerBusy"}', value: 1 }
           - { labels: '{alertname="NaruRequestsWait"}', value: 1 }
           - { labels: '{alertname="NaruOpenFiles"}', value: 1 }

@@ -11,7 +11,7 @@ export interface Alert {
 }
 
 /** Alerts that a busy test machine can cause. They keep their delay, which is longer than the test. */
-const alertsAboutLoad = ['NaruDiskSlow', 'NaruBrokerBusy', 'NaruRequestsWait', 'NaruConsumersLag'];
+const alertsAboutLoad = ['NaruDiskSlow', 'NaruBrokerSlow', 'NaruBrokerBusy', 'NaruRequestsWait', 'NaruConsumersLag'];
 
 /** A Prometheus server with the shipped configuration, but with shorter scrape intervals and alert delays. */
 export class Prometheus implements AsyncDisposable {

@@ -25,8 +25,15 @@ export type ElectionResult =
  * Makes one attempt to become the controller. A single multi creates the ephemeral `/controller` and increments
  * `/controller_epoch` from the version that was read, so a controller never has a stale epoch. The same multi checks
  * the candidate's registration, because other brokers look up the controller's address there.
+ *
+ * With `replacedEpoch`, the multi first deletes `/controller` if the controller still has that epoch.
  */
-export async function elect(session: CoordinatorSession, self: Member, nowMs: number): Promise<ElectionResult> {
+export async function elect(
+  session: CoordinatorSession,
+  self: Member,
+  nowMs: number,
+  replacedEpoch?: number,
+): Promise<ElectionResult> {
   try {
     const current = await session.getData(paths.controllerEpoch);
     const epoch = current === undefined ? 1 : decodeControllerEpoch(current.path, current.data) + 1;
@@ -37,6 +44,7 @@ export async function elect(session: CoordinatorSession, self: Member, nowMs: nu
       current === undefined
         ? { kind: 'create', path: paths.controllerEpoch, data }
         : { kind: 'set-data', path: paths.controllerEpoch, data, version: current.stat.version },
+      ...(replacedEpoch === epoch - 1 ? [{ kind: 'delete', path: paths.controller } as const] : []),
       { kind: 'create', path: paths.controller, data: encodeController(self.brokerId, nowMs), ephemeral: true },
     ];
     const { zxid } = await session.write(operations);

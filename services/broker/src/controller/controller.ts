@@ -7,6 +7,7 @@ import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { noLeader } from '../metadata/partition-state.ts';
+import { slowBrokers } from '../metadata/slow-brokers.ts';
 import { type Election, elect, resign } from './controller-election.ts';
 import { ControllerTerm } from './controller-term.ts';
 import type { ControllerSettings } from './core/controller-settings.ts';
@@ -77,13 +78,23 @@ export class Controller {
 
   #onMetadata(image: MetadataImage, delta: MetadataDelta): void {
     this.#term?.onMetadata(image, delta);
-    if (delta.controllerChanged) this.#maybeElect();
+    if (delta.controllerChanged || this.#replacedEpoch() !== undefined) this.#maybeElect();
   }
 
-  /** True if no controller exists, or if this broker won the election but the response was lost. */
+  /** The epoch of a controller that is silent or slow while this broker is not. */
+  #replacedEpoch(): number | undefined {
+    const { publisher, membership } = this.#options;
+    const { brokers, controllerId, controllerEpoch } = publisher.image;
+    const slow = slowBrokers(brokers);
+    const { self } = membership;
+    return self !== undefined && slow.has(controllerId) && !slow.has(self.brokerId) ? controllerEpoch : undefined;
+  }
+
+  /** True if no working controller exists, or if this broker won the election but the response was lost. */
   #isElectionDue(): boolean {
     const { publisher, membership } = this.#options;
     const { controllerId } = publisher.image;
+    if (this.#replacedEpoch() !== undefined) return true;
     return membership.self !== undefined && (controllerId === noLeader || controllerId === membership.self.brokerId);
   }
 
@@ -104,7 +115,7 @@ export class Controller {
     while (!this.#abort.signal.aborted && this.#term === undefined && this.#isElectionDue()) {
       const { self, session } = membership;
       if (self === undefined || session === undefined) return;
-      const result = await elect(session, self, clock.wallMs()).catch((error: unknown) => {
+      const result = await elect(session, self, clock.wallMs(), this.#replacedEpoch()).catch((error: unknown) => {
         logger.error({ err: error }, 'controller election failed; retrying');
         return { kind: 'lost' } as const;
       });

@@ -14,6 +14,7 @@ import {
   registerBroker,
   updateRegistration,
 } from './registration.ts';
+import type { SlowReport } from './slow-reports.ts';
 import type { DamagedReplicas, TruncationRefusals } from './znode-codecs.ts';
 import { paths } from './znode-paths.ts';
 
@@ -142,6 +143,16 @@ export class ClusterMembership {
     await this.#changeIdentity({ impairments });
   }
 
+  /** Publishes the brokers that this broker finds slow or silent, so that they can be set aside. */
+  async reportSlow(slowReports: readonly SlowReport[]): Promise<void> {
+    await this.#changeIdentity({ slowReports });
+  }
+
+  /** Publishes that this broker is about to restart, which recalls the brokers that were set aside. */
+  async announceRestart(restartsSoon: boolean): Promise<void> {
+    await this.#changeIdentity({ restartsSoon });
+  }
+
   /** Publishes which replicas refuse to truncate their logs, so that the controller replaces their leaders. */
   async reportRefusals(refusals: TruncationRefusals): Promise<void> {
     await this.#changeIdentity({ refusals });
@@ -181,8 +192,8 @@ export class ClusterMembership {
   /** Every attempt writes the newest state, so that an older concurrent change cannot overwrite a newer change. */
   async #publishIdentity(session: CoordinatorSession, self: Member): Promise<void> {
     await updateRegistration(session, self, (registration) => {
-      const { damaged, refusals, inMaintenance, impairments, hasWaited } = this.#identity;
-      return { ...registration, damaged, refusals, inMaintenance, impairments, hasWaited };
+      const { damaged, refusals, inMaintenance, impairments, hasWaited, slowReports, restartsSoon } = this.#identity;
+      return { ...registration, damaged, refusals, inMaintenance, impairments, hasWaited, slowReports, restartsSoon };
     });
   }
 

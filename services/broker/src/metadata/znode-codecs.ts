@@ -3,6 +3,7 @@ import { decodeFeatures, encodeFeatures, type FeatureLevels } from './features.t
 import { decodeImpairments, encodeImpairments, type Impairments } from './impairments.ts';
 import { decodeLogEnds, encodeLogEnds, type LogEnds } from './log-ends.ts';
 import { decodeReplicaList, encodeReplicaList } from './replica-list.ts';
+import { decodeSlowReports, encodeSlowReports, type SlowReport } from './slow-reports.ts';
 import { encodeJson, textLengthMax, ZnodeDecodeError, ZnodeFields } from './znode-fields.ts';
 
 /** `/brokers/locations/N`: the part of a broker's last registration that remains while the broker is down. */
@@ -32,6 +33,10 @@ export interface BrokerRegistration extends BrokerLocation {
   readonly inMaintenance?: boolean | undefined;
   /** Faults of the broker's disk and links; undefined without any. Controllers of earlier versions ignore them. */
   readonly impairments?: Impairments | undefined;
+  /** The brokers that this broker finds much slower than their peers. It may be one of them. */
+  readonly slowReports?: readonly SlowReport[] | undefined;
+  /** A restart was announced, so the slow brokers are needed in the ISRs. */
+  readonly restartsSoon?: boolean | undefined;
   /** The features that the broker's release supports. */
   readonly features: FeatureLevels;
   /**
@@ -95,6 +100,8 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     stopping: broker.stopping,
     maintenance: broker.inMaintenance || undefined,
     impairments: encodeImpairments(broker.impairments),
+    slow: encodeSlowReports(broker.slowReports),
+    restarts_soon: broker.restartsSoon || undefined,
     ...encodeFeatures(broker.features),
     log_ends: broker.logEnds && encodeLogEnds(broker.logEnds),
     first_epoch: broker.firstEpoch,
@@ -118,6 +125,8 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
     stopping: fields.flag('stopping'),
     inMaintenance: fields.flag('maintenance') || undefined,
     impairments: decodeImpairments(fields),
+    ...(fields.has('slow') && { slowReports: decodeSlowReports(fields) }),
+    ...(fields.flag('restarts_soon') && { restartsSoon: true }),
     features: decodeFeatures(fields),
     ...(fields.has('log_ends') && { logEnds: decodeLogEnds(fields.object('log_ends')) }),
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch', 0, Number.MAX_SAFE_INTEGER) }),

@@ -13,6 +13,8 @@ export interface RestartedBroker {
   readonly cluster: () => { readonly publisher?: MetadataPublisher; readonly membership?: ClusterMembership };
   readonly minIsrOf: RestartView['minIsrOf'];
   readonly conditions: () => readonly Condition[];
+  /** Recalls the slow brokers that were set aside, without which the answer would stay no. */
+  readonly announceRestart: () => void;
   /** The registered brokers that do not accept connections from this broker. */
   readonly silentBrokers: () => Promise<ReadonlySet<number>>;
 }
@@ -43,6 +45,7 @@ async function restartAnswer(broker: RestartedBroker, scope: RestartScope): Prom
   if (image.controllerId === noLeader) return no('there is no controller to elect new leaders');
   const unreachable = conditions().find(({ name }) => name === 'coordinators-unreachable');
   if (unreachable !== undefined) return no(`this broker could not join again: ${unreachable.text}`);
+  broker.announceRestart();
   // A broker that was killed is still registered until its session expires.
   const silent = await silentBrokers();
   const brokers = new Map([...image.brokers].filter(([id]) => !silent.has(id)));

@@ -94,6 +94,12 @@ export class ImpairmentMonitor {
     return `replication is impaired: ${causes.join(', ')}; partitions continue with the replicas that work, if there are enough, and the others rejoin when the fault has ended`;
   }
 
+  /** Whether a leader has let a fetch wait for longer than the fetch asked for. */
+  get isFetchOverdue(): boolean {
+    for (const { silentMs } of this.#links.values()) if (silentMs > this.#options.fetchWaitMaxMs + tickMs) return true;
+    return false;
+  }
+
   close(): void {
     this.#timer.cancel();
   }

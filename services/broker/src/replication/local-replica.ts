@@ -17,6 +17,7 @@ import { writeState } from './isr-change.ts';
 import { LogSync } from './log-sync.ts';
 import { LogView } from './log-view.ts';
 import type { FollowerRequest } from './partition-outcomes.ts';
+import type { Pace } from './slow-hosts/pace.ts';
 import { Watchers } from './watchers.ts';
 
 /** A leader with a full disk normally hands over within this time, which saves its followers a truncation. */
@@ -34,6 +35,8 @@ export interface LocalReplicaOptions {
   readonly isrWriter: IsrWriter;
   readonly logger: Logger;
   readonly traffic: ReplicaTraffic;
+  /** Measures the syncs in the data directory of a log. */
+  readonly paceOf?: (log: PartitionLog) => Pace | undefined;
   readonly hold?: HighWatermarkHold;
   /** Called on a follower when its flushed offset or log start offset has increased. */
   readonly onFollowerProgress: () => void;
@@ -128,6 +131,8 @@ export class LocalReplica {
     this.#sync = new LogSync({
       log,
       turnEnd: options.turnEnd,
+      clock: options.clock,
+      paceOf: options.paceOf,
       isNeeded: () => this.needsSync,
       onFlushed: () => this.#flushed(),
       onRefused: () => {
@@ -242,9 +247,9 @@ export class LocalReplica {
     if (version > (this.#committed?.version ?? -1)) this.#committed = { state, version };
   }
 
-  registrationsChanged(registrations: Registrations): void {
+  registrationsChanged(registrations: Registrations, recalled?: readonly number[]): void {
     this.#wake();
-    this.#apply(this.#machine.registrationsChanged(registrations, this.#options.clock.monotonicMs()));
+    this.#apply(this.#machine.registrationsChanged(registrations, this.#options.clock.monotonicMs(), recalled));
   }
 
   rulesChanged(rules: ReplicationRules): void {

@@ -1,9 +1,12 @@
-import type { TurnEnd } from '@naru/runtime';
+import type { Clock, TurnEnd } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
+import type { Pace } from './slow-hosts/pace.ts';
 
 export interface LogSyncOptions {
   readonly log: PartitionLog;
   readonly turnEnd: TurnEnd;
+  readonly clock: Clock;
+  readonly paceOf: ((log: PartitionLog) => Pace | undefined) | undefined;
   /** Whether there are records that must be synced. */
   readonly isNeeded: () => boolean;
   /** Called when the `flushedOffset` of the log may have increased. */
@@ -31,10 +34,16 @@ export class LogSync {
   }
 
   readonly #run = (): void => {
-    const { log } = this.#options;
+    const { log, clock, paceOf } = this.#options;
     if (this.#isRunning || log.state.kind !== 'open') return;
     this.#isRunning = true;
-    log.commit().then(this.#done, this.#failed);
+    const pace = paceOf?.(log);
+    const startedMs = clock.monotonicMs();
+    const ended = (): void => pace?.ended(clock.monotonicMs() - startedMs);
+    pace?.started();
+    const commit = log.commit();
+    commit.then(ended, ended);
+    commit.then(this.#done, this.#failed);
   };
 
   readonly #done = (): void => {

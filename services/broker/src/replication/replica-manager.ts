@@ -14,13 +14,13 @@ import {
 import type { LogConfig } from '../log/log-config.ts';
 import type { StorageError } from '../log/log-errors.ts';
 import { addressOf } from '../metadata/endpoint.ts';
-import { cannotFollow, impairmentsOfReplica, isFailedOrRecovering } from '../metadata/impairments.ts';
 import { reportedLog } from '../metadata/log-status.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { BrokerImage, ConfigOverrides, MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
 import { nextEpoch } from '../metadata/partition-change.ts';
 import { effectiveMinIsr, type Member, noLeader } from '../metadata/partition-state.ts';
 import type { IsrWriter } from '../metadata/partition-state-writer.ts';
+import { confirmedReports } from '../metadata/slow-brokers.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
 import { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
 import type { Registrations } from './core/leader-state.ts';
@@ -28,6 +28,7 @@ import type { FollowedLeader } from './core/partition-state-machine.ts';
 import { targetOf } from './core/replica-lifecycle.ts';
 import { HighWatermarkHold } from './high-watermark-hold.ts';
 import { HostedPartition, type HostingEvents } from './hosted-partition.ts';
+import { type Admission, admissionOf, unrestricted } from './isr-admission.ts';
 import { writeState } from './isr-change.ts';
 import { LeadershipWait } from './leadership-wait.ts';
 import type { LocalReplica } from './local-replica.ts';
@@ -53,6 +54,7 @@ export interface ReplicaManagerOptions {
   readonly isrWriter: IsrWriter;
   readonly gate: RemovalGate;
   readonly remote: RemoteReader;
+  readonly paceOf: NonNullable<PartitionOptions['paceOf']>;
   readonly logger: Logger;
   /** `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: number;
@@ -101,8 +103,8 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
    */
   #admissible: Registrations = new Map();
   #brokers: ReadonlyMap<number, BrokerImage> = new Map();
-  /** The brokers that report impairments. */
-  #impaired: readonly BrokerImage[] = [];
+  /** Whether a broker reports impairments or is slow. */
+  #isAnyImpaired = false;
   #image: MetadataImage | undefined;
   #self: Member | undefined;
   #tickTimer: Timer | undefined;
@@ -239,7 +241,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       const config = this.#options.logConfigOf(topic.config);
       for (const hosted of this.#byTopicId.get(topic.id)?.values() ?? []) {
         hosted.setConfig(config);
-        if (this.#impaired.length > 0) this.#updateAdmissible(hosted);
+        if (this.#isAnyImpaired) this.#updateAdmissible(hosted);
       }
     }
     for (const { topic, partition } of delta.partitionsChanged) {
@@ -247,7 +249,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       if (settledCount(before?.topics.get(topic.name), partition) !== settledCount(topic, partition)) {
         hosted?.setConfig(this.#options.logConfigOf(topic.config));
       }
-      if (this.#impaired.length > 0) this.#updateAdmissible(hosted);
+      if (this.#isAnyImpaired) this.#updateAdmissible(hosted);
       this.#retarget(topic, partition);
       for (const listener of this.#stateListeners) listener(topic.name, partition);
     }
@@ -260,6 +262,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     for (const hosted of this.hosted) {
       const topic = this.#image?.topics.get(hosted.identity.topic);
       if (topic?.id === hosted.identity.topicId) hosted.setConfig(this.#options.logConfigOf(topic.config));
+      if (this.#isAnyImpaired) this.#updateAdmissible(hosted);
     }
   }
 
@@ -269,42 +272,39 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     const all = [...brokers.values()];
     this.#registrations = epochs(all);
     this.#admissible = epochs(all.filter((broker) => !broker.stopping));
-    this.#impaired = all.filter((broker) => broker.impairments !== undefined);
+    this.#isAnyImpaired = all.some(({ impairments }) => impairments) || confirmedReports(brokers).length > 0;
     for (const [leaderId, fetcher] of this.#fetchers) fetcher.setLeader(this.#addressOf(leaderId));
     for (const hosted of this.hosted) this.#updateAdmissible(hosted);
   }
 
   #updateAdmissible(hosted: HostedPartition | undefined): void {
-    hosted?.partition?.replica.registrationsChanged(this.#admissibleFor(hosted.identity));
+    if (hosted?.partition === undefined) return;
+    const admission = this.#admissionOf(hosted.identity);
+    hosted.partition.replica.registrationsChanged(this.#admissibleFor(hosted.identity, admission), admission.recalled);
   }
 
   /**
    * The brokers that may join the ISR of a partition. Excludes those whose registration says that their log is damaged
    * (until the repair has started) or that they are impaired: the controller would remove them again.
    */
-  #admissibleFor(identity: LogIdentity): Registrations {
+  #admissibleFor(identity: LogIdentity, admission = this.#admissionOf(identity)): Registrations {
     const damaged = [...this.#brokers.values()].filter(
       (broker) => reportedLog(broker, identity.topicId, identity.partition).status !== 'intact',
     );
-    const excluded = [...damaged, ...this.#impairedFollowersOf(identity)];
+    const excluded = [...damaged.map(({ id }) => id), ...admission.excluded];
     if (excluded.length === 0) return this.#admissible;
-    return new Map([...this.#admissible].filter(([brokerId]) => !excluded.some((broker) => broker.id === brokerId)));
+    return new Map([...this.#admissible].filter(([brokerId]) => !excluded.includes(brokerId)));
   }
 
-  /**
-   * Returns no followers while the ISR is below `min.insync.replicas`, because any replica that has caught up is then
-   * better than none.
-   */
-  #impairedFollowersOf({ topic: name, topicId, partition }: LogIdentity): readonly BrokerImage[] {
+  #admissionOf({ topic: name, topicId, partition }: LogIdentity): Admission {
+    if (!this.#isAnyImpaired || this.#image === undefined) return unrestricted;
     const { brokerId, logConfigOf } = this.#options;
-    const impaired = this.#impaired.filter(({ impairments }) =>
-      cannotFollow(impairmentsOfReplica(impairments, replicaKey(topicId, partition)), brokerId, isFailedOrRecovering),
-    );
-    const topic = this.#image?.topics.get(name);
+    const topic = this.#image.topics.get(name);
     const image = topic?.partitions[partition];
-    if (impaired.length === 0 || topic === undefined || image?.state === undefined) return [];
+    if (topic === undefined || image?.state === undefined) return unrestricted;
+    const { replicas, adding, state } = image;
     const minIsr = this.#minInSyncOf({ topic: name, partition }, logConfigOf(topic.config));
-    return image.state.isr.length < minIsr ? [] : impaired;
+    return admissionOf(this.#image, brokerId, { topicId, partition, replicas, adding, isr: state.isr, minIsr });
   }
 
   /** Replicas that a reassignment is adding do not count, because writes would otherwise wait for the whole copy. */
@@ -367,6 +367,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       logger,
       traffic: this.traffic,
       remote: this.#options.remote,
+      paceOf: this.#options.paceOf,
       hold: this.highWatermarks,
       endEpoch: this.#events.endEpoch,
       onWake: this.#onWake,

@@ -11,6 +11,7 @@ import type { ClusterMembership } from '../metadata/membership.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { BrokerHealth } from '../observability/broker-conditions.ts';
 import type { RequestMetrics } from '../observability/traffic/request-metrics.ts';
+import type { Recall } from '../operations/recall.ts';
 import type { CheckedClock } from '../replication/checked-clock.ts';
 import type { CleanupWitnesses } from '../replication/removal/cleanup-witnesses.ts';
 import type { RemovalGate } from '../replication/removal/removal-gate.ts';
@@ -47,6 +48,7 @@ export interface BrokerContext extends CoordinatorAccess {
     publisher?: MetadataPublisher;
     backup?: { readonly admin: BackupAdministration; readonly upkeep: StoreUpkeep; store(): BackupStore | undefined };
     shares?: ShareLeader;
+    recall?: Recall;
   };
 }
 

@@ -22,7 +22,7 @@ export function reportImpairments(
   { runtime, config, logger, health, parts }: BrokerContext,
   { membership, publisher }: Cluster,
   { disk, logs, replicas, rpc }: Watched,
-): void {
+): ImpairmentMonitor {
   const monitor = new ImpairmentMonitor({
     brokerId: config['broker.id'],
     interBrokerListener: config.listening.interBroker,
@@ -44,9 +44,10 @@ export function reportImpairments(
   });
   health.conditions.watch('impaired', { trouble: () => monitor.trouble });
   parts.started('impairment monitor', () => monitor.close());
+  return monitor;
 }
 
-function replicasIn({ directories }: LogManager, path: string): readonly string[] {
+export function replicasIn({ directories }: LogManager, path: string): readonly string[] {
   const { logs = [], arriving = [] } = directories.at(path) ?? {};
   return [...[...logs].map(({ topicId, partition }) => replicaKey(topicId, partition)), ...arriving];
 }

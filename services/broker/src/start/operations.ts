@@ -21,6 +21,7 @@ export function serveRestartCheck(context: BrokerContext, links: BrokerLinks, ht
     cluster: () => late,
     minIsrOf: (topic) => partitionSettings(topic, late.publisher?.image ?? emptyImage, settings).minInsyncReplicas,
     conditions: () => health.conditions.current,
+    announceRestart: () => late.recall?.announce(),
     silentBrokers: () => silentBrokers(context, links),
   });
   http.add([route]);

@@ -1,6 +1,14 @@
 import { coordinatorStatus } from '@naru/coordinator-client';
 import type { LogThreshold } from '@naru/observability';
-import { peerMethods, type Rpc, type RpcHost, withReflection } from '@naru/rpc';
+import {
+  unary as bindUnary,
+  peerMethods,
+  type Rpc,
+  RpcError,
+  type RpcHost,
+  replicationMethods,
+  withReflection,
+} from '@naru/rpc';
 import { TurnScheduler, workersOf } from '@naru/runtime';
 import { brokerConfigDefinition } from '../config/broker-config.ts';
 import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
@@ -48,6 +56,7 @@ import type { Control } from './controller.ts';
 import { type Activity, activityTable } from './history.ts';
 import type { Replication } from './replication.ts';
 import { shareLeaderTable } from './shares.ts';
+import type { ProbeHandler } from './slow-hosts.ts';
 import type { Transactions } from './transactions.ts';
 
 /** The running parts that requests are served from. */
@@ -66,6 +75,7 @@ export interface ServingParts {
   readonly gate: BrokerGate;
   readonly logins: ReadonlyMap<string, AuthenticationRules>;
   readonly activity: Activity;
+  readonly probe: ProbeHandler;
   readonly neighbours: MemoryNeighbours;
   readonly logThreshold: LogThreshold | undefined;
 }
@@ -237,23 +247,23 @@ function kafkaFront(
 
 function grpcHosts(
   { runtime, config, logger, requests }: BrokerContext,
-  { cluster, replication, control, transactions, rpc, gate, activity, backup, neighbours }: ServingParts,
+  { cluster, replication, control, transactions, rpc, gate, activity, backup, neighbours, probe }: ServingParts,
   handlers: RequestDependencies,
   shared: SharedResources,
 ): (isForBrokers: boolean) => RpcHost {
   const { replicas: source, deadlines, turnEnd } = replication;
   const { authorizer } = handlers;
-  const fetchServer = new ReplicaFetchServer({
-    source,
-    deadlines,
-    turnEnd,
-    clock: runtime.clock,
-    logger,
-    requests,
-    refusalOf: (session, replicaId) => {
-      const client = session as ClientSession;
-      return gate.refusalOf(client, replicaId) ?? followerDenial(authorizer, client);
-    },
+  const refusalOf = (session: unknown, replicaId: number): string | undefined => {
+    const client = session as ClientSession;
+    return gate.refusalOf(client, replicaId) ?? followerDenial(authorizer, client);
+  };
+  const { clock } = runtime;
+  const fetchServer = new ReplicaFetchServer({ source, deadlines, turnEnd, clock, logger, requests, refusalOf });
+  // A probe that waited for the memory of requests would make a broker at full load appear silent.
+  const probes = bindUnary(replicationMethods.probe, (request, { session }) => {
+    const refusal = refusalOf(session, request.brokerId);
+    if (refusal !== undefined) throw new RpcError('permission-denied', refusal);
+    return probe(request);
   });
   const { unary, ...streams } = requestTable(handlers);
   const table = { ...streams, unary: withDelegation(unary, gate, handlers) };
@@ -274,7 +284,7 @@ function grpcHosts(
   );
   const between = { ...shared, quotas: undefined, clientLimits: undefined };
   return (isForBrokers) => {
-    const forBrokers = [fetchServer.binding(), ...unaryServices(fromBrokers, between)];
+    const forBrokers = [fetchServer.binding(), probes, ...unaryServices(fromBrokers, between)];
     const services = [...clientServices(table, shared), ...(isForBrokers ? forBrokers : [])];
     return rpc.host(withReflection(services), {
       messageBytesMax: config['socket.request.max.bytes'],

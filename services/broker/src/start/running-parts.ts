@@ -18,6 +18,8 @@ const startOrder = [
   'forwarder',
   'connections to brokers',
   'impairment monitor',
+  'slow host monitor',
+  'recall',
   'wait for replicas',
   'controller',
   'groups',

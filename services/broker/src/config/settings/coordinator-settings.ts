@@ -23,6 +23,6 @@ export const coordinatorSettings = {
     type: 'int',
     default: 6_000,
     min: 500,
-    doc: 'Time without a heartbeat after which the coordinators consider this broker dead, in milliseconds.',
+    doc: 'Time without a heartbeat after which the coordinators consider this broker dead, in milliseconds. Unless this setting is specified, fast.failover.enable replaces a silent broker sooner.',
   },
 } as const satisfies Settings;

@@ -10,11 +10,16 @@ export const replicationSettings = {
     min: 1,
     doc: 'Time after which a follower that has not caught up is removed from the ISR, in milliseconds.',
   },
+  'fast.failover.enable': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether this broker compares itself with other brokers, so that one that is much slower than the others, or silent, is set aside within seconds. With false, only session.timeout.ms, replica.handover.timeout.ms and replica.lag.time.max.ms remove this broker.',
+  },
   'replica.handover.timeout.ms': {
     type: 'int',
     default: 5_000,
     min: 1_000,
-    doc: 'How long a disk sync may hang, or a leader may fail to respond to fetches, before other replicas continue without the affected broker, in milliseconds. For a full disk, the limit is 40 % of this time.',
+    doc: 'How long a disk sync may hang, or a leader may fail to respond to fetches, before other replicas continue without the affected broker, in milliseconds. For a full disk, the limit is 40 % of this time. Unless this setting is specified, fast.failover.enable acts sooner on a fault of a single broker.',
   },
   'recovery.wait.max.ms': {
     type: 'int',

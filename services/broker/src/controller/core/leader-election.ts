@@ -18,6 +18,9 @@ import {
   type PartitionState,
   sameMembers,
 } from '../../metadata/partition-state.ts';
+import { replicaSetAside } from '../../metadata/set-aside.ts';
+import { confirmedReports, slowBrokers } from '../../metadata/slow-brokers.ts';
+import type { SlowStage } from '../../metadata/slow-reports.ts';
 import { replicaKey } from '../../metadata/znode-codecs.ts';
 import { firstEpochOf } from './first-epoch.ts';
 import { handOver, isImpairedLeader, type ReplicaHealth, withoutImpaired } from './handover.ts';
@@ -53,7 +56,7 @@ export interface PartitionSettings {
  * - `elected…`, `preferred`: a new leader. `electLeader` defines the order of election.
  * - `handed-over`: a new leader, because the disk or the links of the previous leader have failed.
  * - `offline`: no replica is eligible to lead.
- * - `shrunk`: the leader is unchanged. Dead, damaged or impaired members left the ISR, or the ELR changed.
+ * - `shrunk`: the leader is unchanged. Dead, damaged, impaired or slow members left the ISR, or the ELR changed.
  * - `recovered`: the leader has truncated its damaged log.
  */
 export type DecisionReason =
@@ -309,21 +312,29 @@ function liveReplicas(candidate: Candidate): readonly Member[] {
 }
 
 /**
- * A broker in maintenance mode is elected only if no other candidate exists. An impaired broker ranks below it, and a
- * broker that is shutting down ranks last.
+ * A broker in maintenance mode is elected only if no other candidate exists. Below it rank a slow broker, an impaired
+ * or silent broker, and a broker that is shutting down, in this order.
  */
 function bestCandidate(candidate: Candidate, members: readonly Member[]): Member | undefined {
   return [...members].sort((a, b) => reluctance(candidate, a) - reluctance(candidate, b))[0];
 }
 
-function reluctance({ view, health }: Candidate, { brokerId }: Member): number {
-  if (view.stopping.has(brokerId)) return 3;
-  if (health !== undefined && isImpairedLeader(health, brokerId)) return 2;
+function slowStageOf({ view: { image }, topic, partition }: Candidate, brokerId: number): SlowStage | undefined {
+  if (confirmedReports(image.brokers).length === 0) return undefined;
+  return slowBrokers(image.brokers, replicaKey(topic.id, partition)).get(brokerId)?.stage;
+}
+
+function reluctance(candidate: Candidate, { brokerId }: Member): number {
+  const { view, health } = candidate;
+  if (view.stopping.has(brokerId)) return 4;
+  const stage = slowStageOf(candidate, brokerId);
+  if (stage === 'silent' || (health !== undefined && isImpairedLeader(health, brokerId))) return 3;
+  if (stage !== undefined) return 2;
   return view.image.brokers.get(brokerId)?.inMaintenance ? 1 : 0;
 }
 
 /**
- * The ISR without the members that are dead, damaged or shutting down. `leader` always remains.
+ * The ISR without the members that are dead, damaged, shutting down or set aside. `leader` always remains.
  *
  * The leader is responsible for removing a restarted member, and until it does, only damaged members are removed here.
  * The leader may also have been killed although its session has not expired yet. A smaller ISR would then exclude
@@ -335,9 +346,11 @@ function remainingIsr(candidate: Candidate, state: PartitionState, leader: Membe
   const hasRestarted = ({ brokerId, brokerEpoch }: Member): boolean =>
     (image.brokers.get(brokerId)?.epoch ?? brokerEpoch) > brokerEpoch;
   if (undamaged.some(hasRestarted)) return undamaged;
-  return undamaged.filter(
-    (member) => member.brokerId === leader.brokerId || (isAlive(image, member) && !stopping.has(member.brokerId)),
-  );
+  const { topic, partition, replicas, adding, minIsr } = candidate;
+  const asideId = replicaSetAside(image, { topicId: topic.id, partition, replicas, adding, minIsr, isr: undamaged });
+  const stays = (member: Member): boolean =>
+    isAlive(image, member) && !stopping.has(member.brokerId) && member.brokerId !== asideId;
+  return undamaged.filter((member) => member.brokerId === leader.brokerId || stays(member));
 }
 
 function elected(
@@ -398,10 +411,11 @@ function offline(candidate: Candidate, before: PartitionState): Decision | undef
   return sameMembers(isr, before.isr) && sameMembers(elr, before.elr) ? undefined : { state, reason: 'shrunk' };
 }
 
-/** The leader is shutting down or in maintenance mode, and another in-sync replica can take over. */
+/** The leader is slow, shutting down or in maintenance mode, and another in-sync replica can take over. */
 function moveLeadership(candidate: Candidate, state: PartitionState, leader: Member): Decision | undefined {
   const { stopping, image } = candidate.view;
-  if (!stopping.has(leader.brokerId) && !image.brokers.get(leader.brokerId)?.inMaintenance) return undefined;
+  const isLeaving = stopping.has(leader.brokerId) || image.brokers.get(leader.brokerId)?.inMaintenance;
+  if (!isLeaving && slowStageOf(candidate, leader.brokerId) === undefined) return undefined;
   const usable = inReplicaOrder(candidate, state.isr).filter((member) => isUsable(candidate, member));
   const next = bestCandidate(candidate, usable);
   if (next === undefined || reluctance(candidate, next) >= reluctance(candidate, leader)) return undefined;

@@ -12,6 +12,9 @@ import { type IsrProposal, IsrWithProposals, type ProposalOutcome } from './isr-
 /** Delay before an ISR change with an unknown outcome is retried, milliseconds. */
 export const proposalRetryMs = 200;
 
+/** Acknowledgements wait for a recalled follower only while its lag is below this time. */
+const recalledLagMsMax = 5_000;
+
 /** The settings that replication depends on. */
 export interface ReplicationRules {
   /** `min.insync.replicas`. */
@@ -90,6 +93,8 @@ export class LeaderState {
    * 3. An outdated copy of broker 2 ends in epoch 1, and would win every comparison against the logs with x.
    */
   #unrecorded: EpochRange | undefined;
+  /** The recalled followers that the high watermark waits for, although they are not in the ISR yet. */
+  #awaited: readonly Member[] = [];
   #proposeNotBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(leadership: Leadership, rules: ReplicationRules, registrations: Registrations, nowMs: number) {
@@ -129,7 +134,7 @@ export class LeaderState {
   /** Whether the passing of time alone cannot change the ISR: no member is behind, and no proposal is open. */
   isSettled(log: LogPosition, nowMs: number): boolean {
     const { mayPropose, isUncertain, committed } = this.#inSync;
-    if (!mayPropose || isUncertain || nowMs < this.#proposeNotBeforeMs) return false;
+    if (!mayPropose || isUncertain || nowMs < this.#proposeNotBeforeMs || this.#awaited.length > 0) return false;
     return committed.every(
       (member) =>
         sameMember(member, this.leadership.self) ||
@@ -167,6 +172,18 @@ export class LeaderState {
     this.#rejected = this.#rejected.filter((m) => registrations.get(m.brokerId) === m.brokerEpoch);
   }
 
+  /** Under constant load, a slow follower would never reach the high watermark, which it needs to join the ISR. */
+  awaitRecalled(brokerIds: readonly number[], nowMs: number): void {
+    if (brokerIds.length + this.#awaited.length === 0) return;
+    this.#awaited = brokerIds
+      .map((brokerId) => ({ brokerId, brokerEpoch: this.#registrations.get(brokerId) ?? -1 }))
+      .filter((member) => {
+        const progress = this.#progressOf(member);
+        if (!progress?.isFetching || includesMember(this.#inSync.committed, member)) return false;
+        return nowMs - progress.caughtUpAtMs < Math.min(recalledLagMsMax, this.#rules.lagTimeMaxMs);
+      });
+  }
+
   /**
    * Returns false if the fetch must not be counted: its sender is not a replica, or a newer incarnation has replaced
    * it.
@@ -197,7 +214,7 @@ export class LeaderState {
    */
   replicatedByAll(log: LogPosition): number | undefined {
     if (this.isUnderMinInSync || this.#inSync.eligible.length > 0) return undefined;
-    const replicated = this.#replicatedBy(this.#inSync.maximal, log);
+    const replicated = Math.min(this.#replicatedBy(this.#inSync.maximal, log), this.#replicatedBy(this.#awaited, log));
     const needsOwnBatch = this.#unrecorded !== undefined && !this.isAlone;
     return replicated < this.leadership.epochStartOffset + Number(needsOwnBatch) ? undefined : replicated;
   }

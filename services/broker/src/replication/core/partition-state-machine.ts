@@ -77,6 +77,7 @@ export class PartitionStateMachine {
   #flushedOffset: number;
   #rules: ReplicationRules;
   #registrations: Registrations;
+  #recalled: readonly number[] = [];
   readonly #isHeld: (() => boolean) | undefined;
 
   /** While `isHeld` returns true, the high watermark of a leader stays. The next tick makes up for that. */
@@ -276,8 +277,13 @@ export class PartitionStateMachine {
     return this.#reconsider(nowMs);
   }
 
-  registrationsChanged(registrations: Registrations, nowMs: number): readonly Effect[] {
+  registrationsChanged(
+    registrations: Registrations,
+    nowMs: number,
+    recalled: readonly number[] = [],
+  ): readonly Effect[] {
     this.#registrations = registrations;
+    this.#recalled = recalled;
     if (this.#role.kind !== 'leader') return nothing;
     this.#role.state.setRegistrations(registrations);
     return this.#reconsider(nowMs);
@@ -304,6 +310,7 @@ export class PartitionStateMachine {
 
   /** The high watermark comes first, because joining the ISR depends on it. */
   #reconsider(nowMs: number): readonly Effect[] {
+    this.leader?.awaitRecalled(this.#recalled, nowMs);
     const effects = this.#advance();
     const leader = this.leader;
     if (leader === undefined) return effects;

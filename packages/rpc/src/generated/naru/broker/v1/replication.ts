@@ -57,6 +57,27 @@ export const protobufFileName = "naru/broker/v1/replication.proto";
 
 /** Requests between brokers, on the brokers' port (9093). */
 
+export interface ProbeRequest {
+  brokerId: number;
+  /** The sender suspects a broker, and asks the receiver to probe its neighbours too. */
+  isSuspicious: boolean;
+}
+
+export interface ProbeResponse {
+  /** How long the broker may fail to respond. Absent if the broker must not be set aside. */
+  silenceMsMax?:
+    | number
+    | undefined;
+  /** The load of the broker explains late responses. */
+  isBusy: boolean;
+  /** The duration of its recent syncs. Absent if it had none. */
+  syncMs?:
+    | number
+    | undefined;
+  /** The rate at which it appends records. */
+  bytesPerSecond: number;
+}
+
 export interface RelayRequest {
   brokerId: number;
   /** The method, as in gRPC. */
@@ -309,6 +330,142 @@ export interface RemainingPartition {
   topic: string;
   partition: number;
 }
+
+function createBaseProbeRequest(): ProbeRequest {
+  return { brokerId: 0, isSuspicious: false };
+}
+
+export const ProbeRequest: MessageFns<ProbeRequest> = {
+  encode(message: ProbeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.brokerId !== 0) {
+      writer.uint32(8).int32(message.brokerId);
+    }
+    if (message.isSuspicious !== false) {
+      writer.uint32(16).bool(message.isSuspicious);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProbeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProbeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.brokerId = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isSuspicious = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseProbeResponse(): ProbeResponse {
+  return { silenceMsMax: undefined, isBusy: false, syncMs: undefined, bytesPerSecond: 0 };
+}
+
+export const ProbeResponse: MessageFns<ProbeResponse> = {
+  encode(message: ProbeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.silenceMsMax !== undefined) {
+      writer.uint32(8).int32(message.silenceMsMax);
+    }
+    if (message.isBusy !== false) {
+      writer.uint32(16).bool(message.isBusy);
+    }
+    if (message.syncMs !== undefined) {
+      writer.uint32(25).double(message.syncMs);
+    }
+    if (message.bytesPerSecond !== 0) {
+      writer.uint32(33).double(message.bytesPerSecond);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProbeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProbeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.silenceMsMax = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isBusy = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.syncMs = reader.double();
+            continue;
+          }
+          case 4: {
+            if (tag !== 33) {
+              break;
+            }
+
+            message.bytesPerSecond = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
 
 function createBaseRelayRequest(): RelayRequest {
   return { brokerId: 0, path: "", request: new Uint8Array(0), timeoutMs: 0 };
@@ -2511,6 +2668,15 @@ export const ReplicationDefinition = {
       requestStream: true,
       responseType: ReplicaFetchResponse as typeof ReplicaFetchResponse,
       responseStream: true,
+      options: {},
+    },
+    /** The broker responds at once. Brokers compare these responses to find one that is slow or silent. */
+    probe: {
+      name: "Probe",
+      requestType: ProbeRequest as typeof ProbeRequest,
+      requestStream: false,
+      responseType: ProbeResponse as typeof ProbeResponse,
+      responseStream: false,
       options: {},
     },
   },

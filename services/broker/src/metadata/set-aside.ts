@@ -1,0 +1,56 @@
+import { hostsOf } from './hosts.ts';
+import { impairmentsOfReplica, isReported } from './impairments.ts';
+import { reportedLog } from './log-status.ts';
+import { isAlive, type MetadataImage } from './metadata-image.ts';
+import type { Member } from './partition-state.ts';
+import { confirmedReports, slowBrokers } from './slow-brokers.ts';
+import { replicaKey } from './znode-codecs.ts';
+
+export interface ReplicaSet {
+  readonly topicId: string;
+  readonly partition: number;
+  readonly replicas: readonly number[];
+  /** The replicas that a reassignment is adding. */
+  readonly adding: readonly number[];
+  readonly isr: readonly Member[];
+  readonly minIsr: number;
+}
+
+/**
+ * The one slow or silent replica that a partition does without. The controller removes it from the ISR, and the leader
+ * does not add it again. Both use this function, so that neither undoes the change of the other.
+ */
+export function replicaSetAside(image: MetadataImage, set: ReplicaSet): number | undefined {
+  const { brokers } = image;
+  if (confirmedReports(brokers).length === 0) return undefined;
+  const slow = slowBrokers(brokers, replicaKey(set.topicId, set.partition));
+  const [worst, second] = [...slow.values()].filter(({ brokerId }) => set.replicas.includes(brokerId));
+  if (worst === undefined || worst.stage === second?.stage) return undefined;
+  const others = set.replicas.filter((id) => id !== worst.brokerId);
+  const working = others.filter((id) => isWorking(image, set, id, others));
+  // A replica that is merely slow is recalled as soon as it may be needed. Recalling a silent one would stop writes.
+  const isLeaving = (id: number): boolean => Boolean(brokers.get(id)?.restartsSoon || brokers.get(id)?.inMaintenance);
+  const isRecalled = working.length < others.length || others.some(isLeaving) || set.adding.includes(worst.brokerId);
+  if (isRecalled && worst.stage !== 'silent') return undefined;
+
+  const copies = set.isr.filter((member) => working.includes(member.brokerId) && isAlive(image, member));
+  const copiesMin = Math.max(2, set.minIsr);
+  const hostsCount = (ids: readonly number[]): number => new Set(ids.map((id) => hostsOf(brokers).get(id))).size;
+  const hostsMin = Math.min(copiesMin, hostsCount([...working, worst.brokerId]));
+  const areEnough = copies.length >= copiesMin && hostsCount(copies.map(({ brokerId }) => brokerId)) >= hostsMin;
+  return areEnough ? worst.brokerId : undefined;
+}
+
+/** Whether a replica can store records together with `others`, without even a suspicion of a fault. */
+function isWorking(
+  { brokers }: MetadataImage,
+  { topicId, partition }: ReplicaSet,
+  brokerId: number,
+  others: readonly number[],
+): boolean {
+  const broker = brokers.get(brokerId);
+  if (broker === undefined || broker.stopping || reportedLog(broker, topicId, partition).status !== 'intact')
+    return false;
+  const impairments = impairmentsOfReplica(broker.impairments, replicaKey(topicId, partition));
+  return !isReported(impairments?.disk) && !others.some((id) => isReported(impairments?.links.get(id)));
+}

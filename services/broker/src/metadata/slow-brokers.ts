@@ -1,0 +1,65 @@
+import { groupBy } from '@naru/runtime';
+import { brokersWithout } from './features.ts';
+import type { BrokerImage } from './metadata-image.ts';
+import { type SlowReport, slowStages } from './slow-reports.ts';
+
+type Brokers = ReadonlyMap<number, BrokerImage>;
+
+/** Bounds the probes of a broker in a large cluster. */
+const neighboursMax = 8;
+
+/** Two brokers cannot tell which of them is at fault, and earlier releases would not keep a slow broker aside. */
+export function canCompare(brokers: Brokers): boolean {
+  return brokers.size >= 3 && brokersWithout(brokers, 'slow_brokers').length === 0;
+}
+
+/** The brokers that probe this broker and that it probes: the nearest ones in the ring of broker ids. */
+export function neighboursOf(brokers: Brokers, brokerId: number): readonly BrokerImage[] {
+  const ring = [...brokers.values()].sort((a, b) => a.id - b.id);
+  const own = ring.findIndex(({ id }) => id === brokerId);
+  return ring.filter((_, index) => {
+    const distance = Math.abs(index - own);
+    return distance > 0 && Math.min(distance, ring.length - distance) <= neighboursMax / 2;
+  });
+}
+
+const cache = new WeakMap<Brokers, readonly SlowReport[]>();
+
+/**
+ * The reports on which the cluster acts, the worst first. A broker is believed about its own disks. Its responses need
+ * the reports of half of its neighbours, and of at least two, because a single observer may itself be at fault.
+ */
+export function confirmedReports(brokers: Brokers): readonly SlowReport[] {
+  const cached = cache.get(brokers);
+  if (cached !== undefined) return cached;
+  const reports = (canCompare(brokers) ? [...brokers.values()] : [])
+    .flatMap(({ slowReports = [] }) => slowReports)
+    .filter(({ brokerId, brokerEpoch }) => brokers.get(brokerId)?.epoch === brokerEpoch)
+    .sort(worstFirst);
+  const neededCount = Math.max(2, Math.ceil(Math.min(brokers.size - 1, neighboursMax) / 2));
+  const ofPeers = reports.filter(({ operation }) => operation === 'responses');
+  const agreed = [...groupBy(ofPeers, ({ brokerId }) => brokerId).values()].flatMap((of) => of[neededCount - 1] ?? []);
+  const confirmed = [...agreed, ...reports.filter(({ operation }) => operation === 'syncs')].sort(worstFirst);
+  cache.set(brokers, confirmed);
+  return confirmed;
+}
+
+const none: ReadonlyMap<number, SlowReport> = new Map();
+
+/**
+ * The worst confirmed report about each broker, the worst broker first. One of several data directories counts only
+ * if it holds the replica with this `replicaKey`.
+ */
+export function slowBrokers(brokers: Brokers, key = ''): ReadonlyMap<number, SlowReport> {
+  const reports = confirmedReports(brokers);
+  if (reports.length === 0) return none;
+  const slow = new Map<number, SlowReport>();
+  for (const report of reports) {
+    if (!slow.has(report.brokerId) && (report.directory?.replicas.has(key) ?? true)) slow.set(report.brokerId, report);
+  }
+  return slow;
+}
+
+function worstFirst(a: SlowReport, b: SlowReport): number {
+  return slowStages.indexOf(a.stage) - slowStages.indexOf(b.stage);
+}

@@ -1,0 +1,124 @@
+import { type Rpc, type RpcChannel, type replication, replicationMethods } from '@naru/rpc';
+import { type Address, type Clock, formatAddress, type Timer, type Timers } from '@naru/runtime';
+import { Pace } from './pace.ts';
+
+/** A new connection then replaces one whose retransmissions have backed off. */
+const timeoutMs = 3_000;
+/** Responses of a new incarnation that are measured even without traffic, to learn its distance. */
+const firstResponsesCount = 3;
+
+export interface ProbeOptions {
+  readonly rpc: Rpc;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly request: () => replication.ProbeRequest;
+  /** The pause between probes, or undefined if the next probe waits for a tick. */
+  readonly pauseMs: () => number | undefined;
+}
+
+export interface ProbeTarget {
+  readonly brokerEpoch: number;
+  readonly address: Address;
+  readonly rack: string | undefined;
+}
+
+/** Measures the responses of another broker, one probe at a time, on a connection that carries no records. */
+export class ProbedPeer {
+  readonly pace = new Pace();
+  readonly #options: ProbeOptions;
+  #target: ProbeTarget | undefined;
+  #place = '';
+  /** The shortest round trip so far. It is subtracted, because a broker in a distant zone is not a slow one. */
+  #distanceMs = Number.POSITIVE_INFINITY;
+  #response: replication.ProbeResponse | undefined;
+  #responsesCount = 0;
+  #channel: RpcChannel | undefined;
+  #isCalling = false;
+  /** Failed calls do not end the wait. */
+  #isWaiting = false;
+  #sentAtMs = 0;
+  #timer: Timer | undefined;
+
+  constructor(options: ProbeOptions) {
+    this.#options = options;
+  }
+
+  get target(): ProbeTarget | undefined {
+    return this.#target;
+  }
+
+  /** The last response. A broker registers before it serves, so it is not judged before its first response. */
+  get response(): replication.ProbeResponse | undefined {
+    return this.#response;
+  }
+
+  get needsProbe(): boolean {
+    return this.#isWaiting || this.#responsesCount < firstResponsesCount;
+  }
+
+  /** Undefined stops the probes. */
+  setTarget(target: ProbeTarget | undefined): void {
+    if (target?.brokerEpoch === this.#target?.brokerEpoch) return;
+    const place = target === undefined ? this.#place : `${target.rack} ${formatAddress(target.address)}`;
+    if (place !== this.#place) this.#distanceMs = Number.POSITIVE_INFINITY;
+    this.#place = place;
+    this.#target = target;
+    this.#response = undefined;
+    this.#responsesCount = 0;
+    this.#isWaiting = false;
+    this.#isCalling = false;
+    this.#timer?.cancel();
+    this.#disconnect();
+    this.pace.reset(this.#options.clock.monotonicMs());
+  }
+
+  tick(nowMs: number): void {
+    this.pace.tick(this.#isWaiting ? nowMs - this.#sentAtMs - this.#distanceMs : 0);
+  }
+
+  readonly probe = (): void => {
+    const target = this.#target;
+    if (target === undefined || this.#isCalling) return;
+    this.#timer?.cancel();
+    this.#isCalling = true;
+    if (!this.#isWaiting && this.#response !== undefined) {
+      this.#isWaiting = true;
+      this.pace.started();
+    }
+    this.#call(target).catch(() => {
+      if (this.#target !== target) return;
+      this.#isCalling = false;
+      this.#disconnect();
+    });
+  };
+
+  async #call(target: ProbeTarget): Promise<void> {
+    const { rpc, clock, timers, request, pauseMs } = this.#options;
+    if (this.#channel === undefined) {
+      const channel = await rpc.connect(target.address, { timeoutMs });
+      if (this.#target !== target) return channel.close();
+      channel.shareCalls();
+      channel.onClose(() => {
+        if (this.#channel === channel) this.#channel = undefined;
+      });
+      this.#channel = channel;
+    }
+    this.#sentAtMs = clock.monotonicMs();
+    const response = await this.#channel.call(replicationMethods.probe, request(), { timeoutMs });
+    if (this.#target !== target) return;
+    const roundTripMs = clock.monotonicMs() - this.#sentAtMs;
+    this.#distanceMs = Math.min(this.#distanceMs, roundTripMs);
+    if (this.#isWaiting) this.pace.ended(roundTripMs - this.#distanceMs);
+    this.#response = response;
+    this.#responsesCount++;
+    this.#isWaiting = false;
+    this.#isCalling = false;
+    const delayMs = pauseMs();
+    if (delayMs !== undefined) this.#timer = timers.after(delayMs, this.probe);
+  }
+
+  #disconnect(): void {
+    void this.#channel?.close();
+    this.#channel = undefined;
+  }
+}

@@ -1,0 +1,226 @@
+import type { Rpc, replication } from '@naru/rpc';
+import { type Clock, isMuchSlower, type Timer, type Timers, untilNextTick } from '@naru/runtime';
+import { tickMs } from '../../log/directories/disk-monitor.ts';
+import { addressOf } from '../../metadata/endpoint.ts';
+import type { BrokerImage } from '../../metadata/metadata-image.ts';
+import { canCompare, neighboursOf } from '../../metadata/slow-brokers.ts';
+import type { SlowReport } from '../../metadata/slow-reports.ts';
+import { type Pace, recentTicks } from './pace.ts';
+import { ProbedPeer } from './probed-peer.ts';
+
+/** Longer than a pause of one second, and short enough to leave half of three seconds for the failover. */
+export const defaultSilenceMsMax = 1_250;
+
+/** A process that computes for more than this share of the time responds late because of its load. */
+const busyShareMin = 0.25;
+/** Up to this rate, the amount of data does not explain slow syncs. */
+const lightBytesPerSecond = 5_000_000;
+/** How long probes continue after the last record, and after a neighbour has announced a suspicion. */
+const activeMs = 5_000;
+const alertMs = 750;
+/** Only frequent probes notice that a link loses some of its packets. Keeping a finding up takes fewer. */
+const suspectedPauseMs = 15;
+const reportedPauseMs = 40;
+
+export interface SlowHostMonitorOptions {
+  readonly brokerId: number;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly rpc: Rpc;
+  readonly interBrokerListener: string;
+  /** How long this broker may fail to respond, and how long one of its syncs may hang. */
+  readonly silenceMsMax: number;
+  readonly stallMsMax: number;
+  /** The registered brokers. Empty while this broker is not registered. */
+  readonly brokers: () => ReadonlyMap<number, BrokerImage>;
+  /** The syncs that acknowledgements wait for, by data directory. */
+  readonly syncs: ReadonlyMap<string, Pace>;
+  /** The replicas in a data directory, by `replicaKey`. Undefined if the broker has one directory. */
+  readonly replicasIn: ((directory: string) => readonly string[]) | undefined;
+  /** The totals since the start of the process. */
+  readonly appendedBytes: () => number;
+  readonly cpuMs: () => number;
+  /** Whether a leader has let a fetch of this broker wait for longer than the fetch asked for. */
+  readonly isFetchOverdue: () => boolean;
+  /** Called at every tick. */
+  readonly publish: (reports: readonly SlowReport[]) => void;
+}
+
+/** The state of this process at a tick. */
+interface Sample {
+  readonly atMs: number;
+  readonly lateMs: number;
+  readonly cpuMs: number;
+  readonly appendedBytes: number;
+}
+
+/**
+ * Compares the responses of this broker's neighbours with each other, and its own syncs with theirs. The result only
+ * decides which replicas are in the ISR and who leads, so a wrong result cannot lose a record. An idle cluster sends no
+ * probes.
+ */
+export class SlowHostMonitor {
+  readonly #options: SlowHostMonitorOptions;
+  /** Has an entry for each broker id that has ever been a neighbour, so that repeated faults are remembered. */
+  readonly #peers = new Map<number, ProbedPeer>();
+  #neighbours: readonly ProbedPeer[] = [];
+  #brokers: ReadonlyMap<number, BrokerImage> | undefined;
+  #samples: readonly Sample[] = [];
+  #appendedBytes = 0;
+  #activeUntilMs = 0;
+  #alertUntilMs = 0;
+  /** How long at least one other neighbour has been responding, for each neighbour. */
+  readonly #witnessedMs = new Map<ProbedPeer, number>();
+  #dueAtMs = 0;
+  #timer: Timer | undefined;
+
+  constructor(options: SlowHostMonitorOptions) {
+    this.#options = options;
+    this.#tickLater();
+  }
+
+  /** Serves `Probe`. */
+  respond({ isSuspicious }: replication.ProbeRequest): replication.ProbeResponse {
+    const { clock, syncs, silenceMsMax } = this.#options;
+    if (isSuspicious) this.#alertUntilMs = clock.monotonicMs() + alertMs;
+    const times = [...syncs.values()].flatMap(({ recentMs }) => recentMs ?? []);
+    return {
+      silenceMsMax,
+      isBusy: this.#perMs('cpuMs') > busyShareMin,
+      syncMs: times.length === 0 ? undefined : Math.max(...times),
+      bytesPerSecond: 1_000 * this.#perMs('appendedBytes'),
+    };
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    for (const peer of this.#peers.values()) peer.setTarget(undefined);
+  }
+
+  #tickLater(): void {
+    const { clock, timers } = this.#options;
+    const delayMs = untilNextTick(clock, tickMs);
+    this.#dueAtMs = clock.monotonicMs() + delayMs;
+    this.#timer = timers.after(delayMs, this.#tick);
+  }
+
+  readonly #tick = (): void => {
+    const { clock, syncs, cpuMs, publish } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const lateMs = Math.max(0, nowMs - this.#dueAtMs);
+    this.#tickLater();
+    this.#follow(this.#options.brokers());
+    for (const pace of syncs.values()) pace.tick();
+    for (const peer of this.#neighbours) peer.tick(nowMs);
+    if (!this.#isActive(nowMs)) {
+      this.#samples = [];
+      return;
+    }
+    const sample = { atMs: nowMs, lateMs, cpuMs: cpuMs(), appendedBytes: this.#appendedBytes };
+    this.#samples = [...this.#samples.slice(-recentTicks), sample];
+    // While this process runs late, everything that it measures takes that much longer.
+    const ownDelayMs = Math.max(...this.#samples.map((each) => each.lateMs));
+    this.#judgeSyncs(ownDelayMs, nowMs);
+    for (const peer of this.#neighbours) this.#judgeResponses(peer, ownDelayMs, nowMs);
+    publish(this.#reports());
+    for (const peer of this.#neighbours) {
+      peer.probe();
+      peer.pace.startedWithTick();
+    }
+  };
+
+  #follow(brokers: ReadonlyMap<number, BrokerImage>): void {
+    if (brokers === this.#brokers) return;
+    this.#brokers = brokers;
+    const { brokerId, interBrokerListener, rpc, clock, timers, publish } = this.#options;
+    const neighbours = brokers.has(brokerId) && canCompare(brokers) ? neighboursOf(brokers, brokerId) : [];
+    const request = (): replication.ProbeRequest => ({ brokerId, isSuspicious: this.#isSuspicious });
+    this.#neighbours = neighbours.map((broker) => {
+      const peer =
+        this.#peers.get(broker.id) ?? new ProbedPeer({ rpc, clock, timers, request, pauseMs: this.#pauseMs });
+      const address = addressOf(broker, interBrokerListener);
+      peer.setTarget(address && { address, brokerEpoch: broker.epoch, rack: broker.rack });
+      this.#peers.set(broker.id, peer);
+      return peer;
+    });
+    for (const peer of this.#peers.values()) if (!this.#neighbours.includes(peer)) peer.setTarget(undefined);
+    publish(this.#reports());
+  }
+
+  #isActive(nowMs: number): boolean {
+    const { appendedBytes, isFetchOverdue, syncs } = this.#options;
+    if (this.#neighbours.length === 0) return false;
+    const bytes = appendedBytes();
+    if (bytes !== this.#appendedBytes || isFetchOverdue()) this.#activeUntilMs = nowMs + activeMs;
+    this.#appendedBytes = bytes;
+    if (nowMs < Math.max(this.#activeUntilMs, this.#alertUntilMs)) return true;
+    for (const pace of syncs.values()) if (pace.recentMs !== undefined || pace.finding) return true;
+    return this.#neighbours.some(({ pace, needsProbe }) => needsProbe || pace.isSuspected || pace.finding);
+  }
+
+  get #isSuspicious(): boolean {
+    return this.#neighbours.some(({ pace }) => pace.isSuspected && pace.finding === undefined);
+  }
+
+  readonly #pauseMs = (): number | undefined => {
+    // Further probes reveal nothing about a broker that does not respond at all.
+    if (this.#neighbours.some(({ pace }) => pace.stalledMs >= alertMs)) return undefined;
+    if (this.#neighbours.some(({ pace }) => pace.finding !== undefined)) return reportedPauseMs;
+    return this.#isSuspicious || this.#options.clock.monotonicMs() < this.#alertUntilMs ? suspectedPauseMs : undefined;
+  };
+
+  #judgeSyncs(ownDelayMs: number, nowMs: number): void {
+    const ownRate = 1_000 * this.#perMs('appendedBytes');
+    const responses = this.#neighbours.flatMap(({ response, pace }) => (pace.stalledMs < alertMs && response) || []);
+    const peersMs = upperMedian(responses.flatMap(({ syncMs }) => syncMs ?? []));
+    // A disk that has much more to write than the others may merely be at full load.
+    const isComparable = ownRate < lightBytesPerSecond || responses.some((each) => ownRate < 1.5 * each.bytesPerSecond);
+    for (const pace of this.#options.syncs.values()) {
+      pace.compare(peersMs !== undefined && isComparable ? peersMs + ownDelayMs : undefined, nowMs);
+      if (peersMs === undefined || pace.stalledMs < this.#options.stallMsMax) continue;
+      if (isMuchSlower(pace.stalledMs, peersMs)) pace.declareSilent(peersMs, nowMs);
+    }
+  }
+
+  #judgeResponses(peer: ProbedPeer, ownDelayMs: number, nowMs: number): void {
+    const { pace, response } = peer;
+    const others = this.#neighbours.filter((other) => other !== peer && other.response !== undefined);
+    // If no neighbour responds, the fault is probably in this broker's own network, or in that of all.
+    const isWitnessed = others.some((other) => other.pace.stalledMs < alertMs);
+    const witnessedMs = isWitnessed ? (this.#witnessedMs.get(peer) ?? 0) + tickMs : 0;
+    this.#witnessedMs.set(peer, witnessedMs);
+    if (response?.silenceMsMax === undefined) return;
+    const peersMs = upperMedian(others.flatMap((other) => other.pace.recentMs ?? []));
+    pace.compare(peersMs === undefined || response.isBusy ? undefined : Math.max(peersMs, ownDelayMs), nowMs);
+    if (Math.min(pace.stalledMs, witnessedMs) >= response.silenceMsMax) pace.declareSilent(peersMs ?? 0, nowMs);
+  }
+
+  #reports(): readonly SlowReport[] {
+    const { brokerId: ownId, syncs, replicasIn } = this.#options;
+    const reports: SlowReport[] = [];
+    for (const [brokerId, { pace, target }] of this.#peers) {
+      const { finding } = pace;
+      if (finding && target)
+        reports.push({ ...finding, brokerId, brokerEpoch: target.brokerEpoch, operation: 'responses' });
+    }
+    const brokerEpoch = this.#brokers?.get(ownId)?.epoch;
+    for (const [path, { finding }] of syncs) {
+      if (finding === undefined || brokerEpoch === undefined) continue;
+      const directory = replicasIn && { path, replicas: new Set(replicasIn(path)) };
+      reports.push({ ...finding, brokerId: ownId, brokerEpoch, operation: 'syncs', directory });
+    }
+    return reports;
+  }
+
+  /** The growth of a total in the last second. */
+  #perMs(total: 'cpuMs' | 'appendedBytes'): number {
+    const [first, last] = [this.#samples[0], this.#samples.at(-1)];
+    if (first === undefined || last === undefined || first === last) return 0;
+    return (last[total] - first[total]) / (last.atMs - first.atMs);
+  }
+}
+
+/** The slower of two values, so that a broker of three must be much slower than both others. */
+function upperMedian(values: readonly number[]): number | undefined {
+  return [...values].sort((a, b) => a - b)[values.length >> 1];
+}
