@@ -7,10 +7,10 @@ import {
   UsageError,
   wholeNumber,
 } from '../harness/command-line.ts';
+import type { NetworkKind } from '../harness/faults/network.ts';
 import type { Mutant } from '../simulation/mutants/mutant.ts';
 import { mutantNamed } from '../simulation/mutants/mutants.ts';
 import { type Cell, cells, shortCells, smokeCells } from './cells.ts';
-import type { NetworkKind } from './network/network.ts';
 import type { StreamsOverrides } from './workload/streams/settings.ts';
 
 export const usage = `usage: npm run chaos -- [options]

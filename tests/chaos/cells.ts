@@ -1,3 +1,4 @@
+import { badHostFaults } from './faults/bad-hosts.ts';
 import { clockFaults } from './faults/clocks.ts';
 import { descriptorFaults } from './faults/descriptors.ts';
 import { diskFaults } from './faults/disks.ts';
@@ -47,6 +48,7 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'power-loss-total',
     'playbook-power-cut-all',
   ],
+  light: badHostFaults.map(({ name }) => name),
   control: ['power-loss-total', 'playbook-power-cut-all', 'xfs-playbook-power-cut-all'],
   large: ['kill-leader', 'kill-all-brokers', 'cut-leader', 'stall-all', 'power-loss-all-brokers', 'full-disk-leader'],
   bulky: ['power-loss-total', 'playbook-power-cut-all', 'xfs-playbook-power-cut-all', 'playbook-full-power-cut'],
@@ -120,7 +122,9 @@ function cell(workload: Workload, fault: Fault): Cell {
 }
 
 function faultNamed(name: string): Fault {
-  const fault = [...faults, ...groupFaults, ...hostFaults, ...storeFaults].find((one) => one.name === name);
+  const fault = [...faults, ...groupFaults, ...hostFaults, ...badHostFaults, ...storeFaults].find(
+    (one) => one.name === name,
+  );
   if (fault === undefined) throw new Error(`no fault '${name}'`);
   return fault;
 }

@@ -31,9 +31,9 @@ describe('real processes under faults', () => {
     host?.close();
   });
 
-  test.for(['steady/kill-leader', 'steady/power-loss-everything'])(
+  test.for(['steady/kill-leader', 'steady/power-loss-everything', 'light/bad-hosts-in-turn'])(
     '%s: C1–C13, L1–L7, R10, R11, writes resume in time',
-    { timeout: 120_000 },
+    { timeout: 600_000 },
     async (name, { skip }) => {
       const cell = cells.find((one) => one.name === name) as Cell;
       skip(missing(cell, host) !== undefined, missing(cell, host));

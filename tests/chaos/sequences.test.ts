@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '@naru/client';
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { ShimControl } from '../harness/faults/preload-shim.ts';
 import {
   allEndpoints,
   allProxiedPorts,
@@ -24,7 +25,6 @@ import {
   coordinatorNames,
   nodeNames,
 } from './cluster/chaos-cluster.ts';
-import { ShimControl } from './cluster/preload-shim.ts';
 import { ProxyNetwork } from './network/proxies.ts';
 import { probeHost } from './run/host.ts';
 

@@ -12,6 +12,8 @@ export interface ApacheKafkaOptions {
   readonly nodes: number;
   /** A command that executes the command line of each node in its own process. */
   readonly launcher?: readonly string[];
+  /** Puts each node on its own host in a private network. The caller must then wait until the cluster responds. */
+  readonly hosts?: readonly { readonly name: string; readonly commandPrefix: readonly string[] }[];
   /** Security protocols that get a listener of the same name, in addition to PLAINTEXT. */
   readonly protocols?: readonly string[];
   /** Additional lines for the properties file of each node. Without them, Kafka's defaults apply. */
@@ -32,12 +34,14 @@ export class ApacheKafka implements AsyncDisposable {
   readonly directory: string;
   readonly #java: readonly string[];
   readonly #launcher: readonly string[];
+  readonly #hosts: ApacheKafkaOptions['hosts'];
   readonly #nodes: Listeners[] = [];
   #programs: Program[] = [];
 
-  private constructor(directory: string, { javaOptions, classPath, launcher = [] }: ApacheKafkaOptions) {
+  private constructor(directory: string, { javaOptions, classPath, launcher = [], hosts }: ApacheKafkaOptions) {
     this.directory = directory;
     this.#launcher = launcher;
+    this.#hosts = hosts;
     this.#java = [...javaOptions, '-cp', classPath];
   }
 
@@ -66,6 +70,7 @@ export class ApacheKafka implements AsyncDisposable {
   async restart(): Promise<void> {
     await this.#kill();
     for (let id = 1; id <= this.#nodes.length; id++) this.startNode(id);
+    if (this.#hosts !== undefined) return;
     const failures = this.#programs.map(async (program) => {
       await program.exited;
       throw new Error(`Kafka ${program.exitReason}`);
@@ -82,7 +87,8 @@ export class ApacheKafka implements AsyncDisposable {
   /** Starts a node that is not running, and does not wait until it is ready. */
   startNode(id: number): void {
     const options = { cwd: this.directory, logFile: join(this.directory, 'output.txt') };
-    const [program, ...argv] = [...this.#launcher, 'java', ...this.#java, 'kafka.Kafka', `${id}.properties`];
+    const prefix = [...this.#launcher, ...(this.#hosts?.[id - 1]?.commandPrefix ?? [])];
+    const [program, ...argv] = [...prefix, 'java', ...this.#java, 'kafka.Kafka', `${id}.properties`];
     this.#programs[id - 1] = new Program(program as string, argv, options);
   }
 
@@ -106,7 +112,8 @@ export class ApacheKafka implements AsyncDisposable {
     for (const [name, text] of Object.entries(files)) await writeFile(join(this.directory, name), text);
     while (this.#nodes.length < options.nodes) {
       const listeners: Listeners = {};
-      for (const name of ['PLAINTEXT', ...protocols, 'CONTROLLER']) listeners[name] = `127.0.0.1:${await freePort()}`;
+      const host = this.#hosts?.[this.#nodes.length]?.name ?? '127.0.0.1';
+      for (const name of ['PLAINTEXT', ...protocols, 'CONTROLLER']) listeners[name] = `${host}:${await freePort()}`;
       this.#nodes.push(listeners);
     }
     for (const [i, listeners] of this.#nodes.entries()) {

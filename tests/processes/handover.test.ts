@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ChaosCluster, endpoints, proxiedPorts } from '../chaos/cluster/chaos-cluster.ts';
-import { ShimControl } from '../chaos/cluster/preload-shim.ts';
 import { ProxyNetwork } from '../chaos/network/proxies.ts';
 import { probeHost } from '../chaos/run/host.ts';
+import { ShimControl } from '../harness/faults/preload-shim.ts';
 import { keepLogs } from '../harness/logs.ts';
 
 const topic = 'events';

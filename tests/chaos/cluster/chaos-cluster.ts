@@ -2,15 +2,15 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { MembershipChangeKind } from '@naru/coordinator-client';
+import { Agent } from '../../harness/faults/agent.ts';
+import { ClusterView } from '../../harness/faults/cluster-view.ts';
+import { delay } from '../../harness/faults/monotonic.ts';
+import { type ChaosNetwork, client, type Endpoint, observer } from '../../harness/faults/network.ts';
 import { NodeProcess, writeProperties } from '../../harness/node-process.ts';
 import { launcher, Program } from '../../harness/processes.ts';
 import { waitUntil } from '../../harness/wait.ts';
-import { type ChaosNetwork, client, type Endpoint, observer } from '../network/network.ts';
 import type { ProxiedPort } from '../network/proxies.ts';
-import { Agent } from './agent.ts';
-import { ClusterView } from './cluster-view.ts';
 import { hostOf, type Layout, nodesOf, playbookLayout } from './layouts.ts';
-import { delay } from './monotonic.ts';
 
 export const brokerCount = 3;
 export const coordinatorCount = 3;
@@ -53,6 +53,7 @@ export interface ChaosClusterOptions {
   readonly network: ChaosNetwork;
   readonly layout?: Layout | undefined;
   readonly brokerSettings: Readonly<Record<string, string>>;
+  readonly hasDefaultTimeouts?: boolean | undefined;
   /** The names of each broker's data directories. The default is `data`. */
   readonly dataDirectories?: readonly string[] | undefined;
   /** The open file limit of each broker. If undefined, brokers inherit the limit of the harness. */
@@ -83,7 +84,7 @@ export class ChaosCluster {
     this.#names = options.layout ? nodesOf(options.layout) : nodeNames;
     for (const name of this.#names) this.#nodes.set(name, this.#makeNode(name, options));
     this.#observer = new Agent({
-      script: new URL('./observer.ts', import.meta.url),
+      script: new URL('../../harness/faults/observer.ts', import.meta.url),
       commandPrefix: this.network.commandPrefix(observer),
       errorFile: join(this.directory, 'observer.txt'),
       onMessage: (message) => this.view.learn(message),
@@ -300,8 +301,10 @@ export class ChaosCluster {
       ...this.#quorumSettings(name),
       'default.replication.factor': '3',
       'min.insync.replicas': '2',
-      'session.timeout.ms': String(sessionTimeoutMs),
-      'replica.lag.time.max.ms': '2500',
+      ...(!this.#options.hasDefaultTimeouts && {
+        'session.timeout.ms': String(sessionTimeoutMs),
+        'replica.lag.time.max.ms': '2500',
+      }),
       'log.flush.offset.checkpoint.interval.ms': '1000',
       'leader.imbalance.check.interval.seconds': '5',
     };

@@ -1,4 +1,4 @@
-import type { Endpoint } from '../network/network.ts';
+import type { Endpoint } from '../../harness/faults/network.ts';
 
 export const hostsCount = 3;
 

@@ -1,6 +1,6 @@
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Endpoint } from '../network/network.ts';
+import type { Endpoint } from '../../harness/faults/network.ts';
 import { DiskImage, type FileSystem } from './disk-image.ts';
 import { hostOf } from './layouts.ts';
 

@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { compileShim, ShimControl } from '../../harness/faults/preload-shim.ts';
 import { filesBelow, losePower } from './power-loss.ts';
-import { compileShim, ShimControl } from './preload-shim.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'naru-chaos-power-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -11,15 +11,10 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import type { TracedDisk } from '../../harness/faults/preload-shim.ts';
 
 /** Returns random numbers in [0, 1). */
 export type Dice = () => number;
-
-/** A data directory, and the directory in which the shim traces it. */
-export interface TracedDisk {
-  readonly data: string;
-  readonly trace: string;
-}
 
 /**
  * The shim writes each event as a line `kind order inode position length`, followed by `length` bytes.

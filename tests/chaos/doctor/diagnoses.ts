@@ -1,10 +1,10 @@
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { client, type Endpoint } from '../../harness/faults/network.ts';
 import { faults } from '../cells.ts';
 import { nodeNames } from '../cluster/chaos-cluster.ts';
 import type { Fault, FaultContext } from '../faults/fault.ts';
 import { groupFaults } from '../faults/groups.ts';
-import { client, type Endpoint } from '../network/network.ts';
 
 /** What a fault has done so far. */
 export interface Injury {

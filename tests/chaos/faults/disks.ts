@@ -1,15 +1,15 @@
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Endpoint } from '../../harness/faults/network.ts';
 import { brokerNames, coordinatorNames, nodeNames } from '../cluster/chaos-cluster.ts';
 import { type Dice, filesBelow, flipBit, losePower } from '../cluster/power-loss.ts';
-import type { Endpoint } from '../network/network.ts';
 import { copiesOf, segmentPath } from './copies.ts';
 import { type Fault, type FaultContext, holdWithoutExit, resumeMs, type Targets } from './fault.ts';
 
 type Choice = (targets: Targets) => readonly Endpoint[];
 
 /** The nodes lose power simultaneously. Without `dice`, none of their unsynced writes survive. */
-async function cutPower(context: FaultContext, victims: readonly Endpoint[], dice?: Dice): Promise<void> {
+export async function cutPower(context: FaultContext, victims: readonly Endpoint[], dice?: Dice): Promise<void> {
   await Promise.all(victims.map((victim) => context.cluster.node(victim).kill()));
   for (const victim of victims) context.note(`${victim}: ${losePower(context.shim(victim).disk, dice)}`);
 }
@@ -223,7 +223,7 @@ export const diskFaults: readonly Fault[] = [
   ),
 ];
 
-function emptied(_: FaultContext, directory: string): string {
+export function emptied(_: FaultContext, directory: string): string {
   const data = join(directory, 'data');
   for (const name of readdirSync(data)) rmSync(join(data, name), { recursive: true, force: true });
   return 'emptied';

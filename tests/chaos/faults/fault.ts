@@ -1,9 +1,9 @@
+import type { Endpoint } from '../../harness/faults/network.ts';
+import type { ShimControl } from '../../harness/faults/preload-shim.ts';
 import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
 import type { DiskImage } from '../cluster/disk-image.ts';
 import type { Layout } from '../cluster/layouts.ts';
 import type { Dice } from '../cluster/power-loss.ts';
-import type { ShimControl } from '../cluster/preload-shim.ts';
-import type { Endpoint } from '../network/network.ts';
 import type { GroupMembers } from '../workload/groups/members.ts';
 
 /**
@@ -63,6 +63,8 @@ export interface Fault {
   /** By default, each of three brokers and three coordinators has its own disk. */
   readonly layout?: Layout;
   readonly brokerSettings?: Readonly<Record<string, string>>;
+  /** By default, brokers get short timeouts, for which they may then be silent without being set aside. */
+  readonly hasDefaultTimeouts?: boolean;
   /** The names of each broker's data directories. The default is `data`. */
   readonly dataDirectories?: readonly string[];
   /** The limit of open files with which the brokers run. Needs `prlimit`. */

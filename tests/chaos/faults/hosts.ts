@@ -1,5 +1,5 @@
+import type { Endpoint } from '../../harness/faults/network.ts';
 import { hostOf, type Layout, nodesOf, playbookLayout, serversLayout } from '../cluster/layouts.ts';
-import type { Endpoint } from '../network/network.ts';
 import { type Fault, type FaultContext, holdWithoutExit, resumeMs } from './fault.ts';
 
 async function cutPower(context: FaultContext, victims: readonly Endpoint[]): Promise<void> {

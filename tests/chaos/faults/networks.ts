@@ -1,5 +1,5 @@
+import { client, type Endpoint, observer } from '../../harness/faults/network.ts';
 import { brokerNames, coordinatorNames, endpoints } from '../cluster/chaos-cluster.ts';
-import { client, type Endpoint, observer } from '../network/network.ts';
 import { type Fault, type FaultContext, holdWithoutExit, resumeMs, type Targets } from './fault.ts';
 
 type Pairs = readonly (readonly [from: Endpoint, to: Endpoint])[];

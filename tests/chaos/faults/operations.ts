@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { epochStep } from '../../../services/broker/src/restore/adoption-plan.ts';
+import type { Endpoint } from '../../harness/faults/network.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import { spareBroker, spareCoordinator } from '../cluster/chaos-cluster.ts';
-import type { Endpoint } from '../network/network.ts';
 import { type Fault, type FaultContext, holdWithoutExit, oneOf, resumeMs } from './fault.ts';
 
 const waitMsMax = 60_000;

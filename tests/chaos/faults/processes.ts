@@ -1,5 +1,5 @@
+import type { Endpoint } from '../../harness/faults/network.ts';
 import { brokerNames, coordinatorNames, nodeNames } from '../cluster/chaos-cluster.ts';
-import type { Endpoint } from '../network/network.ts';
 import { type Fault, type FaultContext, oneOf, repeatedly, type Targets } from './fault.ts';
 
 type Choice = (targets: Targets) => readonly Endpoint[];

@@ -1,7 +1,7 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { afterAll, expect, test } from 'vitest';
-import { NamespaceNetwork } from './namespaces.ts';
-import { client } from './network.ts';
+import { NamespaceNetwork } from '../../harness/faults/namespaces.ts';
+import { client } from '../../harness/faults/network.ts';
 
 const broker = 'broker-1';
 
@@ -56,4 +56,24 @@ test.skipIf(network === undefined)('a cut silently drops one direction only, unt
   await expect.poll(oneWayCount, { timeout: 10_000, interval: 5 }).toBeGreaterThan(50);
   net.heal();
   await expect.poll(atBroker, { timeout: 10_000, interval: 5 }).toBeGreaterThan(before.broker + 10);
+});
+
+test.skipIf(network === undefined)('a lossy endpoint loses its share of packets, until it heals', () => {
+  const net = network as NamespaceNetwork;
+  for (const one of processes) one.kill('SIGKILL');
+  const runAt = (endpoint: string, ...line: string[]): string => {
+    const [command = '', ...args] = [...net.commandPrefix(endpoint), ...line];
+    return execFileSync(command, args, { encoding: 'utf8' });
+  };
+  const received = (): number => Number(runAt(client, 'cat', '/sys/class/net/eth0/statistics/rx_packets'));
+  const deliveredShare = (): number => {
+    const before = received();
+    runAt(broker, 'bash', '-c', `for i in {1..5000}; do echo > /dev/udp/${net.listenHost(client)}/9001; done`);
+    return (received() - before) / 5_000;
+  };
+  expect(deliveredShare()).toBeCloseTo(1, 1);
+  net.losePackets(broker, 0.1);
+  expect(deliveredShare()).toBeCloseTo(0.9, 1);
+  net.heal();
+  expect(deliveredShare()).toBeCloseTo(1, 1);
 });

@@ -1,6 +1,6 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
-import { client } from './network.ts';
+import { client } from '../../harness/faults/network.ts';
 import { ProxyNetwork } from './proxies.ts';
 
 const endpoints = ['broker-1', client];

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { type ChaosNetwork, client, type Endpoint } from './network.ts';
+import { type ChaosNetwork, client, type Endpoint } from '../../harness/faults/network.ts';
 
 /** A port that has a proxy in front of it. */
 export interface ProxiedPort {

@@ -1,4 +1,4 @@
-import type { ClusterChange, PartitionChange } from '../cluster/observer.ts';
+import type { ClusterChange, PartitionChange } from '../../harness/faults/observer.ts';
 import { escapeHtml } from './html.ts';
 import { partitionHistories } from './partition-history.ts';
 

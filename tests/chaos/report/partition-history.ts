@@ -1,4 +1,4 @@
-import type { ClusterChange, PartitionChange } from '../cluster/observer.ts';
+import type { ClusterChange, PartitionChange } from '../../harness/faults/observer.ts';
 
 /** Internal topics do not count as partitions of the workload. */
 const isInternal = (topic: string): boolean => topic.startsWith('__');

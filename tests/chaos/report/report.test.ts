@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { PartitionChange } from '../cluster/observer.ts';
+import type { PartitionChange } from '../../harness/faults/observer.ts';
 import type { CellResult } from '../run/result.ts';
 import { controllerLane, partitionLanes, registeredLane } from './lanes.ts';
 import { electionCount, inSyncSteps } from './partition-history.ts';

@@ -1,5 +1,9 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Agent } from '../../harness/faults/agent.ts';
+import { delay, monotonicMs } from '../../harness/faults/monotonic.ts';
+import { type ChaosNetwork, client, type Endpoint } from '../../harness/faults/network.ts';
+import { ShimControl } from '../../harness/faults/preload-shim.ts';
 import { keepLogs } from '../../harness/logs.ts';
 import { remindersTopic } from '../../harness/schedules/workload.ts';
 import { waitUntil } from '../../harness/wait.ts';
@@ -20,15 +24,11 @@ import {
 import { figuresOf } from '../checker/figures.ts';
 import { readReplicaLogs } from '../checker/read-logs.ts';
 import type { Violation } from '../checker/violation.ts';
-import { Agent } from '../cluster/agent.ts';
 import { brokerNames, ChaosCluster, nodeNames, sessionTimeoutMs } from '../cluster/chaos-cluster.ts';
 import { nodesOf } from '../cluster/layouts.ts';
-import { delay, monotonicMs } from '../cluster/monotonic.ts';
 import { NodeDisks } from '../cluster/node-disks.ts';
 import type { Dice } from '../cluster/power-loss.ts';
-import { ShimControl } from '../cluster/preload-shim.ts';
 import type { FaultContext, Targets } from '../faults/fault.ts';
-import { type ChaosNetwork, client, type Endpoint } from '../network/network.ts';
 import { CellBackup, tieredSettings } from '../workload/backup.ts';
 import { GroupMembers } from '../workload/groups/members.ts';
 import { type History, parseHistory } from '../workload/history.ts';
@@ -220,6 +220,7 @@ export class CellRun {
         ...(queue && queueBrokerSettings(queue)),
         ...cell.fault.brokerSettings,
       },
+      hasDefaultTimeouts: cell.fault.hasDefaultTimeouts,
       dataDirectories: cell.fault.dataDirectories,
       usesLauncher: this.#options.mutant === undefined,
       openFilesMax: cell.fault.openFilesMax,

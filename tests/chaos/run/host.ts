@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '../../harness/command-line.ts';
+import { NamespaceNetwork } from '../../harness/faults/namespaces.ts';
+import type { ChaosNetwork, NetworkKind } from '../../harness/faults/network.ts';
+import { compileShim } from '../../harness/faults/preload-shim.ts';
 import type { Cell } from '../cells.ts';
 import { allEndpoints, allProxiedPorts } from '../cluster/chaos-cluster.ts';
 import { DiskImage } from '../cluster/disk-image.ts';
-import { compileShim } from '../cluster/preload-shim.ts';
-import { NamespaceNetwork } from '../network/namespaces.ts';
-import type { ChaosNetwork, NetworkKind } from '../network/network.ts';
 import { ProxyNetwork } from '../network/proxies.ts';
 
 /** The capabilities of this host, found by trying them. */

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '../../harness/command-line.ts';
-import { isAlive, processIdentity } from '../cluster/process-identity.ts';
+import { isAlive, processIdentity } from '../../harness/faults/process-identity.ts';
 
 const lockName = 'harness';
 

@@ -1,11 +1,11 @@
+import type { NetworkKind } from '../../harness/faults/network.ts';
+import type { ClusterChange } from '../../harness/faults/observer.ts';
 import type { GroupFigures } from '../checker/check-groups.ts';
 import type { QueueFigures } from '../checker/check-queue.ts';
 import type { StreamsFigures } from '../checker/check-streams.ts';
 import type { TransactionFigures } from '../checker/check-transactions.ts';
 import type { Figures } from '../checker/figures.ts';
 import type { Violation } from '../checker/violation.ts';
-import type { ClusterChange } from '../cluster/observer.ts';
-import type { NetworkKind } from '../network/network.ts';
 
 /** An event of a run, for the timeline and the report. */
 export interface Note {

@@ -1,13 +1,13 @@
 import { mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ListedPoint, parsePointName } from '@naru/broker/backup';
+import { monotonicMs } from '../../harness/faults/monotonic.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import type { ReplicaLog } from '../checker/check-logs.ts';
 import { checkRestoredLogs, checkRestoredTransactions } from '../checker/check-restore.ts';
 import { readReplicaLogs } from '../checker/read-logs.ts';
 import type { Violation } from '../checker/violation.ts';
 import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
-import { monotonicMs } from '../cluster/monotonic.ts';
 import type { Dice } from '../cluster/power-loss.ts';
 import { TransactionalClients, type TransactionsHistory } from './transactions/transactional-clients.ts';
 

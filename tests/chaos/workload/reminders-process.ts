@@ -2,9 +2,9 @@
 import { Client } from '@naru/client';
 import { createClientRuntime } from '@naru/runtime/node';
 import { SeededRandom } from '@naru/runtime/simulated';
+import { serveRequests } from '../../harness/faults/agent.ts';
 import { checkSchedules } from '../../harness/schedules/checker.ts';
 import { ScheduleWorkload } from '../../harness/schedules/workload.ts';
-import { serveRequests } from '../cluster/agent.ts';
 
 type Request = { command: 'start'; servers: string; seed: number } | { command: 'finish' };
 

@@ -5,8 +5,8 @@
 
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { Client } from '@naru/client';
-import { serveRequests } from '../cluster/agent.ts';
-import { delay, monotonicMs } from '../cluster/monotonic.ts';
+import { serveRequests } from '../../harness/faults/agent.ts';
+import { delay, monotonicMs } from '../../harness/faults/monotonic.ts';
 import { JavaClient } from './clients/java-client.ts';
 import { KafkaJsClient } from './clients/kafkajs-client.ts';
 import { NaruClient } from './clients/naru-client.ts';

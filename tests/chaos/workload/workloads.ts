@@ -107,6 +107,7 @@ const queue: Workload = {
 export const workloads = {
   steady,
   many,
+  light: { ...steady, name: 'light', doc: 'acks=all, 6 partitions, 60 records/s', partitions: 6, recordsPerSecond: 60 },
   control: {
     ...many,
     name: 'control',

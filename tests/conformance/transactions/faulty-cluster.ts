@@ -1,7 +1,7 @@
 import { Client } from '@naru/client';
 import { brokerCount, ChaosCluster, endpoints, proxiedPorts } from '../../chaos/cluster/chaos-cluster.ts';
-import { type Endpoint, observer } from '../../chaos/network/network.ts';
 import { ProxyNetwork } from '../../chaos/network/proxies.ts';
+import { type Endpoint, observer } from '../../harness/faults/network.ts';
 import { waitUntil } from '../../harness/wait.ts';
 
 /** The session timeout is short, so that failed members are detected quickly. */

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import { delay } from '../../cluster/monotonic.ts';
+import { delay } from '../../../harness/faults/monotonic.ts';
 import type { OnRecord, OnSent, TestedClient, TestedClientOptions, TestedProducer } from './tested-client.ts';
 
 /** The part of KafkaJS 2 that is used here. It is installed outside the project. */

@@ -1,5 +1,5 @@
 import { Client, type KafkaError, type Producer } from '@naru/client';
-import { delay } from '../../cluster/monotonic.ts';
+import { delay } from '../../../harness/faults/monotonic.ts';
 import {
   deliveryTimeoutMs,
   type OnRecord,

@@ -6,8 +6,8 @@
 
 import { openSync, writeSync } from 'node:fs';
 import { Client, type Consumer, type TopicPartition } from '@naru/client';
-import { serveRequests } from '../../cluster/agent.ts';
-import { delay, monotonicMs } from '../../cluster/monotonic.ts';
+import { serveRequests } from '../../../harness/faults/agent.ts';
+import { delay, monotonicMs } from '../../../harness/faults/monotonic.ts';
 import type { MemberEvent } from './group-history.ts';
 
 export interface MemberOptions {

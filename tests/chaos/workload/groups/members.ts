@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Agent } from '../../cluster/agent.ts';
-import { delay } from '../../cluster/monotonic.ts';
-import { type ChaosNetwork, client } from '../../network/network.ts';
+import { Agent } from '../../../harness/faults/agent.ts';
+import { delay } from '../../../harness/faults/monotonic.ts';
+import { type ChaosNetwork, client } from '../../../harness/faults/network.ts';
 import { type MemberEvent, type MemberHistories, parseMember } from './group-history.ts';
 import type { MemberOptions } from './member.ts';
 

@@ -10,8 +10,8 @@ import {
   type TopicPartition,
   UnknownTopicOrPartitionError,
 } from '@naru/client';
-import { serveRequests } from '../../cluster/agent.ts';
-import { delay } from '../../cluster/monotonic.ts';
+import { serveRequests } from '../../../harness/faults/agent.ts';
+import { delay } from '../../../harness/faults/monotonic.ts';
 import { deadLetterTopic, type Job, jobOf, jobTopics, type QueueShape, queueGroup, topicsOf } from './jobs.ts';
 import type { QueueRecords } from './queue-history.ts';
 

@@ -1,12 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Agent } from '../../../harness/faults/agent.ts';
+import { delay, monotonicMs } from '../../../harness/faults/monotonic.ts';
+import { client } from '../../../harness/faults/network.ts';
 import { waitUntil } from '../../../harness/wait.ts';
 import type { Violation } from '../../checker/violation.ts';
-import { Agent } from '../../cluster/agent.ts';
 import type { ChaosCluster } from '../../cluster/chaos-cluster.ts';
-import { delay, monotonicMs } from '../../cluster/monotonic.ts';
 import type { Dice } from '../../cluster/power-loss.ts';
-import { client } from '../../network/network.ts';
 import type { FeederCommand, FeederOptions } from './feeder-process.ts';
 import { kindOf, lockMs, type QueueShape } from './jobs.ts';
 import type { JobEvent, Overlap, QueueHistory } from './queue-history.ts';

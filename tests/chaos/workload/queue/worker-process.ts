@@ -2,8 +2,8 @@
 
 import { openSync, writeSync } from 'node:fs';
 import { Client, type ConsumerRecord, UnrecoverableError } from '@naru/client';
-import { serveRequests } from '../../cluster/agent.ts';
-import { delay, monotonicMs } from '../../cluster/monotonic.ts';
+import { serveRequests } from '../../../harness/faults/agent.ts';
+import { delay, monotonicMs } from '../../../harness/faults/monotonic.ts';
 import { backoffMs, deadLetterTopic, type Job, kindOf, lockMs, type QueueShape, queueGroup, topicsOf } from './jobs.ts';
 import type { JobEvent } from './queue-history.ts';
 

@@ -1,7 +1,7 @@
 /** One instance of the application, as a process that is controlled over the IPC channel. */
 
 import { Streams, StreamsBuilder, type StreamsOptions, serdes, type Topology, windows } from '@naru/streams';
-import { serveRequests } from '../../cluster/agent.ts';
+import { serveRequests } from '../../../harness/faults/agent.ts';
 import { decodeValue } from '../value.ts';
 import { amountOf, keysOf, streamsTopics, windowKey, windowMs } from './streams-history.ts';
 

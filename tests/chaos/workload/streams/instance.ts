@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import type { StreamsOptions } from '@naru/streams';
-import { Agent, type AgentOptions } from '../../cluster/agent.ts';
+import { Agent, type AgentOptions } from '../../../harness/faults/agent.ts';
 import type { InstanceMessage } from './instance-process.ts';
 
 export interface InstanceOptions {

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { Client, type ConsumerRecord, type TopicPartition } from '@naru/client';
-import { serveRequests } from '../../cluster/agent.ts';
+import { serveRequests } from '../../../harness/faults/agent.ts';
 import { decodeValue } from '../value.ts';
 import { applicationId, keysOf, type StreamsRecords, streamsTopics, type Update } from './streams-history.ts';
 

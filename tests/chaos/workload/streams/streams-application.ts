@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Agent, type AgentOptions } from '../../../harness/faults/agent.ts';
+import { delay } from '../../../harness/faults/monotonic.ts';
+import { type ChaosNetwork, client } from '../../../harness/faults/network.ts';
 import { waitUntil } from '../../../harness/wait.ts';
-import { Agent, type AgentOptions } from '../../cluster/agent.ts';
-import { delay } from '../../cluster/monotonic.ts';
 import type { Dice } from '../../cluster/power-loss.ts';
-import { type ChaosNetwork, client } from '../../network/network.ts';
 import { Instance } from './instance.ts';
 import type { ReaderOptions } from './reader-process.ts';
 import { describeVariant, instanceOptions, instanceSessionMs, type Variant } from './settings.ts';

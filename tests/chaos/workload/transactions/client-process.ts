@@ -5,7 +5,7 @@
 
 import { openSync, writeSync } from 'node:fs';
 import { Client } from '@naru/client';
-import { serveRequests } from '../../cluster/agent.ts';
+import { serveRequests } from '../../../harness/faults/agent.ts';
 import { Copier, type CopierOptions } from './copier.ts';
 import { Readers, type ReadersOptions } from './readers.ts';
 import { Writer, type WriterOptions } from './writer.ts';

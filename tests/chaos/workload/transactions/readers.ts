@@ -1,5 +1,5 @@
 import type { Client } from '@naru/client';
-import { delay, monotonicMs } from '../../cluster/monotonic.ts';
+import { delay, monotonicMs } from '../../../harness/faults/monotonic.ts';
 import { lastValue, type TransactionalRead, type View, views } from './transaction-history.ts';
 
 export interface ReadersOptions {

@@ -1,5 +1,5 @@
-import { Agent, type AgentOptions } from '../../cluster/agent.ts';
-import { delay } from '../../cluster/monotonic.ts';
+import { Agent, type AgentOptions } from '../../../harness/faults/agent.ts';
+import { delay } from '../../../harness/faults/monotonic.ts';
 import type { Dice } from '../../cluster/power-loss.ts';
 
 export interface SuccessionOptions {

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Agent } from '../../../harness/faults/agent.ts';
+import { delay } from '../../../harness/faults/monotonic.ts';
+import { type ChaosNetwork, client } from '../../../harness/faults/network.ts';
 import { waitUntil } from '../../../harness/wait.ts';
-import { Agent } from '../../cluster/agent.ts';
-import { delay } from '../../cluster/monotonic.ts';
 import type { Dice } from '../../cluster/power-loss.ts';
-import { type ChaosNetwork, client } from '../../network/network.ts';
 import type { ProcessOptions } from './client-process.ts';
 import type { CopierOptions } from './copier.ts';
 import type { ReadersOptions } from './readers.ts';

@@ -1,5 +1,5 @@
 import { type Client, KafkaError, type Producer } from '@naru/client';
-import { delay, monotonicMs } from '../../cluster/monotonic.ts';
+import { delay, monotonicMs } from '../../../harness/faults/monotonic.ts';
 import { encodeRecord, type TransactionOutcome, type WriterEvent } from './transaction-history.ts';
 
 export interface WriterOptions {

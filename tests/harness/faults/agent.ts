@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
-type Response = { readonly id: number; readonly ok: boolean; readonly value?: number; readonly message?: string };
+type Response = { readonly id: number; readonly ok: boolean; readonly value?: unknown; readonly message?: string };
 
 export interface AgentOptions {
   readonly script: URL;
@@ -18,7 +18,7 @@ export interface AgentOptions {
 /** A helper process of the harness with its own network endpoint. Requests and responses use Node's IPC channel. */
 export class Agent {
   readonly #child: ChildProcess;
-  readonly #pending = new Map<number, { resolve(value: number): void; reject(error: Error): void }>();
+  readonly #pending = new Map<number, { resolve(value: unknown): void; reject(error: Error): void }>();
   #nextId = 1;
 
   constructor({ script, commandPrefix, errorFile, onMessage, onStarted }: AgentOptions) {
@@ -46,7 +46,7 @@ export class Agent {
     this.#child.once('exit', onEnd);
   }
 
-  request(body: object): Promise<number> {
+  request<Value = number>(body: object): Promise<Value> {
     const id = this.#nextId++;
     return new Promise((resolve, reject) => {
       this.#pending.set(id, { resolve, reject });

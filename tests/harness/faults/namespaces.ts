@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { isAlive, processIdentity } from '../cluster/process-identity.ts';
 import type { ChaosNetwork, Endpoint } from './network.ts';
+import { isAlive, processIdentity } from './process-identity.ts';
 
 /**
  * Prefix of the namespaces' names. The identity of the harness process follows (`processIdentity`), so that the
@@ -31,6 +31,7 @@ export class NamespaceNetwork implements ChaosNetwork {
   readonly #prefix = `${namePrefix}${processIdentity(process.pid)}-`;
   readonly #rules = new Set<string>();
   readonly #delayed = new Set<Endpoint>();
+  readonly #lossy = new Set<Endpoint>();
 
   /** Throws if the host does not permit it. */
   constructor(endpoints: readonly Endpoint[]) {
@@ -76,6 +77,17 @@ export class NamespaceNetwork implements ChaosNetwork {
     this.#delayed.add(to);
   }
 
+  /** Drops a random share of the packets that `from` sends. A classic BPF filter also works on kernels without netem. */
+  losePackets(from: Endpoint, share: number): void {
+    const device = `v${this.#number(from)}`;
+    const [loadRandom, drop, pass] = ['32 0 0 4294963256', '6 0 0 2', '6 0 0 0'];
+    const skipIfAbove = `37 1 0 ${Math.floor(share * 0xffff_ffff)}`;
+    const program = [4, loadRandom, skipIfAbove, drop, pass].join();
+    tc(this.#router, 'qdisc', 'add', 'dev', device, 'clsact');
+    this.#lossy.add(from);
+    tc(this.#router, 'filter', 'add', 'dev', device, 'ingress', 'bpf', 'direct-action', 'bytecode', program);
+  }
+
   heal(): void {
     if (this.#rules.size > 0) {
       ipBatch(
@@ -86,6 +98,8 @@ export class NamespaceNetwork implements ChaosNetwork {
     }
     for (const to of this.#delayed) tc(this.#router, 'qdisc', 'del', 'dev', `v${this.#number(to)}`, 'root');
     this.#delayed.clear();
+    for (const from of this.#lossy) tc(this.#router, 'qdisc', 'del', 'dev', `v${this.#number(from)}`, 'clsact');
+    this.#lossy.clear();
   }
 
   close(): void {

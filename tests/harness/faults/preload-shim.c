@@ -2,7 +2,8 @@
  * Preloaded into a node's process. It delays or fails syncs, skews the wall clock, and traces which data was
  * synced, so that a power loss can be simulated on the files after a kill.
  *
- * NARU_CHAOS_CONTROL  a file of five 32-bit numbers: 1 = every sync fails with EIO; additional milliseconds of a sync;
+ * NARU_CHAOS_CONTROL  a file of five 32-bit numbers: 1 = every sync fails with EIO; additional milliseconds of a sync,
+ *                     or -1 while syncs hang;
  *                     milliseconds that the wall clock is ahead. The monotonic clock is not changed; the inode of
  *                     a file whose byte at position 500,000 cannot be read; 1 = such a read hangs instead of failing
  * NARU_CHAOS_DATA     the directory whose files are traced
@@ -147,6 +148,7 @@ __attribute__((constructor)) static void set_up(void) {
 /* Delays or fails a sync. Its event counts only if the sync succeeds before the process is killed. */
 static int finish_sync(int result, struct event event) {
   if (result == 0 && control != NULL) {
+    while (control->delay_ms < 0) usleep(10000);
     int delay_ms = control->delay_ms;
     if (delay_ms > 0) nanosleep(&(struct timespec){delay_ms / 1000, delay_ms % 1000 * 1000000L}, NULL);
     if (control->fails) {

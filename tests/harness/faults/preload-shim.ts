@@ -2,8 +2,13 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { lastLine } from '../../harness/processes.ts';
-import type { TracedDisk } from './power-loss.ts';
+import { lastLine } from '../processes.ts';
+
+/** A data directory, and the directory in which the shim traces it. */
+export interface TracedDisk {
+  readonly data: string;
+  readonly trace: string;
+}
 
 /**
  * The path of the library to preload. It is undefined if this host cannot use the library, and `refused` gives the
@@ -63,8 +68,9 @@ export class ShimControl {
     };
   }
 
+  /** With an infinite delay, syncs hang until the next change. */
   setSyncs({ fails, delayMs }: { readonly fails: boolean; readonly delayMs: number }): void {
-    this.#write(0, fails ? 1 : 0, delayMs);
+    this.#write(0, fails ? 1 : 0, Number.isFinite(delayMs) ? delayMs : -1);
   }
 
   /** A negative value sets the clock back. */

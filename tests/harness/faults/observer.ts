@@ -13,6 +13,7 @@ import {
   type MembershipChangeKind,
   openSession,
   type QuorumMember,
+  transferLeadership,
   type WatchChange,
   type Znode,
 } from '@naru/coordinator-client';
@@ -61,6 +62,9 @@ export type ObserverRequest =
       readonly change: MembershipChangeKind;
       readonly member: QuorumMember;
     }
+  | { readonly id: number; readonly command: 'transfer-leadership'; readonly leader: string; readonly to: number }
+  /** Responds with the Raft term of one coordinator. */
+  | { readonly id: number; readonly command: 'term'; readonly coordinator: string }
   /** Responds with the number of the coordinators' leader, 0 if there is none. */
   | { readonly id: number; readonly command: 'coordinator-leader'; readonly coordinators: readonly string[] };
 
@@ -186,6 +190,11 @@ async function handle(request: ObserverRequest): Promise<number> {
       return 0;
     case 'change-members':
       return (await changeMembership(runtime, request.leader, request.change, request.member)).length;
+    case 'transfer-leadership':
+      await transferLeadership(runtime, request.leader, request.to);
+      return 0;
+    case 'term':
+      return Number((await coordinatorStatus(runtime, request.coordinator)).term);
     case 'coordinator-leader':
       return coordinatorLeader(request.coordinators);
   }
