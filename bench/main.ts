@@ -13,6 +13,7 @@ import { aimsOf, type Figure, formatTable, type Run } from './report.ts';
 import { benchAccess } from './workloads/access.ts';
 import { benchAged } from './workloads/aged.ts';
 import { benchAuthentication } from './workloads/authentication.ts';
+import { benchBadHost, benchFullLoad } from './workloads/bad-host.ts';
 import { benchCapture } from './workloads/capture.ts';
 import { benchCaptureLocks } from './workloads/capture-locks.ts';
 import { benchCaptureMemory } from './workloads/capture-memory.ts';
@@ -71,7 +72,8 @@ const options = {
   cases: { type: 'string' },
   keep: { type: 'string' },
   profiles: { type: 'string' },
-  minutes: { type: 'string', default: '1' },
+  minutes: { type: 'string' },
+  logs: { type: 'string' },
 } satisfies ParseArgsOptionsConfig;
 
 function readArguments(): ReturnType<typeof parseArgs<{ tokens: true; options: typeof options }>> {
@@ -84,6 +86,7 @@ function readArguments(): ReturnType<typeof parseArgs<{ tokens: true; options: t
 }
 
 const { values, tokens } = readArguments();
+if (values.logs !== undefined) process.env.NARU_TEST_LOGS = values.logs;
 const scale = Number(values.scale);
 const loadOptions: LoadOptions = {
   ...values,
@@ -120,6 +123,8 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   rebalance: () => benchRebalance(scale),
   server: () => benchServer(),
   failover: benchFailover,
+  'bad-host': () => benchBadHost(loadOptions),
+  'full-load': () => benchFullLoad(loadOptions, Number(values.minutes ?? 10)),
   groups: benchGroups,
   kafka: withLimits(benchKafka),
   partitions: () => benchManyPartitions(scale, !values['without-kafka']),
@@ -153,7 +158,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
   'node-clients': benchNodeClients,
-  memory: () => benchMemory(Number(values.minutes)),
+  memory: () => benchMemory(Number(values.minutes ?? 1)),
 };
 
 const standard = values.systems || values.workloads ? ['load'] : ['load', 'start'];
@@ -170,7 +175,7 @@ if (unknown !== undefined) {
   console.error(`unknown benchmark '${unknown}'; available: ${Object.keys(benches).join(', ')}`);
   process.exit(1);
 }
-for (const flag of ['scale', 'runs', 'warm-up'] as const) {
+for (const flag of ['scale', 'runs', 'warm-up', 'minutes'] as const) {
   const value = Number(values[flag] ?? 1);
   if (value > 0 && Number.isFinite(value)) continue;
   console.error(`--${flag} must be a positive number, not '${values[flag]}'`);
@@ -178,7 +183,7 @@ for (const flag of ['scale', 'runs', 'warm-up'] as const) {
 }
 
 const flags = tokens.flatMap((token) =>
-  token.kind === 'option' && !['json', 'only', 'all'].includes(token.name)
+  token.kind === 'option' && !['json', 'only', 'all', 'logs'].includes(token.name)
     ? [token.rawName, token.value ?? []].flat()
     : [],
 );

@@ -77,7 +77,7 @@ export class NamespaceNetwork implements ChaosNetwork {
     this.#delayed.add(to);
   }
 
-  /** Drops a random share of the packets that `from` sends. A classic BPF filter also works on kernels without netem. */
+  /** Drops a random share of the packets that `from` sends. A classic BPF filter also works without netem. */
   losePackets(from: Endpoint, share: number): void {
     const device = `v${this.#number(from)}`;
     const [loadRandom, drop, pass] = ['32 0 0 4294963256', '6 0 0 2', '6 0 0 0'];

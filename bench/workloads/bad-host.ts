@@ -1,0 +1,130 @@
+/** The service of three hosts while the one with all roles is slow or silent, and controls that must move no role. */
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { delay, monotonicMs } from '../../tests/harness/faults/monotonic.ts';
+import { client } from '../../tests/harness/faults/network.ts';
+import type { Operation, Setup } from '../bad-host/application.ts';
+import { badHostCases, type Case, fullLoadCases } from '../bad-host/cases.ts';
+import { type HostedCluster, startHostedKafka, startHostedNaru } from '../bad-host/clusters.ts';
+import { detailsOf, failuresOf, figuresOf, type Measurement, settleMs } from '../bad-host/figures.ts';
+import { Site } from '../bad-host/site.ts';
+import { variantOf } from '../load/variants.ts';
+import { type Figure, verdictOf } from '../report.ts';
+import { ifKafkaIsAvailable } from '../systems.ts';
+import type { LoadOptions } from './load.ts';
+
+type Options = LoadOptions & { readonly cases?: string | undefined };
+type Plan = Omit<Setup, 'bootstrapServers'> & { readonly beforeMs: number; readonly duringMs: number };
+
+const root = join(import.meta.dirname, '../..');
+const kafkaCases = ['sync-300', 'starved', 'frozen', 'killed'];
+/** A fault lasts up to this much longer while operations are still running. */
+const overtimeMs = 20_000;
+const warmUpMs = 3_000;
+
+export function benchBadHost(options: Options): Promise<Figure[]> {
+  return compare(badHostCases, settleMs + 7_000 * options.scale, options);
+}
+
+export function benchFullLoad(options: Options, minutes: number): Promise<Figure[]> {
+  // With the default interval, the load would fill the disk.
+  const overrides = { 'log.retention.check.interval.ms': '5000', ...options.overrides };
+  return compare(fullLoadCases, 60_000 * minutes, { ...options, overrides });
+}
+
+function select(what: string, list: string | undefined, known: readonly string[]): readonly string[] {
+  const unknown = list?.split(',').find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new Error(`unknown ${what} '${unknown}'; available: ${known.join(', ')}`);
+  return list?.split(',') ?? known;
+}
+
+async function compare(cases: Readonly<Record<string, Case>>, duringMs: number, options: Options): Promise<Figure[]> {
+  const { baseline, withKafka, scale, overrides: brokerSettings, warmUpSeconds = 40 } = options;
+  const names = select('case', options.cases, Object.keys(cases));
+  const chosen = select('system', options.systems, ['naru', 'kafka', ...(baseline ? ['baseline'] : [])]);
+  const systems = new Set([...chosen, ...(baseline ? ['baseline'] : [])]);
+  const plan: Plan = { checkout: root, isNaru: true, warmUpMs, beforeMs: 5_000 * scale, duringMs };
+  const results: Result[] = [];
+  await using site = new Site();
+  await site.serveNames();
+  const run = async (system: string, name: string, cluster: HostedCluster, own: Partial<Plan>): Promise<void> => {
+    const [each, { title }] = [cases[name] as Case, variantOf(system)];
+    console.log(`${title}, ${name}: ${each.title}`);
+    try {
+      const measurement = await measure(site, cluster, each, { ...plan, ...own });
+      const [figures, failures] = [figuresOf(each, measurement), failuresOf(measurement)];
+      const missed = figures.filter((figure) => verdictOf(figure) !== 'met').map(({ name }) => name.split(': ')[1]);
+      const verdict = missed.length === 0 ? 'all aims met' : `missed: ${missed.join('; ')}`;
+      console.log(`  ${[...failures, `nothing acknowledged is lost; ${verdict}`].join('\n  ')}\n`);
+      results.push({ title, figures, notes: failures.map((text) => `${each.title}, on ${title}: ${text}.`) });
+    } catch (error) {
+      console.error('  failed:', error);
+      process.exitCode = 1;
+    }
+  };
+  for (const system of systems.difference(new Set(['kafka']))) {
+    const checkout = (system === 'baseline' && baseline) || root;
+    // Each case has a new cluster, because Naru remembers which hosts were slow.
+    for (const name of names) {
+      await using cluster = await startHostedNaru(site, { checkout, name: `${system}-${name}`, brokerSettings });
+      await run(system, name, cluster, { checkout });
+    }
+  }
+  const compared = names.filter((name) => (options.cases ? !cases[name]?.isControl : kafkaCases.includes(name)));
+  if (withKafka && systems.has('kafka') && compared.length > 0) {
+    await ifKafkaIsAvailable('Kafka', async () => {
+      await using cluster = await startHostedKafka(site);
+      for (const [i, name] of compared.entries()) {
+        const isCold = compared[i - 1]?.startsWith('killed') ?? true;
+        await run('kafka', name, cluster, { isNaru: false, ...(isCold && { warmUpMs: 1_000 * warmUpSeconds }) });
+      }
+    });
+  }
+  return sideBySide(results);
+}
+
+/** Prints the latencies of each kind of operation. Throws if anything that was acknowledged is lost. */
+async function measure(site: Site, cluster: HostedCluster, { inject }: Case, plan: Plan): Promise<Measurement> {
+  const { bootstrapServers, directory } = cluster;
+  await using stack = new AsyncDisposableStack();
+  const application = site.startAgent(new URL('../bad-host/application.ts', import.meta.url), client, directory);
+  stack.defer(() => application.close());
+  const host = await application.request({ command: 'start', bootstrapServers, ...plan });
+  const [before, healthyMs] = [await cluster.changes(), monotonicMs()];
+  await delay(plan.beforeMs);
+  const [faultMs, notes] = [monotonicMs(), [`host ${host} at ${new Date().toISOString()}`]];
+  await using fault = new AsyncDisposableStack();
+  await Promise.all([inject({ site, cluster, host, fault, notes }), delay(plan.duringMs)]);
+  const operations = await application.request<Operation[]>({ command: 'stop', timeoutMs: overtimeMs });
+  const healedMs = monotonicMs();
+  await fault.disposeAsync();
+  const counts = Object.entries(await cluster.changes()).map(([name, count]) => [name, count - (before[name] ?? 0)]);
+  const measurement = { healthyMs, faultMs, healedMs, changes: Object.fromEntries(counts), notes, operations };
+  writeFileSync(join(directory, 'measurement.txt'), JSON.stringify(measurement));
+  const summary = [...notes, ...counts.map((pair) => pair.join(' +'))].join(', ');
+  console.log(`  ${[...detailsOf(measurement), summary].join('\n  ')}`);
+  await application.request({ command: 'verify' });
+  return measurement;
+}
+
+/** One case on the system with this title. */
+interface Result {
+  readonly title: string;
+  readonly figures: readonly Figure[];
+  readonly notes: readonly string[];
+}
+
+function sideBySide(results: readonly Result[]): Figure[] {
+  const bySystem = [...Map.groupBy(results, ({ title }) => title)];
+  const valuesOf = (some: readonly Result[], name: string): number[] =>
+    some.flatMap(({ figures }) => figures.find((figure) => figure.name === name)?.value ?? []);
+  const note = results.flatMap(({ notes }) => notes).join('\n');
+  return (bySystem[0]?.[1] ?? [])
+    .flatMap(({ figures }) => figures)
+    .map((figure, i) => ({
+      ...figure,
+      runs: Object.fromEntries(bySystem.map(([title, some]) => [title, valuesOf(some, figure.name)])),
+      ...(i === 0 && note !== '' && { note }),
+    }));
+}
