@@ -21,9 +21,10 @@ export interface Runtime extends ObjectStoreAccess {
   readonly network: Network;
   /**
    * Looks up the host names of peers in the background, so that `network.connect` does not wait for the DNS when a
-   * failover needs one of them. Names that are already known cost nothing.
+   * failover needs one of them. It can be called often, because it repeats only old lookups. The signal withdraws the
+   * lookups that have not begun.
    */
-  readonly resolveAhead?: (peers: Iterable<Address>) => void;
+  readonly resolveAhead?: (peers: Iterable<Address>, signal?: AbortSignal) => void;
   /** Equal for all processes that share a kernel, and with it a wall clock. Read it with `hostIdOf`. */
   readonly machineId?: string | undefined;
   /** Read it with `workersOf`, which runs tasks on the event loop if it is absent. */

@@ -1,6 +1,6 @@
 import type { Runtime } from '../runtime.ts';
 import { nodeClock } from './clock.ts';
-import { nodeNetwork } from './network.ts';
+import { nodeNetwork, resolveAhead } from './network.ts';
 import { nodeRandom } from './random.ts';
 import { nodeTimers } from './timers.ts';
 
@@ -14,6 +14,7 @@ export function createClientRuntime(): Runtime {
     timers: nodeTimers,
     random: nodeRandom,
     network: nodeNetwork,
+    resolveAhead,
     get disk(): never {
       throw new Error('a client has no disk');
     },

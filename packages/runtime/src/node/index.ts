@@ -2,7 +2,7 @@ import type { Runtime } from '../runtime.ts';
 import { nodeClock } from './clock.ts';
 import { nodeDisk } from './disk.ts';
 import { readMachineId } from './machine-id.ts';
-import { nodeNetwork } from './network.ts';
+import { nodeNetwork, resolveAhead } from './network.ts';
 import { openObjectStore } from './object-stores/open.ts';
 import { nodeRandom } from './random.ts';
 import { nodeStores } from './store.ts';
@@ -27,6 +27,7 @@ export function createNodeRuntime(): Runtime {
     disk: nodeDisk,
     stores: nodeStores,
     network: nodeNetwork,
+    resolveAhead,
     machineId: readMachineId(),
     workers: nodeWorkers,
     openObjectStore,

@@ -1,7 +1,11 @@
-import { connect as connectSocket, createServer, type Server, type Socket } from 'node:net';
+import dns from 'node:dns';
+import { connect as connectSocket, createServer, isIP, type LookupFunction, type Server, type Socket } from 'node:net';
 import { hostname } from 'node:os';
+import process from 'node:process';
 import { formatMs } from '../clock.ts';
+import { connectByName } from '../connect-by-name.ts';
 import type { AdmitConnection } from '../descriptors/connection-share.ts';
+import { NameCache } from '../name-cache.ts';
 import {
   type Address,
   type Connection,
@@ -16,9 +20,10 @@ import {
 } from '../network.ts';
 import { toTlsError } from '../tls-error.ts';
 import { bind, unbind } from './bind.ts';
+import { nodeClock } from './clock.ts';
 import { NodeConnection } from './connection.ts';
 import { toNetworkError } from './network-error.ts';
-import { setImmediate } from './real-time.ts';
+import { nextTick, setImmediate } from './real-time.ts';
 import { acceptWithReusedReads, withReusedReads } from './socket-reads.ts';
 import { nodeTimers } from './timers.ts';
 import { routeByProtocol } from './tls/protocol-detection.ts';
@@ -34,6 +39,25 @@ const socketOptions = {
 } as const;
 
 export const nodeNetwork: Network = { kind: 'node', hostName: hostname(), listen, connect };
+
+/** One for the process, like the threads that run the lookups. */
+const names = new NameCache(nodeClock, (host, onResult) => {
+  // The options of `net.connect`.
+  const options = { all: true, hints: process.platform === 'win32' ? 0 : dns.ADDRCONFIG } as const;
+  try {
+    dns.lookup(host, options, (error, found) => onResult(error ?? found.map(({ address }) => address)));
+  } catch (error) {
+    onResult(error as Error);
+  }
+});
+
+export function resolveAhead(peers: Iterable<Address>, signal?: AbortSignal): void {
+  for (const { host } of peers) if (isName(host)) names.resolveAhead(host, signal);
+}
+
+function isName(host: string): boolean {
+  return host !== '' && isIP(host) === 0;
+}
 
 async function listen(
   address: Address,
@@ -92,7 +116,29 @@ function close(server: Server): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-function connect(address: Address, { timeoutMs, tls }: NetworkConnectOptions = {}): Promise<Connection> {
+function connect(address: Address, options: NetworkConnectOptions = {}): Promise<Connection> {
+  const timeoutMs = options.timeoutMs ?? connectTimeoutMsDefault;
+  if (!isName(address.host)) return dial(address, options, timeoutMs);
+  return connectByName(names.refresh(address.host), {
+    clock: nodeClock,
+    timers: nodeTimers,
+    timeoutMs,
+    dial: (addresses, leftMs, signal) => {
+      const found = addresses.map((one) => ({ address: one, family: isIP(one) }));
+      return dial(address, options, leftMs, (_host, _options, callback) => nextTick(callback, null, found), signal);
+    },
+    errorOf: (cause) => toNetworkError(cause, 'cannot connect to', address),
+  });
+}
+
+/** The socket keeps the host name, which TLS verifies. */
+function dial(
+  address: Address,
+  { timeoutMs, tls }: NetworkConnectOptions,
+  leftMs: number,
+  lookup?: LookupFunction,
+  signal?: AbortSignal,
+): Promise<Connection> {
   const waitMs = timeoutMs ?? connectTimeoutMsDefault;
   return new Promise((resolve, reject) => {
     // For a host name with several addresses, each attempt except the last is allowed a third of the timeout instead of
@@ -100,7 +146,7 @@ function connect(address: Address, { timeoutMs, tls }: NetworkConnectOptions = {
     // reached.
     const autoSelectFamilyAttemptTimeout = Math.max(250, Math.floor(waitMs / 3));
     const { host, port } = address;
-    const options = { ...socketOptions, host, port, autoSelectFamily: true, autoSelectFamilyAttemptTimeout };
+    const options = { ...socketOptions, host, port, lookup, autoSelectFamily: true, autoSelectFamilyAttemptTimeout };
     const socket =
       tls === undefined ? withReusedReads((onread) => connectSocket({ ...options, onread })) : connectSocket(options);
     const fail = (error: unknown): void => {
@@ -123,7 +169,7 @@ function connect(address: Address, { timeoutMs, tls }: NetworkConnectOptions = {
       socket.off('error', fail).pause();
       resolve(new NodeConnection(socket));
     };
-    const timeout = nodeTimers.after(waitMs, () => {
+    const timeout = nodeTimers.after(leftMs, () => {
       const missing = socket.connecting || tls === undefined ? 'no connection' : 'no TLS handshake';
       fail(
         new NetworkError(
@@ -132,6 +178,7 @@ function connect(address: Address, { timeoutMs, tls }: NetworkConnectOptions = {
         ),
       );
     });
+    signal?.addEventListener('abort', () => fail(signal.reason), { once: true });
     socket.once('error', fail);
     socket.once('connect', succeed);
   });

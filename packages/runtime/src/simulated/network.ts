@@ -1,5 +1,7 @@
 import { assert } from '../assert.ts';
 import { formatMs } from '../clock.ts';
+import { connectByName } from '../connect-by-name.ts';
+import { NameCache } from '../name-cache.ts';
 import {
   type Address,
   type Connection,
@@ -13,9 +15,11 @@ import {
   type NetworkErrorCode,
   type NetworkListenOptions,
 } from '../network.ts';
+import type { Runtime } from '../runtime.ts';
 import type { TlsSource } from '../tls.ts';
 import { shakeHands } from './certificates.ts';
 import { type EndOptions, SimulatedConnection } from './connection.ts';
+import { SimulatedDns } from './dns.ts';
 import type { EventLoop } from './event-loop.ts';
 import { Link } from './link.ts';
 import { Pipe } from './pipe.ts';
@@ -53,6 +57,7 @@ export interface Direction {
 
 /** The network between the nodes. Its methods inject faults. Hosts have the names of the nodes. */
 export class SimulatedNetwork {
+  readonly dns: SimulatedDns;
   readonly #loop: EventLoop;
   readonly #random: SeededRandom;
   readonly #delay: Delay;
@@ -64,6 +69,7 @@ export class SimulatedNetwork {
     this.#loop = loop;
     this.#random = random;
     this.#delay = delay;
+    this.dns = new SimulatedDns(random, (name) => this.#hosts.has(name));
   }
 
   /** Partitions two hosts: data is delayed until `heal`, and neither side is notified. */
@@ -118,13 +124,31 @@ export class SimulatedNetwork {
   }
 
   /** @internal The network as one process sees it. */
-  networkOf(process: SimulatedProcess): Network {
-    return {
+  networkOf(
+    process: SimulatedProcess,
+    time: Pick<Runtime, 'clock' | 'timers'>,
+  ): Pick<Runtime, 'network' | 'resolveAhead'> {
+    const names = new NameCache(time.clock, this.dns.lookupOf(process));
+    const network: Network = {
       kind: 'simulated',
       hostName: process.host,
       listen: (address, onConnection, options) => this.#listen({ ...options, process, onConnection }, address),
-      connect: (address, options = {}) => this.#connect(process, address, options),
+      connect: (address, options = {}) => {
+        const { timeoutMs = connectTimeoutMsDefault } = options;
+        if (!process.alive || isOwnName(address.host))
+          return this.#connect(process, address, options, process.host, timeoutMs);
+        return connectByName(names.refresh(address.host), {
+          ...time,
+          timeoutMs,
+          dial: ([host], leftMs) => this.#connect(process, address, options, host as string, leftMs),
+          errorOf: ({ message }) => networkError('unreachable', address, message),
+        });
+      },
     };
+    const resolveAhead = (peers: Iterable<Address>, signal?: AbortSignal): void => {
+      for (const { host } of peers) if (process.alive && !isOwnName(host)) names.resolveAhead(host, signal);
+    };
+    return { network, resolveAhead };
   }
 
   /**
@@ -172,11 +196,17 @@ export class SimulatedNetwork {
     });
   }
 
-  #connect(process: SimulatedProcess, address: Address, options: NetworkConnectOptions): Promise<Connection> {
+  #connect(
+    process: SimulatedProcess,
+    address: Address,
+    options: NetworkConnectOptions,
+    host: string,
+    leftMs: number,
+  ): Promise<Connection> {
     const { timeoutMs = connectTimeoutMsDefault, tls } = options;
     return new Promise((resolve, reject) => {
       if (!process.alive) return;
-      const timer = process.after(timeoutMs, () => {
+      const timer = process.after(leftMs, () => {
         settle(() => reject(networkError('timeout', address, `no connection within ${formatMs(timeoutMs)}`)));
       });
       let settled = false;
@@ -187,12 +217,7 @@ export class SimulatedNetwork {
         outcome();
         return true;
       };
-      const target = this.#hosts.get(isOwnName(address.host) ? process.host : address.host);
-      if (target === undefined) {
-        process.after(0, () => settle(() => reject(networkError('unreachable', address, 'unknown host name'))));
-        return;
-      }
-      this.#handshake(process, target, address, {
+      this.#handshake(process, this.#host(host), address, {
         tls,
         connected: (connection) => {
           if (!settle(() => resolve(connection))) connection.destroy();

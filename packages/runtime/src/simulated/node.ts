@@ -146,17 +146,20 @@ export class SimulatedNode {
   #start(): [SimulatedProcess, Runtime] {
     this.#lives++;
     const process = new SimulatedProcess(this.name, this.#loop);
-    const runtime: Runtime = {
+    const time = {
       clock: new SimulatedClock(
         this.#loop,
         this.#loop.nowMs,
         () => this.#wallOffsetMs + this.#wallDrift * this.#loop.nowMs,
       ),
       timers: new SimulatedTimers(process),
+    };
+    const runtime: Runtime = {
+      ...time,
       random: this.#random.fork(`life-${this.#lives}`),
       disk: new ProcessDisk(this.disk, process, this.descriptors),
       stores: new ProcessStores(this.disk, process),
-      network: this.#surroundings.network.networkOf(process),
+      ...this.#surroundings.network.networkOf(process, time),
       workers: simulatedWorkers(process, this.#random.fork(`workers-${this.#lives}`), this.workers),
       openObjectStore: (url) =>
         new GuardedStore(parseStoreUrl(url), this.#surroundings.bucket(url).backendOf(process), runtime.timers),

@@ -167,6 +167,7 @@ export class BrokerConnections {
       throw error;
     });
     if (first !== undefined) {
+      runtime.resolveAhead?.(this.#bootstrap, this.#context.closing);
       this.#unreachableReason = undefined;
       problems.clear(unreachable);
       return first;
@@ -182,7 +183,6 @@ export class BrokerConnections {
 
   *#contenders<Response>(round: Round<Response>): Generator<Contender<Responded<Response>>> {
     const links = this.#candidates();
-    this.#context.runtime.resolveAhead?.(links.map(({ address }) => address));
     const only = links.length === 1 && this.#image() === emptyImage ? links[0] : undefined;
     const headStartMs = only === undefined ? overdueAfterMs(this.#previousDelayMs) : spare.intervalMs;
     for (const link of links) {
