@@ -3,13 +3,14 @@ import type { Mutant } from './mutant.ts';
 const broker = 'services/broker/src/';
 const handover = `${broker}controller/core/handover.ts`;
 const election = `${broker}controller/core/leader-election.ts`;
-const manager = `${broker}replication/replica-manager.ts`;
+const admission = `${broker}replication/isr-admission.ts`;
 const monitor = `${broker}replication/impairment-monitor.ts`;
 
 const guard = 'row 73';
 const tests = {
   decision: `${broker}controller/core/handover.test.ts`,
   monitor: `${broker}replication/impairment-monitor.test.ts`,
+  slow: `${broker}controller/core/slow-brokers.test.ts`,
   cluster: 'tests/simulation/replication/handover.test.ts',
 };
 
@@ -50,16 +51,16 @@ export const handoverMutants: readonly Mutant[] = [
   {
     name: 'prefer-an-impaired-leader',
     file: election,
-    line: 'if (health !== undefined && isImpairedLeader(health, brokerId)) return 2;',
-    wrong: '',
+    line: "if (stage === 'silent' || (health !== undefined && isImpairedLeader(health, brokerId))) return 3;",
+    wrong: "if (stage === 'silent') return 3;",
     guard,
     test: tests.decision,
   },
   {
     name: 'admit-an-impaired-follower',
-    file: manager,
-    line: 'return image.state.isr.length < minIsr ? [] : impaired;',
-    wrong: 'return [];',
+    file: admission,
+    line: 'const excluded = set.replicas.filter((id) => id === asideId || isImpaired(id));',
+    wrong: 'const excluded = set.replicas.filter((id) => id === asideId);',
     guard,
     test: tests.cluster,
   },
@@ -70,5 +71,21 @@ export const handoverMutants: readonly Mutant[] = [
     wrong: 'const isWatched = activity.has(brokerId);',
     guard,
     test: tests.monitor,
+  },
+  {
+    name: 'set-aside-one-of-two-copies',
+    file: `${broker}metadata/set-aside.ts`,
+    line: 'const copiesMin = Math.max(2, set.minIsr);',
+    wrong: 'const copiesMin = set.minIsr;',
+    guard: 'row 111',
+    test: tests.slow,
+  },
+  {
+    name: 'never-recall-a-slow-broker',
+    file: `${broker}metadata/set-aside.ts`,
+    line: "if (isRecalled && worst.stage !== 'silent') return undefined;",
+    wrong: '',
+    guard: 'row 111',
+    test: tests.slow,
   },
 ];

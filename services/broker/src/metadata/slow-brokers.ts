@@ -1,7 +1,7 @@
 import { groupBy } from '@naru/runtime';
 import { brokersWithout } from './features.ts';
 import type { BrokerImage } from './metadata-image.ts';
-import { type SlowReport, slowStages } from './slow-reports.ts';
+import { concerns, type SlowReport, slowStages } from './slow-reports.ts';
 
 type Brokers = ReadonlyMap<number, BrokerImage>;
 
@@ -23,26 +23,34 @@ export function neighboursOf(brokers: Brokers, brokerId: number): readonly Broke
   });
 }
 
-const cache = new WeakMap<Brokers, readonly SlowReport[]>();
+/** Brokers are an immutable part of the image, and all partitions ask the same about them. */
+function cached(derive: (brokers: Brokers) => readonly SlowReport[]): (brokers: Brokers) => readonly SlowReport[] {
+  const results = new WeakMap<Brokers, readonly SlowReport[]>();
+  return (brokers) => {
+    if (!results.has(brokers)) results.set(brokers, derive(brokers));
+    return results.get(brokers) ?? [];
+  };
+}
+
+/** All reports about registered incarnations, the worst first. */
+export const currentReports: (brokers: Brokers) => readonly SlowReport[] = cached((brokers) =>
+  [...brokers.values()]
+    .flatMap(({ slowReports = [] }) => slowReports)
+    .filter(({ brokerId, brokerEpoch }) => brokers.get(brokerId)?.epoch === brokerEpoch)
+    .sort(worstFirst),
+);
 
 /**
  * The reports on which the cluster acts, the worst first. A broker is believed about its own disks. Its responses need
  * the reports of half of its neighbours, and of at least two, because a single observer may itself be at fault.
  */
-export function confirmedReports(brokers: Brokers): readonly SlowReport[] {
-  const cached = cache.get(brokers);
-  if (cached !== undefined) return cached;
-  const reports = (canCompare(brokers) ? [...brokers.values()] : [])
-    .flatMap(({ slowReports = [] }) => slowReports)
-    .filter(({ brokerId, brokerEpoch }) => brokers.get(brokerId)?.epoch === brokerEpoch)
-    .sort(worstFirst);
+export const confirmedReports: (brokers: Brokers) => readonly SlowReport[] = cached((brokers) => {
+  const reports = canCompare(brokers) ? currentReports(brokers) : [];
   const neededCount = Math.max(2, Math.ceil(Math.min(brokers.size - 1, neighboursMax) / 2));
   const ofPeers = reports.filter(({ operation }) => operation === 'responses');
   const agreed = [...groupBy(ofPeers, ({ brokerId }) => brokerId).values()].flatMap((of) => of[neededCount - 1] ?? []);
-  const confirmed = [...agreed, ...reports.filter(({ operation }) => operation === 'syncs')].sort(worstFirst);
-  cache.set(brokers, confirmed);
-  return confirmed;
-}
+  return [...agreed, ...reports.filter(({ operation }) => operation === 'syncs')].sort(worstFirst);
+});
 
 const none: ReadonlyMap<number, SlowReport> = new Map();
 
@@ -55,7 +63,7 @@ export function slowBrokers(brokers: Brokers, key = ''): ReadonlyMap<number, Slo
   if (reports.length === 0) return none;
   const slow = new Map<number, SlowReport>();
   for (const report of reports) {
-    if (!slow.has(report.brokerId) && (report.directory?.replicas.has(key) ?? true)) slow.set(report.brokerId, report);
+    if (!slow.has(report.brokerId) && concerns(report, key)) slow.set(report.brokerId, report);
   }
   return slow;
 }

@@ -24,6 +24,11 @@ export interface SlowReport {
   readonly directory?: { readonly path: string; readonly replicas: ReadonlySet<string> } | undefined;
 }
 
+/** Whether a report applies to the replica with this `replicaKey` on the slow broker. */
+export function concerns({ directory }: SlowReport, key: string): boolean {
+  return directory?.replicas.has(key) ?? true;
+}
+
 export function encodeSlowReports(reports: readonly SlowReport[] | undefined): unknown {
   if (reports === undefined || reports.length === 0) return undefined;
   return reports.map(({ brokerId, brokerEpoch, operation, stage, ms, peersMs, directory }) => ({

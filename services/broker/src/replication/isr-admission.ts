@@ -1,7 +1,8 @@
 import { cannotFollow, impairmentsOfReplica, isFailedOrRecovering } from '../metadata/impairments.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { type ReplicaSet, replicaSetAside } from '../metadata/set-aside.ts';
-import { slowBrokers } from '../metadata/slow-brokers.ts';
+import { currentReports } from '../metadata/slow-brokers.ts';
+import { concerns } from '../metadata/slow-reports.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
 
 /** How a leader treats the impaired and slow followers of a partition. */
@@ -21,11 +22,10 @@ export function admissionOf(image: MetadataImage, leaderId: number, set: Replica
   const asideId = replicaSetAside(image, set);
   const isImpaired = (id: number): boolean =>
     cannotFollow(impairmentsOfReplica(image.brokers.get(id)?.impairments, key), leaderId, isFailedOrRecovering);
-  const slow = [...slowBrokers(image.brokers, key).values()];
-  return {
-    excluded: set.replicas.filter((id) => id === asideId || isImpaired(id)),
-    recalled: slow
-      .filter(({ stage, brokerId }) => stage !== 'silent' && brokerId !== asideId)
-      .map((each) => each.brokerId),
+  const isSlow = (id: number): boolean => {
+    const worst = currentReports(image.brokers).find((each) => each.brokerId === id && concerns(each, key));
+    return worst !== undefined && worst.stage !== 'silent';
   };
+  const excluded = set.replicas.filter((id) => id === asideId || isImpaired(id));
+  return { excluded, recalled: set.replicas.filter((id) => !excluded.includes(id) && isSlow(id)) };
 }

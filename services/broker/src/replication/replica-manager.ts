@@ -20,7 +20,7 @@ import type { BrokerImage, ConfigOverrides, MetadataImage, TopicImage } from '..
 import { nextEpoch } from '../metadata/partition-change.ts';
 import { effectiveMinIsr, type Member, noLeader } from '../metadata/partition-state.ts';
 import type { IsrWriter } from '../metadata/partition-state-writer.ts';
-import { confirmedReports } from '../metadata/slow-brokers.ts';
+import { currentReports } from '../metadata/slow-brokers.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
 import { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
 import type { Registrations } from './core/leader-state.ts';
@@ -272,7 +272,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     const all = [...brokers.values()];
     this.#registrations = epochs(all);
     this.#admissible = epochs(all.filter((broker) => !broker.stopping));
-    this.#isAnyImpaired = all.some(({ impairments }) => impairments) || confirmedReports(brokers).length > 0;
+    this.#isAnyImpaired = all.some(({ impairments }) => impairments) || currentReports(brokers).length > 0;
     for (const [leaderId, fetcher] of this.#fetchers) fetcher.setLeader(this.#addressOf(leaderId));
     for (const hosted of this.hosted) this.#updateAdmissible(hosted);
   }

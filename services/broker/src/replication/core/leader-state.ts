@@ -175,12 +175,16 @@ export class LeaderState {
   /** Under constant load, a slow follower would never reach the high watermark, which it needs to join the ISR. */
   awaitRecalled(brokerIds: readonly number[], nowMs: number): void {
     if (brokerIds.length + this.#awaited.length === 0) return;
+    const { committed } = this.#inSync;
+    const isRecent = (atMs: number): boolean => nowMs - atMs < Math.min(recalledLagMsMax, this.#rules.lagTimeMaxMs);
+    // A new leader without followers would commit single copies before it has learned the lag.
+    const isLeftAlone = committed.length === 1 && isRecent(this.#startedMs);
     this.#awaited = brokerIds
       .map((brokerId) => ({ brokerId, brokerEpoch: this.#registrations.get(brokerId) ?? -1 }))
       .filter((member) => {
+        if (member.brokerEpoch < 0 || includesMember(committed, member)) return false;
         const progress = this.#progressOf(member);
-        if (!progress?.isFetching || includesMember(this.#inSync.committed, member)) return false;
-        return nowMs - progress.caughtUpAtMs < Math.min(recalledLagMsMax, this.#rules.lagTimeMaxMs);
+        return isLeftAlone || (progress?.isFetching && isRecent(progress.caughtUpAtMs));
       });
   }
 

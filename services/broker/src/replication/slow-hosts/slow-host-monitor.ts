@@ -3,7 +3,7 @@ import { type Clock, isMuchSlower, type Timer, type Timers, untilNextTick } from
 import { tickMs } from '../../log/directories/disk-monitor.ts';
 import { addressOf } from '../../metadata/endpoint.ts';
 import type { BrokerImage } from '../../metadata/metadata-image.ts';
-import { canCompare, neighboursOf } from '../../metadata/slow-brokers.ts';
+import { canCompare, currentReports, neighboursOf } from '../../metadata/slow-brokers.ts';
 import type { SlowReport } from '../../metadata/slow-reports.ts';
 import { type Pace, recentTicks } from './pace.ts';
 import { ProbedPeer } from './probed-peer.ts';
@@ -133,7 +133,9 @@ export class SlowHostMonitor {
     if (brokers === this.#brokers) return;
     this.#brokers = brokers;
     const { brokerId, interBrokerListener, rpc, clock, timers, publish } = this.#options;
-    const neighbours = brokers.has(brokerId) && canCompare(brokers) ? neighboursOf(brokers, brokerId) : [];
+    // After the loss of one of three brokers, the reports still tell the leaders which broker to recall.
+    const isWatching = canCompare(brokers) || (brokers.size === 2 && currentReports(brokers).length > 0);
+    const neighbours = brokers.has(brokerId) && isWatching ? neighboursOf(brokers, brokerId) : [];
     const request = (): replication.ProbeRequest => ({ brokerId, isSuspicious: this.#isSuspicious });
     this.#neighbours = neighbours.map((broker) => {
       const peer =
@@ -190,7 +192,10 @@ export class SlowHostMonitor {
     const witnessedMs = isWitnessed ? (this.#witnessedMs.get(peer) ?? 0) + tickMs : 0;
     this.#witnessedMs.set(peer, witnessedMs);
     if (response?.silenceMsMax === undefined) return;
-    const peersMs = upperMedian(others.flatMap((other) => other.pace.recentMs ?? []));
+    const times = others.flatMap((other) =>
+      other.pace.finding?.stage === 'silent' ? [] : (other.pace.recentMs ?? []),
+    );
+    const peersMs = upperMedian(times) ?? pace.finding?.peersMs;
     pace.compare(peersMs === undefined || response.isBusy ? undefined : Math.max(peersMs, ownDelayMs), nowMs);
     if (Math.min(pace.stalledMs, witnessedMs) >= response.silenceMsMax) pace.declareSilent(peersMs ?? 0, nowMs);
   }

@@ -1,0 +1,141 @@
+import { describe, expect, test } from 'vitest';
+import { type HostFault, type ServiceFault, slowSyncs } from './faults.ts';
+import { ServiceStage, type StageOptions } from './stage.ts';
+
+async function start(options: Partial<StageOptions> = {}) {
+  const stage = await new ServiceStage({ seed: 111, workloads: ['records'], ...options }).start();
+  const { control, brokerIds } = stage.world;
+  const changes: number[] = [];
+  control.listen((_topic, _partition, { isr }) => changes.push(isr.length));
+  const memberships = (id: number) => [...control.states.values()].map(({ isr }) => isr.some((m) => m.brokerId === id));
+  return {
+    stage,
+    /** The size of the ISR after each change of a partition. */
+    changes,
+    second: brokerIds.find((id) => id !== stage.victim) as number,
+    isAside: (id = stage.victim) => !memberships(id).includes(true),
+    isInSync: (id = stage.victim) => !memberships(id).includes(false),
+    longestMs: () => Math.max(...stage.figures().map(({ longest }) => longest.ms)),
+  };
+}
+
+describe('nobody is set aside (row 111)', () => {
+  test.each<[string, ServiceFault | HostFault]>([
+    ['slow disks', slowSyncs(140)],
+    ['hung disks', 'hung-disk'],
+    ['starved processors', 'starved'],
+    ['CPU limits', 'throttled'],
+    ['lossy links', 'lossy'],
+    ['delayed links', 'delay-50'],
+  ])('while all hosts have %s', async (name, fault) => {
+    const { stage, changes } = await start();
+    const heals = [];
+    for (const host of stage.world.brokerIds) {
+      heals.push(stage.inject(fault, host));
+      await stage.sim.runFor(130);
+    }
+    await stage.sim.runFor(name === 'hung disks' ? 4_000 : 20_000);
+    for (const heal of heals) heal();
+    await stage.sim.runFor(2_000);
+    expect(changes).toEqual([]);
+  });
+
+  test('after pauses of half a second', async () => {
+    const { stage, changes } = await start();
+    for (const fault of ['frozen', 'hung-disk', 'cut-off', 'frozen'] as const) {
+      const heal = stage.inject(fault);
+      await stage.sim.runFor(500);
+      heal();
+      await stage.sim.runFor(3_060);
+    }
+    expect(changes).toEqual([]);
+  });
+
+  test.each([
+    ['sync-300', { 'fast.failover.enable': false }],
+    ['frozen', { 'fast.failover.enable': false }],
+    ['frozen', { 'session.timeout.ms': 6_000 }],
+    ['frozen', { 'broker.session.timeout.ms': 9_000 }],
+    ['frozen', { 'replica.handover.timeout.ms': 5_000 }],
+    ['hung-disk', { 'replica.handover.timeout.ms': 5_000 }],
+  ] as const)('during or after 3.5 s of the fault %s with %j', async (fault, brokerSettings) => {
+    const { stage, changes } = await start({ brokerSettings });
+    const heal = stage.inject(fault);
+    await stage.sim.runFor(3_500);
+    heal();
+    await stage.sim.runFor(2_000);
+    expect(changes).toEqual([]);
+  });
+});
+
+test('a slow broker is named, stays aside, returns by itself, and waits longer each time', async () => {
+  const { stage, changes, isAside, isInSync } = await start();
+  const texts = () =>
+    [...stage.world.brokers.values()].flatMap(({ conditions }) =>
+      conditions.filter(({ name }) => name === 'broker-slow'),
+    );
+  const waits = [];
+  for (let round = 0; round < 3; round++) {
+    const heal = stage.inject('sync-300');
+    await stage.until(isAside, 3_000);
+    changes.length = 0;
+    await stage.sim.runFor(round === 0 ? 10_000 : 2_000);
+    expect(changes).toEqual([]);
+    const named = `broker ${stage.victim} on b${stage.victim} needs \\d{3} ms to sync its disk, against \\d ms`;
+    expect(texts()).toMatchObject([{ text: expect.stringMatching(named) }]);
+    heal();
+    const healedMs = stage.sim.nowMs;
+    await stage.until(isInSync);
+    waits.push(stage.sim.nowMs - healedMs);
+  }
+  expect(waits.map((ms) => Math.floor(ms / 3_000))).toEqual([1, 2, 4]);
+  await stage.sim.runFor(1_000);
+  expect(texts()).toEqual([]);
+  await stage.finish();
+});
+
+test('a broker that was set aside also returns to an idle cluster', async () => {
+  const { stage, isAside, isInSync } = await start();
+  const heal = stage.inject('sync-300');
+  await stage.until(isAside, 3_000);
+  stage.load.stop();
+  await stage.sim.runFor(2_000);
+  heal();
+  await stage.until(isInSync, 15_000);
+  expect(isInSync()).toBe(true);
+});
+
+describe.each([
+  ['sync-300', 1],
+  ['starved', 2],
+] as const)('a broker with the fault %s is recalled, with min.insync.replicas=%i', (fault, minIsr) => {
+  async function startAside() {
+    const started = await start({ brokerSettings: { 'min.insync.replicas': minIsr } });
+    const heal = started.stage.inject(fault);
+    await started.stage.until(started.isAside, 4_000);
+    await started.stage.sim.runFor(2_000);
+    return { ...started, heal };
+  }
+
+  test.each(['killed', 'frozen'] as const)('when a second host is %s', async (secondFault) => {
+    const { stage, heal, second, isAside, isInSync } = await startAside();
+    const healSecond = stage.inject(secondFault, second);
+    // The slow host now also takes part in every decision of the coordinators.
+    await stage.until(() => isInSync() && isAside(second), 12_000);
+    healSecond();
+    await stage.until(() => isAside() && isInSync(second));
+    heal();
+    await stage.finish();
+  });
+
+  test('before another broker shuts down, so that two replicas stay in sync', async () => {
+    const { stage, heal, second, changes, longestMs } = await startAside();
+    await stage.sim.complete(stage.world.stop(`b${second}`));
+    await stage.sim.runFor(2_000);
+    expect(Math.min(...changes)).toBe(2);
+    expect(longestMs()).toBeLessThan(3_000);
+    stage.world.start(`b${second}`);
+    heal();
+    await stage.finish();
+  });
+});
