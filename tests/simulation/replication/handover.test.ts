@@ -257,7 +257,7 @@ test('a broker that is elected while its disk is full keeps running, and leads w
 });
 
 const withoutEffect: Readonly<Record<string, (stage: Stage) => void | Promise<void>>> = {
-  'each sync of one broker takes 3 s': (stage) => stage.slowDown(1, 3_000),
+  'each sync of one broker takes 3 s, without fast.failover.enable': (stage) => stage.slowDown(1, 3_000),
   'all disks become full, one shortly after the other': async (stage) => {
     for (const id of [1, 2, 3]) {
       stage.fill(id);
@@ -281,7 +281,10 @@ const withoutEffect: Readonly<Record<string, (stage: Stage) => void | Promise<vo
 
 describe('leaders and ISRs stay unchanged, and reads continue', () => {
   test.each(Object.keys(withoutEffect))('%s', async (name) => {
-    const stage = await Stage.start(2, { 'session.timeout.ms': 20_000 });
+    const stage = await Stage.start(2, {
+      'session.timeout.ms': 20_000,
+      'fast.failover.enable': !name.includes('without'),
+    });
     const before = stage.states;
     await withoutEffect[name]?.(stage);
     await stage.run(15_000);

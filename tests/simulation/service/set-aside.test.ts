@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { excessesOf } from '../checkers/service.ts';
 import { type HostFault, type ServiceFault, slowSyncs } from './faults.ts';
 import { ServiceStage, type StageOptions } from './stage.ts';
 
@@ -138,4 +139,16 @@ describe.each([
     heal();
     await stage.finish();
   });
+});
+
+test('a consumer leaves a replaced leader that only clients can still reach', async () => {
+  const { stage } = await start();
+  const heal = stage.inject(({ sim, serverHosts }, nodes) => {
+    for (const other of serverHosts) if (!nodes.includes(other)) for (const node of nodes) sim.network.cut(node, other);
+    return () => sim.network.healAll();
+  });
+  await stage.sim.runFor(8_000);
+  expect(stage.figures().flatMap(excessesOf)).toEqual([]);
+  heal();
+  await stage.finish();
 });

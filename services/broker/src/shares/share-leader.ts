@@ -15,6 +15,8 @@ import { notLeader } from './state-store.ts';
 export interface ShareLeaderOptions extends Omit<SharePartitionOptions, 'counters' | 'budget' | 'onClosed'> {
   readonly publisher: MetadataPublisher;
   readonly replicas: ReplicaManager;
+  /** See `SlowHostMonitor.addedWaitMs`. */
+  readonly addedWaitMs?: () => number;
   readonly deadlines: Deadlines;
   readonly letters: DeadLetterWriter;
   /** `group.share.max.share.sessions`. */

@@ -48,6 +48,7 @@ export interface BrokerContext extends CoordinatorAccess {
     publisher?: MetadataPublisher;
     backup?: { readonly admin: BackupAdministration; readonly upkeep: StoreUpkeep; store(): BackupStore | undefined };
     shares?: ShareLeader;
+    slowHosts?: { readonly addedWaitMs: number };
     recall?: Recall;
   };
 }

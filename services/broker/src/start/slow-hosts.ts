@@ -43,6 +43,7 @@ export function watchSlowHosts(
     cpuMs: () => load?.cpuMs?.() ?? 0,
     publish: changePublisher(context, cluster),
   });
+  late.slowHosts = monitor;
   parts.started('slow host monitor', () => monitor.close());
   return (request) => monitor.respond(request);
 }

@@ -21,6 +21,7 @@ const alertMs = 750;
 /** Only frequent probes notice that a link loses some of its packets. Keeping a finding up takes fewer. */
 const suspectedPauseMs = 15;
 const reportedPauseMs = 40;
+const cutOffWaitMs = 1_000;
 
 export interface SlowHostMonitorOptions {
   readonly brokerId: number;
@@ -90,6 +91,15 @@ export class SlowHostMonitor {
       syncMs: times.length === 0 ? undefined : Math.max(...times),
       bytesPerSecond: 1_000 * this.#perMs('appendedBytes'),
     };
+  }
+
+  /**
+   * The additional wait of a fetch that finds no records. A broker that reaches no neighbour would not learn that it was
+   * replaced. It keeps serving, because the others may be dead, but a late response makes the SDK ask another broker.
+   */
+  get addedWaitMs(): number {
+    const isCutOff = this.#neighbours.length > 1 && this.#neighbours.every(({ pace }) => pace.stalledMs >= alertMs);
+    return isCutOff ? cutOffWaitMs : 0;
   }
 
   close(): void {

@@ -28,6 +28,8 @@ export interface FetchStreamSessionOptions {
   readonly replicas: ReplicaManager;
   readonly leaders: Pick<LeaderConfirmation, 'confirm'>;
   readonly selector: ReplicaSelector;
+  /** See `SlowHostMonitor.addedWaitMs`. */
+  readonly addedWaitMs?: () => number;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
   /** `fetch.max.bytes`: the maximum size of a response. The first batch may exceed it (KIP-74). */
@@ -126,7 +128,8 @@ export class FetchStreamSession implements Expiring {
     }
     this.#respondIfDue();
     const isWaiting = request.wantData && this.#want === request && !this.#isExpired;
-    if (isWaiting) this.#slot = this.#options.deadlines.set(this, request.maxWaitMs);
+    const { deadlines, addedWaitMs } = this.#options;
+    if (isWaiting) this.#slot = deadlines.set(this, request.maxWaitMs + (addedWaitMs?.() ?? 0));
     return true;
   }
 

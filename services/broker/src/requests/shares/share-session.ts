@@ -202,7 +202,9 @@ export class ShareSession implements Holder, Expiring {
       const key = keyOf(batch);
       if (this.#entries.has(key)) this.#held.set(key, (this.#held.get(key) ?? new Set<number>()).add(batch.baseOffset));
     }
-    if (demand.maxWaitMs > 0 && !this.isClosed) this.#slot = this.#leader.options.deadlines.set(this, demand.maxWaitMs);
+    const { deadlines, addedWaitMs } = this.#leader.options;
+    const waitMs = demand.maxWaitMs + (addedWaitMs?.() ?? 0);
+    if (demand.maxWaitMs > 0 && !this.isClosed) this.#slot = deadlines.set(this, waitMs);
     this.#serveSoon();
   }
 

@@ -1,0 +1,116 @@
+import type { Rpc, replication } from '@naru/rpc';
+import { type Address, sleep } from '@naru/runtime';
+import { createSimulation } from '@naru/runtime/simulated';
+import { expect, test } from 'vitest';
+import { supportedFeatures } from '../../metadata/features.ts';
+import type { BrokerImage } from '../../metadata/metadata-image.ts';
+import { confirmedReports } from '../../metadata/slow-brokers.ts';
+import { Pace } from './pace.ts';
+import { defaultSilenceMsMax, SlowHostMonitor } from './slow-host-monitor.ts';
+
+const healthy = { responseMs: 1, syncMs: 2, cpuShare: 0.05, bytesPerMs: 10 };
+
+/** Monitors whose probes and syncs take the times of their hosts. */
+async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
+  const sim = createSimulation({ seed: 111 });
+  const { clock, timers } = sim.addNode('all').runtime;
+  const hosts = Array.from({ length: count }, (_, id) => ({ ...healthy, ...(id === 0 && first) }));
+  const hostOf = (id: number) => hosts[id] as typeof healthy;
+  const imageOf = (id: number) => {
+    const endpoints = [{ listener: 'INTERNAL', address: { host: 'broker', port: id } }];
+    return { id, epoch: id + 1, features: supportedFeatures, endpoints } as unknown as BrokerImage;
+  };
+  const brokers = new Map(hosts.map((_, id) => [id, imageOf(id)]));
+  const reported = new Map(brokers);
+  let probesCount = 0;
+  const connect = async ({ port }: Address) => ({
+    shareCalls: () => {},
+    onClose: () => {},
+    call: async (_: unknown, request: replication.ProbeRequest) => {
+      probesCount++;
+      await sleep(timers, Math.max(hostOf(port).responseMs, hostOf(request.brokerId).responseMs));
+      return all[port]?.respond(request);
+    },
+  });
+  const all: SlowHostMonitor[] = hosts.map((host, brokerId) => {
+    const pace = new Pace();
+    const totals = { bytes: 0, cpuMs: 0 };
+    const write = () => {
+      const { syncMs, bytesPerMs, cpuShare } = host;
+      totals.bytes += 50 * bytesPerMs;
+      totals.cpuMs += 50 * cpuShare;
+      timers.after(50, write);
+      if (bytesPerMs === 0) return;
+      pace.started();
+      timers.after(syncMs, () => pace.ended(syncMs));
+    };
+    write();
+    return new SlowHostMonitor({
+      brokerId,
+      clock,
+      timers,
+      rpc: { connect } as unknown as Rpc,
+      interBrokerListener: 'INTERNAL',
+      silenceMsMax: defaultSilenceMsMax,
+      stallMsMax: defaultSilenceMsMax,
+      brokers: () => brokers,
+      syncs: new Map([['/data', pace]]),
+      replicasIn: undefined,
+      appendedBytes: () => totals.bytes,
+      cpuMs: () => totals.cpuMs,
+      isFetchOverdue: () => false,
+      publish: (slowReports) => reported.set(brokerId, { ...imageOf(brokerId), slowReports }),
+    });
+  });
+  await sim.runFor(3_000);
+  return {
+    hosts,
+    first: hostOf(0),
+    slowAfter: async (ms: number) => {
+      await sim.runFor(ms);
+      return confirmedReports(new Map(reported)).map((each) => `${each.brokerId} ${each.operation} ${each.stage}`);
+    },
+    probesIn: async (ms: number) => {
+      probesCount = 0;
+      await sim.runFor(ms);
+      return probesCount;
+    },
+  };
+}
+
+test.each([3, 4, 12])('the slow one of %i brokers is found', async (count) => {
+  const { first, slowAfter } = await monitors(count);
+  first.responseMs = 80;
+  expect(await slowAfter(2_500)).toEqual(['0 responses slow']);
+});
+
+test('a distant broker is slow only when its responses take longer than they did', async () => {
+  const { first, slowAfter } = await monitors(3, { responseMs: 80 });
+  expect(await slowAfter(10_000)).toEqual([]);
+  first.responseMs = 160;
+  expect(await slowAfter(2_500)).toEqual(['0 responses slow']);
+});
+
+test('a busy broker is not slow, but can be silent', async () => {
+  const { first, slowAfter } = await monitors();
+  Object.assign(first, { cpuShare: 0.9, responseMs: 200 });
+  expect(await slowAfter(4_000)).toEqual([]);
+  first.responseMs = 60_000;
+  expect(await slowAfter(2_000)).toEqual(['0 responses silent']);
+});
+
+test('a disk at full load is compared only with disks that have a similar load', async () => {
+  const { hosts, first, slowAfter } = await monitors();
+  Object.assign(first, { bytesPerMs: 100_000, syncMs: 150 });
+  expect(await slowAfter(4_000)).toEqual([]);
+  for (const host of hosts) host.bytesPerMs = 100_000;
+  expect(await slowAfter(4_000)).toEqual(['0 syncs slow']);
+});
+
+test('a healthy cluster sends four probes a second on each link, and an idle one none', async () => {
+  const { hosts, probesIn } = await monitors();
+  expect(await probesIn(10_000)).toBe(6 * 40);
+  for (const host of hosts) host.bytesPerMs = 0;
+  await probesIn(6_000);
+  expect(await probesIn(60_000)).toBe(0);
+});
