@@ -1,7 +1,7 @@
 /**
- * `node bench/publish.ts [FILE...]`: publishes the files that `npm run bench -- --json FILE` has saved. Each benchmark in
- * them replaces its section of the page of results, from which the README's figures and the chart are then selected.
- * Without a file, only the README and the chart are written.
+ * `node bench/publish.ts [FILE...]`: publishes the files that `npm run bench -- --json FILE` has saved. Each benchmark
+ * in them replaces its section of the page of results, from which the README's figures and the chart are then
+ * selected. Without a file, only the README and the chart are written.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
