@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { controllerMethods, type RpcChannel, RpcError } from '@naru/rpc';
+import { controllerMethods, RpcError } from '@naru/rpc';
 import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { type AdminDependencies, forwardingError } from '../requests/admin/admin-dependencies.ts';
@@ -12,19 +12,17 @@ function beforeUpgrade() {
   const { clock, timers, random } = sim.addNode('b2').runtime;
   const endpoints = [{ listener: 'PLAINTEXT', protocol: 'PLAINTEXT', address: { host: 'b1', port: 9092 } }];
   const image = { controllerId: 1, brokers: new Map([[1, { id: 1, epoch: 5, endpoints }]]) };
-  const publisher = { image, subscribe: () => () => {} } as unknown as ForwarderOptions['publisher'];
+  const publisher = { image } as unknown as ForwarderOptions['publisher'];
   let calls = 0;
   const channel = {
     call: async () => {
       calls++;
       throw new RpcError('unimplemented', 'no such method');
     },
-    onClose: () => {},
-    close: async () => {},
-  } as unknown as RpcChannel;
+  };
   const logger = { info: () => {} } as unknown as Logger;
   const forwarder = new ControllerForwarder({
-    peers: { routeTo: async () => channel, relayFor: () => undefined },
+    peers: { routeTo: async () => channel },
     publisher,
     controller: { term: undefined } as unknown as ForwarderOptions['controller'],
     timers,

@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { type RpcChannel, RpcError, type UnaryMethod } from '@naru/rpc';
+import { RpcError, type UnaryMethod } from '@naru/rpc';
 import { backoffMs, type Clock, sleep, type Timers } from '@naru/runtime';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Controller } from './controller.ts';
@@ -7,11 +7,18 @@ import type { Controller } from './controller.ts';
 const retryMinMs = 20;
 const retryMaxMs = 200;
 
+interface Route {
+  call<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Request,
+    timeoutMs: number,
+  ): Promise<Response>;
+}
+
 export interface ForwarderOptions {
   /** Implemented by `PeerChannels`. */
   readonly peers: {
-    routeTo(brokerId: number): Promise<Pick<RpcChannel, 'call'>>;
-    relayFor(brokerId: number): number | undefined;
+    routeTo(brokerId: number, hasRole: () => boolean): Promise<Route>;
   };
   readonly publisher: MetadataPublisher;
   /** The controller of this broker. While it is active, requests are handled locally. */
@@ -101,32 +108,22 @@ export class ControllerForwarder {
     if (controller.term !== undefined) return this.#handleLocally(call.answer(controller, request), timeoutMs);
     const broker = publisher.image.brokers.get(publisher.image.controllerId);
     if (broker === undefined) return { kind: 'not-sent' };
-    const isDirect = peers.relayFor(broker.id) === undefined;
-    let channel: Pick<RpcChannel, 'call'>;
+    const isController = (): boolean =>
+      publisher.image.controllerId === broker.id && publisher.image.brokers.get(broker.id)?.epoch === broker.epoch;
+    let route: Route;
     try {
-      channel = await peers.routeTo(broker.id);
+      route = await peers.routeTo(broker.id, isController);
     } catch (error) {
       logger.info({ err: error, controller: broker.id }, 'could not connect to the controller');
       return { kind: 'not-sent' };
     }
-    // A hung controller keeps its connection open, so the wait also ends when another controller is elected.
-    const successor = new AbortController();
-    const unsubscribe = publisher.subscribe((image) => {
-      const isController = image.controllerId === broker.id && image.brokers.get(broker.id)?.epoch === broker.epoch;
-      if (!isController) successor.abort(new Error(`broker ${broker.id} is no longer the controller`));
-      if (isDirect && peers.relayFor(broker.id) !== undefined) successor.abort(new Error('the link has failed'));
-    });
     try {
-      const response = await channel.call(call.method, request, { timeoutMs, signal: successor.signal });
-      return { kind: 'answer', response };
+      return { kind: 'answer', response: await route.call(call.method, request, timeoutMs) };
     } catch (error) {
-      if (!(error instanceof RpcError) && !successor.signal.aborted) throw error;
-      const isUnknown = error instanceof RpcError && error.code === 'unimplemented';
-      if (isUnknown && call.isNewer) return { kind: 'unknown', by: broker.id };
+      if (!(error instanceof RpcError)) throw error;
+      if (error.code === 'unimplemented' && call.isNewer) return { kind: 'unknown', by: broker.id };
       logger.info({ err: error, controller: broker.id }, 'the controller did not respond');
       return { kind: 'no-answer' };
-    } finally {
-      unsubscribe();
     }
   }
 

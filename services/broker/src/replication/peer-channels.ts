@@ -5,6 +5,7 @@ import { supports } from '../metadata/features.ts';
 import { isReported } from '../metadata/impairments.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import { slowBrokers } from '../metadata/slow-brokers.ts';
 
 export interface PeerChannelsOptions {
   readonly brokerId: number;
@@ -20,7 +21,13 @@ interface Connection {
   readonly channel: Promise<RpcChannel>;
 }
 
-type Route = Pick<RpcChannel, 'call'>;
+interface Route {
+  call<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Request,
+    timeoutMs: number,
+  ): Promise<Response>;
+}
 
 const connectTimeoutMs = 3_000;
 /** How long a link is avoided after a call on it has failed. */
@@ -44,18 +51,28 @@ export class PeerChannels {
     this.#options = options;
   }
 
-  /** Rejects with an `RpcError`, in which case the request may still have been executed. */
+  /**
+   * Rejects with an `RpcError`, in which case the request may still have been executed. A call to a leader or a
+   * coordinator needs `hasRole`, as `routeTo` explains.
+   */
   async call<Request, Response>(
     brokerId: number,
     method: UnaryMethod<Request, Response>,
     request: Request,
     timeoutMs: number,
+    hasRole?: () => boolean,
   ): Promise<Response> {
-    return (await this.routeTo(brokerId)).call(method, request, { timeoutMs });
+    return (await this.routeTo(brokerId, hasRole)).call(method, request, timeoutMs);
   }
 
-  /** Rejects with an `RpcError` before any request is sent. */
-  async routeTo(brokerId: number): Promise<Route> {
+  /**
+   * Rejects with an `RpcError` before any request is sent.
+   *
+   * A slow or silent broker keeps its connections and its registration after its roles have moved. With `hasRole`, the
+   * waits for the connection and for a response therefore end as soon as the metadata shows that the broker has lost
+   * the role for which it is called, or that there is a better route. The caller then retries.
+   */
+  async routeTo(brokerId: number, hasRole?: () => boolean): Promise<Route> {
     const relayId = this.relayFor(brokerId);
     const failed = (error: unknown): never => {
       if (error instanceof RpcError && (error.code === 'unavailable' || error.code === 'deadline-exceeded')) {
@@ -64,21 +81,42 @@ export class PeerChannels {
       }
       throw error;
     };
-    const channel = await this.#channelTo(relayId ?? brokerId).catch(failed);
-    if (relayId === undefined) return { call: (...call) => channel.call(...call).catch(failed) };
+    const isCurrent = hasRole && (() => hasRole() && this.relayFor(brokerId) === relayId);
+    const channel = await this.#while(isCurrent, () => this.#channelTo(relayId ?? brokerId)).catch(failed);
+    const call: Route['call'] = (method, request, timeoutMs) =>
+      this.#while(isCurrent, (abort) =>
+        channel.call(method, request, { timeoutMs, ...(abort && { signal: abort.signal }) }),
+      ).catch(failed);
+    if (relayId === undefined) return { call };
     return {
-      call: async (method, message, options) => {
-        const timeoutMs = Math.ceil(Math.min(options?.timeoutMs ?? relayTimeoutMsMax, relayTimeoutMsMax));
+      call: async (method, message, timeoutMs) => {
         const request = {
           brokerId,
           path: method.path,
           request: Buffer.concat(method.request.encode(message)),
-          timeoutMs,
+          timeoutMs: Math.ceil(Math.min(timeoutMs, relayTimeoutMsMax)),
         };
-        const { response } = await channel.call(peerMethods.relay, request, options).catch(failed);
-        return method.response.decode(response);
+        return method.response.decode((await call(peerMethods.relay, request, timeoutMs)).response);
       },
     };
+  }
+
+  /** Stops waiting for the work when a change of the metadata makes `isCurrent` false. */
+  #while<Result>(
+    isCurrent: (() => boolean) | undefined,
+    work: (abort?: AbortController) => Promise<Result>,
+  ): Promise<Result> {
+    if (isCurrent === undefined) return work();
+    const abort = new AbortController();
+    const result = work(abort);
+    return new Promise((resolve, reject) => {
+      const unsubscribe = this.#options.publisher.subscribe(() => {
+        if (isCurrent()) return;
+        reject(new RpcError('cancelled', 'the broker was replaced, or the link to it has failed'));
+        abort.abort();
+      });
+      void result.then(resolve, reject).then(unsubscribe);
+    });
   }
 
   /** The broker that relays the calls to `brokerId`, or undefined if they are sent directly. */
@@ -93,7 +131,10 @@ export class PeerChannels {
     const helpers = [...brokers.values()].filter(
       ({ id, features }) => id !== self && supports(features, 'peer_assistance'),
     );
-    return helpers.find(({ id }) => reaches(id) && !isCut(id, brokerId))?.id;
+    const connected = helpers.map(({ id }) => id).filter((id) => reaches(id) && !isCut(id, brokerId));
+    // A call between healthy brokers also times out if it waits for a slow follower, which must not become their relay.
+    const slow = slowBrokers(brokers);
+    return connected.find((id) => !slow.has(id)) ?? (isCut(self, brokerId) ? connected[0] : undefined);
   }
 
   /** Serves `Relay`. The call is never relayed a second time. */

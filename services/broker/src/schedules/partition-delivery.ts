@@ -44,6 +44,7 @@ export class PartitionDelivery {
   #isRunning = false;
   #failuresCount = 0;
   #timer: Timer | undefined;
+  #stopWatchingLeader: (() => void) | undefined;
 
   constructor(shard: ScheduleStore, table: Timetable, partition: number) {
     this.#context = shard.context;
@@ -60,6 +61,8 @@ export class PartitionDelivery {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#stopWatchingLeader?.();
+    this.#stopWatchingLeader = undefined;
   }
 
   #waitMs(nowMs: number): number {
@@ -69,13 +72,15 @@ export class PartitionDelivery {
   }
 
   #runIn(delayMs: number): void {
-    this.#timer?.cancel();
+    this.stop();
     if (this.#shard.isActive) this.#timer = this.#context.timers.after(delayMs, () => void this.#run());
   }
 
   async #run(): Promise<void> {
     const { counts, time } = this.#context;
     let obstacle: string | undefined;
+    const leaderId = this.#leaderId;
+    this.stop();
     this.#isRunning = true;
     counts.delivering++;
     while (obstacle === undefined && this.#shard.isActive && this.#waitMs(time.reachedMs()) <= 0) {
@@ -86,7 +91,17 @@ export class PartitionDelivery {
     this.#queue.obstacle = obstacle;
     this.#failuresCount = obstacle === undefined ? 0 : this.#failuresCount + 1;
     if (obstacle === undefined) this.wake(time.reachedMs());
-    else this.#runIn(backoffMs(this.#failuresCount, 25, tickMs));
+    else if (this.#shard.isActive) this.#retry(leaderId);
+  }
+
+  /** The backoff grows while the target's leader is down, and must not delay the first attempt at its successor. */
+  #retry(leaderId: number): void {
+    const currentId = this.#leaderId;
+    if (currentId !== leaderId) this.#failuresCount = 1;
+    this.#runIn(backoffMs(this.#failuresCount, 25, tickMs));
+    this.#stopWatchingLeader = this.#context.publisher.subscribe(() => {
+      if (this.#leaderId !== currentId) this.#retry(currentId);
+    });
   }
 
   get #leaderId(): number {
@@ -173,7 +188,7 @@ export class PartitionDelivery {
     const sentMs = time.reachedMs();
     const { errorCode, isDuplicate } = await (leaderId === brokerId
       ? appendDelivery(this.#context, request)
-      : peers.call(leaderId, peerMethods.deliverScheduled, request, callTimeoutMs));
+      : peers.call(leaderId, peerMethods.deliverScheduled, request, callTimeoutMs, () => this.#leaderId === leaderId));
     if (errorCode !== errorCodes.NONE) return `its leader responds with ${kafkaError(errorCode).name}`;
     if (!isDuplicate && clock.monotonicMs() - this.#takenMs > promptMs) {
       this.#previous = { ids: new Set(repeatingIds), sentMs };

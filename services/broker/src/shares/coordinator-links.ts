@@ -81,9 +81,12 @@ export class CoordinatorLinks {
     callLocally: () => Promise<Response>,
   ): Promise<Response | undefined> {
     const { publisher, brokerId, peers } = this.#options;
-    const leader = publisher.image.topics.get(offsetsTopic)?.partitions[shard]?.state?.leader ?? noLeader;
+    const leaderNow = (): number =>
+      publisher.image.topics.get(offsetsTopic)?.partitions[shard]?.state?.leader ?? noLeader;
+    const leader = leaderNow();
+    const hasRole = (): boolean => leaderNow() === leader;
     try {
-      return await (leader === brokerId ? callLocally() : peers.call(leader, method, request, callTimeoutMs));
+      return await (leader === brokerId ? callLocally() : peers.call(leader, method, request, callTimeoutMs, hasRole));
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       return undefined;

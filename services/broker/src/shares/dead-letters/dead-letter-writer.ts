@@ -126,9 +126,10 @@ export class DeadLetterWriter {
     const { leaderId } = replicas.leaderOf(topic.name, partition);
     if (leaderId === noLeader) throw new DeadLetterError(`its partition ${partition} has no leader`);
     const request = { topicId: topic.id, partition, batch };
+    const hasRole = (): boolean => replicas.leaderOf(topic.name, partition).leaderId === leaderId;
     const { errorCode } = await (leaderId === brokerId
       ? this.append(request)
-      : peers.call(leaderId, peerMethods.appendDeadLetters, request, callTimeoutMs));
+      : peers.call(leaderId, peerMethods.appendDeadLetters, request, callTimeoutMs, hasRole));
     if (errorCode === errorCodes.NONE) return;
     throw new DeadLetterError(`the leader of its partition ${partition} responds with ${kafkaError(errorCode).name}`);
   }

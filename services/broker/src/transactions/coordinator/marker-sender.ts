@@ -129,36 +129,20 @@ export class MarkerSender {
     for (const [i, { answer }] of waiting.entries()) answer(codes[i] ?? errorCodes.NETWORK_EXCEPTION);
   }
 
-  /**
-   * Stops waiting when the broker leads none of the partitions any more. A leader that was replaced because it cannot
-   * be reached would otherwise delay the transactions until the call times out (row 73).
-   */
   async #callLeader(
     brokerId: number,
     request: replication.WriteTransactionMarkersRequest,
   ): Promise<replication.WriteTransactionMarkersResponse> {
     const { peers, publisher } = this.#options;
-    const isReplaced = (): boolean =>
-      request.markers.every((marker) => {
-        const leader = leaderOf(publisher.image, marker);
-        return leader === 'deleted' || leader.id !== brokerId;
-      });
-    const refusal = (): replication.WriteTransactionMarkersResponse => ({
-      errorCodes: request.markers.map(() => errorCodes.NOT_LEADER_OR_FOLLOWER),
-    });
-    if (isReplaced()) return refusal();
-    let unsubscribe: (() => void) | undefined;
-    try {
-      return await new Promise((resolve, reject) => {
-        unsubscribe = publisher.subscribe(() => {
-          if (isReplaced()) resolve(refusal());
-        });
-        peers.call(brokerId, peerMethods.writeTransactionMarkers, request, timeoutMs).then(resolve, reject);
-      });
-    } finally {
-      unsubscribe?.();
-    }
+    const leadsAny = (): boolean => request.markers.some((marker) => isLedBy(publisher.image, marker, brokerId));
+    if (!leadsAny()) return { errorCodes: request.markers.map(() => errorCodes.NOT_LEADER_OR_FOLLOWER) };
+    return peers.call(brokerId, peerMethods.writeTransactionMarkers, request, timeoutMs, leadsAny);
   }
+}
+
+function isLedBy(image: MetadataImage, marker: replication.TransactionMarker, brokerId: number): boolean {
+  const leader = leaderOf(image, marker);
+  return leader !== 'deleted' && leader.id === brokerId;
 }
 
 /**

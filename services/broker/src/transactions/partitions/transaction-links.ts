@@ -2,7 +2,7 @@ import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protoco
 import { peerMethods, RpcError, type replication } from '@naru/rpc';
 import { type Clock, sleep, type Timers } from '@naru/runtime';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
-import { noLeader } from '../../metadata/partition-state.ts';
+import { noLeader, type PartitionState } from '../../metadata/partition-state.ts';
 import type { PeerChannels } from '../../replication/peer-channels.ts';
 import { partitionOf } from '../../state-topics/key-partition.ts';
 import { transactionsTopic } from '../coordinator/transactions-topic.ts';
@@ -59,18 +59,23 @@ export class TransactionLinks {
     }
   }
 
+  #stateOf(transactionalId: string): PartitionState | undefined {
+    const partitions = this.#options.publisher.image.topics.get(transactionsTopic)?.partitions ?? [];
+    return partitions[partitionOf(transactionalId, Math.max(1, partitions.length))]?.state;
+  }
+
   async #ask(request: replication.JoinTransactionRequest, epochMin: number): Promise<KafkaErrorName | undefined> {
-    const { publisher, brokerId, peers, joinHere } = this.#options;
-    const partitions = publisher.image.topics.get(transactionsTopic)?.partitions ?? [];
-    const state = partitions[partitionOf(request.transactionalId, Math.max(1, partitions.length))]?.state;
+    const { brokerId, peers, joinHere } = this.#options;
+    const state = this.#stateOf(request.transactionalId);
     if (state === undefined || state.leader === noLeader) return 'COORDINATOR_NOT_AVAILABLE';
     // The metadata is stale. The coordinator that it names may confirm a transaction that its successor has ended.
     if (state.leaderEpoch < epochMin) return 'NOT_COORDINATOR';
+    const hasRole = (): boolean => this.#stateOf(request.transactionalId)?.leader === state.leader;
     try {
       const { errorCode } =
         state.leader === brokerId
           ? await joinHere(request)
-          : await peers.call(state.leader, peerMethods.joinTransaction, request, callTimeoutMs);
+          : await peers.call(state.leader, peerMethods.joinTransaction, request, callTimeoutMs, hasRole);
       return errorCode === errorCodes.NONE ? undefined : kafkaError(errorCode).name;
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
