@@ -54,6 +54,12 @@ export const searches: readonly Search[] = [
     minutes: 5,
   },
   {
+    name: 'service',
+    description: 'The pause and the latency during a fault of one simulated host',
+    command: 'npm run sim:service -- --from {seed} --minutes 3',
+    minutes: 3,
+  },
+  {
     name: 'properties',
     description: 'Property tests with new cases',
     command: 'NARU_TEST_SEED={seed} npm test',

@@ -25,7 +25,7 @@ function interruptWrite(scene: Scene, leader: string): void {
   else report(`${leader} (${how})`);
   if (how === 'disconnect') for (const id of world.brokerIds) network.resetConnections(leader, `b${id}`);
   // The deposed leader reaches the group's coordinator before it learns of its successor.
-  const expiryMs = Number(world.parameters.brokerSettings['session.timeout.ms']);
+  const expiryMs = world.sessionTimeoutMs;
   for (const host of how === 'depose' ? world.serverHosts.filter((other) => other !== leader) : [])
     network.clog(leader, host, expiryMs + (host === coordinator ? 1_500 : 2_000));
   scene.happened();

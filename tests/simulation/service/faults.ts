@@ -65,10 +65,10 @@ const dead = (how: Death): HostFault =>
     return () => world.start(name);
   });
 
-const hungDisk = onNodes(({ disk }) => {
+export const hungDisk = onNodes(({ disk }) => {
   const volumes = [...dataDirectories, '/coordinator'].map((path) => disk.volume(path));
   for (const volume of volumes) volume.hang();
-  return healAll(volumes.map((volume) => () => volume.heal()));
+  return healAll(volumes.map((volume) => () => volume.faults.delete('hung')));
 });
 
 const frozen = onNodes((node) => {

@@ -24,10 +24,6 @@ export const ambushes: Readonly<Record<AmbushKind, Action>> = {
 /** The fraction of the session timeout for which a host's requests may be delayed without its session expiring. */
 const heldShareMax = 0.6;
 
-function sessionMs(world: World): number {
-  return Number(world.parameters.brokerSettings['session.timeout.ms']);
-}
-
 /**
  * Delays the messages from `host` to the coordinators until the returned function is called. The host still receives
  * their messages.
@@ -38,7 +34,7 @@ function holdBack(world: World, host: string): () => void {
   const release = (): void => {
     for (const other of coordinatorHosts(world)) sim.network.heal(host, other, { oneWay: true });
   };
-  sim.at(heldShareMax * sessionMs(world), release);
+  sim.at(heldShareMax * world.sessionTimeoutMs, release);
   return release;
 }
 
@@ -82,7 +78,7 @@ function bounceJoiner(scene: Scene): boolean {
   const downMs = random.nextInt(20);
   let joined: Member | undefined;
   let release = (): void => {};
-  watch(3 * sessionMs(world), {
+  watch(3 * world.sessionTimeoutMs, {
     isOver: (moved) => {
       if (joined !== undefined) {
         const registration = registrationIn(world, moved, idOf(host));
@@ -130,7 +126,7 @@ function overtakeController({ world, random, after, watch, report, happened }: S
   });
   report(`${leaderHost}—${followerHost}, ${leaderHost} stops; ${path}`);
   let release: (() => void) | undefined;
-  watch(2 * lagMs + sessionMs(world), {
+  watch(2 * lagMs + world.sessionTimeoutMs, {
     isOver: (moved) => {
       if (release === undefined) {
         if (registrationIn(world, moved, leader)?.isStopping) release = holdBack(world, controllerHost);
@@ -167,7 +163,7 @@ function outliveTopic({ world, admin, watch, report, happened }: Scene): boolean
   let release: (() => void) | undefined;
   let heal = (): void => {};
   admin.recreateTopic();
-  watch(2 * lagMs + 2 * sessionMs(world), {
+  watch(2 * lagMs + 2 * world.sessionTimeoutMs, {
     isOver: (moved) => {
       const state = stateNow();
       if (state === undefined || state.createdZxid === createdBefore) return false;
@@ -229,7 +225,7 @@ function returnAlone(scene: Scene): boolean {
   for (const host of brokerHosts(world)) {
     world.kill(host, how);
     // The other brokers restart after the old sessions have expired and a controller can decide.
-    const backMs = host === atlas.host ? random.nextInt(200) : 1.5 * sessionMs(world) + random.nextInt(3_000);
+    const backMs = host === atlas.host ? random.nextInt(200) : 1.5 * world.sessionTimeoutMs + random.nextInt(3_000);
     after(backMs, () => world.start(host));
   }
   report(`${flipped}; all (${how}), ${atlas.host} is back first`);

@@ -48,7 +48,7 @@ function strike(
   for (const host of hosts) world.kill(host);
   disk.restore(damage.image);
   // The other nodes restart so late that their sessions have expired and the victim could be elected without them.
-  const sessionMs = Number(world.parameters.brokerSettings['session.timeout.ms']);
+  const sessionMs = world.sessionTimeoutMs;
   const isFirst = hosts.length > 1 && random.chance(0.7);
   for (const host of hosts) {
     const isLate = hosts.length > 1 && isFirst !== (host === victim);

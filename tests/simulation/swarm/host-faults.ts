@@ -1,7 +1,9 @@
+import type { SeededRandom } from '@naru/runtime/simulated';
+import { delayed, type HostFault, hungDisk, lossy, slowSyncs, starved } from '../service/faults.ts';
 import { cut, death, down, pause } from './fault-actions.ts';
 import { pick } from './parameters.ts';
 import { type Action, running, type Scene } from './scene.ts';
-import type { HostKind } from './schedule.ts';
+import type { HostKind, SlowKind } from './schedule.ts';
 
 /** Longer than the default retention. */
 const clockErrorMs = 8 * 86_400_000;
@@ -10,8 +12,22 @@ function anyHost({ world, random }: Scene): readonly string[] {
   return world.nodesBeside(pick(world.serverHosts, random));
 }
 
+function slowHost(draw: (random: SeededRandom) => HostFault): Action {
+  return (scene) => {
+    const nodes = anyHost(scene);
+    scene.world.sim.at(scene.durationMs, draw(scene.random)(scene.world, nodes));
+    scene.report(nodes.join(' '));
+    return true;
+  };
+}
+
 /** Faults that hit all nodes of one host at once. */
-export const hostFaults: Readonly<Record<HostKind, Action>> = {
+export const hostFaults: Readonly<Record<HostKind | SlowKind, Action>> = {
+  'host-slow-disk': slowHost((random) => slowSyncs(pick([50, 300, 1_000], random))),
+  'host-hung-disk': slowHost(() => hungDisk),
+  'host-starved': slowHost((random) => starved(0.1, pick([100, 500, 2_000], random))),
+  'host-lossy': slowHost((random) => lossy(pick([0.03, 0.1, 0.2], random), random.chance(0.5))),
+  'host-delayed': slowHost((random) => delayed(pick([50, 300], random))),
   'host-down': (scene) => down(scene, anyHost(scene), death(scene)),
   'host-isolated': (scene) => {
     const inside = anyHost(scene);

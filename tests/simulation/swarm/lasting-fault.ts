@@ -41,8 +41,8 @@ export async function checkLastingFault(
   log.write('FAULT', `${kind} ${victim}, until the end`);
   const [startMs, endingsCount] = [sim.nowMs, world.endings.length];
   // Writes may continue until a session expires or a follower is dropped, so the probes must outlast both.
-  const { 'session.timeout.ms': sessionMs, 'replica.lag.time.max.ms': lagMs } = parameters.brokerSettings;
-  await probeAll(sim.nowMs + 1.5 * Math.max(Number(sessionMs), Number(lagMs)) + 1_000);
+  const lagMs = Number(parameters.brokerSettings['replica.lag.time.max.ms']);
+  await probeAll(sim.nowMs + 1.5 * Math.max(world.sessionTimeoutMs, lagMs) + 1_000);
   // Leaders whose sessions have expired continue while nothing else changes, but they could not be replaced.
   const isRegistered = (id: number): boolean => `b${id}` === victim || world.control.isRegistered(id);
   await sim.runUntil(() => brokerIds.every(isRegistered), Math.max(0, startMs + resumeMsMax - sim.nowMs));

@@ -9,6 +9,7 @@ import {
   drawQueueFaults,
   drawReminderFaults,
   drawSchedule,
+  drawSlowFaults,
   type Fault,
   type LastingKind,
   lastingKinds,
@@ -128,7 +129,11 @@ export type RunsWithTransactions = 'all' | 'some';
 /** Seeds above this number have scheduled records. */
 export const reminderSeedsBase = 4_000_000_000;
 
+/** Seeds above this number have slow hosts. */
+export const slowSeedsBase = 5_000_000_000;
+
 export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'): Parameters {
+  if (seed > slowSeedsBase) return drawClusterWithSlowHosts(seed);
   if (seed > reminderSeedsBase) return drawClusterWithReminders(seed);
   if (seed > backupSeedsBase) return drawClusterWithBackup(seed);
   const cluster = seed > queueSeedsBase ? withQueue(drawCluster(seed, 'some')) : drawCluster(seed, runs);
@@ -185,6 +190,21 @@ function drawClusterWithReminders(seed: number): Parameters {
     faults: [...kept, ...drawReminderFaults(random, kept.length, faultsMs)].sort((a, b) => a.atMs - b.atMs),
     lastingFault: undefined,
   };
+}
+
+/**
+ * Explicit timeouts delay the replacement of a silent broker, so these runs have the defaults. They keep only some of
+ * the usual faults, because a host is set aside only while its peers are healthy.
+ */
+function drawClusterWithSlowHosts(seed: number): Parameters {
+  const random = new SeededRandom(`slow hosts ${seed}`);
+  const usual = seed % 5 === 0 ? withQueue(drawCluster(seed, 'some')) : drawCluster(seed, 'all');
+  const cluster = seed % 5 === 1 ? drawClusterWithReminders(seed) : random.chance(0.6) ? withLayout(usual) : usual;
+  const { 'session.timeout.ms': _, 'replica.handover.timeout.ms': __, ...brokerSettings } = cluster.brokerSettings;
+  const keptShare = pick([0.3, 0.5, 1], random);
+  const kept = cluster.faults.filter(() => random.chance(keptShare)).map((fault, id) => ({ ...fault, id }));
+  const faults = [...kept, ...drawSlowFaults(random, kept.length, cluster.faultsMs)];
+  return { ...cluster, brokerSettings, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
 
 /** Installs the cluster on three hosts. Retention checks are frequent, so that they meet the wrong clocks. */

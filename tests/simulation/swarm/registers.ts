@@ -55,7 +55,7 @@ export class Registers {
   }
 
   get #timeoutMs(): number {
-    return Number(this.#world.parameters.brokerSettings['session.timeout.ms']);
+    return this.#world.sessionTimeoutMs;
   }
 
   get #graceMs(): number {

@@ -1,5 +1,6 @@
 import type { Consumer } from '@naru/client';
 import type { Simulation } from '@naru/runtime/simulated';
+import { slowBrokers } from '../../../services/broker/src/metadata/slow-brokers.ts';
 import { remindersTopic } from '../../harness/schedules/workload.ts';
 import { Backup, type BackupCounts } from '../backup/backup.ts';
 import { purgedTopic } from '../backup/parameters.ts';
@@ -40,7 +41,7 @@ import { RunLog } from './run-log.ts';
 import { needChurn } from './schedule.ts';
 import { StaleReader } from './stale-reader.ts';
 import { Table } from './table.ts';
-import { Violation } from './violation.ts';
+import { playWithUncaughtErrors, Violation } from './violation.ts';
 import { Workload } from './workload.ts';
 import { idOf, World } from './world.ts';
 
@@ -58,6 +59,8 @@ export interface RunReport {
   readonly elections: number;
   readonly isrChanges: number;
   readonly truncations: number;
+  /** The brokers that were set aside at some time. */
+  readonly setAside: number;
   readonly coordinatorTerms: number;
   /**
    * Generations of the classic protocol, epochs of server-assigned groups, changes between the two, and committed
@@ -91,27 +94,19 @@ const checkpointMs = 4_000;
 /** After the faults the cluster must recover within this time (C11, L7). */
 const recoveryMsMax = 60_000;
 
-const uncaught = ['unhandledRejection', 'uncaughtException'] as const;
-
 /**
  * Runs one seed: a cluster with a workload and faults. Then the faults end, and the cluster must recover without losing
  * records.
  */
 export async function runSeed(parameters: Parameters, runLog = new RunLog()): Promise<RunReport> {
   const run = new Run(parameters, runLog);
-  const unhandled = (error: unknown): void => {
-    if (!run.sim.hasGhost) run.sim.at(0, () => raise(error));
-  };
-  for (const event of uncaught) process.on(event, unhandled);
   try {
-    await run.play();
+    await playWithUncaughtErrors(run, () => run.play());
     return run.report(undefined);
   } catch (error) {
     const violation = violationOf(error, run);
     if (runLog.isPrinted) run.explain(violation);
     return run.report(violation);
-  } finally {
-    for (const event of uncaught) process.off(event, unhandled);
   }
 }
 
@@ -120,10 +115,6 @@ function violationOf(error: unknown, run: Run): NonNullable<RunReport['violation
   const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
   const invariant = error instanceof Error && error.name === 'SimulationTimeout' ? 'liveness' : 'crash';
   return { invariant, message: `${message}\n${run.describeState()}` };
-}
-
-function raise(error: unknown): never {
-  throw error;
 }
 
 class Run {
@@ -154,6 +145,7 @@ class Run {
   readonly #script: FaultScript;
   /** Coordinators that stay down until the end. */
   readonly #dead = new Set<string>();
+  readonly #setAside = new Set<number>();
   #restored: RestoredRun | undefined;
   #recoveredMs = -1;
   #isOver = false;
@@ -189,7 +181,10 @@ class Run {
     this.#script = new FaultScript(this.world, runLog, { ...actors, backup: this.#backup });
     this.#replicas = new ReplicaChecker(this.world, this.#truth, this.#script.atlas);
     this.world.observe({
-      brokerStarted: () => {},
+      brokerStarted: ({ publisher }) =>
+        publisher.subscribe(({ brokers }) => {
+          for (const id of slowBrokers(brokers).keys()) this.#setAside.add(id);
+        }),
       brokerEnded: (id, broker) => {
         try {
           // The messages that it sent in its last event count.
@@ -577,6 +572,7 @@ class Run {
       elections: control.counts.elections,
       isrChanges: control.counts.isrChanges,
       truncations: this.#replicas.counts.truncations,
+      setAside: this.#setAside.size,
       coordinatorTerms: this.#coordinators.highestTerm,
       ...this.#groupLog.counts,
       cleaned: this.#compaction.cleanedCount,

@@ -111,6 +111,10 @@ export type BackupKind = (typeof backupKinds)[number];
 export const hostKinds = ['host-down', 'host-isolated', 'host-paused', 'host-full', 'host-clock'] as const;
 export type HostKind = (typeof hostKinds)[number];
 
+/** The faults of `service/faults.ts`, in the runs whose brokers have their default timeouts. */
+export const slowKinds = ['host-slow-disk', 'host-hung-disk', 'host-starved', 'host-lossy', 'host-delayed'] as const;
+export type SlowKind = (typeof slowKinds)[number];
+
 /** In some runs, one of these faults is injected alone after the recovery and never ends (`lasting-fault.ts`). */
 export const lastingKinds = ['lasting-cut-of-leader', 'lasting-cut-of-quorum-leader', 'lasting-full-disk'] as const;
 export type LastingKind = (typeof lastingKinds)[number];
@@ -136,6 +140,7 @@ export type FaultKind =
   | ReminderKind
   | BackupKind
   | HostKind
+  | SlowKind
   | AmbushKind;
 
 export interface Fault {
@@ -308,6 +313,16 @@ export function drawHostFaults(random: SeededRandom, firstId: number, durationMs
       atMs: random.nextInt(durationMs),
       durationMs: 1 + random.nextInt(kind === 'host-clock' ? 8_000 : 3_000),
     }));
+}
+
+/** Most of these last long enough for the host to be set aside. They end with the other faults at the latest. */
+export function drawSlowFaults(random: SeededRandom, firstId: number, faultsMs: number): readonly Fault[] {
+  const kinds = [...slowKinds, 'host-paused', 'host-isolated'] as const;
+  return Array.from({ length: 2 + random.nextInt(4) }, (_, index) => {
+    const atMs = random.nextInt(faultsMs - 2_000);
+    const durationMs = Math.min(1_000 + random.nextInt(7_000), faultsMs - atMs - 1);
+    return { id: firstId + index, kind: kinds[random.nextInt(kinds.length)] as FaultKind, atMs, durationMs };
+  });
 }
 
 interface Addition {

@@ -138,6 +138,10 @@ export class World {
     for (const { name, disk } of this.sim.nodes) disk.times = { ...disk.times, sync: this.syncDelayOf(name) };
   }
 
+  get sessionTimeoutMs(): number {
+    return Number(this.parameters.brokerSettings['session.timeout.ms'] ?? 6_000);
+  }
+
   syncDelayOf(host: string): Delay {
     return host.startsWith('c') ? this.parameters.coordinatorSyncDelay : this.parameters.diskSyncDelay;
   }

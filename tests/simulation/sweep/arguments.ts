@@ -7,8 +7,8 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
    --seeds 1000       number of seeds; default 100, unlimited with --minutes
    --from 1|code      first seed, default 1; code: derived from the code without its comments, so that each change of
                       the code plays other seeds, and a failure can be repeated
-                      Seeds above 2000000000 have a share group, and those above 3000000000 a backup. A sweep of lower
-                      seeds adds some of both
+                      Seeds above 2000000000 have a share group, above 3000000000 a backup, above 4000000000 scheduled
+                      records, and above 5000000000 slow hosts. A sweep of lower seeds adds some of each
    --kept             play the seeds that have failed before, instead of consecutive ones
    --minutes 10       start no new seed after this time
    --workers 2        number of processes, default 2

@@ -2,7 +2,7 @@ import { codeHash } from '../../../scripts/ci/code-hash.ts';
 import { backupSeedsBase } from '../backup/parameters.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
 import { seedsThatFailed, seedsWithTransactionsThatFailed } from '../seeds.ts';
-import { type RunsWithTransactions, reminderSeedsBase } from '../swarm/parameters.ts';
+import { type RunsWithTransactions, reminderSeedsBase, slowSeedsBase } from '../swarm/parameters.ts';
 import type { SeedTask } from './workers.ts';
 
 /** A seed between a million and a thousand million, so that each change of the code is tested with other seeds. */
@@ -12,8 +12,8 @@ export function seedOfCode(): number {
 }
 
 /**
- * A seed with a share group follows every eighth seed, one with a backup every tenth, and one with scheduled records
- * every twelfth. These are consecutive too, so that all weathers occur.
+ * A seed with slow hosts follows every sixth seed, one with a share group every eighth, one with a backup every tenth,
+ * and one with scheduled records every twelfth. These are consecutive too, so that all weathers occur.
  */
 export function* consecutiveSeeds(
   first: number,
@@ -23,6 +23,7 @@ export function* consecutiveSeeds(
   for (let played = 1; played <= count; played++) {
     yield { id: first + played - 1, transactions };
     if (first > queueSeedsBase) continue;
+    if (played % 6 === 0) yield { id: slowSeedsBase + Math.floor((first + played) / 6), transactions };
     if (played % 8 === 0) yield { id: queueSeedsBase + Math.floor((first + played) / 8), transactions };
     if (played % 10 === 0) yield { id: backupSeedsBase + Math.floor((first + played) / 10), transactions };
     if (played % 12 === 0) yield { id: reminderSeedsBase + Math.floor((first + played) / 12), transactions };

@@ -26,6 +26,7 @@ const full: RunReport = {
   elections: 9,
   isrChanges: 20,
   truncations: 2,
+  setAside: 1,
   coordinatorTerms: 3,
   generations: 4,
   epochs: 2,

@@ -2,7 +2,7 @@ import { backupCounts } from '../backup/backup.ts';
 import { backupSeedsBase } from '../backup/parameters.ts';
 import { shareCounts } from '../checkers/shares.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
-import { type RunsWithTransactions, reminderSeedsBase } from '../swarm/parameters.ts';
+import { type RunsWithTransactions, reminderSeedsBase, slowSeedsBase } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import {
   addedKinds,
@@ -17,6 +17,7 @@ import {
   operationKinds,
   queueKinds,
   reminderKinds,
+  slowKinds,
 } from '../swarm/schedule.ts';
 
 /** A run with less than this proves nothing. */
@@ -44,7 +45,8 @@ const allAmbushesMin = 300;
 
 export function isVacuous(report: RunReport): boolean {
   if (report.reminders !== undefined) return report.reminders < least.acked / 5 || faultsOf(report) === 0;
-  if (report.backup !== undefined) return report.acked < least.acked / 2 || faultsOf(report) === 0;
+  if (report.backup !== undefined || report.seed > slowSeedsBase)
+    return report.acked < least.acked / 2 || faultsOf(report) === 0;
   if (report.queue !== undefined) return report.queue.accepted < least.acked || faultsOf(report) < least.faults / 2;
   return report.acked < least.acked || report.elections < least.elections || faultsOf(report) < least.faults;
 }
@@ -56,7 +58,7 @@ export function faultsOf(report: RunReport): number {
 /** Names what occurred in a run, as far as `vacuityOf` needs to know. */
 export function activityOf(report: RunReport): string[] {
   return [
-    ...[...mustHappen, ...mustHappenToo].filter((what) => report[what] > 0),
+    ...[...mustHappen, ...mustHappenToo, 'setAside' as const].filter((what) => report[what] > 0),
     ...shareCounts.filter((name) => (report.queue?.[name] ?? 0) > 0).map((name) => `jobs ${name}`),
     ...backupCounts.filter((name) => (report.backup?.[name] ?? 0) > 0),
     ...Object.keys(report.faults),
@@ -74,16 +76,19 @@ export function vacuityOf(
   const tolerated = seeds.length < sweepMin ? Math.max(0, seeds.length - 1) : vacuousShareMax * seeds.length;
   if (vacuous.length > tolerated)
     return `${vacuous.length} of ${seeds.length} runs proved nothing: ${vacuous.join(' ')}`;
-  const reminderRuns = seeds.filter((seed) => seed > reminderSeedsBase).length;
-  const backupRuns = seeds.filter((seed) => seed > backupSeedsBase).length - reminderRuns;
-  const queueRuns = seeds.filter((seed) => seed > queueSeedsBase).length - backupRuns - reminderRuns;
-  const otherRuns = seeds.length - queueRuns - backupRuns - reminderRuns;
+  const above = (base: number): number => seeds.filter((seed) => seed > base).length;
+  const slowRuns = above(slowSeedsBase);
+  const reminderRuns = above(reminderSeedsBase) - slowRuns;
+  const backupRuns = above(backupSeedsBase) - above(reminderSeedsBase);
+  const queueRuns = above(queueSeedsBase) - above(backupSeedsBase);
+  const otherRuns = seeds.length - above(queueSeedsBase);
   const outcomesOfJobs = shareCounts.filter((name) => name !== 'bystanders').map((name) => `jobs ${name}`);
   const allFaults = [...faultKinds, ...addedKinds, ...lateKinds, ...latestKinds, ...fileKinds, ...lastingKinds];
   const missing = [
     ...(queueRuns < sweepMin ? [] : [...outcomesOfJobs, ...queueKinds]),
     ...(backupRuns < sweepMin ? [] : [...backupCounts, ...backupKinds]),
     ...(reminderRuns < sweepMin ? [] : reminderKinds),
+    ...(slowRuns < sweepMin ? [] : [...slowKinds, 'setAside']),
     ...(otherRuns < sweepMin ? [] : mustHappen),
     ...(otherRuns < allFaultsMin ? [] : [...mustHappenToo, ...allFaults]),
     ...(otherRuns < allFaultsMin || runs === 'some' ? [] : hostKinds),
@@ -120,7 +125,7 @@ export class Summary {
       `events          ${this.#sum((r) => r.events)}, median ${this.#median((r) => r.events)} a seed`,
       `acknowledged    ${this.#sum((r) => r.acked)} records, median ${this.#median((r) => r.acked)} a seed; polled ${this.#sum((r) => r.polled)}`,
       `elections       ${this.#sum((r) => r.elections)} of partitions, ${this.#sum((r) => r.coordinatorTerms)} terms of coordinators`,
-      `ISR changes     ${this.#sum((r) => r.isrChanges)}, truncations ${this.#sum((r) => r.truncations)}`,
+      `ISR changes     ${this.#sum((r) => r.isrChanges)}, truncations ${this.#sum((r) => r.truncations)}, brokers set aside ${this.#sum((r) => r.setAside)}`,
       `groups          ${this.#sum((r) => r.generations)} generations, ${this.#sum((r) => r.epochs)} epochs of server-assigned groups, ${this.#sum((r) => r.protocolChanges)} protocol changes, ${this.#sum((r) => r.commits)} offsets committed; ${this.#sum((r) => r.cleaned)} records removed by compaction`,
       `share groups    ${this.#queueSeeds} seeds: ${shareCounts.map((name) => `${this.#sum((r) => r.queue?.[name] ?? 0)} ${name}`).join(', ')}`,
       `backups         ${this.#sum((r) => (r.backup ? 1 : 0))} seeds: ${backupCounts.map((name) => `${this.#sum((r) => r.backup?.[name] ?? 0)} ${name}`).join(', ')}`,

@@ -46,6 +46,7 @@ function lost({ id: seed }: SeedTask, message: string): RunReport {
     elections: 0,
     isrChanges: 0,
     truncations: 0,
+    setAside: 0,
     coordinatorTerms: 0,
     generations: 0,
     epochs: 0,

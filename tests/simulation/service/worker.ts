@@ -1,0 +1,4 @@
+import { serveTasks } from '../sweep/pool.ts';
+import { playCase, type ServiceCase } from './run.ts';
+
+serveTasks((task: ServiceCase) => playCase(task));
