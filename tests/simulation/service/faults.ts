@@ -76,6 +76,15 @@ const frozen = onNodes((node) => {
   return () => node.resume();
 });
 
+/** The resolver of all hosts fails at the same time, as it does if the host has run one of the DNS servers. */
+const withDns =
+  (state: { readonly loss: number } | { readonly delayMs: number }, fault: HostFault): HostFault =>
+  (world, nodes) => {
+    const { dns } = world.sim.network;
+    Object.assign(dns, state);
+    return healAll([() => Object.assign(dns, { loss: 0, delayMs: 0 }), fault(world, nodes)]);
+  };
+
 /** The faults of one host during which the cluster keeps its service. */
 export const serviceFaults = {
   'sync-50': slowSyncs(50),
@@ -95,6 +104,9 @@ export const serviceFaults = {
   'cannot-receive': cutOff('received'),
   killed: dead('crash'),
   'powered-off': dead('power-silent'),
+  'killed-lossy-dns': withDns({ loss: 0.5 }, dead('crash')),
+  'frozen-no-dns': withDns({ loss: 1 }, frozen),
+  'cut-off-slow-dns': withDns({ delayMs: 4_000 }, cutOff('both')),
 } as const satisfies Record<string, HostFault>;
 
 export type ServiceFault = keyof typeof serviceFaults;

@@ -19,6 +19,9 @@ export interface ServiceReport {
 /** Twice the session timeout. */
 export const usualFaultMs = 12_000;
 
+/** Makes a run cheaper, because the checkers visit every replica after every event. */
+export const fewPartitions = { 'offsets.topic.num.partitions': 3 };
+
 /** Consecutive seeds have all faults in turn. The longer runs show whether a host returns while it is still slow. */
 export function drawCase(seed: number): ServiceCase {
   const random = new SeededRandom(`service ${seed}`);
@@ -27,7 +30,7 @@ export function drawCase(seed: number): ServiceCase {
     fault: serviceFaultNames[seed % serviceFaultNames.length] as ServiceFault,
     roles: random.chance(0.5) ? roles : roles.filter(() => random.chance(0.5)),
     faultMs: random.chance(0.85) ? usualFaultMs : 45_000,
-    brokerSettings: { 'min.insync.replicas': 1 + random.nextInt(2) },
+    brokerSettings: { 'min.insync.replicas': 1 + random.nextInt(2), ...(random.chance(0.75) && fewPartitions) },
   };
 }
 

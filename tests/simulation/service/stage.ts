@@ -78,6 +78,7 @@ export class ServiceStage {
   readonly #options: StageOptions;
   readonly #log: RunLog;
   readonly #truth = new Truth();
+  readonly #compaction = new CompactionChecker(this.#truth);
   readonly #atlas = new FaultAtlas(0);
   readonly #clients: ClientChecker;
   readonly #membership: MembershipChecker;
@@ -156,7 +157,7 @@ export class ServiceStage {
     this.#clients.atEnd('reader');
     this.#membership.checkAll();
     this.#coordinators.checkpoint();
-    compareReplicas(world, this.#truth, this.#atlas, new CompactionChecker(this.#truth), { onlyCommitted: true });
+    compareReplicas(world, this.#truth, this.#atlas, this.#compaction, { onlyCommitted: true });
   }
 
   #has(role: Role): boolean {
