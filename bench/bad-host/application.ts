@@ -129,12 +129,13 @@ async function start({ bootstrapServers, checkout, isNaru, warmUpMs }: Setup): P
   speed = 8;
   await delay(warmUpMs);
   speed = 1;
-  // A share group of Kafka skips the jobs that were sent before it first fetched from their partition.
+  const recentMs = monotonicMs() - 500;
   const isServed = (): boolean => {
     const streams = Map.groupBy(operations.values(), ({ kind, id }) => `${kind} ${id % partitions}`);
-    return streams.values().every((stream) => stream.slice(-2).some(({ endMs, error }) => endMs && !error));
+    return streams.values().every((stream) => stream.some((one) => one.startMs > recentMs && one.endMs && !one.error));
   };
   if (!(await waitUntil(isServed, 60_000, 100))) throw new Error('the healthy cluster does not serve all operations');
+  // A share group of Kafka skips the jobs that were sent before it first fetched from their partition.
   if (!isNaru) for (const { kind, id } of running()) if (kind === 'job') operations.delete(`${kind} ${id}`);
   if ((await client.admin().describeMetadataQuorum()).leaderId !== host)
     throw new Error('the leader of the quorum has moved before the fault');
