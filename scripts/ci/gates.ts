@@ -97,6 +97,12 @@ const pullRequest: readonly Stage[] = [
   // From 20 seeds on, a sweep also applies statistical checks, which a sample this small could fail by chance.
   inBackground('seeds', 'Random faults in the simulation', 'npm run sim -- --seeds 8 --from code', 5),
   inBackground(
+    'service',
+    'Pauses and latencies while one simulated host is bad',
+    'npm run sim:service -- --seeds 4 --from code',
+    5,
+  ),
+  inBackground(
     'damage',
     'Damaged files: past failures, and every pair of file type and damage',
     'npm run sim:damage -- --covering --seed code',
@@ -197,6 +203,12 @@ const release: readonly Stage[] = [
     programs: [...deployChecks, 'ssh'],
     runs: 'paired',
   },
+  inBackground(
+    'more-service',
+    'Every fault of one simulated host',
+    'npm run sim:service -- --seeds 57 --from code',
+    30,
+  ),
   inBackground('more-seeds', 'Further random faults in the simulation', 'npm run sim -- --seeds 400 --from code', 120),
 ];
 

@@ -25,6 +25,7 @@ import { inspectBroker } from './observability/conditions/inspections.ts';
 import { registerBrokerState, registerMetrics } from './observability/metrics/index.ts';
 import { RequestMetrics } from './observability/traffic/request-metrics.ts';
 import type { MaintenanceMode } from './operations/maintenance.ts';
+import type { Recall } from './operations/recall.ts';
 import { CheckedClock } from './replication/checked-clock.ts';
 import type { ReplicaManager } from './replication/replica-manager.ts';
 import { returnConsumers } from './replication/return-consumers.ts';
@@ -81,6 +82,7 @@ export interface Broker {
   readonly shares: ShareLeader;
   readonly schedules: ScheduleCoordinator;
   readonly maintenance: MaintenanceMode;
+  readonly recall?: Recall | undefined;
   readonly consoleParts: ConsoleParts;
   /** Current problems of the broker, or of the cluster as the broker sees it. */
   readonly conditions: readonly Condition[];
@@ -206,6 +208,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
     shares,
     schedules,
     maintenance,
+    recall: context.late.recall,
     consoleParts: { ...activity, logger, rpc, audit, authorizer: handlers.authorizer, tls, logins, cluster },
     get conditions() {
       return health.conditions.current;

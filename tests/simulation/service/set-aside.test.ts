@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { excessesOf } from '../checkers/service.ts';
+import { DisksStage, topic } from '../storage/disks-stage.ts';
 import { type HostFault, type ServiceFault, slowSyncs } from './faults.ts';
 import { ServiceStage, type StageOptions } from './stage.ts';
 
@@ -151,4 +152,27 @@ test('a consumer leaves a replaced leader that only clients can still reach', as
   expect(stage.figures().flatMap(excessesOf)).toEqual([]);
   heal();
   await stage.finish();
+});
+
+test('one hung data directory sets aside only its own replicas', async () => {
+  const stage = await DisksStage.start();
+  const { cluster } = stage;
+  await cluster.sim.runFor(1_000);
+  stage.disk.volume('/a').hang();
+  void stage.client.producer().send({ topic, partition: 0, value: 'x' });
+  await cluster.sim.runFor(2_500);
+  expect([0, 1].map((partition) => cluster.isrOf(topic, partition).includes(1))).toEqual([false, true]);
+  expect(cluster.leaderOf(topic, 1)).toBe(1);
+});
+
+test('an announced restart recalls a slow broker, and the recall ends if no restart follows', async () => {
+  const { stage, second, isAside, isInSync } = await start({ slowdown: 4 });
+  stage.inject('sync-300');
+  await stage.until(isAside, 4_000);
+  stage.world.brokers.get(second)?.recall?.announce();
+  await stage.until(isInSync, 2_000);
+  await stage.sim.runFor(55_000);
+  expect(isInSync()).toBe(true);
+  await stage.sim.runFor(6_000);
+  expect(isAside()).toBe(true);
 });

@@ -80,17 +80,29 @@ export interface ServingParts {
   readonly logThreshold: LogThreshold | undefined;
 }
 
+function fetchHandlerOf({ runtime, config, late }: BrokerContext, serving: ServingParts): FetchHandler {
+  const { replicas, leaders, deadlines, turnEnd } = serving.replication;
+  return new FetchHandler({
+    authorizer: serving.rules.authorizer,
+    replicas,
+    leaders,
+    selector: new ReplicaSelector(config, serving.cluster.publisher, runtime.clock),
+    deadlines,
+    turnEnd,
+    responseBytesMax: config['fetch.max.bytes'],
+    addedWaitMs: () => late.slowHosts?.addedWaitMs ?? 0,
+  });
+}
+
 /** Creates the handlers of all client requests. */
 export function createHandlers(context: BrokerContext, serving: ServingParts): RequestDependencies {
   const { runtime, config, dynamic } = context;
   const { cluster, replication, control, groups, logThreshold } = serving;
   const { clock, random } = runtime;
-  const { replicas, leaders, deadlines, turnEnd } = replication;
+  const { replicas, leaders, deadlines } = replication;
   const { publisher } = cluster;
   const brokerId = config['broker.id'];
-  const responseBytesMax = config['fetch.max.bytes'];
   const { authorizer, quotas } = serving.rules;
-  const selector = new ReplicaSelector(config, publisher, clock);
   const scheduler = new TurnScheduler(runtime);
   const creationLimits = {
     partitionsMax: config['request.max.new.partitions'],
@@ -118,16 +130,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       decodeLimits: decodeLimitsOf(context),
       transactions: serving.transactions.links,
     }),
-    fetch: new FetchHandler({
-      authorizer,
-      replicas,
-      leaders,
-      selector,
-      deadlines,
-      turnEnd,
-      responseBytesMax,
-      addedWaitMs: () => context.late.slowHosts?.addedWaitMs ?? 0,
-    }),
+    fetch: fetchHandlerOf(context, serving),
     shares: new ShareSessions(serving.shares, authorizer),
     listOffsets: new ListOffsetsHandler(replicas, leaders, scheduler, context.config['request.max.scanned.bytes']),
     logs: { runtime, replicas, deadlines, publisher, storage: replication.logs, volume: runtime.disk },

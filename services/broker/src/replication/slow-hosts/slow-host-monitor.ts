@@ -94,8 +94,9 @@ export class SlowHostMonitor {
   }
 
   /**
-   * The additional wait of a fetch that finds no records. A broker that reaches no neighbour would not learn that it was
-   * replaced. It keeps serving, because the others may be dead, but a late response makes the SDK ask another broker.
+   * The additional wait of a fetch that finds no records. A broker that reaches no neighbour would not learn that it
+   * was replaced. It keeps serving, because the others may be dead, but a late response makes the SDK ask another
+   * broker.
    */
   get addedWaitMs(): number {
     const isCutOff = this.#neighbours.length > 1 && this.#neighbours.every(({ pace }) => pace.stalledMs >= alertMs);
