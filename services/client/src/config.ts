@@ -41,7 +41,12 @@ const commonSettings = {
   'client.id': { type: 'string', default: 'naru', doc: 'Name of the application, in logs and for quotas' },
   'request.timeout.ms': { type: 'int', default: 30_000, min: 1, doc: 'Time limit for the response to a request' },
   'default.api.timeout.ms': { type: 'int', default: 60_000, min: 1, doc: 'Time limit for a call, retries included' },
-  'retry.backoff.ms': { type: 'long', default: 100, min: 0, doc: 'Backoff before the first retry; doubles each time' },
+  'retry.backoff.ms': {
+    type: 'long',
+    default: 100,
+    min: 0,
+    doc: 'Backoff before the first retry; doubles each time, but only once in the first seconds of a failover',
+  },
   'retry.backoff.max.ms': { type: 'long', default: 1_000, min: 0, doc: 'Maximum backoff before a retry' },
   'reconnect.backoff.ms': {
     type: 'long',

@@ -40,7 +40,8 @@ export class BatchFetcher {
     const fetched = await calls.exchange(
       'Fetch',
       (image) => image.brokers.get(metadata.partition(topic, partition)?.leaderId ?? -1),
-      (channel, { timeoutMs = config['request.timeout.ms'] }) => this.#fetch(channel, request, timeoutMs),
+      (channel, { timeoutMs = config['request.timeout.ms'], signal }) =>
+        this.#fetch(channel, request, timeoutMs, signal),
       {
         deadlineMs,
         check: ({ errorCode, errorMessage }) =>
@@ -58,7 +59,12 @@ export class BatchFetcher {
     return this.#cluster.close();
   }
 
-  #fetch(channel: RpcChannel, request: BatchRequest, timeoutMs: number): Promise<broker.PartitionFetched> {
+  #fetch(
+    channel: RpcChannel,
+    request: BatchRequest,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<broker.PartitionFetched> {
     const { topic, partition, offset: fetchOffset, maxBytes } = request;
     const topicId = this.#cluster.metadata.image.topics.get(topic)?.topicId ?? '';
     return new Promise((resolve, reject) => {
@@ -67,6 +73,7 @@ export class BatchFetcher {
         reject(new TimeoutError(`${topic}-${partition} returned no records at offset ${fetchOffset}`));
         stream.fail();
       });
+      signal?.addEventListener('abort', () => stream.fail(), { once: true });
       stream.handle({
         borrowsMessages: true,
         onMessage: ({ partitions: [fetched] }) => {
