@@ -1,6 +1,5 @@
 import type { Timer } from '@naru/runtime';
 import type { ClusterContext } from './cluster-context.ts';
-import type { MetadataCache } from './metadata-cache.ts';
 
 /** A response that is missing for this long after it was due is reported as a problem. */
 const lateAfterMs = 2_000;
@@ -48,7 +47,7 @@ export class PendingRequest {
   }
 
   /** Requests fresh metadata from another broker if a check is due. Returns the time of the next check. */
-  check(metadata: Pick<MetadataCache, 'suspect'>, brokerId: number, nowMs: number): number {
+  check(metadata: { suspect(brokerId: number): void }, brokerId: number, nowMs: number): number {
     if (nowMs >= this.#nextCheckMs) {
       this.#delayMs = nowMs - this.dueMs;
       this.#nextCheckMs = nowMs + checkIntervalMs(this.#delayMs, refreshIntervalMsMax);
