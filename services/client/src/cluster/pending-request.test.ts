@@ -96,3 +96,15 @@ test('a frozen broker delays only the first request for any broker', async () =>
     expect(await cluster.run(admin.listTopics(), 20)).toEqual([]);
   }
 });
+
+test.each([{ retries: 1 }, { enableIdempotence: false }])(
+  'with %o, a slow former leader may respond',
+  async (options) => {
+    const cluster = await ScriptedCluster.start(2);
+    cluster.addTopic('t', 1);
+    cluster.onProduce = () => ({ kind: 'append', delayMs: 1_500 });
+    cluster.simulation.at(200, () => Object.assign(cluster.log('t', 0), { leaderId: 2, leaderEpoch: 9 }));
+    await cluster.run(cluster.client().producer(options).send({ topic: 't', value: 'v' }));
+    expect(cluster.produced).toHaveLength(1);
+  },
+);

@@ -20,7 +20,7 @@ import type { ProducerBatch } from './producer-batch.ts';
 import { asIndefinite, canRemoveRecords, invalidRecordsOf, isFatal, isSuccess, mayHaveAppended } from './refusals.ts';
 
 /** From this value of `retries` on, `delivery.timeout.ms` is what limits the retries in practice. */
-const ampleRetries = 1_000;
+export const ampleRetries = 1_000;
 
 /** Counters since the producer was created. */
 export interface SenderCounters {
@@ -160,8 +160,8 @@ export class ResponseHandler {
     if (again.length > 0) {
       this.onFailedAttempt(queue, error);
       const attempts = (again[0] as ProducerBatch).attempts;
-      // Shorter pauses would use up a small number of retries before the failover has ended.
-      const cause = this.#retriesMax >= ampleRetries ? error : undefined;
+      // Shorter pauses would use up a small number of retries, and could add duplicates without idempotence.
+      const cause = this.#retriesMax >= ampleRetries && queue.sequence !== undefined ? error : undefined;
       // The broker has named the new leader, so there is no reason to wait.
       queue.retryAtMs = isLeaderKnown ? 0 : this.#cluster.nowMs() + this.#cluster.retryPauseMs(attempts, cause);
       if (queue.retryAtMs > 0) this.#wakeups.wakeAt(queue.retryAtMs);

@@ -8,7 +8,7 @@ import type { Accumulator, PartitionQueue } from './accumulator.ts';
 import { type OpenRequest, ProduceLane, type RequestPart } from './produce-lane.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 import { ProducerIdSource } from './producer-id-source.ts';
-import { type Place, problemKey, ResponseHandler, type SenderCounters } from './response-handler.ts';
+import { ampleRetries, type Place, problemKey, ResponseHandler, type SenderCounters } from './response-handler.ts';
 import type { Transactions } from './transactions/transactions.ts';
 
 export interface SenderSettings {
@@ -227,11 +227,11 @@ export class Sender {
     return nextMs;
   }
 
-  /** Without idempotence, a retry can duplicate records, so the former leader has more time to respond. */
+  /** If a retry could duplicate records or use up `retries`, the former leader has more time to respond. */
   #isReplaced(pending: PendingRequest, brokerId: number, queues: readonly PartitionQueue[]): boolean {
     const { metadata } = this.#cluster;
     if (pending.isLate && queues.every((queue) => metadata.hasOtherLeader(queue, brokerId))) return true;
-    const mayRepeat = pending.isOverdue && this.#settings.isIdempotent;
+    const mayRepeat = pending.isOverdue && this.#settings.isIdempotent && this.#settings.retriesMax >= ampleRetries;
     return mayRepeat && queues.some((queue) => metadata.hasElectedOther(queue, brokerId));
   }
 

@@ -140,7 +140,10 @@ export class ShareSession {
     if (cluster.nowMs() >= dueMs + overdueAfterMs(this.#previousDelayMs)) cluster.metadata.suspect(broker);
     if (lateMs < overdueMs) return;
     // The locks have ended with the leadership, and their jobs would occupy the worker until the timeout.
-    if ([...this.#locks.values()].every(({ place }) => cluster.metadata.hasElectedOther(place, broker))) {
+    if (
+      this.#locks.size > 0 &&
+      [...this.#locks.values()].every(({ place }) => cluster.metadata.hasElectedOther(place, broker))
+    ) {
       this.close(new TimeoutError(`broker ${broker} did not respond, and another broker has replaced it`, { broker }));
     }
     if (lateMs < config['request.timeout.ms']) return;
