@@ -82,6 +82,13 @@ const catalog = {
     why: 'The coordinators have a leader, but survive fewer failures.',
     remedy: 'Start the missing coordinators, or repair the network between them.',
   },
+  'coordinator-slow': {
+    of: ['coordinator'],
+    severity: 'warning',
+    over: 'this node no longer reports a slow coordinator',
+    why: 'The disk, the processor or the network of a coordinator is much slower than those of its peers. It still votes, but does not remain the leader. The leader reports this condition.',
+    remedy: 'Check the disk, the CPU limit and the network of the named coordinator.',
+  },
   'disk-full': {
     of: ['broker'],
     severity: 'error',

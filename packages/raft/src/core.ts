@@ -52,6 +52,8 @@ export class RaftCore {
   hasSeenEntries = false;
   /** The remaining ticks during which a simple majority, confirmed or not, may elect this node. */
   forcedTicks = 0;
+  /** This node lets the other voters campaign first. */
+  isReluctant = false;
 
   /**
    * Ticks since the last message from the leader or the last granted vote; on the leader, since the last quorum check.
@@ -158,7 +160,8 @@ export class RaftCore {
     const { electionTicks, ordersCampaigns } = this.options;
     if (!ordersCampaigns || this.leader === 0) return;
     const rivals = this.log.configuration.voters.filter((id) => id !== this.leader && id !== this.id);
-    const turn = rivals.filter((id) => id < this.id).length / Math.max(4, rivals.length + 1);
+    const place = this.isReluctant ? rivals.length + 1 : rivals.filter((id) => id < this.id).length;
+    const turn = place / Math.max(4, rivals.length + 1);
     this.electionDue = Math.floor((electionTicks * (4 + 2 * turn)) / 3);
   }
 

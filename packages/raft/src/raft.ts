@@ -50,6 +50,7 @@ export class Raft {
   #writtenVote: NodeId;
   /** The round that is being written. */
   #writing: Ready | undefined;
+  #isSyncRequested = false;
 
   constructor(options: RaftOptions) {
     const { id, electionTicks, heartbeatTicks, random, stored, start, trustsVoters, ordersCampaigns } = options;
@@ -83,6 +84,12 @@ export class Raft {
   }
   get leader(): NodeId {
     return this.#core.leader;
+  }
+  get isReluctant(): boolean {
+    return this.#core.isReluctant;
+  }
+  get isTransferring(): boolean {
+    return this.#core.transferee !== 0;
   }
   get standing(): Standing {
     return this.#core.standing;
@@ -147,7 +154,19 @@ export class Raft {
   suspectLeader(): void {
     if (this.#core.role !== 'follower') return;
     this.#core.leader = 0;
-    this.campaign();
+    if (!this.#core.isReluctant) this.campaign();
+  }
+
+  /** A reluctant node campaigns after the other followers when the leader is lost. */
+  setReluctant(isReluctant: boolean): void {
+    if (isReluctant === this.#core.isReluctant) return;
+    this.#core.isReluctant = isReluctant;
+    this.#core.takeTurn();
+  }
+
+  /** Writes the hard state even if it is unchanged, so that the driver can time the disk. A write in flight suffices. */
+  requestSync(): void {
+    if (this.#writing === undefined) this.#isSyncRequested = true;
   }
 
   /** Gives up leadership or a campaign without naming a successor. */
@@ -280,6 +299,7 @@ export class Raft {
     if (writes) core.messagesAfterSync = [];
     if (mustSync) {
       this.#writing = ready;
+      this.#isSyncRequested = false;
       this.#writtenTerm = core.term;
       this.#writtenVote = core.vote;
     }
@@ -418,6 +438,7 @@ export class Raft {
   #mustWrite(): boolean {
     const core = this.#core;
     return (
+      this.#isSyncRequested ||
       core.term !== this.#writtenTerm ||
       core.vote !== this.#writtenVote ||
       core.log.stable < core.log.lastIndex ||

@@ -179,6 +179,9 @@ export function tickLeader(core: RaftCore): void {
 function checkQuorum(core: RaftCore): void {
   const active = (node: NodeId): boolean => node === core.id || core.progress.get(node)?.recentlyActive === true;
   if (leaderQuorumValue(core, (node) => Number(active(node))) === 0) {
+    // If this leader can send but not receive, its heartbeats have kept the followers from campaigning.
+    const isDeaf = [...core.progress.keys()].every((node) => node === core.id || !active(node));
+    if (core.options.ordersCampaigns && isDeaf) nominateSuccessor(core);
     core.becomeFollower(core.term, 0);
     return;
   }
@@ -186,6 +189,12 @@ function checkQuorum(core: RaftCore): void {
     progress.recentlyActive = false;
     progress.checkSnapshotTimeout();
   }
+}
+
+function nominateSuccessor(core: RaftCore): void {
+  const matchOf = (node: NodeId): LogIndex => core.progress.get(node)?.match ?? 0;
+  const [to] = core.log.configuration.voters.filter((id) => id !== core.id).sort((a, b) => matchOf(b) - matchOf(a));
+  if (to !== undefined) core.send({ kind: 'timeout-now', from: core.id, to, term: core.term });
 }
 
 /**

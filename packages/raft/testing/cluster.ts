@@ -39,6 +39,7 @@ export interface ClusterOptions {
   readonly heartbeatTicks?: number;
   /** Nodes start unconfirmed. */
   readonly recovers?: boolean;
+  readonly ordersCampaigns?: boolean;
 }
 
 /** One node: Raft, a disk that loses unsynced writes, and a state machine that hashes the entries it applies (Z4). */
@@ -81,6 +82,7 @@ export class SimulatedNode {
       },
       electionTicks,
       heartbeatTicks,
+      ordersCampaigns: this.#options.ordersCampaigns,
       random: () => random.float(),
       ...(limits ? { limits } : {}),
       ...(this.#options.recovers ? { start: { incarnation: ++this.#starts, standing: 'unconfirmed' } } : {}),

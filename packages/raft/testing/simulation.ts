@@ -62,6 +62,7 @@ export class Simulation {
       rules: options.rules,
       random: this.#random,
       checkers: this.#checkers,
+      ordersCampaigns: options.seed % 5 !== 0,
       recovers: options.olderDisks === 'recovered',
       limits: { appendBytesMax: 24, inflightAppendsMax: 4, applyEntriesMax: 3 },
     };

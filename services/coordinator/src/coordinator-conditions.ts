@@ -41,6 +41,7 @@ export class CoordinatorHealth {
   watchQuorum(log: ReplicatedLog, voters: VoterCheck, waitMsMax: number): () => string | undefined {
     const trouble = (): string | undefined => withoutLeader(log, voters, waitMsMax);
     this.conditions.watch('no-leader', { trouble });
+    this.conditions.watch('coordinator-slow', { trouble: () => log.slowness });
     this.conditions.watch('log-damaged', {
       trouble: () =>
         log.status().standing === 'damaged'

@@ -106,7 +106,7 @@ export async function createCoordinator(
       entriesMax: config['watch.history.entries'],
       bytesMax: config['watch.history.bytes'],
     });
-    const quorum = await openQuorum(runtime, { config, security }, tree, logger, late);
+    const quorum = await openQuorum(runtime, { config, security, load }, tree, logger, late);
     late.quorum = quorum;
     const voters = checkVoters({ config, security }, quorum, tree, logger);
     late.voters = voters;
@@ -222,7 +222,7 @@ interface Secured {
 
 function openQuorum(
   runtime: Runtime,
-  { config, security }: Secured,
+  { config, security, load }: Secured & { readonly load: ProcessLoad | undefined },
   machine: TreeMachine,
   logger: Logger,
   late: LateParts,
@@ -238,6 +238,7 @@ function openQuorum(
       electionTimeoutMs: config['election.timeout.ms'],
       heartbeatMs: config['heartbeat.interval.ms'],
       fastFailover: config['fast.failover.enable'],
+      cpuMs: load?.cpuMs,
       snapshots: { thresholdEntries: config['snapshot.threshold.entries'] },
       rpc: createRpcWith(config['coordinator.transport'], security.runtime),
       listening: security.listening,

@@ -83,10 +83,10 @@ export class CoordinatorLink {
   }
 
   async open(signal: AbortSignal): Promise<CoordinatorSession> {
-    const { coordinatorRuntime, runtime, logger, health } = this.#context;
+    const { coordinatorRuntime, runtime, config, logger, health } = this.#context;
     this.#opened ??= this.#backup.open();
     await this.#opened;
-    const sessions = { ...this.#options.sessions, watchesElections: true };
+    const sessions = { ...this.#options.sessions, watchesElections: config['fast.failover.enable'] };
     for (;;) {
       const known = new KnownQuorum();
       known.learn(this.#known);

@@ -35,6 +35,9 @@ interface Lease {
 
 /** Interval at which the leader checks for expired sessions. */
 const checkIntervalMs = 50;
+/** The interval while no deadline can be nearer than `relaxedMarginMs`. */
+const relaxedIntervalMs = 250;
+const relaxedMarginMs = 1_000;
 /**
  * A check that is delayed by more than this indicates that this process was stalled, not that its clients were silent.
  */
@@ -77,7 +80,7 @@ export class SessionExpiry {
   readonly #leases = new Map<SessionId, Lease>();
   #term = 0;
   #timer: Timer | undefined;
-  #lastCheckMs = 0;
+  #checkDueMs = 0;
 
   constructor(runtime: Runtime, log: ReplicatedLog, machine: TreeMachine, times: SessionTimes, logger: Logger) {
     this.#runtime = runtime;
@@ -101,8 +104,7 @@ export class SessionExpiry {
     this.stop('a new term');
     this.#term = term;
     for (const session of this.#machine.tree.sessions.values()) this.#leaseOf(session);
-    this.#lastCheckMs = this.#now();
-    this.#scheduleCheck();
+    this.#scheduleCheck(checkIntervalMs);
   }
 
   /**
@@ -211,21 +213,26 @@ export class SessionExpiry {
     return this.#now() + (session?.timeoutMs ?? this.#times.timeoutMsMax);
   }
 
-  #scheduleCheck(): void {
+  #scheduleCheck(intervalMs: number): void {
     const { clock, timers } = this.#runtime;
-    this.#timer = timers.after(untilNextTick(clock, checkIntervalMs), () => this.#checkDeadlines());
+    const delayMs = untilNextTick(clock, intervalMs);
+    this.#checkDueMs = this.#now() + delayMs;
+    this.#timer = timers.after(delayMs, () => this.#checkDeadlines());
   }
 
   #checkDeadlines(): void {
     const now = this.#now();
-    const stalledMs = now - this.#lastCheckMs - checkIntervalMs;
-    this.#lastCheckMs = now;
+    const stalledMs = now - this.#checkDueMs;
+    let marginMs = Math.min(this.#times.disconnectGraceMs, this.#times.timeoutMsMin);
     if (stalledMs > stallMsMin) this.#extendDeadlines(stalledMs);
     for (const session of this.#machine.tree.sessions.values()) {
       const lease = this.#leaseOf(session);
+      // No client can attach during a transfer, and this node remains the leader if the transfer fails.
+      if (this.#log.isTransferring) lease.deadlineMs = this.#deadlineOf(session);
+      marginMs = Math.min(marginMs, lease.deadlineMs - now);
       if (now >= lease.deadlineMs && !lease.expiring && lease.attaching === 0) void this.#expire(session, lease);
     }
-    this.#scheduleCheck();
+    this.#scheduleCheck(marginMs < relaxedMarginMs ? checkIntervalMs : relaxedIntervalMs);
   }
 
   #extendDeadlines(stalledMs: number): void {

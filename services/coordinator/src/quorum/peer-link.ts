@@ -74,7 +74,7 @@ export class PeerLink {
     return this.#failure;
   }
 
-  send(message: Message): void {
+  send(message: Message, pace?: quorum.Pace): void {
     if (message.kind === 'snapshot') {
       void this.#sendSnapshot(message);
       return;
@@ -84,14 +84,14 @@ export class PeerLink {
       this.#options.events.onDropped(this.#options.peer);
       return;
     }
-    stream.send(this.#envelope(toWire(message)));
+    stream.send(this.#envelope(toWire(message), pace));
   }
 
-  #envelope(message: quorum.RaftMessage): quorum.RaftEnvelope {
+  #envelope(message: quorum.RaftMessage, pace?: quorum.Pace): quorum.RaftEnvelope {
     const { clusterId, ownAddress, hasFreePort } = this.#options;
     const fromAddress = this.#introduced ? '' : ownAddress;
     this.#introduced = true;
-    return { clusterId, message, fromAddress, hasFreePort, ...this.#options.events.generation?.() };
+    return { clusterId, message, fromAddress, hasFreePort, pace, ...this.#options.events.generation?.() };
   }
 
   /** The peer has sent a message, so it is reachable: reconnects without waiting for the next attempt. */

@@ -17,7 +17,7 @@ export interface PeerServerOptions {
   readonly fence?: GenerationFence | undefined;
   /** Called for the first message of a stream. `address` is where the sender listens. */
   onPeer(node: NodeId, address: string, hasFreePort: boolean): void;
-  onMessage(message: Message): void;
+  onMessage(message: Message, pace: quorum.Pace | undefined): void;
   onSnapshot(snapshot: ReceivedSnapshot): void;
   /** The stream from a peer has ended. */
   onLost(node: NodeId): void;
@@ -89,7 +89,7 @@ function deliver(
   }
   const message = fromWire(wire);
   if (message === undefined) return new RpcError('invalid-argument', 'malformed Raft message');
-  options.onMessage(message);
+  options.onMessage(message, envelope.pace);
   return undefined;
 }
 

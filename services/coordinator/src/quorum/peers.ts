@@ -1,11 +1,12 @@
 import type { Logger } from '@naru/observability';
 import { type Configuration, type Message, membersMax, membersOf, type NodeId, type Raft } from '@naru/raft';
-import type { Rpc, RpcServer, ServiceBinding } from '@naru/rpc';
+import type { quorum, Rpc, RpcServer, ServiceBinding } from '@naru/rpc';
 import { type Address, assert, formatAddress, type NetworkListenOptions, type Runtime } from '@naru/runtime';
 import { GenerationFence, type Lineage } from './generation-fence.ts';
 import { type Membership, parseAddress } from './membership.ts';
 import { PeerLink } from './peer-link.ts';
 import { peerService, type RefusePeer } from './peer-server.ts';
+import type { SlowVoters } from './slow-voters.ts';
 import type { StoredSnapshot } from './snapshot-store.ts';
 import type { ReceivedSnapshot } from './snapshot-transfer.ts';
 import type { UnreachablePeer } from './state-machine.ts';
@@ -28,6 +29,7 @@ export interface PeersOptions {
   readonly services: readonly ServiceBinding[];
   readonly membership: Membership;
   readonly raft: Raft;
+  readonly slowVoters: SlowVoters | undefined;
   readonly lineage: Lineage | undefined;
   readonly logger: Logger;
   /** Whether all committed entries are applied. */
@@ -76,7 +78,7 @@ export class Peers {
       onPeer: (peer, from, hasFreePort) =>
         hasFreePort ? this.#followPort(peer, from) : this.#linkUnknownPeer(peer, from),
       onLost: (peer) => this.#onPeerLost(peer),
-      onMessage: (message) => this.#receive(message),
+      onMessage: (message, pace) => this.#receive(message, pace),
       onSnapshot: (received) => receiveSnapshot(received),
     });
     this.#server = await rpc.serve(address, [service, ...this.#options.services], listening);
@@ -85,7 +87,7 @@ export class Peers {
   }
 
   send(message: Message): void {
-    this.#links.get(message.to)?.send(message);
+    this.#links.get(message.to)?.send(message, this.#options.slowVoters?.stamp(message));
   }
 
   connected(peer: NodeId): boolean {
@@ -128,10 +130,13 @@ export class Peers {
     await this.#server?.close();
   }
 
-  #receive(message: Message): void {
+  #receive(message: Message, pace: quorum.Pace | undefined): void {
     this.#lastFrom.set(message.from, this.#options.runtime.clock.monotonicMs());
     this.#links.get(message.from)?.reconnectNow();
-    this.#options.guard(() => this.#raft.step(message));
+    this.#options.guard(() => {
+      this.#raft.step(message);
+      if (pace !== undefined) this.#options.slowVoters?.receive(message.from, pace);
+    });
   }
 
   /** A peer that is not in this node's configuration yet needs a link for the responses. */
@@ -209,7 +214,9 @@ export class Peers {
     const { clock, timers, random } = this.#options.runtime;
     const lostMs = clock.monotonicMs();
     const { term } = this.#raft;
-    timers.after(leaderGraceMs + random.nextFloat() * leaderGraceSpreadMs, () => {
+    // A reluctant node only drops the lease, and must have done so when the others campaign.
+    const graceMs = this.#raft.isReluctant ? 0 : leaderGraceMs + random.nextFloat() * leaderGraceSpreadMs;
+    timers.after(graceMs, () => {
       const hasResponded = (this.#lastFrom.get(peer) ?? 0) > lostMs;
       if (this.#closed || hasResponded || this.#raft.leader !== peer || this.#raft.term !== term) return;
       this.#options.guard(() => this.#raft.suspectLeader());

@@ -29,6 +29,7 @@ import { Peers } from './peers.ts';
 import { PendingRequests } from './pending-requests.ts';
 import { RaftDriver, type SnapshotPolicy } from './raft-driver.ts';
 import type { RaftStorage } from './raft-storage.ts';
+import { SlowVoters } from './slow-voters.ts';
 import type {
   MembershipChange,
   MembershipOutcome,
@@ -60,6 +61,8 @@ export interface QuorumOptions {
   readonly heartbeatMs?: number;
   /** `fast.failover.enable`. Default true. */
   readonly fastFailover?: boolean;
+  /** The CPU time of this process. */
+  readonly cpuMs?: (() => number) | undefined;
   readonly snapshots?: Partial<SnapshotPolicy>;
   readonly rpc?: Rpc;
   /** The TLS options of the peer port. By default the port is not encrypted. */
@@ -99,6 +102,7 @@ export class Quorum implements ReplicatedLog {
   readonly #driver: RaftDriver;
   readonly #pending = new PendingRequests();
   readonly #peers: Peers;
+  readonly #slowVoters: SlowVoters | undefined;
   readonly #tickMs: number;
   #tick: Timer | undefined;
   #reported: QuorumStatus | undefined;
@@ -171,6 +175,7 @@ export class Quorum implements ReplicatedLog {
       pending: this.#pending,
       policy: { ...defaultSnapshotPolicy, ...options.snapshots },
       timers: runtime.timers,
+      clock: runtime.clock,
       logger,
       applied: opened.stored.snapshot?.index ?? 0,
       send: (message) => this.#peers.send(message),
@@ -178,7 +183,26 @@ export class Quorum implements ReplicatedLog {
       onTurn: () => this.#report(),
       onFailure: (error) => this.#fail(error),
     });
-    this.#peers = new Peers({
+    this.#slowVoters = options.fastFailover === false ? undefined : this.#createSlowVoters(heartbeatMs);
+    this.#peers = this.#createPeers(runtime, options, logger);
+  }
+
+  #createSlowVoters(heartbeatMs: number): SlowVoters {
+    return new SlowVoters({
+      nodeId: this.#options.nodeId,
+      raft: this.#raft,
+      clock: this.#runtime.clock,
+      logger: this.#logger,
+      heartbeatMs,
+      syncMs: () => this.#driver.syncMs,
+      cpuMs: this.#options.cpuMs ?? (() => 0),
+      send: (message) => this.#peers.send(message),
+    });
+  }
+
+  #createPeers(runtime: Runtime, options: QuorumOptions, logger: Logger): Peers {
+    return new Peers({
+      slowVoters: this.#slowVoters,
       runtime,
       rpc: options.rpc ?? createRpc(runtime),
       nodeId: options.nodeId,
@@ -252,6 +276,14 @@ export class Quorum implements ReplicatedLog {
   /** This node was added to a running quorum instead of being one of its initial voters. */
   get hasJoinedLater(): boolean {
     return !this.#directory.bootstrapVoters.includes(this.#options.nodeId);
+  }
+
+  get slowness(): string | undefined {
+    return this.#slowVoters?.trouble;
+  }
+
+  get isTransferring(): boolean {
+    return this.#raft.isTransferring;
   }
 
   get hasStartedAlone(): boolean {
@@ -346,7 +378,7 @@ export class Quorum implements ReplicatedLog {
     const successors = this.#raft.configuration.voters
       .filter((id) => this.#peers.connected(id))
       .sort((left, right) => (progress.get(right)?.match ?? 0) - (progress.get(left)?.match ?? 0));
-    const successor = successors[0];
+    const successor = successors.find((id) => !this.#slowVoters?.isSlow(id)) ?? successors[0];
     if (successor !== undefined) await this.#transfer(successor, resignTimeoutMs);
   }
 
@@ -363,9 +395,15 @@ export class Quorum implements ReplicatedLog {
   }
 
   #scheduleTick(): void {
-    this.#tick = this.#runtime.timers.after(untilNextTick(this.#runtime.clock, this.#tickMs), () => {
+    const { clock, timers } = this.#runtime;
+    const delayMs = untilNextTick(clock, this.#tickMs);
+    const dueMs = clock.monotonicMs() + delayMs;
+    this.#tick = timers.after(delayMs, () => {
       this.#scheduleTick();
-      this.#driver.guard(() => this.#raft.tick());
+      this.#driver.guard(() => {
+        this.#raft.tick();
+        this.#slowVoters?.tick(dueMs);
+      });
     });
   }
 

@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import type { Entry, LogIndex, Message, Raft, Ready, SnapshotMeta } from '@naru/raft';
-import { assert, type Timers } from '@naru/runtime';
+import { assert, type Clock, type Timers } from '@naru/runtime';
 import { QuorumError } from './errors.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import type { RaftStorage } from './raft-storage.ts';
@@ -26,6 +26,7 @@ export interface RaftDriverOptions {
   readonly pending: PendingRequests;
   readonly policy: SnapshotPolicy;
   readonly timers: Timers;
+  readonly clock: Clock;
   readonly logger: Logger;
   /** Last index that the state machine has applied when the driver starts. */
   readonly applied: LogIndex;
@@ -47,6 +48,8 @@ export class RaftDriver {
   #applied: LogIndex;
   #scheduled = false;
   #stopped = false;
+  #lastSyncMs = 0;
+  #syncStartMs: number | undefined;
   /** The write in progress, for `stop`. */
   #writing: Promise<void> = Promise.resolve();
   /** Received snapshots whose installation Raft has not requested yet, by index. */
@@ -68,6 +71,12 @@ export class RaftDriver {
     return this.#applied;
   }
 
+  /** The duration of the last write of the log, or of the current one if that is longer. */
+  get syncMs(): number {
+    if (this.#syncStartMs === undefined) return this.#lastSyncMs;
+    return Math.max(this.#lastSyncMs, this.#options.clock.monotonicMs() - this.#syncStartMs);
+  }
+
   /** Performs the effects of Raft at the end of this turn, together with the effects of other events. */
   schedule(): void {
     if (this.#scheduled || this.#stopped) return;
@@ -81,12 +90,16 @@ export class RaftDriver {
   /** Runs an event on Raft. A violated invariant stops the node, like every error of the driver. */
   guard(event: () => void): void {
     if (this.#stopped) return;
+    const { role, term, leader } = this.#raft;
     try {
       event();
     } catch (error) {
       this.#fail(error);
     }
-    this.schedule();
+    // Most ticks and heartbeat responses have no effect, and need no turn of the event loop.
+    const raft = this.#raft;
+    const hasChanged = raft.role !== role || raft.term !== term || raft.leader !== leader;
+    if (hasChanged || raft.hasReady()) this.schedule();
   }
 
   receiveSnapshot(received: ReceivedSnapshot): void {
@@ -146,12 +159,17 @@ export class RaftDriver {
   }
 
   async #write(ready: Ready): Promise<void> {
-    const { storage } = this.#options;
+    const { storage, clock } = this.#options;
     const { hardState, snapshot } = ready;
     assert(hardState !== undefined, 'a write includes term and vote');
     try {
       if (snapshot) await this.#install(snapshot, ready);
-      else await storage.write(ready.entries, hardState);
+      else {
+        this.#syncStartMs = clock.monotonicMs();
+        await storage.write(ready.entries, hardState);
+        this.#lastSyncMs = clock.monotonicMs() - this.#syncStartMs;
+        this.#syncStartMs = undefined;
+      }
       if (this.#stopped) return;
       for (const message of ready.messagesAfterSync) this.#options.send(message);
       this.#raft.advance(ready);

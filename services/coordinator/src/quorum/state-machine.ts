@@ -139,6 +139,10 @@ export interface ReplicatedLog {
   status(): QuorumStatus;
   /** The part of the status that is cheap to read. */
   raftState(): RaftState;
+  /** This leader rejects proposals, because it is transferring its leadership. */
+  readonly isTransferring?: boolean;
+  /** On the leader: which voters are much slower than their peers, in what, and by how much. */
+  readonly slowness?: string | undefined;
   unreachablePeers(): readonly UnreachablePeer[];
   /** Called on every change of role, term, leader or `serving`, in order and never inside `apply`. */
   onRoleChange(callback: (status: QuorumStatus) => void): void;

@@ -1,7 +1,7 @@
 import { type CoordinatorSession, openSession, type SessionOptions } from '@naru/coordinator-client';
 import { assert } from '@naru/runtime';
 import { createSimulation, type PowerLoss, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
-import { type Coordinator, createCoordinator } from '../coordinator.ts';
+import { type Coordinator, type CoordinatorOptions, createCoordinator } from '../coordinator.ts';
 import { parseCoordinatorConfig } from '../coordinator-config.ts';
 
 export interface SimulatedQuorumOptions {
@@ -10,6 +10,9 @@ export interface SimulatedQuorumOptions {
   readonly nodes?: number;
   readonly config?: Readonly<Record<string, unknown>>;
   readonly traceLinesMax?: number;
+  readonly edges?: CoordinatorOptions;
+  /** Called before the nodes start. */
+  readonly prepare?: (quorum: SimulatedQuorum) => void;
 }
 
 /** A quorum of real coordinators in a simulation, with named faults. Node n is the host `cN`. */
@@ -29,6 +32,7 @@ export class SimulatedQuorum {
   /** Starts all nodes and waits until a leader has confirmed them. */
   static async start(options: SimulatedQuorumOptions): Promise<SimulatedQuorum> {
     const quorum = new SimulatedQuorum(options);
+    options.prepare?.(quorum);
     await quorum.sim.complete(Promise.all(quorum.ids.map((id) => quorum.#open(id))));
     await quorum.untilConfirmed();
     return quorum;
@@ -144,7 +148,7 @@ export class SimulatedQuorum {
       ...this.#options.config,
       ...overrides,
     });
-    const coordinator = await createCoordinator(this.host(id).runtime, config);
+    const coordinator = await createCoordinator(this.host(id).runtime, config, this.#options.edges);
     coordinator.onFailure((error) => this.#failures.push(error));
     this.#running.set(id, coordinator);
   }

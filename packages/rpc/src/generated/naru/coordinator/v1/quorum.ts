@@ -33,7 +33,37 @@ export interface RaftEnvelope {
     | string
     | undefined;
   /** The operating system chose the port in `from_address`, so the settings of other nodes cannot name it. */
-  hasFreePort?: boolean | undefined;
+  hasFreePort?:
+    | boolean
+    | undefined;
+  /** With heartbeats and their responses, unless `fast.failover.enable` is false. */
+  pace?: Pace | undefined;
+}
+
+/** The measurements from which the leader finds slow voters. */
+export interface Pace {
+  /** The sender's monotonic clock. */
+  sentMs: number;
+  /** A `sent_ms` of the receiver, plus the time for which the sender has held it. */
+  echoMs?:
+    | number
+    | undefined;
+  /** The duration of the sender's last sync, or of its current one if that is longer. */
+  syncMs: number;
+  /** The length of the pauses of the sender's process if it is currently paused for most of the time, otherwise 0. */
+  starvedMs: number;
+  /** Its longest pause in the last seconds. */
+  pauseMs: number;
+  /** From a follower whose link to the leader is delayed: its longest recent round trip to the other followers. */
+  followersMs?:
+    | number
+    | undefined;
+  /** The sender's own work explains its delays. */
+  isBusy: boolean;
+  /** From the leader: the receiver syncs its log whenever this number changes. */
+  syncRound: number;
+  /** From the leader: the receiver is slow, and campaigns after the other voters. */
+  isReceiverSlow: boolean;
 }
 
 export interface RaftEnvelopeAck {
@@ -161,6 +191,7 @@ function createBaseRaftEnvelope(): RaftEnvelope {
     generation: undefined,
     treeId: undefined,
     hasFreePort: undefined,
+    pace: undefined,
   };
 }
 
@@ -183,6 +214,9 @@ export const RaftEnvelope: MessageFns<RaftEnvelope> = {
     }
     if (message.hasFreePort !== undefined) {
       writer.uint32(48).bool(message.hasFreePort);
+    }
+    if (message.pace !== undefined) {
+      Pace.encode(message.pace, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -246,6 +280,158 @@ export const RaftEnvelope: MessageFns<RaftEnvelope> = {
             }
 
             message.hasFreePort = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.pace = Pace.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBasePace(): Pace {
+  return {
+    sentMs: 0,
+    echoMs: undefined,
+    syncMs: 0,
+    starvedMs: 0,
+    pauseMs: 0,
+    followersMs: undefined,
+    isBusy: false,
+    syncRound: 0,
+    isReceiverSlow: false,
+  };
+}
+
+export const Pace: MessageFns<Pace> = {
+  encode(message: Pace, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sentMs !== 0) {
+      writer.uint32(9).double(message.sentMs);
+    }
+    if (message.echoMs !== undefined) {
+      writer.uint32(17).double(message.echoMs);
+    }
+    if (message.syncMs !== 0) {
+      writer.uint32(25).double(message.syncMs);
+    }
+    if (message.starvedMs !== 0) {
+      writer.uint32(33).double(message.starvedMs);
+    }
+    if (message.pauseMs !== 0) {
+      writer.uint32(41).double(message.pauseMs);
+    }
+    if (message.followersMs !== undefined) {
+      writer.uint32(49).double(message.followersMs);
+    }
+    if (message.isBusy !== false) {
+      writer.uint32(56).bool(message.isBusy);
+    }
+    if (message.syncRound !== 0) {
+      writer.uint32(64).int64(message.syncRound);
+    }
+    if (message.isReceiverSlow !== false) {
+      writer.uint32(72).bool(message.isReceiverSlow);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Pace {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePace();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 9) {
+              break;
+            }
+
+            message.sentMs = reader.double();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) {
+              break;
+            }
+
+            message.echoMs = reader.double();
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.syncMs = reader.double();
+            continue;
+          }
+          case 4: {
+            if (tag !== 33) {
+              break;
+            }
+
+            message.starvedMs = reader.double();
+            continue;
+          }
+          case 5: {
+            if (tag !== 41) {
+              break;
+            }
+
+            message.pauseMs = reader.double();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.followersMs = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isBusy = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.syncRound = longToNumber(reader.int64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.isReceiverSlow = reader.bool();
             continue;
           }
         }
