@@ -19,3 +19,12 @@ test.each([
   }
   expect(nodes.map(({ role }) => role)).toEqual(roles);
 });
+
+test('row 70: a candidate that restarts with an older disk does not receive the vote of a term again', () => {
+  const configuration = { voters: [1, 2, 3], outgoing: [], learners: [] };
+  const stored = { hardState: { term: 8, vote: 2, commit: 0 } };
+  const voter = new Raft({ id: 1, configuration, stored, electionTicks: 12, heartbeatTicks: 2, random: () => 0 });
+  const sender = { incarnation: 2, standing: 'unconfirmed' } as const;
+  voter.step({ kind: 'vote', from: 2, to: 1, term: 8, lastIndex: 0, lastTerm: 0, transfer: false, sender });
+  expect(voter.ready().messagesAfterSync).toMatchObject([{ kind: 'vote-response', reject: true }]);
+});

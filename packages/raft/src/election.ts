@@ -90,8 +90,9 @@ export function refusesByLease(core: RaftCore, request: VoteRequest): boolean {
 
 export function handleVoteRequest(core: RaftCore, request: VoteRequest): void {
   const { kind, from, term, lastIndex, lastTerm } = request;
-  const free =
-    core.vote === from || (core.vote === 0 && core.leader === 0) || (kind === 'pre-vote' && term > core.term);
+  // An unconfirmed candidate may have led this term and forgotten it, and would write other entries under it (row 70).
+  const isRepeated = core.vote === from && senderOf(request).standing === 'confirmed';
+  const free = isRepeated || (core.vote === 0 && core.leader === 0) || (kind === 'pre-vote' && term > core.term);
   const granted = free && core.log.isUpToDate(lastIndex, lastTerm);
   if (lastIndex > 0) core.hasSeenEntries = true;
   if (kind === 'pre-vote') {

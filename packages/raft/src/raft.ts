@@ -164,7 +164,7 @@ export class Raft {
     this.#core.takeTurn();
   }
 
-  /** Writes the hard state even if it is unchanged, so that the driver can time the disk. A write in flight suffices. */
+  /** Writes the hard state even if unchanged, which lets the driver time a sync. A write in flight suffices. */
   requestSync(): void {
     if (this.#writing === undefined) this.#isSyncRequested = true;
   }

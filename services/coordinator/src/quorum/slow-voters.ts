@@ -57,7 +57,7 @@ export class SlowVoters {
   #periodStartMs: number;
   #cpuMs = 0;
   #isBusy = false;
-  /** On a follower: the link to the leader is delayed, and the links to the other followers show whose fault that is. */
+  /** On a follower: the link to the leader is delayed, and the links to the other followers show the cause. */
   #probesFollowers = false;
   #syncRound = 0;
   #syncRoundMs = 0;
