@@ -59,6 +59,20 @@ const cutOff = (direction: 'both' | 'sent' | 'received'): HostFault =>
     return () => sim.network.heal(inside, outside);
   });
 
+/** Clients still reach the host, whose broker cannot learn that it was replaced. */
+const cutFromPeers = onLinks(({ sim, serverHosts }, inside, outside) => {
+  if (serverHosts.includes(outside)) sim.network.cut(inside, outside);
+  return () => sim.network.heal(inside, outside);
+});
+
+const only =
+  (kind: 'b' | 'c', fault: HostFault): HostFault =>
+  (world, nodes) =>
+    fault(
+      world,
+      nodes.filter((name) => name.startsWith(kind)),
+    );
+
 const dead = (how: Death): HostFault =>
   onNodes(({ name }, world) => {
     world.kill(name, how);
@@ -107,6 +121,10 @@ export const serviceFaults = {
   'killed-lossy-dns': withDns({ loss: 0.5 }, dead('crash')),
   'frozen-no-dns': withDns({ loss: 1 }, frozen),
   'cut-off-slow-dns': withDns({ delayMs: 4_000 }, cutOff('both')),
+  'cut-from-peers': cutFromPeers,
+  'frozen-broker': only('b', frozen),
+  'frozen-coordinator': only('c', frozen),
+  'stop-and-go': starved(0.5, 2_000),
 } as const satisfies Record<string, HostFault>;
 
 export type ServiceFault = keyof typeof serviceFaults;

@@ -246,3 +246,57 @@ describe('peers of a node that stops', () => {
     expect(eventsOfB.sort().join(' ')).toBe('one two');
   });
 });
+
+describe('a lossy link', () => {
+  /** The distinct durations of many operations, in ascending order and without the usual delay. */
+  async function durationsOf({ simulation }: Pair, operation: () => Promise<unknown>): Promise<number[]> {
+    const durations = new Set<number>();
+    for (let count = 0; count < 200; count++) {
+      const startMs = simulation.nowMs;
+      await operation();
+      durations.add(100 * Math.floor((simulation.nowMs - startMs) / 100));
+    }
+    return [...durations].sort((x, y) => x - y);
+  }
+
+  test('retransmits data after 200 ms and a SYN after a second, and doubles these times', async () => {
+    const pair = await connectPair();
+    const { simulation, a, connection, eventsOfB } = pair;
+    simulation.network.setLoss('a', 'b', 0.2, { oneWay: true });
+    const send = (): Promise<void> => {
+      connection.write(text('x'));
+      return simulation.runUntil(() => eventsOfB.pop() !== undefined);
+    };
+    const connect = () => simulation.complete(a.runtime.network.connect({ host: 'b', port: 1 }, { timeoutMs: 60_000 }));
+    expect((await durationsOf(pair, send)).slice(0, 3)).toEqual([0, 200, 600]);
+    expect((await durationsOf(pair, connect)).slice(0, 3)).toEqual([0, 1_000, 3_000]);
+  });
+
+  test('holds the data that follows a lost packet', async () => {
+    const { simulation, connection, eventsOfB } = await connectPair();
+    simulation.network.setLoss('a', 'b', 0.99);
+    connection.write(text('1'));
+    simulation.network.setLoss('a', 'b', 0);
+    await simulation.runFor(1);
+    connection.write(text('2'));
+    await simulation.runFor(190);
+    expect(eventsOfB).toEqual([]);
+    await simulation.runUntil(() => eventsOfB.join('') === '12', 1e9);
+  });
+});
+
+test('a starved process runs only in its share of a period, and not at all while it is stopped', async () => {
+  const { simulation, b, connection, eventsOfB } = await connectPair();
+  const receivedAfter = async (ms: number): Promise<number> => {
+    connection.write(text('x'));
+    await simulation.runFor(ms);
+    return eventsOfB.splice(0).length;
+  };
+  const end = b.starve(0.1, 500);
+  expect([await receivedAfter(440), await receivedAfter(70), await receivedAfter(430)]).toEqual([0, 2, 0]);
+  b.pause();
+  expect(await receivedAfter(1_000)).toBe(0);
+  b.resume();
+  end();
+  expect([await receivedAfter(100), await receivedAfter(10)]).toEqual([3, 1]);
+});

@@ -5,6 +5,7 @@ import { logStartOf, visibleStart } from '../metadata/log-start.ts';
 import { applySnapshot } from '../metadata/metadata-builder.ts';
 import { type MetadataImage, type PartitionImage, topicById } from '../metadata/metadata-image.ts';
 import { awaitsMembers } from '../metadata/partition-state.ts';
+import { slowBrokers } from '../metadata/slow-brokers.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
 import { type BackupContext, partitionProblem } from './backup-context.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
@@ -66,8 +67,9 @@ async function attemptCut(
   const joined = await askEach(publisher.image.brokers.keys(), (id) =>
     peers.call(id, peerMethods.joinRound, { round, keepsAll: true, kept: [] }, callTimeoutMs),
   );
-  const held = await askEach(joined.keys(), (id) =>
-    peers.call(id, peerMethods.holdCut, { round, attempt }, callTimeoutMs),
+  const held = await askEach(
+    [...joined.keys()].filter((id) => needsHold(publisher.image, id)),
+    (id) => peers.call(id, peerMethods.holdCut, { round, attempt }, callTimeoutMs),
   );
   // This is the instant of the cut: every hold has begun, and none has been released.
   const reports = await askEach(held.keys(), async (id): Promise<Report> => {
@@ -90,6 +92,12 @@ async function attemptCut(
     partitions,
     flaw,
   };
+}
+
+/** The holds last until every held broker has responded. A slow broker that leads nothing has nothing to report. */
+function needsHold({ brokers, topics }: MetadataImage, brokerId: number): boolean {
+  if (!slowBrokers(brokers).has(brokerId)) return true;
+  return [...topics.values()].some(({ partitions }) => partitions.some(({ state }) => state?.leader === brokerId));
 }
 
 function isAlone(

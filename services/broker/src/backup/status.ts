@@ -3,6 +3,7 @@ import type { backup } from '@naru/rpc';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { upgradeFor } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
+import { slowBrokers } from '../metadata/slow-brokers.ts';
 import { parsePointName } from './core/keys.ts';
 import { retryMsMin } from './timing.ts';
 
@@ -42,9 +43,10 @@ export function activityOf(
   return { state: 'active', problem: state.problem ?? damageText(state) ?? '' };
 }
 
-/** The registered broker with this id or the next one, in a circle. */
+/** The registered broker with this id or the next one, in a circle. A slow runner would prolong every hold. */
 export function runnerOf({ brokers }: MetadataImage, fromId: number): number {
-  const ids = [...brokers.keys()].sort((a, b) => a - b);
+  const prompt = [...brokers.keys()].filter((id) => !slowBrokers(brokers).has(id));
+  const ids = (prompt.length > 0 ? prompt : [...brokers.keys()]).sort((a, b) => a - b);
   return ids.find((id) => id >= fromId) ?? ids[0] ?? fromId;
 }
 
