@@ -18,3 +18,7 @@ test.each([
   expect((await playCase(run)).failure).toBeUndefined();
   expect((await playCase({ ...run, brokerSettings: off, coordinatorSettings: off })).failure).toMatch(violation);
 });
+
+test('workers leave a replaced leader that still responds to them', { timeout: 120_000 }, async () => {
+  expect((await playCase({ ...sample, fault: 'cut-from-peers', workloads: ['jobs'] })).failure).toBeUndefined();
+});

@@ -85,6 +85,7 @@ export class ShareSession implements Holder, Expiring {
   readonly #ready = new Set<Entry>();
   #demand: Demand | undefined;
   #held = new Map<string, Set<number>>();
+  #isProlonged = false;
   /** Undefined when the demand has expired. */
   #slot: number | undefined;
   #aclVersion: unknown;
@@ -202,14 +203,17 @@ export class ShareSession implements Holder, Expiring {
       const key = keyOf(batch);
       if (this.#entries.has(key)) this.#held.set(key, (this.#held.get(key) ?? new Set<number>()).add(batch.baseOffset));
     }
-    const { deadlines, addedWaitMs } = this.#leader.options;
-    const waitMs = demand.maxWaitMs + (addedWaitMs?.() ?? 0);
-    if (demand.maxWaitMs > 0 && !this.isClosed) this.#slot = deadlines.set(this, waitMs);
+    this.#isProlonged = false;
+    if (demand.maxWaitMs > 0 && !this.isClosed) this.#slot = this.#leader.options.deadlines.set(this, demand.maxWaitMs);
     this.#serveSoon();
   }
 
+  /** A demand waits for seconds, so the broker may have been cut off since it arrived. */
   expired(): void {
-    this.#slot = undefined;
+    const { deadlines, addedWaitMs } = this.#leader.options;
+    const addedMs = this.#isProlonged ? 0 : (addedWaitMs?.() ?? 0);
+    this.#isProlonged = true;
+    this.#slot = addedMs > 0 ? deadlines.set(this, addedMs) : undefined;
     this.#serve();
   }
 
