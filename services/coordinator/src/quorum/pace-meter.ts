@@ -18,18 +18,21 @@ const echoAgeMsMax = 2_000;
 /** The largest value of each of the last periods. */
 export class RecentPeaks {
   readonly #peaks: number[] = new Array(periodsKept).fill(0);
+  #peak = 0;
 
   get peak(): number {
-    return Math.max(...this.#peaks);
+    return this.#peak;
   }
 
   note(value: number): void {
     this.#peaks[0] = Math.max(this.#peaks[0] as number, value);
+    this.#peak = Math.max(this.#peak, value);
   }
 
   endPeriod(): void {
     this.#peaks.pop();
     this.#peaks.unshift(0);
+    this.#peak = Math.max(...this.#peaks);
   }
 }
 

@@ -396,12 +396,14 @@ export class Quorum implements ReplicatedLog {
 
   #scheduleTick(): void {
     const { clock, timers } = this.#runtime;
-    const delayMs = untilNextTick(clock, this.#tickMs);
+    // Waking up is much of the cost of an idle node, so a follower takes two ticks at once while nothing is suspected.
+    const ticks = this.#slowVoters?.isCalmFollower ? 2 : 1;
+    const delayMs = untilNextTick(clock, this.#tickMs) + (ticks - 1) * this.#tickMs;
     const dueMs = clock.monotonicMs() + delayMs;
     this.#tick = timers.after(delayMs, () => {
       this.#scheduleTick();
       this.#driver.guard(() => {
-        this.#raft.tick();
+        for (let tick = 0; tick < ticks; tick++) this.#raft.tick();
         this.#slowVoters?.tick(dueMs);
       });
     });

@@ -76,6 +76,11 @@ export class SlowVoters {
     return slow.map(({ id, evidence }) => `coordinator ${id} is slow: ${evidence}`).join('; ') || undefined;
   }
 
+  get isCalmFollower(): boolean {
+    if (this.#raft.role !== 'follower' || this.#probesFollowers || this.#pauses.starvedMs > 0) return false;
+    return this.#voters.get(this.#raft.leader)?.report.starvedMs === 0;
+  }
+
   isSlow(id: NodeId): boolean {
     return this.#voters.get(id)?.slowness.stage !== undefined;
   }
