@@ -58,8 +58,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'high-watermark-over-the-isr-alone',
     file: leaderState,
-    line: 'const replicated = this.#replicatedBy(this.#inSync.maximal, log);',
-    wrong: 'const replicated = this.#replicatedBy(this.#inSync.committed, log);',
+    line: 'const byMembers = this.#replicatedBy(this.#inSync.maximal, log);',
+    wrong: 'const byMembers = this.#replicatedBy(this.#inSync.committed, log);',
     guard: 'row 6 (KIP-497): R4, R2',
     known: { seed: 1, taken: 1 },
   },

@@ -218,7 +218,8 @@ export class LeaderState {
    */
   replicatedByAll(log: LogPosition): number | undefined {
     if (this.isUnderMinInSync || this.#inSync.eligible.length > 0) return undefined;
-    const replicated = Math.min(this.#replicatedBy(this.#inSync.maximal, log), this.#replicatedBy(this.#awaited, log));
+    const byMembers = this.#replicatedBy(this.#inSync.maximal, log);
+    const replicated = Math.min(byMembers, this.#replicatedBy(this.#awaited, log));
     const needsOwnBatch = this.#unrecorded !== undefined && !this.isAlone;
     return replicated < this.leadership.epochStartOffset + Number(needsOwnBatch) ? undefined : replicated;
   }
