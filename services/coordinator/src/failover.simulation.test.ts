@@ -149,7 +149,7 @@ describe('a slow coordinator', () => {
     fault(quorum, leader);
     if (name.startsWith('syncs')) expect(await write()).toBeLessThan(40);
     // Lost packets are random evidence.
-    await sim.runUntil(() => ![0, leader].includes(quorum.leader), name.endsWith('lossy') ? 15_000 : 3_000);
+    await sim.runUntil(() => ![0, leader].includes(quorum.leader), name.endsWith('lossy') ? 15_000 : 2_300);
     await expectNoElection(quorum, 2_000);
     expect(await write()).toBeLessThan(50);
     for (let second = 0; second < 60 && slowText(quorum) === ''; second++) await expectNoElection(quorum, 1_000);
@@ -177,6 +177,12 @@ describe('a slow coordinator', () => {
       expect(await quorum.untilLeader(leader)).not.toBe(follower);
     },
   );
+
+  test.each(seeds)('a leader whose links stall once for half a second stays, seed %i', async (seed) => {
+    const { quorum, sim, leader } = await start(seed);
+    eachLink(quorum, leader, (from, to) => sim.network.clog(from, to, 480));
+    await expectNoElection(quorum, 4_000);
+  });
 
   test('the condition ends without further writes when the disk has recovered', async () => {
     const { quorum, sim, follower, write } = await start(1);

@@ -70,6 +70,8 @@ export class LinkMeter {
   readonly delays = new RecentPeaks();
   /** The round trip of the last period if it was much longer than usual, otherwise 0. */
   delayedMs = 0;
+  /** Even the shortest round trip of the last period was as late as a retransmission. */
+  isSteadilyDelayed = false;
   #usualMs = Number.POSITIVE_INFINITY;
   #nextUsual = { ms: Number.POSITIVE_INFINITY, sinceMs: 0 };
   #shortestMs = Number.POSITIVE_INFINITY;
@@ -104,6 +106,7 @@ export class LinkMeter {
     // An outlier counts for two periods, because a period has too few messages to meet a lossy link each time.
     const ms = Math.max(isMeasured ? this.#shortestMs : 0, outlierMs, this.#previousOutlierMs);
     this.delayedMs = isMuchSlower(ms, this.#usualMs) ? ms : 0;
+    this.isSteadilyDelayed = isMeasured && this.#shortestMs > this.#usualMs + retransmissionMsMin;
     this.#previousOutlierMs = outlierMs;
     this.#shortestMs = Number.POSITIVE_INFINITY;
     this.#longestMs = 0;

@@ -163,15 +163,21 @@ export class SlowVoters {
       else voter.slowness.reset(nowMs);
     }
     this.#probesFollowers = (this.#voters.get(leader)?.link.delays.peak ?? 0) > 0;
-    const ownPeriods = self.report.starvedMs > 0 ? Math.round((nowMs - startMs) / periodMs) : 1;
     for (const voter of judged) {
       const peers = judged.filter((peer) => peer !== voter);
       const evidence = this.#processor(voter, peers) ?? this.#disk(voter, peers, nowMs) ?? this.#network(voter, peers);
-      const periods = voter === self ? Math.min(ownPeriods, periodsPerPauseMax) : 1;
+      const periods = voter === self && evidence !== undefined ? this.#ownWeight(peers, nowMs - startMs) : 1;
       for (let period = 0; period < periods; period++) voter.slowness.observe(evidence !== undefined, nowMs);
       voter.evidence = evidence ?? voter.evidence;
     }
     if (self.slowness.stage === 'slow' && nowMs >= this.#nextTransferMs) this.#resign(self, judged, nowMs);
+  }
+
+  /** The number of periods for which a slow period of the leader counts. */
+  #ownWeight(peers: readonly Voter[], lengthMs: number): number {
+    if (this.#pauses.starvedMs > 0) return Math.min(Math.round(lengthMs / periodMs), periodsPerPauseMax);
+    // Such a delay is no noise, and it also holds up the evidence and the transfer.
+    return peers.every(({ link }) => link.isSteadilyDelayed) ? 2 : 1;
   }
 
   #processor({ report }: Voter, peers: readonly Voter[]): string | undefined {
