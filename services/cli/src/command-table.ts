@@ -25,6 +25,8 @@ export const commands: CommandTable = {
     load: () => import('./commands/add-user.ts'),
   },
   acls: { summary: 'List, add and remove ACLs', load: () => import('./commands/acls.ts') },
+  apply: { summary: 'Apply a file of topics, users, ACLs and quotas', load: () => import('./commands/apply.ts') },
+  export: { summary: 'Print topics, users, ACLs and quotas as a file', load: () => import('./commands/export.ts') },
   'console-producer': {
     summary: 'Send the lines of standard input to a topic',
     load: () => import('./commands/console-producer.ts'),

@@ -17,23 +17,26 @@ export function producerSettingDoc(name: keyof typeof clientSettings.producer): 
   return `${doc} (${name}, default: ${value})`;
 }
 
-/** Calls `work` with a client for the flags. Closes the client afterwards, also after an error. */
+export type ClientSettings = Readonly<Record<string, unknown>> & { readonly 'bootstrap.servers': string };
+
+/** Calls `work` with a client for the flags, and its settings. Closes the client afterwards, also after an error. */
 export async function withClient<T>(
   flags: Bootstrap,
   settings: Readonly<Record<string, unknown>>,
-  work: (client: Client) => Promise<T>,
+  work: (client: Client, settings: ClientSettings) => Promise<T>,
 ): Promise<T> {
   const given = withJaasLogin({ ...readClientSettings(flags['command-config']), ...settings }, hostSources);
   const servers = await bootstrapServersOf(flags, given);
-  const client = new Client({
+  const all = {
     'client.id': 'naru-cli',
     'default.api.timeout.ms': apiTimeoutMs,
     ...given,
     'bootstrap.servers': servers,
     isTool: true,
-  });
+  };
+  const client = new Client(all);
   try {
-    return await unlessCoordinator(client, servers, given, work(client));
+    return await unlessCoordinator(client, servers, given, work(client, all));
   } finally {
     await client.close();
   }

@@ -23,7 +23,7 @@ export function planAlterUser(
   const current = image.users.get(name);
   const config = changedConfig(current?.config ?? noConfig, change);
   const path = paths.user(name);
-  if (path.length > pathLengthMax) return refuse('UNACCEPTABLE_CREDENTIAL', 'The name of the user is too long.');
+  if (isUserNameTooLong(name)) return refuse('UNACCEPTABLE_CREDENTIAL', 'The name of the user is too long.');
   if (config.size === 0) {
     const multis = current === undefined ? [] : [[controllerCheck(guard), { kind: 'delete', path } as const]];
     return { ok: true, multis };
@@ -37,4 +37,8 @@ export function planAlterUser(
   const first: readonly WriteOperation[] =
     image.userSecret === undefined ? [{ kind: 'create', path: paths.userSecret, data: encodeUserSecret(secret) }] : [];
   return { ok: true, multis: [[controllerCheck(guard), ...first, write]] };
+}
+
+export function isUserNameTooLong(name: string): boolean {
+  return paths.user(name).length > pathLengthMax;
 }

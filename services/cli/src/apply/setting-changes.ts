@@ -1,0 +1,59 @@
+import { type LogConfig, logConfigDefinition } from '@naru/broker/validation';
+
+type Rule<T> = (before: T, after: T) => boolean;
+
+const limitOf = (value: number): number => (value < 0 ? Number.POSITIVE_INFINITY : value);
+const lowered: Rule<number> = (before, after) => limitOf(after) < limitOf(before);
+const disabled: Rule<boolean> = (before, after) => before && !after;
+const never = (): boolean => false;
+
+/** Which changes can remove records. The type requires a rule for every topic setting that has an effect. */
+export const lossRules: { readonly [Name in keyof LogConfig]-?: Rule<LogConfig[Name]> } = {
+  'retention.ms': lowered,
+  'retention.bytes': lowered,
+  'delete.retention.ms': lowered,
+  'min.compaction.lag.ms': lowered,
+  'cleanup.policy': (before, after) => after.some((policy) => !before.includes(policy)),
+  'remote.storage.enable': disabled,
+  // With these, a failure can lose acknowledged records.
+  'unclean.leader.election.enable': (before, after) => after && !before,
+  'flush.before.ack': disabled,
+  'min.insync.replicas': lowered,
+  // These decide only how soon records are removed that the settings above no longer retain.
+  'segment.bytes': never,
+  'segment.ms': never,
+  'segment.index.bytes': never,
+  'min.cleanable.dirty.ratio': never,
+  'max.compaction.lag.ms': never,
+  'file.delete.delay.ms': never,
+  // Records stay readable until `remote.storage.enable` is disabled.
+  'local.retention.ms': never,
+  'local.retention.bytes': never,
+  'remote.log.copy.disable': never,
+  'remote.log.delete.on.disable': never,
+  // These do not affect stored records.
+  'index.interval.bytes': never,
+  'max.message.bytes': never,
+  'check.records': never,
+  'message.timestamp.type': never,
+  'message.timestamp.before.max.ms': never,
+  'message.timestamp.after.max.ms': never,
+  'message.timestamp.difference.max.ms': never,
+  'follower.replication.throttled.replicas': never,
+  'errors.deadletterqueue.group.enable': never,
+};
+
+function parsed(name: string, text: string): unknown {
+  const value = logConfigDefinition.has(name) ? logConfigDefinition.parseValue(name, text) : text;
+  return Array.isArray(value) ? value.toSorted() : value;
+}
+
+export function isSameValue(name: string, before: string, after: string): boolean {
+  return String(parsed(name, before)) === String(parsed(name, after));
+}
+
+/** `before` is the value in effect, which may be a default of the brokers. */
+export function canLoseRecords(name: string, before: string | undefined, after: string): boolean {
+  const rule = (lossRules[name as keyof LogConfig] ?? never) as Rule<unknown>;
+  return rule !== never && (before === undefined || rule(parsed(name, before), parsed(name, after)));
+}
