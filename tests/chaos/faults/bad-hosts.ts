@@ -64,10 +64,13 @@ async function cutPowerWhileSetAside(context: FaultContext): Promise<void> {
   const { cluster } = context;
   const slow = oneOf(hosts, context);
   const [replaced, intact] = hosts.filter((host) => host !== slow) as [number, number];
-  const end = await slowDisk(context, nodesOn(slow));
+  await slowDisk(context, nodesOn(slow));
   await awaitServiceWithout(context, slow, 'has a slow disk');
+  // A record that is acknowledged without this disk's sync is then certain to be lost.
+  context.shim(`broker-${intact}`).setSyncs({ fails: false, delayMs: Number.POSITIVE_INFINITY });
+  await context.sleep(500);
   await cutPower(context, nodeNames);
-  end();
+  for (const node of nodeNames) context.shim(node).reset();
   for (const node of nodesOn(replaced)) context.note(`${node}: ${emptied(context, cluster.node(node).directory)}`);
   await cluster.startNodes(nodeNames.filter((node) => node !== `broker-${intact}`));
   await cluster.refresh();
