@@ -1,4 +1,4 @@
-// Tests several requests in flight for one partition on Kafka's protocol.
+// Tests several requests in flight for one partition.
 import { Client, type KafkaError, type Producer, type RecordMetadata } from '@naru/client';
 import { errorCodes } from '@naru/kafka-protocol';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -114,6 +114,31 @@ test('a record that is too large fails alone while later requests are in flight'
     await expect(sending).rejects.toMatchObject({ outcome: 'definite', failures: [{ index: 10 }] });
     expect(await valuesOf(stage, partitions)).toEqual(values);
   }));
+
+test.each([1, 2, 3])(
+  'C4, C5: with gRPC, small batches follow slow requests and survive their leader (seed %i)',
+  async (seed) => {
+    const cluster = await SimulatedCluster.start({ seed, coordinators: 1 });
+    const client = new Client({ bootstrapServers: 'b1:9092,b2:9092', runtime: cluster.client.runtime, logger: false });
+    const stage = { client, pause: (ms: number) => new Promise<void>((resolve) => cluster.sim.at(ms, resolve)) };
+    await cluster.createTopic('t', 1, 3);
+    const producer = client.producer();
+    await cluster.sim.complete(producer.send({ topic: 't', value: 'first' }));
+    for (const { disk } of cluster.brokerIds.map((id) => cluster.node(`b${id}`)))
+      disk.times = { ...disk.times, sync: { minMs: 80, meanMs: 90 } };
+    const sending: Promise<RecordMetadata>[] = [];
+    for (const record of records) {
+      sending.push(producer.send(record));
+      await cluster.sim.runFor(25);
+      if (sending.length !== 20 + seed) continue;
+      expect(producer.counters.requests).toBeGreaterThan(12);
+      cluster.crashBroker(cluster.leaderOf('t', 0) as number);
+    }
+    const results = await cluster.sim.complete(Promise.all(sending));
+    expect(results.map(({ offset }) => String(offset - 1n))).toEqual(values);
+    expect(await cluster.sim.complete(valuesOf(stage, partitions))).toEqual(['first', ...values]);
+  },
+);
 
 test('row 39: the leader is killed with several requests in flight', async () => {
   const cluster = await SimulatedCluster.start({ seed: 1, brokers: 3, coordinators: 1 });

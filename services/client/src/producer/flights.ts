@@ -16,6 +16,8 @@ export interface Flight {
   readonly batches: readonly ProducerBatch[];
   /** Identifies the connection. */
   readonly lane: object;
+  /** The monotonic time from which a batch that is not full may follow. Undefined if it must wait for the result. */
+  followAtMs?: number;
   result?: FlightResult | undefined;
 }
 

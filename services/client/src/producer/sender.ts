@@ -24,12 +24,19 @@ export interface SenderSettings {
 }
 
 /**
+ * A batch follows a small request that has been in flight this long, because it would otherwise wait for slow disks or
+ * a long link twice. A large request shows a load at which further requests would cost more than they save.
+ */
+const followMs = 20;
+const smallRequestBytes = 16_384;
+
+/**
  * Sends ready batches to the leaders. One pass (`#runPass`) checks every partition that has batches and fills requests.
  * A full batch, a response, a timer or fresh metadata schedules a pass, and several events in one turn share one pass.
  *
  * To preserve order (C5), a partition has one request in flight, which contains all of its ready batches. Kafka accepts
- * only one batch in it, so there further requests of an idempotent producer can follow (`#mayFollow`). Retried batches
- * are placed before later batches. Requests for different partitions overlap freely.
+ * only one batch in it. Further requests of an idempotent producer can follow (`#followAtMs`). Retried batches are
+ * placed before later batches. Requests for different partitions overlap freely.
  *
  * `ResponseHandler` handles responses and failures.
  */
@@ -132,7 +139,9 @@ export class Sender {
       const head = queue.batches[0];
       if (head === undefined) continue;
       nextMs = Math.min(nextMs, head.settings.deadlineMs);
-      if (!(queue.flights.isEmpty || this.#mayFollow(queue, nowMs)) || !this.#isIdentified(queue)) continue;
+      const followAtMs = queue.flights.isEmpty ? nowMs : this.#followAtMs(queue, nowMs);
+      if (followAtMs > nowMs) nextMs = Math.min(nextMs, followAtMs);
+      if (followAtMs > nowMs || !this.#isIdentified(queue)) continue;
       const readyAtMs = this.#accumulator.readyAtMs(queue);
       if (readyAtMs > nowMs) {
         if (queue.retryAtMs > 0) nextMs = Math.min(nextMs, readyAtMs);
@@ -163,15 +172,20 @@ export class Sender {
   }
 
   /**
-   * Whether the partition's next batch is sent behind its requests in flight. Only a full batch is, because Kafka
-   * handles the requests of a connection one at a time, and never a retry. The requests share a connection, whose limit
-   * keeps them within the five batches that Kafka remembers.
+   * The time from which the partition's next batch is sent behind its requests in flight. A retry never is. On Kafka's
+   * protocol only a full batch is, because Kafka handles the requests of a connection one at a time. The requests share
+   * a connection, whose limit keeps them within the five that a broker remembers.
    */
-  #mayFollow({ topic, partition, batches, sequence, flights, lastError }: PartitionQueue, nowMs: number): boolean {
-    if (sequence === undefined || this.#cluster.connections.protocol !== 'kafka') return false;
-    if (batches.length < 2 || batches[0]?.numbering !== undefined || lastError !== undefined) return false;
-    const leaderId = this.#cluster.metadata.partition(topic, partition)?.leaderId ?? -1;
-    return flights.canBeFollowed(sequence, this.#lanes.get(leaderId), nowMs);
+  #followAtMs(queue: PartitionQueue, nowMs: number): number {
+    const { batches, sequence, flights, lastError } = queue;
+    const never = Number.POSITIVE_INFINITY;
+    if (sequence === undefined || batches[0]?.numbering !== undefined || lastError !== undefined) return never;
+    const isKafka = this.#cluster.connections.protocol === 'kafka';
+    if (isKafka ? batches.length < 2 : batches.length > 1) return never;
+    const atMs = isKafka ? nowMs : (flights.all.at(-1)?.followAtMs ?? never);
+    return atMs < never && flights.canBeFollowed(sequence, this.#lanes.get(this.#leaderOf(queue)), nowMs)
+      ? atMs
+      : never;
   }
 
   #onNoLeader(queue: PartitionQueue): void {
@@ -345,6 +359,8 @@ export class Sender {
     this.#responses.counters.requests++;
     this.#responses.counters.bytes += bytesMax - room;
     if (acks !== 0) for (const part of parts) part.queue.flights.all.push(part);
+    if (bytesMax - room < smallRequestBytes && transactions === undefined)
+      for (const part of parts) part.followAtMs = nowMs + followMs;
     const open = {
       correlationId,
       deadlineMs: nowMs + requestTimeoutMs,
