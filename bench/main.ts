@@ -34,6 +34,7 @@ import { benchNodeClients } from './workloads/node-clients.ts';
 import { benchManyPartitions } from './workloads/partitions.ts';
 import { benchQuotas } from './workloads/quotas.ts';
 import { benchRebalance } from './workloads/rebalance.ts';
+import { benchRecovery } from './workloads/recovery.ts';
 import { benchRegistryAccess } from './workloads/registry-access.ts';
 import { benchRepairMemory } from './workloads/repair-memory.ts';
 import { benchRequests } from './workloads/requests.ts';
@@ -113,6 +114,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'beside-kafka': () => benchLoad(comparisons.load, loadOptions),
   start: benchStart,
   restart: benchRestart,
+  recovery: () => benchRecovery(loadOptions),
   throughput: withLimits(benchThroughput),
   latency: withLimits(benchLatency),
   coordinator: withLimits(benchCoordinator),

@@ -11,8 +11,8 @@ const durability: readonly Rule[] = [
   [
     'commit-appends-from-during-the-sync',
     'journal/journal.ts',
-    'for (const [lease, offset] of this.#targets) lease.committed(offset);',
-    'for (const [lease, offset] of this.#targets) lease.committed(lease.endOffset);',
+    'for (const [lease, offset] of targets) lease.committed(offset);',
+    'for (const [lease, offset] of targets) lease.committed(lease.endOffset);',
   ],
   [
     'commit-a-frame-that-was-not-written',
@@ -33,23 +33,18 @@ const durability: readonly Rule[] = [
     '',
   ],
   [
-    'commit-without-the-leader-epoch',
-    'journal/journal-lease.ts',
-    'return !leaderEpochs.isDirty && compactionMark.isDurable && aborted.isDurable;',
-    'return true && compactionMark.isDurable && aborted.isDurable;',
-  ],
-  [
     'commit-without-the-compaction-mark',
     'journal/journal-lease.ts',
-    'return !leaderEpochs.isDirty && compactionMark.isDurable && aborted.isDurable;',
-    'return !leaderEpochs.isDirty && true && aborted.isDurable;',
+    'return hasEpochs && compactionMark.isDurable && aborted.isDurable;',
+    'return hasEpochs && true && aborted.isDurable;',
   ],
   [
     'commit-without-the-abort-mark',
     'journal/journal-lease.ts',
-    'return !leaderEpochs.isDirty && compactionMark.isDurable && aborted.isDurable;',
-    'return !leaderEpochs.isDirty && compactionMark.isDurable && true;',
+    'return hasEpochs && compactionMark.isDurable && aborted.isDurable;',
+    'return hasEpochs && compactionMark.isDurable && true;',
   ],
+  ['commit-before-the-previous-round', 'journal/journal.ts', 'if (previous !== undefined) await previous.ended;', ''],
   ['begin-a-lease-without-a-durable-mark', 'journal/journal-link.ts', 'segments.namesChanged();', ''],
   ['end-a-lease-without-a-sync', 'journal/journal-link.ts', 'await segments.syncBatches();', ''],
   [
@@ -102,12 +97,42 @@ const durability: readonly Rule[] = [
   ],
 ];
 
+const epochs: readonly Rule[] = [
+  [
+    'commit-without-the-leader-epoch',
+    'journal/journal-lease.ts',
+    'return hasEpochs && compactionMark.isDurable && aborted.isDurable;',
+    'return true && compactionMark.isDurable && aborted.isDurable;',
+  ],
+  ['lead-before-the-journal-is-synced', 'journal/journal-link.ts', 'await this.#held?.journal.flush();', ''],
+  ['commit-an-epoch-that-was-not-written', 'journal/journal-lease.ts', 'this.#epochsVersion = -1;', ''],
+  [
+    'checkpoint-beyond-an-unwritten-epoch',
+    'log-durability.ts',
+    'if (!keepsMarks) bounds.syncedOffset = reached;',
+    'bounds.syncedOffset = reached;',
+  ],
+  ['end-a-lease-without-its-epochs', 'journal/journal-link.ts', 'await this.syncEpochMarks();', ''],
+  [
+    'reuse-a-journal-file-that-has-an-epoch',
+    'journal/journal-lease.ts',
+    "return this.state !== 'ended' && (bounds.syncedOffset < offset || leaderEpochs.hasMarks);",
+    "return this.state !== 'ended' && bounds.syncedOffset < offset;",
+  ],
+  [
+    'forget-an-epoch-on-a-full-disk',
+    'log-durability.ts',
+    'await this.#journal.syncEpochMarks().catch((cause: unknown) => Promise.reject(this.#parts.fail(cause)));',
+    '',
+  ],
+];
+
 const replay: readonly Rule[] = [
   ['truncate-during-a-lease', 'log-truncation.ts', 'await this.#parts.endLease();', ''],
   ['empty-a-log-during-its-lease', 'log-truncation.ts', 'await endLease();', ''],
   ['compact-during-a-lease', 'log-cleanup.ts', 'await this.#parts.endLease();', ''],
   ['delete-a-log-during-its-lease', 'log-lifecycle.ts', 'await log.discard();', 'await log.abandon();'],
-  ['keep-a-lease-after-a-crash', 'log-durability.ts', 'await this.#journal.endLease();', ''],
+  ['keep-a-lease-after-a-crash', 'log-durability.ts', 'await this.#journal.renewLease(journal, lastBatch);', ''],
   ['keep-the-mark-of-an-ended-lease', 'journal/journal-link.ts', 'await this.leave();', 'await this.release();'],
   [
     'replay-a-revoked-lease',
@@ -191,6 +216,7 @@ function mutantsOf(
 /** Wrong rules of the journal. */
 export const journalMutants: readonly Mutant[] = [
   ...mutantsOf(durability, 'row 76'),
+  ...mutantsOf(epochs, 'row 76', 'journal/journal-epochs.test.ts'),
   ...mutantsOf(replay, 'row 77'),
   ...mutantsOf(deferral, 'row 76', 'deferred-appends.test.ts'),
   ...mutantsOf(unwritten, 'row 76', 'local-replica.test.ts', replication),

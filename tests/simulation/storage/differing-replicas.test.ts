@@ -127,5 +127,5 @@ test('a restarted follower compares only the last of many small segments', async
   using describe = vi.spyOn(ReplicaComparison.prototype, 'describe');
   await cluster.restartBroker(2);
   await cluster.sim.runUntil(() => cluster.isrOf('t', 0).includes(2));
-  expect(describe).toHaveBeenCalledWith(expect.objectContaining({ offset: 24, endOffset: 40 }));
+  expect(describe).toHaveBeenCalledWith(expect.objectContaining({ offset: 24, endOffset: 40 }), true);
 });

@@ -125,7 +125,7 @@ function handleContract(make: MakeWorld): void {
     const file = await newFile(world);
     file.append([text('abc')]);
     const read = file.read(0, 3);
-    const sync = file.sync();
+    const sync = Promise.all([file.sync(), file.sync()]);
     await world.settle(file.close());
     expect(string(await world.settle(read))).toBe('abc');
     await world.settle(sync);

@@ -4,12 +4,14 @@ import {
   fdatasync,
   fstatSync,
   ftruncateSync,
+  openSync,
   read,
   readSync,
   writeSync,
   writev,
   writevSync,
 } from 'node:fs';
+import process from 'node:process';
 import { promisify } from 'node:util';
 import { assert } from '../assert.ts';
 import { releaseAll, retainAll } from '../buffer-pool.ts';
@@ -46,6 +48,8 @@ export class NodeDiskFile implements DiskFile {
    * number could otherwise be reused for another file.
    */
   #running = 0;
+  /** The sync in progress on `#descriptor`. It never rejects. */
+  #syncing: Promise<void> | undefined;
   #onIdle: (() => void) | undefined;
 
   constructor(path: string, descriptor: number) {
@@ -152,16 +156,36 @@ export class NodeDiskFile implements DiskFile {
     if (this.#prepared !== undefined && !this.#closing) this.#undoAppend();
     this.#checkWritable('sync');
     this.#running++;
-    try {
-      await syncAsync(this.#descriptor);
-    } catch (error) {
-      this.#failure ??= toDiskError(error, 'sync', this.path);
-    } finally {
-      this.#finished();
+    // The kernel reports a lost page once to each descriptor, so two syncs at a time must not share one.
+    const second = this.#syncing && this.#openAgain();
+    if (second === undefined) {
+      while (this.#syncing) await this.#syncing;
+      this.#syncing = this.#syncThrough(this.#descriptor);
+      await this.#syncing;
+      this.#syncing = undefined;
+    } else {
+      // The earlier sync may have received the error before the second descriptor was opened.
+      await Promise.all([this.#syncing, this.#syncThrough(second)]);
+      close(second, () => {});
     }
-    // The kernel reports a lost page only once, so a sync that ran concurrently with the failed sync may wrongly report
-    // success.
+    this.#finished();
     if (this.#failure) throw this.#failure;
+  }
+
+  #syncThrough(descriptor: number): Promise<void> {
+    return syncAsync(descriptor).catch((error: unknown) => {
+      this.#failure ??= toDiskError(error, 'sync', this.path);
+    });
+  }
+
+  /** Returns undefined if no descriptor is available, or the system may report an error only once. */
+  #openAgain(): number | undefined {
+    if (process.platform !== 'linux') return undefined;
+    try {
+      return openSync(`/proc/self/fd/${this.#descriptor}`, 'r');
+    } catch {
+      return undefined;
+    }
   }
 
   close(): Promise<void> {

@@ -10,7 +10,7 @@ import {
   stat as statCallback,
   writeFile,
 } from 'node:fs';
-import { mkdir, readdir, rename, rm, rmdir, statfs } from 'node:fs/promises';
+import { mkdir, readdir, rename, rm, rmdir, statfs, unlink } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
@@ -172,7 +172,8 @@ export const nodeDisk: Disk = {
     }),
 
   rename: (from, to) => attempt('rename', from, () => rename(from, to)),
-  remove: (path) => attempt('remove', path, () => rm(path, { recursive: true, force: true })),
+  // `rm` needs three calls on the thread pool for a file.
+  remove: (path) => attempt('remove', path, () => unlink(path).catch(() => rm(path, { recursive: true, force: true }))),
   syncDirectory,
   freeBytes: (path) => attempt('stat', path, async () => spaceOf(await statfs(path)).freeBytes),
   totalBytes: (path) => attempt('stat', path, async () => spaceOf(await statfs(path)).totalBytes),

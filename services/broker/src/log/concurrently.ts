@@ -1,5 +1,5 @@
 /** The number of logs that are opened or closed at a time. It keeps the disk busy while single logs wait for syncs. */
-const logsMax = 16;
+export const logsMax = 16;
 
 /** Runs `work` for all items, several at a time. After a failure, waits for the running calls and starts no others. */
 export async function forEachConcurrently<T>(items: Iterable<T>, work: (item: T) => Promise<void>): Promise<void> {

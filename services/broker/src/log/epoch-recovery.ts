@@ -47,10 +47,17 @@ export class EpochRecovery {
       const isRejected = wasRejected || (this.#isSuspectRejected && baseOffset === this.#suspect?.baseOffset);
       if (isVerified && (isSynced || isRejected)) return `the batch has leader epoch ${epoch} instead of ${known}`;
       if (isSynced) this.#disagrees = true;
-      else if (isVerified) this.#suspect ??= header;
+      else if (isVerified && !this.#isMarked(header)) this.#suspect ??= header;
     }
     if (epoch > last) this.#seen.push({ epoch, startOffset: baseOffset });
     return undefined;
+  }
+
+  /** Whether a marker file confirms the epoch of the batch, and the offset at which that epoch begins in the log. */
+  #isMarked({ baseOffset, partitionLeaderEpoch: epoch }: BatchHeader): boolean {
+    const last = this.#seen.at(-1);
+    const startOffset = last?.epoch === epoch ? last.startOffset : baseOffset;
+    return this.#epochs.marks.some((mark) => mark.epoch === epoch && mark.startOffset === startOffset);
   }
 
   /** Called before the batches from `offset` on are visited again. */
@@ -120,7 +127,8 @@ export class EpochRecovery {
     const known = this.#epochs.entries;
     const scanStart = this.#seen[0]?.startOffset ?? logEndOffset;
     const settled = known.filter((entry) => entry.startOffset < scanStart && entry.startOffset < logEndOffset);
-    const assigned = known.filter((entry) => entry.startOffset === logEndOffset);
+    const atEnd = [...known, ...this.#epochs.marks].filter((entry) => entry.startOffset === logEndOffset);
+    const assigned = atEnd.sort((a, b) => a.epoch - b.epoch).slice(-1);
     for (const entry of [...this.#seen, ...assigned]) {
       if (entry.epoch > (settled.at(-1)?.epoch ?? -1)) settled.push(entry);
     }

@@ -1,5 +1,7 @@
+import type { BatchHeader } from '@naru/record';
 import { assert } from '@naru/runtime';
 import type { GroupCommit } from './group-commit.ts';
+import type { JournalLink } from './journal/journal-link.ts';
 import type { LogConfig } from './log-config.ts';
 import type { LogParts } from './log-parts.ts';
 import type { FollowerAppend } from './log-types.ts';
@@ -11,6 +13,7 @@ export interface FollowerAppenderOptions {
   readonly directory: string;
   readonly config: () => LogConfig;
   readonly commit: GroupCommit;
+  readonly journal: Pick<JournalLink, 'addEpoch'>;
   /** Writes validated batches to the active segment, and advances the log end offset to `nextOffset`. */
   readonly write: (records: Uint8Array, nextOffset: number, awaitsCommit: boolean, isReplay: boolean) => void;
   readonly onCheckpointDue?: (() => void) | undefined;
@@ -65,12 +68,7 @@ export class FollowerAppender {
     if (found.hasGaps) this.#raiseCompactionMark('gapsBelow', found.nextOffset);
     this.#options.write(records, found.nextOffset, awaitsCommit, firstOffset < highWatermark);
     if (found.hasGaps) this.#recordGaps(this.#parts.segments.active);
-    for (const header of found.newEpochs)
-      this.#parts.leaderEpochs.learn(header.partitionLeaderEpoch, header.baseOffset);
-    // Until the epoch is written, recovery may reject its first batch (`EpochRecovery`). A failed sync is reported
-    // through `onFailure`.
-    if (found.newEpochs.length > 0 && !this.#options.config()['flush.before.ack'])
-      this.#options.commit.flush().catch(() => {});
+    if (found.newEpochs.length > 0) this.#learn(found.newEpochs);
     return { kind: 'appended', firstOffset, lastOffset: found.nextOffset - 1 };
   }
 
@@ -90,6 +88,20 @@ export class FollowerAppender {
       this.#raiseCompactionMark('copiedAt', removedBelow);
     }
     if (removedBelow > this.#parts.compactionMark.removedBelow) this.#raiseCompactionMark('removedBelow', removedBelow);
+  }
+
+  #learn(firstBatches: readonly BatchHeader[]): void {
+    const { leaderEpochs, health } = this.#parts;
+    try {
+      this.#options.journal.addEpoch(() => {
+        for (const header of firstBatches) leaderEpochs.learn(header.partitionLeaderEpoch, header.baseOffset);
+      });
+    } catch (error) {
+      throw health.appendFailed(error);
+    }
+    // Until the epoch is written, recovery may reject its first batch (`EpochRecovery`). A failed sync is reported
+    // through `onFailure`.
+    if (!this.#options.config()['flush.before.ack']) this.#options.commit.flush().catch(() => {});
   }
 
   /** Must be called before the batches that `offset` refers to are written. */

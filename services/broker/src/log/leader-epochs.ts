@@ -2,19 +2,15 @@ import type { Disk } from '@naru/runtime';
 import { assert } from '@naru/runtime';
 import { formatCheckpoint, parseCheckpoint, parseWhole, readIfExists } from './files/checkpoint-file.ts';
 import { ChecksumMark } from './files/checksum-mark.ts';
+import { EpochMarks, type EpochStart, epochMarkOf } from './files/epoch-marks.ts';
 import { StorageError } from './log-errors.ts';
 import type { EpochEndOffset } from './log-types.ts';
 
 export const leaderEpochFile = 'leader-epoch-checkpoint';
-/** Shows that the checkpoint may lack the latest epoch. The next write of the checkpoint renames this file. */
+/** Remains from an interrupted write. Releases before 0.7.0 also create it instead of `EpochMarks`. */
 export const pendingEpochFile = `${leaderEpochFile}.tmp`;
-const checksumSuffix = '.epochcrc';
 
-/** A leader epoch and the offset of its first record. */
-export interface EpochStart {
-  readonly epoch: number;
-  readonly startOffset: number;
-}
+export type { EpochStart };
 
 const unknownEpoch: EpochEndOffset = { epoch: -1, endOffset: -1 };
 
@@ -23,13 +19,14 @@ const unknownEpoch: EpochEndOffset = { epoch: -1, endOffset: -1 };
  * diverge. Epochs and start offsets strictly increase (L2).
  *
  * The epochs are stored in Kafka's `leader-epoch-checkpoint`. No batch counts as flushed before its epoch is durable
- * (row 62). After a truncation the file may be out of date, which is safe because it can be rebuilt from the batch
- * headers.
+ * (row 62), either in that file or in the journal (`EpochMarks`). After a truncation the file may be out of date, which
+ * is safe because it can be rebuilt from the batch headers.
  */
 export class LeaderEpochs {
   /** Whether the file was verified to be the latest version, and unmodified, when the log was opened. */
   readonly wasVerified: boolean;
   readonly #checksum: ChecksumMark;
+  readonly #marks: EpochMarks;
   readonly #disk: Disk;
   readonly #directory: string;
   #entries: EpochStart[];
@@ -41,9 +38,11 @@ export class LeaderEpochs {
   #deferredAt: number | undefined;
 
   private constructor(disk: Disk, directory: string, entries: EpochStart[], names: readonly string[]) {
-    this.#checksum = new ChecksumMark(names, disk, directory, checksumSuffix);
+    this.#checksum = new ChecksumMark(names, disk, directory);
     if (names.includes(pendingEpochFile)) this.#changes++;
     this.wasVerified = !this.isDirty && this.#checksum.matches(contentOf(entries));
+    this.#marks = new EpochMarks(names, disk, directory);
+    if (this.hasMarks) this.#changes++;
     this.#disk = disk;
     this.#directory = directory;
     this.#entries = entries;
@@ -72,6 +71,37 @@ export class LeaderEpochs {
 
   get isDirty(): boolean {
     return this.#changes !== this.#written;
+  }
+
+  /** Increases by one when an epoch is added, and with every other change. */
+  get version(): number {
+    return this.#changes;
+  }
+
+  get writtenVersion(): number {
+    return this.#written;
+  }
+
+  get marks(): readonly EpochStart[] {
+    return this.#marks.all;
+  }
+
+  get hasMarks(): boolean {
+    return this.#marks.all.length > 0;
+  }
+
+  /** Whether every release keeps a batch whose epoch has only a marker file. */
+  get areMarksSufficient(): boolean {
+    return !this.#checksum.hasEarlierName;
+  }
+
+  /** After a recovery, whether the verified checkpoint lacks nothing but the epochs of the marker files. */
+  get lacksOnlyMarks(): boolean {
+    const count = this.#entries.length - this.marks.length;
+    if (!this.hasMarks || !this.wasVerified || !this.areMarksSufficient || count < 0) return false;
+    const names = this.marks.map(epochMarkOf);
+    const areMarked = this.#entries.slice(count).every((entry) => names.includes(epochMarkOf(entry)));
+    return areMarked && this.#checksum.matches(contentOf(this.#entries.slice(0, count)));
   }
 
   /** Epoch of the record at `offset`, -1 when no entry covers it. */
@@ -113,6 +143,12 @@ export class LeaderEpochs {
 
   /** Adds the epoch of a new leader; durable when it resolves. Assigning the latest epoch again changes nothing. */
   async assign(epoch: number, startOffset: number): Promise<void> {
+    this.begin(epoch, startOffset);
+    await this.persist();
+  }
+
+  /** Like `assign`, but only in memory. */
+  begin(epoch: number, startOffset: number): void {
     this.#dropDeferred();
     // A later epoch without records can only come from a corrupt file. Recovery had no batch to check it against.
     while (this.latest > epoch && (this.#entries.at(-1) as EpochStart).startOffset >= startOffset) {
@@ -120,28 +156,35 @@ export class LeaderEpochs {
       this.#changes++;
     }
     this.learn(epoch, startOffset);
-    await this.persist();
   }
 
-  /** Like `assign`, but leaves the write to the flush of the first batch, unless the file has to change anyway. */
-  async assignDeferred(epoch: number, startOffset: number): Promise<void> {
+  /** Like `assign`, but leaves the write to the first batch. Returns false if the file has to change anyway. */
+  defer(epoch: number, startOffset: number): boolean {
     this.#dropDeferred();
     const isAddition = epoch > this.latest && (this.#entries.at(-1)?.startOffset ?? -1) < startOffset;
-    if (this.isDirty || !isAddition) return this.assign(epoch, startOffset);
+    if (this.isDirty || !isAddition) return false;
     this.#entries.push({ epoch, startOffset });
     this.#deferredAt = this.#changes;
+    return true;
   }
 
   /**
    * Called before every append. If the process is killed before a deferred epoch is written, recovery must not reject
-   * the batch because it contradicts a verified checkpoint. Throws `DiskError`.
+   * the batch because it contradicts a verified checkpoint. Returns that epoch. Throws `DiskError`.
    */
-  beforeAppend(): void {
-    if (this.#deferredAt === undefined) return;
-    const pending = this.#disk.openNow(`${this.#directory}/${pendingEpochFile}`, { create: true });
-    pending.close().catch(() => {});
+  beforeAppend(): EpochStart | undefined {
+    if (this.#deferredAt === undefined) return undefined;
+    const marked = this.markLatest();
     this.#deferredAt = undefined;
     this.#changes++;
+    return marked;
+  }
+
+  /** Creates the marker file of the latest epoch, which the next write of the checkpoint removes. Throws `DiskError`. */
+  markLatest(): EpochStart | undefined {
+    const latest = this.#entries.at(-1);
+    if (latest !== undefined) this.#marks.add(latest);
+    return latest;
   }
 
   #dropDeferred(): void {
@@ -149,7 +192,7 @@ export class LeaderEpochs {
     this.#deferredAt = undefined;
   }
 
-  /** Like `assign`, but only in memory: for epochs found in appended batches. */
+  /** Adds an epoch that was found in appended batches. */
   learn(epoch: number, startOffset: number): void {
     if (epoch === this.latest) return;
     assert(epoch > this.latest, `leader epoch ${epoch} after ${this.latest} (L2)`);
@@ -189,7 +232,7 @@ export class LeaderEpochs {
     while (this.#writing !== undefined) await this.#writing.catch(() => {});
     if (!this.isDirty) return;
     const changes = this.#changes;
-    this.#writing = this.#write(contentOf(this.#entries)).then(() => {
+    this.#writing = this.#write([...this.#entries], this.marks).then(() => {
       this.#written = Math.max(this.#written, changes);
     });
     try {
@@ -205,9 +248,11 @@ export class LeaderEpochs {
   }
 
   /** Replacing the file syncs the directory, which also makes the name of the marker file durable. */
-  async #write(content: Uint8Array): Promise<void> {
+  async #write(entries: readonly EpochStart[], marks: readonly EpochStart[]): Promise<void> {
+    const content = contentOf(entries);
     await this.#checksum.set(content);
     await this.#disk.replaceFile(`${this.#directory}/${leaderEpochFile}`, content);
+    if (marks.length > 0) await this.#marks.remove(marks, entries);
   }
 
   #set(entries: EpochStart[]): void {

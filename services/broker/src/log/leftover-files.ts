@@ -1,3 +1,4 @@
+import { isEpochMark } from './files/epoch-marks.ts';
 import { emptyProofSuffix } from './files/file-proofs.ts';
 import { pendingEpochFile } from './leader-epochs.ts';
 import { deletedSuffix } from './segment/segment.ts';
@@ -7,6 +8,6 @@ import { deletedSuffix } from './segment/segment.ts';
  * other file, so a move to another data directory must copy all others.
  */
 export function isLeftover(name: string): boolean {
-  if (name.endsWith(emptyProofSuffix)) return false;
+  if (name.endsWith(emptyProofSuffix) || isEpochMark(name)) return false;
   return name.endsWith(deletedSuffix) || (name.endsWith('.tmp') && name !== pendingEpochFile);
 }

@@ -1,4 +1,6 @@
+import type { BatchHeader } from '@naru/record';
 import { assert, DiskError } from '@naru/runtime';
+import type { Journal } from './journal/journal.ts';
 import type { JournalLease } from './journal/journal-lease.ts';
 import type { JournalLink } from './journal/journal-link.ts';
 import type { LogParts } from './log-parts.ts';
@@ -19,9 +21,10 @@ export class LogDurability {
   /**
    * One round of group commit. Syncs the segments from oldest to newest, then the directory, then the leader epochs.
    * The records count as durable only after all of these steps. If the disk has no space for the deferred appends, the
-   * round makes the earlier records durable and then rejects.
+   * round makes the earlier records durable and then rejects. With `keepsMarks`, the epochs stay in their marker files,
+   * and the recovery point must not advance.
    */
-  async sync(): Promise<void> {
+  async sync(keepsMarks = false): Promise<void> {
     const { bounds, health, compactionMark, segments, leaderEpochs, aborted, producers, proofs } = this.#parts;
     health.assertReadable();
     const target = bounds.logEndOffset;
@@ -45,17 +48,19 @@ export class LogDurability {
       throw this.#parts.fail(error);
     }
     try {
-      if (leaderEpochs.isDirty) await leaderEpochs.persist();
+      if (leaderEpochs.isDirty && !keepsMarks) await leaderEpochs.persist();
       if (compactionMark.isUnsaved) await compactionMark.save();
       await aborted.persist();
       await ignoreFullDisk(producers.persist());
     } catch (error) {
       // Batches do not count as durable without their epochs. The next sync writes the epochs once the disk has space
-      // again.
-      throw health.appendFailed(error);
+      // again. The journal is reused meanwhile, so the epochs that it has committed need their marker files.
+      const failure = health.appendFailed(error);
+      await this.#journal.syncEpochMarks().catch((cause: unknown) => Promise.reject(this.#parts.fail(cause)));
+      throw failure;
     }
     assert(reached >= bounds.syncedOffset, 'a sync does not lower the synced offset (L3)');
-    bounds.syncedOffset = reached;
+    if (!keepsMarks) bounds.syncedOffset = reached;
     bounds.flushedTo(reached);
     if (lease !== undefined) lease.namedSegment = namedSegment;
     if (reached < target)
@@ -66,26 +71,34 @@ export class LogDurability {
    * Makes the recovered batches durable. After a crash, recovery may have read them from the page cache, which does not
    * prove that they are on disk (rows 56, 60).
    */
-  async afterRecovery({ recoveryPoint, wasCleanShutdown }: RecoveryOptions): Promise<void> {
-    const { bounds, segments, logStartMark, compactionMark, health, aborted } = this.#parts;
+  async afterRecovery(
+    { recoveryPoint, wasCleanShutdown }: RecoveryOptions,
+    journal: Journal | undefined,
+    lastBatch: BatchHeader | undefined,
+  ): Promise<void> {
+    const { bounds, segments, logStartMark, compactionMark, health, aborted, leaderEpochs } = this.#parts;
     bounds.flushedOffset = Math.min(recoveryPoint, bounds.logEndOffset);
     bounds.syncedOffset = bounds.flushedOffset;
     for (const segment of segments.snapshot()) {
       if (segment.nextOffset > recoveryPoint && !wasCleanShutdown) await segment.rewriteFrom(recoveryPoint);
     }
-    await this.#journal.endLease();
+    if (journal !== undefined && this.#journal.hasMark && health.state.kind === 'open') {
+      await this.#journal.renewLease(journal, lastBatch);
+    } else {
+      await this.#journal.endLease();
+    }
     if (health.state.kind === 'open') {
       // The marker file was lost or is out of date, or the records were deleted by a release that has no marker files.
       const { logStartOffset } = bounds;
       if (logStartOffset !== (logStartMark.offset ?? 0)) await ignoreFullDisk(logStartMark.move(logStartOffset));
       compactionMark.fitTo(segments.snapshot(), bounds.logEndOffset);
-      await ignoreFullDisk(this.#parts.leaderEpochs.restoreChecksum());
+      await ignoreFullDisk(leaderEpochs.restoreChecksum());
     }
     const { proofs } = this.#parts;
     if (proofs.isDirty) await ignoreShortage(proofs.persist().then(() => segments.namesChanged()));
     await aborted.open();
     // On a full disk the records do not count as flushed until a later sync has written the leader epochs.
-    await ignoreShortage(this.sync());
+    await ignoreShortage(this.sync(this.#journal.hasMark && leaderEpochs.lacksOnlyMarks));
     // A log without traffic needs no descriptor. The first append or read opens the file again.
     if (!segments.active.isDirty) await segments.active.close();
   }

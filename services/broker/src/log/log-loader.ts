@@ -1,6 +1,8 @@
-import type { Disk } from '@naru/runtime';
+import { type Disk, isDiskShortage } from '@naru/runtime';
 import { forEachConcurrently } from './concurrently.ts';
+import { checksumSuffix } from './files/checksum-mark.ts';
 import { damageMarkFile, writeDamageMark } from './files/damage-mark.ts';
+import { type EpochStart, epochMarkOf } from './files/epoch-marks.ts';
 import {
   classifyName,
   incomingMarkFile,
@@ -10,7 +12,7 @@ import {
   readTopicId,
 } from './files/partition-directory.ts';
 import { findTopicId } from './files/topic-identity.ts';
-import { replayJournal } from './journal/journal-replay.ts';
+import { type ReplayTarget, replayJournal } from './journal/journal-replay.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
@@ -32,29 +34,18 @@ export async function loadLogs(
   const unidentified: string[] = [];
   const topicIds = new Map<string, string | undefined>();
   // Recovery reuses these listings. `findTopicId` changes only files that recovery does not read.
-  const listings = new Map<string, readonly string[]>();
+  const listings = new Map<string, string[]>();
   await forEachConcurrently(names, async (name) => {
     const path = `${directory.path}/${name}`;
-    if (classifyName(name).kind !== 'partition' || (await disk.stat(path))?.kind !== 'directory') return;
-    const files = await disk.list(path);
+    const files = classifyName(name).kind === 'partition' ? await listIfDirectory(disk, path) : undefined;
+    if (files === undefined) return;
     const listed = directory.expected.entryOf(name)?.topicId;
     if (listed === undefined && (await isUnfinishedCreation(disk, path, files))) return disk.remove(path);
     listings.set(name, files);
     if (files.includes(incomingMarkFile)) directory.incoming.add(name);
     topicIds.set(name, await findTopicId(disk, path, files, listed, options.logger));
   });
-  const targets = [...listings].map(([name, files]) => {
-    const { topic, partition } = classifyName(name) as PartitionName;
-    return {
-      directory: `${directory.path}/${name}`,
-      files,
-      recoveryPoint: directory.recoveryPointOf(topic, partition),
-      onOtherHistory: async (segment: string) => {
-        await markOtherHistory(disk, `${directory.path}/${name}`, segment);
-        listings.set(name, [...files, damageMarkFile]);
-      },
-    };
-  });
+  const targets = [...listings].map(([name, files]) => replayTargetOf(disk, directory, name, files));
   if (directory.cleanShutdown === undefined)
     await replayJournal({ disk, logger: options.logger }, directory.path, targets);
   for (const name of names) {
@@ -76,11 +67,49 @@ export async function loadLogs(
   const adoptsFiles = hadProofs ? undefined : hadProofs === false ? 'unproven' : 'all';
   await forEachConcurrently(pending, async (wanted) => {
     const files = listings.get(partitionDirectoryName(wanted.topic, wanted.partition));
-    await registry.open(directory, wanted, { isNew: false, files, adoptsFiles });
+    await registry.open(directory, wanted, { isNew: false, files, adoptsFiles, journal: directory.journal });
   });
   await directory.journal.start();
   await ignoreShortage(directory.correctLogStarts());
   await directory.expected.compare(directory.logs, [...unidentified, ...directory.namesWithRecords]);
+}
+
+async function listIfDirectory(disk: Disk, path: string): Promise<string[] | undefined> {
+  try {
+    return await disk.list(path);
+  } catch (error) {
+    if ((await disk.stat(path))?.kind === 'directory') throw error;
+    return undefined;
+  }
+}
+
+/** Adds the names of the files that the replay creates to `files`. */
+function replayTargetOf(disk: Disk, dataDirectory: LogDirectory, name: string, files: string[]): ReplayTarget {
+  const { topic, partition } = classifyName(name) as PartitionName;
+  const directory = `${dataDirectory.path}/${name}`;
+  return {
+    directory,
+    files,
+    recoveryPoint: dataDirectory.recoveryPointOf(topic, partition),
+    onOtherHistory: async (segment) => {
+      await markOtherHistory(disk, directory, segment);
+      files.push(damageMarkFile);
+    },
+    onEpoch: (start) => restoreEpochMark(disk, directory, files, start),
+  };
+}
+
+async function restoreEpochMark(disk: Disk, directory: string, files: string[], start: EpochStart): Promise<void> {
+  const mark = epochMarkOf(start);
+  if (files.includes(mark)) return;
+  files.push(mark);
+  try {
+    await (await disk.open(`${directory}/${mark}`, { create: true })).close();
+  } catch (error) {
+    if (!isDiskShortage(error)) throw error;
+    // The broker must start on a full disk. A checkpoint without its checksum rejects no batch after a further crash.
+    for (const name of files) if (name.endsWith(checksumSuffix)) await disk.remove(`${directory}/${name}`);
+  }
 }
 
 /** Such a log may look more recent than the others. Recovery keeps damage that lies beyond the end of a log. */

@@ -1,6 +1,7 @@
 import { MovableDirectory } from './directories/movable-directory.ts';
 import type { FileProofsOptions } from './files/file-proofs.ts';
 import { incomingMarkFile, type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
+import type { Journal } from './journal/journal.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import { TailBudget } from './log-tail.ts';
@@ -55,7 +56,7 @@ export class LogRegistry {
     return this.#dataDirectoryOf.get(log);
   }
 
-  /** Recovers the log and registers it. `files` are the names in its directory, if the caller knows them. */
+  /** Recovers the log and registers it. See `PartitionLog.open` for `files` and `journal`. */
   async open(
     dataDirectory: LogDirectory,
     wanted: NewLog,
@@ -63,6 +64,7 @@ export class LogRegistry {
       readonly isNew: boolean;
       readonly files?: readonly string[] | undefined;
       readonly adoptsFiles?: FileProofsOptions['adoptsFiles'];
+      readonly journal?: Journal;
     },
   ): Promise<PartitionLog> {
     const { runtime, logger, onFailure, onDamage, several } = this.#options;
@@ -102,6 +104,7 @@ export class LogRegistry {
         onDamage: (damage) => isOpen && onDamage?.(log, damage),
       },
       options.files,
+      options.journal,
     );
     isOpen = true;
     // The directory may have failed since the last call of the recovery.

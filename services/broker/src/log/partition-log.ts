@@ -21,6 +21,7 @@ import { assignOffsets } from './log-validator.ts';
 import type { ProducerState } from './producers/producer-state.ts';
 import type { ProducerStateStore } from './producers/producer-state-store.ts';
 import { type RecoveredLog, type RecoveryOptions, recoverLog } from './recovery.ts';
+import type { BatchDigest } from './segment/batch-digest.ts';
 import type { CompactionMark } from './segment/compaction-mark.ts';
 import type { DeferralBudget } from './segment/deferral-budget.ts';
 import type { Segment } from './segment/segment.ts';
@@ -104,6 +105,7 @@ export class PartitionLog {
   readonly #reader: LogReader;
   readonly #durability: LogDurability;
   readonly #journal: JournalLink;
+  #recoveredEnd: BatchDigest | undefined;
 
   private constructor(options: PartitionLogOptions, recovered: RecoveredLog) {
     this.#options = options;
@@ -164,6 +166,7 @@ export class PartitionLog {
       config,
       commit,
       onCheckpointDue,
+      journal: this.#journal,
       write: this.#appendAsFollower.bind(this),
     });
     this.lifecycle = this.#createLifecycle(parts, config);
@@ -193,12 +196,15 @@ export class PartitionLog {
 
   /**
    * Recovers the log after a clean shutdown or a crash, and makes its records durable. Throws `StorageError` if the
-   * disk fails. Damage is reported through `damage`, not as an error.
+   * disk fails. Damage is reported through `damage`, not as an error. `files` are the names in the directory, if the
+   * caller knows them. `journal` is given at startup, before the entries of the last run are discarded.
    */
-  static async open(options: PartitionLogOptions, files?: readonly string[]): Promise<PartitionLog> {
+  static async open(options: PartitionLogOptions, files?: readonly string[], journal?: Journal): Promise<PartitionLog> {
     try {
-      const log = new PartitionLog(options, await recoverLog(options, files));
-      await log.#durability.afterRecovery(options);
+      const recovered = await recoverLog(options, files);
+      const log = new PartitionLog(options, recovered);
+      log.#recoveredEnd = recovered.endDigest;
+      await log.#durability.afterRecovery(options, journal, recovered.lastBatch);
       return log;
     } catch (error) {
       throw repeatableStepFailed(`open ${options.directory}`, error);
@@ -324,6 +330,11 @@ export class PartitionLog {
     return this.#bounds.truncations;
   }
 
+  /** The digest of the last batches that recovery has read, while the log is intact and has not been truncated. */
+  get recoveredEnd(): BatchDigest | undefined {
+    return this.truncationsCount === 0 && this.recoveryPoint !== undefined ? this.#recoveredEnd : undefined;
+  }
+
   /**
    * Makes a new leader's epoch, which starts at `startOffset`, durable (row 62). With `mayDefer`, that can wait for the
    * flush of its first batch. Throws `StorageError`, in which case the replica must not become leader. If the code is
@@ -333,8 +344,9 @@ export class PartitionLog {
     this.#health.assertWritable();
     this.leaderEpochs.assertReached(epoch, this.#bounds.logEndOffset);
     try {
-      if (mayDefer) await this.leaderEpochs.assignDeferred(epoch, startOffset);
-      else await this.leaderEpochs.assign(epoch, startOffset);
+      if (mayDefer && this.leaderEpochs.defer(epoch, startOffset)) return;
+      this.#journal.addEpoch(() => this.leaderEpochs.begin(epoch, startOffset));
+      await this.#journal.commitEpochs();
     } catch (error) {
       throw this.#health.appendFailed(error);
     }
@@ -492,7 +504,7 @@ export class PartitionLog {
     this.#health.assertWritable();
     const baseOffset = this.#bounds.logEndOffset;
     try {
-      this.leaderEpochs.beforeAppend();
+      this.#journal.epochMarked(this.leaderEpochs.beforeAppend());
       const nowMs = (): number => this.#options.clock.wallMs();
       const config = this.#options.memory?.rollingOf(this.#config, this.#segments.count) ?? this.#config;
       if (mustRoll(this.#segments.active, records, nextOffset, config, nowMs)) this.lifecycle.roll(baseOffset);

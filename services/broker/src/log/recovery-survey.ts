@@ -7,6 +7,7 @@ import { UnreadableError } from './log-errors.ts';
 import type { LogDamage } from './log-types.ts';
 import type { ProducerStateStore } from './producers/producer-state-store.ts';
 import type { LogFacts, SegmentFlaws } from './recovery-verdict.ts';
+import { EndDigest } from './segment/batch-digest.ts';
 import { type BadBatch, hasValidBatchAfter } from './segment/batch-scan.ts';
 import { GapCheck } from './segment/gap-check.ts';
 import { findForeignStart, findOlderVersion, findWrongEnd } from './segment/sealed-check.ts';
@@ -26,12 +27,17 @@ export interface SurveyOptions
 
 /** Reads the segments of a log for recovery. It removes nothing, and leaves the meaning of a flaw to `judgeLog`. */
 export class SegmentSurvey {
+  /** The last batch that was read, which may have been rejected. */
+  lastBatch: BatchHeader | undefined;
+  readonly end = new EndDigest();
   readonly #options: SurveyOptions;
   readonly #segments: readonly Segment[];
   /** There is no usable epoch checkpoint. */
   readonly #mustBuildEpochs: boolean;
   readonly #readsAll: boolean;
   readonly #epochRecovery: EpochRecovery;
+  /** The batch that the last scan has found at the base offset of its segment. */
+  #firstBatch: BatchHeader | undefined;
 
   constructor(options: SurveyOptions, segments: readonly Segment[], mustBuildEpochs: boolean) {
     const wasDamaged = options.damageMark !== 'none';
@@ -79,7 +85,7 @@ export class SegmentSurvey {
       : { wrongEnd: inFile(await findWrongEnd(segment)) };
     const olderVersion = inFile(await findOlderVersion(segment));
     if (segment.isEmpty || !proofs.isProvenEmpty(segment)) {
-      const foreign = inFile(await findForeignStart(segment, proofs).catch(falseIfUnreadable));
+      const foreign = inFile(await findForeignStart(segment, proofs, this.#firstBatch).catch(falseIfUnreadable));
       return { ...flaws, olderVersion, foreign };
     }
     this.#epochRecovery.forgetFrom(segment.baseOffset);
@@ -111,7 +117,10 @@ export class SegmentSurvey {
   async #scan(i: number): Promise<BadBatch | undefined> {
     const segment = this.#segments[i] as Segment;
     const gaps = new GapCheck(segment, this.#segments[i + 1], this.#options.recoveryPoint);
-    const visit: BatchVisitor = (header, batch) => gaps.visit(header) ?? this.#visit(header, batch);
+    const visit: BatchVisitor = (header, batch) => {
+      if (header.baseOffset === segment.baseOffset) this.#firstBatch = header;
+      return gaps.visit(header) ?? this.#visit(header, batch);
+    };
     const scanAgain = (): Promise<BadBatch | undefined> => {
       gaps.rewind();
       this.#epochRecovery.forgetFrom(segment.baseOffset);
@@ -131,6 +140,8 @@ export class SegmentSurvey {
   }
 
   readonly #visit = (header: BatchHeader, batch: Uint8Array): string | undefined => {
+    this.lastBatch = header;
+    this.end.add(header);
     this.#options.producers.observe(header, batch, this.#options.clock);
     if (header.isControl && readMarker(batch)?.outcome === 'abort') this.#options.abortMark.note(header.baseOffset);
     return this.#epochRecovery.visit(header);

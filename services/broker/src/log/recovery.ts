@@ -1,4 +1,5 @@
 import type { Logger } from '@naru/observability';
+import type { BatchHeader } from '@naru/record';
 import { assert, type Clock, type Disk } from '@naru/runtime';
 import {
   damageMarkFile,
@@ -21,6 +22,7 @@ import { markLostStart } from './lost-files.ts';
 import { ProducerStateStore, producerSnapshotSuffix } from './producers/producer-state-store.ts';
 import { SegmentSurvey, type SurveyOptions } from './recovery-survey.ts';
 import { judgeLog } from './recovery-verdict.ts';
+import type { BatchDigest } from './segment/batch-digest.ts';
 import { CompactionMark } from './segment/compaction-mark.ts';
 import { baseOffsetOf, indexSuffix, logSuffix, Segment, segmentName } from './segment/segment.ts';
 import { belongsToSwap, finishSwaps } from './segment/segment-swap.ts';
@@ -72,6 +74,10 @@ export interface RecoveredLog {
   /** The offset after the last valid batch. For a damaged log, this is the offset of the damage. */
   readonly logEndOffset: number;
   readonly damage: LogDamage | undefined;
+  /** See `SegmentSurvey.lastBatch`. */
+  readonly lastBatch: BatchHeader | undefined;
+  /** The digest of the last batches, if recovery has read them. */
+  readonly endDigest: BatchDigest | undefined;
 }
 
 /**
@@ -205,7 +211,10 @@ interface RecoveryInput extends RecoveryOptions, SurveyOptions {
   readonly isLogStartMarked: boolean;
 }
 
-type RecoveredSegments = Pick<RecoveredLog, 'segments' | 'epochs' | 'logStartOffset' | 'logEndOffset' | 'damage'>;
+type RecoveredSegments = Pick<
+  RecoveredLog,
+  'segments' | 'epochs' | 'logStartOffset' | 'logEndOffset' | 'damage' | 'lastBatch' | 'endDigest'
+>;
 
 async function checkSegments(
   input: RecoveryInput,
@@ -250,7 +259,9 @@ async function checkSegments(
   const isStartWrong = startsAt > logEndOffset && !isLogStartMarked;
   const logStartOffset = isStartWrong ? first : Math.max(first, Math.min(startsAt, logEndOffset));
   if (!(await survey.reconcileEpochs(segments, logStartOffset, logEndOffset))) return 'epochs-disagree';
-  return { segments, epochs, logStartOffset, logEndOffset, damage };
+  const { digest } = survey.end;
+  const endDigest = !digest.isEmpty && !digest.isFull && digest.endOffset === logEndOffset ? digest : undefined;
+  return { segments, epochs, logStartOffset, logEndOffset, damage, lastBatch: survey.lastBatch, endDigest };
 }
 
 /**

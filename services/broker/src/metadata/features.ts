@@ -33,8 +33,8 @@ export const supportedFeatures = {
   peer_assistance: 1,
   /** 1: coordinates share groups and serves their fetches (KIP-932). */
   share_groups: 1,
-  /** 1: describes ranges of its logs, so that other replicas can compare theirs. */
-  replica_comparison: 1,
+  /** 1: describes ranges of its logs, so that other replicas can compare theirs. 2: many in one request. */
+  replica_comparison: 2,
   /** 1: tells other replicas which of its records have expired by the times of its own files. */
   file_ages: 1,
   /** 1: keeps all records of a topic whose `cleanup.policy` is empty. */

@@ -1,6 +1,7 @@
 import { batchLayout } from '@naru/record';
 import { assert } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
+import { isEpochMark } from '../log/files/epoch-marks.ts';
 import { pendingEpochFile } from '../log/leader-epochs.ts';
 import { batch, smallConfig } from '../log/testing/log-world.ts';
 import { permit } from '../log/testing/permit.ts';
@@ -56,6 +57,16 @@ describe('row 62: the epoch of a new leader', () => {
     }
   });
 
+  test('survives with its first batch if release 0.6.0 was killed before the sync', async () => {
+    const { world, partition } = await leaderWithRecords();
+    await world.lead(partition, 2, [1]);
+    partition.append(batch(1), false);
+    world.node.crash();
+    world.node.disk.loseFile(world.path('2_2.epoch.tmp'));
+    world.node.disk.writeAtRest(world.path(pendingEpochFile), new Uint8Array());
+    expect((await world.open()).logEndOffset).toBe(3);
+  });
+
   test.each([false, true])('survives a move to another directory and a kill (flushed: %s)', async (flushes) => {
     for (let step = 0; step < 60; step++) {
       const world = new ReplicaWorld(step);
@@ -75,7 +86,7 @@ describe('row 62: the epoch of a new leader', () => {
       world.node.crash();
       const moved = await world.open();
       expect([moved.state.kind, moved.logEndOffset, moved.leaderEpochs.entries]).toEqual(['open', 3, bothEpochs]);
-      expect(names.includes(pendingEpochFile)).toBe(!flushes);
+      expect(names.some(isEpochMark)).toBe(!flushes);
     }
   });
 

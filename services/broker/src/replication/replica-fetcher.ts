@@ -46,6 +46,8 @@ const backoffMinMs = 20;
  * much shorter limit, the timer would cost as much as the message that is saved.
  */
 const syncWaitMaxMs = 100;
+/** No fetch waits for a slower sync, because records that arrive meanwhile would miss the next one. */
+const awaitedSyncMsMax = 20;
 /** The leader may propose an ISR change for each partition that a request adds to its session, all in one turn. */
 const additionsPerRequestMax = 200;
 
@@ -266,7 +268,8 @@ export class ReplicaFetcher {
     const nowMs = this.#options.clock.monotonicMs();
     this.#contactAtMs = nowMs;
     if (startsSync) this.#syncStartedAtMs = nowMs;
-    if (startsSync && nowMs - this.#fetchedAtMs > this.#syncMs) this.#retryAt(nowMs + syncWaitMaxMs);
+    if (startsSync && this.#syncMs < Math.min(nowMs - this.#fetchedAtMs, awaitedSyncMsMax))
+      this.#retryAt(nowMs + syncWaitMaxMs);
     else this.#sendChanges();
   }
 

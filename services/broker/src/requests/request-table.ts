@@ -2,7 +2,8 @@ import { type broker, peerMethods } from '@naru/rpc';
 import type { Controller } from '../controller/controller.ts';
 import type { ControllerCall } from '../controller/forwarder.ts';
 import type { ShareProgress } from '../groups/coordinator/share-progress.ts';
-import { digestReadBytes } from '../log/scrub/batch-digest.ts';
+import { logsMax } from '../log/concurrently.ts';
+import { digestReadBytes } from '../log/scrub/range-digest.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
 import { rangeBytesMax, serveRange } from '../replication/range-server.ts';
@@ -96,6 +97,9 @@ export function peerTable(
     ),
     interBrokerEntry(authorizer, peerMethods.describeRange, digestReadBytes, (request) =>
       gate.comparison.describe(request),
+    ),
+    interBrokerEntry(authorizer, peerMethods.describeRanges, logsMax * digestReadBytes, (request) =>
+      gate.comparison.describeAll(request),
     ),
     interBrokerEntry(authorizer, peerMethods.readRange, rangeBytesMax, (request) =>
       serveRange(replicas.partitionById(request.topicId, request.partition), request),

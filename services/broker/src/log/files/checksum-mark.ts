@@ -2,29 +2,39 @@ import { crc32c } from '@naru/record';
 import { type Disk, isDiskError } from '@naru/runtime';
 import { MarkerFiles } from './marker-files.ts';
 
+export const checksumSuffix = '.epochcrc';
 /**
- * An empty marker file, specific to Naru, whose name is the CRC-32C of another file. It protects Kafka formats that
- * have no field for a checksum. A match shows that the other file is neither corrupt nor out of date. A mismatch proves
- * nothing, because a crash or an earlier release can change one of the two files without the other.
+ * Releases before 0.7.0 do not know `EpochMarks`, and would reject an acknowledged batch whose epoch a verified
+ * checkpoint lacks. They take a name with this infix for a mismatch, and then believe the batches.
+ */
+const infix = '.v2';
+
+/**
+ * An empty marker file, specific to Naru, whose name is the CRC-32C of the leader epoch checkpoint, whose format
+ * has no field for a checksum. A match shows that the checkpoint is neither corrupt nor an older copy. A mismatch
+ * proves nothing, because a crash or an earlier release can change one of the two files without the other.
  */
 export class ChecksumMark extends MarkerFiles {
-  readonly #suffix: string;
   #names: readonly string[];
 
-  constructor(names: readonly string[], disk: Disk, directory: string, suffix: string) {
+  constructor(names: readonly string[], disk: Disk, directory: string) {
     super(disk, directory);
-    this.#suffix = suffix;
-    this.#names = names.filter((name) => name.endsWith(suffix));
+    this.#names = names.filter((name) => name.endsWith(checksumSuffix));
+  }
+
+  /** Whether a release before 0.7.0 could verify the checkpoint. */
+  get hasEarlierName(): boolean {
+    return this.#names.some((name) => !name.includes(infix));
   }
 
   matches(content: Uint8Array): boolean {
-    return this.#names.length === 1 && this.#names[0] === this.#nameOf(content);
+    return this.#names.length === 1 && this.#names[0]?.replace(infix, '') === checksumOf(content) + checksumSuffix;
   }
 
   /** Durable after the next sync of the directory. Throws `DiskError`. */
   async set(content: Uint8Array): Promise<void> {
-    if (this.matches(content)) return;
-    const name = this.#nameOf(content);
+    if (this.matches(content) && !this.hasEarlierName) return;
+    const name = checksumOf(content) + infix + checksumSuffix;
     const [former, ...others] = this.#names;
     await this.removeAll(others);
     if (former === undefined || !(await this.#rename(former, name))) await this.create(name);
@@ -41,8 +51,8 @@ export class ChecksumMark extends MarkerFiles {
       throw error;
     }
   }
+}
 
-  #nameOf(content: Uint8Array): string {
-    return `${crc32c(content).toString(16).padStart(8, '0')}${this.#suffix}`;
-  }
+function checksumOf(content: Uint8Array): string {
+  return crc32c(content).toString(16).padStart(8, '0');
 }

@@ -103,7 +103,7 @@ export class JournalFile {
   async sync(): Promise<void> {
     const usedBytes = this.#usedBytes;
     await this.#file.sync();
-    this.#syncedBytes = usedBytes;
+    this.#syncedBytes = Math.max(this.#syncedBytes, usedBytes);
   }
 
   /** An error is irrelevant, because nothing depends on writes that were not synced. */

@@ -1,4 +1,4 @@
-import { batchLayout, crc32c, readInt64, writeInt64 } from '@naru/record';
+import { type BatchHeader, batchLayout, crc32c, readInt64, writeInt64 } from '@naru/record';
 
 /**
  * Frames start and end at multiples of this size. A write therefore never touches a page that an earlier sync has made
@@ -16,11 +16,13 @@ const entryLayout = { leaseId: 0, baseOffset: 16, position: 24, length: 32, byte
 /** The part of a batch header that identifies the batch: its leader epoch, its magic byte and its CRC. */
 export const anchorAt = batchLayout.partitionLeaderEpoch;
 export const anchorBytes = batchLayout.attributes - anchorAt;
+export const epochBytes = 4;
 
 /**
  * States that a segment has these bytes at this position. An entry without bytes revokes the lease. An entry of
  * `anchorBytes` is an *anchor*: it identifies the batch that the next entry follows, and is checked instead of written.
- * Release 0.4.0 ignores anchors.
+ * Release 0.4.0 ignores anchors. An entry of `epochBytes` is a leader epoch that starts at `baseOffset`, and releases
+ * before 0.7.0 ignore it.
  */
 export interface JournalEntry {
   readonly leaseId: Buffer;
@@ -31,6 +33,14 @@ export interface JournalEntry {
 }
 
 export type Anchor = Pick<JournalEntry, 'position' | 'bytes'>;
+
+export function anchorOf({ partitionLeaderEpoch, magic, crc }: BatchHeader): Uint8Array {
+  const bytes = Buffer.alloc(anchorBytes);
+  bytes.writeInt32BE(partitionLeaderEpoch);
+  bytes.writeInt8(magic, batchLayout.magic - anchorAt);
+  bytes.writeUInt32BE(crc >>> 0, batchLayout.crc - anchorAt);
+  return bytes;
+}
 
 export interface Frame {
   readonly sizeBytes: number;

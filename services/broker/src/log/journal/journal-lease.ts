@@ -33,6 +33,8 @@ export class JournalLease {
   readonly #commit: GroupCommit;
   /** The journal has all batches from this offset to the log end. */
   #startOffset: number;
+  /** The journal has all changes of the leader epochs from their checkpoint to this version. */
+  #epochsVersion = -1;
 
   constructor(id: Buffer, parts: LogParts, commit: GroupCommit) {
     this.id = id;
@@ -45,17 +47,34 @@ export class JournalLease {
     return this.#parts.bounds.logEndOffset;
   }
 
-  /** Whether a sync of the journal makes the whole log durable. The journal has only batches, and no other files. */
+  get isCommitted(): boolean {
+    return this.#parts.bounds.flushedOffset === this.endOffset;
+  }
+
+  /** Whether a sync of the journal makes the whole log durable. The journal has only batches and new epochs. */
   get coversLog(): boolean {
     const { bounds, segments, leaderEpochs, compactionMark, aborted } = this.#parts;
     if (this.state !== 'active' || this.#startOffset > bounds.flushedOffset) return false;
     if (this.namedSegment !== segments.active) return false;
-    return !leaderEpochs.isDirty && compactionMark.isDurable && aborted.isDurable;
+    const hasEpochs = !leaderEpochs.isDirty || this.#epochsVersion === leaderEpochs.version;
+    return hasEpochs && compactionMark.isDurable && aborted.isDurable;
   }
 
-  /** Called when batches were appended that the journal does not have. */
+  /** Called when the latest change of the leader epochs has an entry. */
+  epochAdded(): void {
+    const { version, writtenVersion } = this.#parts.leaderEpochs;
+    if (Math.max(writtenVersion, this.#epochsVersion) === version - 1) this.#epochsVersion = version;
+  }
+
+  /** Called when the epochs that the checkpoint lacks have durable marker files. */
+  epochsRecovered(): void {
+    this.#epochsVersion = this.#parts.leaderEpochs.version;
+  }
+
+  /** Called when the log has batches or epochs that the journal does not have. */
   bypassed(): void {
     this.#startOffset = this.endOffset;
+    this.#epochsVersion = -1;
   }
 
   /** Called after a sync of the journal that began while the lease covered the log up to `offset`. */
@@ -67,7 +86,8 @@ export class JournalLease {
 
   /** Whether the log depends on its entries below `offset`. */
   needsEntriesBelow(offset: number): boolean {
-    return this.state !== 'ended' && this.#parts.bounds.syncedOffset < offset;
+    const { bounds, leaderEpochs } = this.#parts;
+    return this.state !== 'ended' && (bounds.syncedOffset < offset || leaderEpochs.hasMarks);
   }
 
   /** Syncs the segments. Rejects only if the log still needs its entries. */

@@ -1,9 +1,10 @@
-import { batchSizeAt } from '@naru/record';
+import { type BatchHeader, batchSizeAt } from '@naru/record';
 import { type Disk, isDiskShortage } from '@naru/runtime';
+import type { EpochStart } from '../files/epoch-marks.ts';
 import type { GroupCommit } from '../group-commit.ts';
 import type { LogParts } from '../log-parts.ts';
 import type { Journal } from './journal.ts';
-import { anchorAt, anchorBytes } from './journal-format.ts';
+import { anchorAt, anchorBytes, anchorOf, epochBytes } from './journal-format.ts';
 import { JournalLease, leaseMarkOf } from './journal-lease.ts';
 
 /**
@@ -44,6 +45,42 @@ export class JournalLink {
 
   get hasMark(): boolean {
     return this.#marks.length > 0;
+  }
+
+  /** Whether the next round of the journal makes the whole log durable. */
+  get coversLog(): boolean {
+    return this.#held?.journal.isAvailable === true && this.#held.lease.coversLog;
+  }
+
+  /** Copies the latest leader epoch, which has just received its marker file. */
+  epochMarked(start: EpochStart | undefined): void {
+    if (start === undefined || !this.#held?.journal.isAvailable || !this.#parts.leaderEpochs.areMarksSufficient) return;
+    const bytes = Buffer.alloc(epochBytes);
+    bytes.writeInt32BE(start.epoch);
+    this.#held.journal.add(this.#held.lease, start.startOffset, 0, bytes);
+    this.#held.lease.epochAdded();
+  }
+
+  /** Runs `add`, which adds a leader epoch, and leaves that epoch to the journal if possible. Throws `DiskError`. */
+  addEpoch(add: () => void): void {
+    const { leaderEpochs } = this.#parts;
+    const [wasCovered, { version }] = [this.coversLog, leaderEpochs];
+    add();
+    try {
+      if (wasCovered && leaderEpochs.version === version + 1) this.epochMarked(leaderEpochs.markLatest());
+    } catch (error) {
+      if (!isDiskShortage(error)) throw error;
+    }
+  }
+
+  /** Makes the leader epochs durable, even if the latest one has no batch. Throws `DiskError`. */
+  async commitEpochs(): Promise<void> {
+    const { leaderEpochs } = this.#parts;
+    if (leaderEpochs.isDirty && this.coversLog) {
+      await this.#held?.journal.flush();
+      if (this.coversLog) return;
+    }
+    await leaderEpochs.persist();
   }
 
   /** Whether an append of this size stays out of the journal, so that its commit syncs the segment. */
@@ -105,8 +142,39 @@ export class JournalLink {
     const { segments } = this.#parts;
     if (this.#held !== undefined) this.#held.lease.state = 'ending';
     await segments.syncBatches();
+    await this.syncEpochMarks();
     await this.leave();
     await segments.sync();
+  }
+
+  /** Makes the epochs that the checkpoint lacks independent of their entries. Throws `DiskError`. */
+  async syncEpochMarks(): Promise<void> {
+    if (this.hasMark && this.#parts.leaderEpochs.hasMarks)
+      await this.#options.disk.syncDirectory(this.#options.directory);
+  }
+
+  /**
+   * Like `endLease` after a crash, but also begins the next lease, so that the first commit needs no sync of the log.
+   * The caller syncs the directory before the log is used. Throws `DiskError`.
+   */
+  async renewLease(journal: Journal, last: BatchHeader | undefined): Promise<void> {
+    const { disk, directory, commit } = this.#options;
+    const { segments, bounds, leaderEpochs } = this.#parts;
+    if (this.#marks.length !== 1 || !journal.isEnabled) return this.endLease();
+    await segments.syncBatches().then(() => this.syncEpochMarks());
+    const lease = new JournalLease(journal.newLeaseId(), this.#parts, commit);
+    try {
+      await disk.rename(`${directory}/${this.#marks[0]}`, `${directory}/${leaseMarkOf(lease.id)}`);
+    } catch (error) {
+      if (isDiskShortage(error)) return this.endLease();
+      throw error;
+    }
+    this.#marks = [];
+    this.#hold(journal, lease);
+    if (leaderEpochs.lacksOnlyMarks) lease.epochsRecovered();
+    if (last?.lastOffset !== bounds.logEndOffset - 1 || segments.active.isEmpty) return;
+    const position = segments.active.sizeBytes - last.sizeBytes + anchorAt;
+    this.#anchor = { position, truncations: bounds.truncations, bytes: anchorOf(last) };
   }
 
   /** Called when the segments have been synced or are no longer needed. Never rejects. */
@@ -129,19 +197,22 @@ export class JournalLink {
 
   #beginLease(): void {
     const { disk, directory, commit, journal: journalOf } = this.#options;
-    const { segments } = this.#parts;
     const journal = journalOf();
     if (!journal?.isAvailable) return;
     const lease = new JournalLease(journal.newLeaseId(), this.#parts, commit);
-    const name = leaseMarkOf(lease.id);
     try {
-      const mark = disk.openNow(`${directory}/${name}`, { create: true });
+      const mark = disk.openNow(`${directory}/${leaseMarkOf(lease.id)}`, { create: true });
       mark.close().catch(() => {});
     } catch (error) {
       if (isDiskShortage(error)) return;
       throw error;
     }
-    this.#marks = [...this.#marks, name];
+    this.#hold(journal, lease);
+  }
+
+  #hold(journal: Journal, lease: JournalLease): void {
+    const { segments } = this.#parts;
+    this.#marks = [...this.#marks, leaseMarkOf(lease.id)];
     segments.namesChanged();
     this.#held = { journal, lease };
   }

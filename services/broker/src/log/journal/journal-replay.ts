@@ -1,6 +1,7 @@
 import type { Logger } from '@naru/observability';
-import { batchHeaderBytes, readInt64 } from '@naru/record';
+import { batchHeaderBytes, readInt32, readInt64 } from '@naru/record';
 import { type Disk, type DiskFile, isDiskError, joinBytes, releaseBytes } from '@naru/runtime';
+import type { EpochStart } from '../files/epoch-marks.ts';
 import { UnreadableError } from '../log-errors.ts';
 import { scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix, segmentName } from '../segment/segment.ts';
@@ -10,6 +11,7 @@ import {
   anchorBytes,
   blockBytes,
   decodeFrame,
+  epochBytes,
   frameBytesMax,
   generationOf,
   type JournalEntry,
@@ -26,6 +28,8 @@ export interface ReplayTarget {
   readonly recoveryPoint: number;
   /** Called if a segment has other batches than those that its entries follow. That ends the replay of this log. */
   readonly onOtherHistory: (file: string) => Promise<void>;
+  /** Called for each leader epoch that the checkpoint of the log may lack. */
+  readonly onEpoch: (start: EpochStart) => Promise<void>;
 }
 
 /**
@@ -126,6 +130,7 @@ class SegmentWriter {
   readonly #target: ReplayTarget;
   readonly #files = new Map<number, DiskFile>();
   readonly #runs: Run[] = [];
+  readonly #epochs: EpochStart[] = [];
   #anchor: Anchor | undefined;
   #hasEnded = false;
 
@@ -138,6 +143,8 @@ class SegmentWriter {
     const { baseOffset, position, bytes } = entry;
     const anchor = this.#anchor;
     this.#anchor = bytes.length === anchorBytes ? entry : undefined;
+    if (bytes.length === epochBytes && baseOffset >= this.#target.recoveryPoint)
+      this.#epochs.push({ epoch: readInt32(bytes, 0), startOffset: baseOffset });
     if (bytes.length < batchHeaderBytes || readInt64(bytes, 0) < this.#target.recoveryPoint) return;
     let run = this.#runs.at(-1);
     if (run?.baseOffset !== baseOffset || run.end !== position) {
@@ -149,6 +156,7 @@ class SegmentWriter {
   }
 
   async drain(): Promise<void> {
+    for (const start of this.#epochs.splice(0)) await this.#target.onEpoch(start);
     for (const run of this.#runs.splice(0)) {
       if (this.#hasEnded) return;
       await this.#write(run).catch((error: unknown) => {

@@ -61,10 +61,13 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
         expect((await readAll(world, log)).equals(Buffer.concat(model.batches))).toBe(true);
         logs.push(log);
       }
+      // Slow syncs overlap.
+      const slowdown = seed % 4 === 3 ? 200 : 1;
+      world.node.disk.times = { ...world.node.disk.times, sync: { minMs: 0.2 * slowdown, meanMs: 0.6 * slowdown } };
       for (const [i, log] of logs.entries()) void changeLog(world, log, models[i] as Model, random);
-      await world.simulation.runFor(30 * random.nextFloat());
+      await world.simulation.runFor(30 * slowdown * random.nextFloat());
       if (random.chance(0.5)) void world.manager.checkpoint();
-      await world.simulation.runFor(30 * random.nextFloat());
+      await world.simulation.runFor(30 * slowdown * random.nextFloat());
       replayedCount += logs.filter((log) => log.flushedOffset > (log.recoveryPoint ?? Infinity)).length;
       if (random.chance(0.3)) {
         world.node.crash();

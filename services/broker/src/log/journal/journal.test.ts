@@ -1,5 +1,5 @@
 import { silentLogger } from '@naru/observability';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { LogDirectory } from '../log-directory.ts';
 import { LogManager } from '../log-manager.ts';
 import type { PartitionLog } from '../partition-log.ts';
@@ -233,8 +233,9 @@ describe.each(['.journal', '.journalid'])(
       const { world, log } = await started();
       for (let i = 0; i < 3; i++) await world.write(log);
       const restore = world.backUp(suffix);
+      const [mark] = world.pathsWith('.journalid');
       const recovered = await world.afterPowerLoss(log);
-      expect(world.pathsWith('.journalid')).toEqual([]);
+      expect(world.pathsWith('.journalid')).not.toContain(mark);
       await world.complete(recovered.lifecycle.truncateTo(permit, 2));
       await expectSurvives(world, recovered, restore);
     });
@@ -269,6 +270,40 @@ describe.each(['.journal', '.journalid'])(
 );
 
 describe('a journal', () => {
+  test.each([false, true])(
+    'on a slow disk commits overlapping rounds in order (the first fails: %s)',
+    async (fails) => {
+      const { world, log, disk } = await started();
+      const syncs = vi.spyOn(disk, 'syncMs').mockReturnValue(200);
+      await world.write(log);
+      syncs.mockClear().mockReturnValueOnce(400).mockReturnValue(10);
+      for (let i = 0; i < 3; i++) {
+        append(log);
+        void log.commit();
+        await world.simulation.runFor(120);
+      }
+      expect([syncs.mock.calls.length, log.flushedOffset]).toEqual([2, 2]);
+      if (fails) disk.failSyncs('.journal');
+      await world.simulation.runFor(100);
+      expect(log.flushedOffset).toBe(fails ? 2 : 5);
+    },
+  );
+
+  test('rarely overlaps its rounds on a slow disk that runs one sync at a time', async () => {
+    const { world, log, disk } = await started();
+    let freeAtMs = 0;
+    const syncs = vi.spyOn(disk, 'syncMs').mockImplementation(() => {
+      freeAtMs = Math.max(freeAtMs, world.simulation.nowMs) + 200;
+      return freeAtMs - world.simulation.nowMs;
+    });
+    for (let i = 0; i < 60; i++) {
+      append(log);
+      void commit(log);
+      await world.simulation.runFor(50);
+    }
+    expect(syncs.mock.results.filter(({ value }) => value > 201).length).toBeLessThan(4);
+  });
+
   test.each([
     ['a', 10],
     ['abcd', 6],

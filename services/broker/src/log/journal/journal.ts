@@ -4,6 +4,7 @@ import { BypassRule } from './bypass-rule.ts';
 import { type Anchor, FrameBuilder, leaseIdBytes } from './journal-format.ts';
 import type { JournalLease } from './journal-lease.ts';
 import { JournalSpace, type JournalSpaceOptions } from './journal-space.ts';
+import { OverlapRule } from './overlap-rule.ts';
 
 /**
  * The average amount of journaled data after which a log is written back early. The sync of a segment delays the
@@ -32,6 +33,16 @@ export interface JournalCounts {
   overflows: number;
 }
 
+/** One sync of the journal. */
+class Round {
+  /** The offsets that the round makes durable. */
+  readonly targets = new Map<JournalLease, number>();
+  end!: () => void;
+  readonly ended: Promise<void> = new Promise((resolve) => {
+    this.end = resolve;
+  });
+}
+
 /**
  * The write-ahead journal of one data directory. It has a copy of the small appends of all logs, so that one sync makes
  * them all durable. It is read only after a crash (`replayJournal`).
@@ -52,9 +63,11 @@ export class Journal {
   readonly #frame = new FrameBuilder();
   /** The logs that have entries in `#frame`, or wait for the next round. */
   #joined = new Set<JournalLease>();
-  /** The offsets that the round in progress makes durable. */
-  #targets = new Map<JournalLease, number>();
-  #running: Promise<void> = Promise.resolve();
+  readonly #overlap = new OverlapRule();
+  /** The rounds in progress, which end in this order. There are at most two. */
+  readonly #running: Round[] = [];
+  #next = new Round();
+  #mayOverlap = false;
   #notBeforeMs = 0;
   #isReclaiming = false;
   #isWritingBack = false;
@@ -70,13 +83,17 @@ export class Journal {
     return this.#state === 'running' && this.#space.isAvailable;
   }
 
+  get isEnabled(): boolean {
+    return this.#options.journalBytes > 0;
+  }
+
   get usedBytes(): number {
     return this.#space.usedBytes;
   }
 
   /** Discards the entries of the last run, so all logs must have been recovered and synced. Throws `DiskError`. */
   async start(): Promise<void> {
-    if (this.#options.journalBytes === 0) return this.#space.remove();
+    if (!this.isEnabled) return this.#space.remove();
     await this.#space.reclaim();
     this.#state = 'running';
   }
@@ -93,20 +110,29 @@ export class Journal {
     this.#frame.add({ leaseId: lease.id, baseOffset, position, bytes });
     this.#joined.add(lease);
     lease.unsyncedBytes += bytes.length;
+    // The log asks for its next commit only when its last one has ended.
+    if (this.#mayOverlap) void this.flush();
   }
 
   /** Resolves after the next round that can advance the flushed offset of the log. Never rejects. */
   commit(lease: JournalLease): Promise<void> {
-    if (this.#targets.has(lease)) return this.#running;
+    for (const { targets, ended } of this.#running) if (targets.has(lease)) return ended;
+    if (lease.isCommitted) return Promise.resolve();
     this.#joined.add(lease);
-    return this.#rounds.flush();
+    return this.flush();
+  }
+
+  /** Resolves after a round that has all earlier entries. Never rejects. */
+  flush(): Promise<void> {
+    void this.#rounds.flush();
+    return this.#next.ended;
   }
 
   /** Records the end of a lease, in case its marker file is restored from a copy. Never rejects. */
   async revoke(lease: JournalLease): Promise<void> {
     if (!this.isAvailable) return;
     this.add(lease, 0, 0, noBytes);
-    await this.#rounds.flush();
+    await this.flush();
   }
 
   /** Runs a checkpoint of all logs, and then discards the entries from before it. */
@@ -143,30 +169,46 @@ export class Journal {
     return pauseMs > 0 ? sleep(this.#options.timers, pauseMs) : undefined;
   }
 
+  /** Resolves when the next round may start. */
   #round(): Promise<void> {
-    assert(this.#targets.size === 0, 'one round runs at a time');
+    const { clock, timers } = this.#options;
+    const [round, previous, nowMs] = [this.#next, this.#running[0], clock.monotonicMs()];
+    this.#next = new Round();
     this.#writeFrame();
-    for (const lease of this.#joined) if (lease.coversLog) this.#targets.set(lease, lease.endOffset);
+    for (const lease of this.#joined) if (lease.coversLog) round.targets.set(lease, lease.endOffset);
     // A long-lived collection that is cleared would allocate its new table in the old generation of the heap.
     this.#joined = new Set();
-    if (this.#targets.size >= busyLogsMin) this.#notBeforeMs = this.#options.clock.monotonicMs() + busyIntervalMs;
-    this.#running = this.#sync();
-    return this.#running;
+    if (round.targets.size >= busyLogsMin) this.#notBeforeMs = nowMs + busyIntervalMs;
+    this.#running.push(round);
+    void this.#sync(round, previous, nowMs);
+    const delayMs = this.#overlap.delayMs(nowMs);
+    this.#mayOverlap = delayMs !== undefined;
+    if (delayMs === undefined) return round.ended;
+    return Promise.race([round.ended, sleep(timers, delayMs).then(() => previous?.ended)]);
   }
 
-  async #sync(): Promise<void> {
+  async #sync({ targets, end }: Round, previous: Round | undefined, startedMs: number): Promise<void> {
+    let isSynced = false;
     try {
-      if (this.#state !== 'running') return;
-      const synced = this.#space.sync();
-      // These syncs start after the journal's sync, so that they queue behind it in the thread pool and on the device.
-      this.#writeBack();
-      await synced;
-      for (const [lease, offset] of this.#targets) lease.committed(offset);
+      if (this.#state === 'running') {
+        const synced = this.#space.sync();
+        // These syncs start after the journal's, so that they queue behind it in the thread pool and on the device.
+        this.#writeBack(targets.keys());
+        await synced;
+        isSynced = true;
+        if (targets.size > 0)
+          this.#overlap.noteSync(startedMs, this.#options.clock.monotonicMs(), previous === undefined);
+      }
     } catch (error) {
       this.#fail(error);
-    } finally {
-      this.#targets = new Map();
     }
+    // The offsets of this round include the entries of the previous one, whose sync can still fail.
+    if (previous !== undefined) await previous.ended;
+    if (isSynced && this.#state !== 'failed') {
+      for (const [lease, offset] of targets) lease.committed(offset);
+    }
+    this.#running.shift();
+    end();
   }
 
   #writeFrame(): void {
@@ -189,10 +231,10 @@ export class Journal {
     frame.clear();
   }
 
-  #writeBack(): void {
+  #writeBack(leases: Iterable<JournalLease>): void {
     if (this.#space.pace() && !this.#isReclaiming) void this.#reclaim();
     if (this.#isWritingBack) return;
-    for (const lease of this.#targets.keys()) {
+    for (const lease of leases) {
       // The random id varies the limit, because logs with equal traffic would otherwise reach it together.
       if (lease.unsyncedBytes < unsyncedBytesMean * (0.5 + (lease.id[0] as number) / 256)) continue;
       this.#isWritingBack = true;

@@ -1,6 +1,6 @@
 import type { BatchHeader } from '@naru/record';
 import type { PartitionLog } from '../partition-log.ts';
-import { BatchDigest } from './batch-digest.ts';
+import { BatchDigest } from '../segment/batch-digest.ts';
 
 export type CompareDigest = (log: PartitionLog, digest: BatchDigest) => Promise<void>;
 

@@ -1,3 +1,4 @@
+import type { BatchHeader } from '@naru/record';
 import type { DiskFile } from '@naru/runtime';
 import type { FileProofs } from '../files/file-proofs.ts';
 import { ignoreFullDisk } from '../shortage.ts';
@@ -53,10 +54,17 @@ export async function findOlderVersion(segment: Segment): Promise<BadBatch | und
   return { offset: segment.baseOffset, position: 0, reason };
 }
 
-/** Checks that a segment starts with the batch that this log wrote to it (row 98). Throws `DiskError`. */
-export async function findForeignStart(segment: Segment, proofs: FileProofs): Promise<BadBatch | undefined> {
+/**
+ * Checks that a segment starts with the batch that this log wrote to it (row 98). `scanned` saves the read if it is
+ * that batch. Throws `DiskError`.
+ */
+export async function findForeignStart(
+  segment: Segment,
+  proofs: FileProofs,
+  scanned?: BatchHeader,
+): Promise<BadBatch | undefined> {
   const { baseOffset: offset, mayHaveGaps, isEmpty, sizeBytes } = segment;
-  if (isEmpty) return undefined;
+  if (isEmpty || (scanned?.baseOffset === offset && proofs.isStartOf(segment, scanned.crc))) return undefined;
   return withFile(segment, logSuffix, async (file) => {
     const first = await headerAt(file, 0);
     // Compaction and salvage replace batches.

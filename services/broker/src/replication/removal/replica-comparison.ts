@@ -1,8 +1,10 @@
-import { peerMethods, type replication } from '@naru/rpc';
+import type { replication } from '@naru/rpc';
 import { Slots, sleep } from '@naru/runtime';
+import { logsMax } from '../../log/concurrently.ts';
 import { keyOf } from '../../log/log-registry.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { type BatchDigest, digestOf } from '../../log/scrub/batch-digest.ts';
+import { digestOf } from '../../log/scrub/range-digest.ts';
+import { type BatchDigest, endBytes } from '../../log/segment/batch-digest.ts';
 import { supports } from '../../metadata/features.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
 import {
@@ -14,17 +16,14 @@ import {
 } from '../core/range-comparison.ts';
 import { describeRange, epochsAt } from '../range-description.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
+import { RangeRequests, serveRanges } from './range-requests.ts';
 
-/** After a restart, about this much of the end of a log is compared, and the ends of this many leader epochs. */
-const tailBytes = 65_536;
+/** After a restart, the ends of this many leader epochs are compared. */
 const epochsMax = 32;
 /** Each segment takes several operations of the disk to open, and a follower does not fetch meanwhile. */
 const segmentsMax = 16;
-/** The number of restarted logs that are compared at a time. */
-const comparisonsMax = 16;
-const timeoutMs = 2_000;
 const firstRetryMs = 50;
-/** The longest pause in a dispute, and the time for which a broker that has not responded is not asked. */
+/** The longest pause in a dispute. */
 const retryMs = 3_000;
 /** A restarted follower that differs from its leader waits this long for a third replica. */
 const thirdReplicaWaitMs = 30_000;
@@ -52,14 +51,14 @@ export class ReplicaComparison {
   readonly #options: GateOptions;
   /** The replicas (`keyOf`) that had records at startup, until another replica has taken part in a comparison. */
   readonly #restarted = new Map<string, { running?: Promise<void> | undefined; triedInEpoch?: number }>();
-  readonly #slots = new Slots(comparisonsMax);
+  readonly #reads = new Slots(logsMax);
   readonly #disputes = new Map<PartitionLog, Dispute>();
-  /** Keyed by broker epoch, so that a broker is asked as soon as it has restarted. */
-  readonly #silentUntilMs = new Map<number, number>();
+  readonly #requests: RangeRequests;
 
   constructor(context: GateContext) {
     this.#context = context;
     this.#options = context.options;
+    this.#requests = new RangeRequests(context.options);
     for (const log of context.options.logs.logs)
       if (log.sizeBytes > 0) this.#restarted.set(keyOf(log.topicId, log.partition), {});
   }
@@ -91,13 +90,20 @@ export class ReplicaComparison {
   }
 
   /** Serves `DescribeRange`. A challenge is only a reason to ask the others, because the caller may be faulty. */
-  async describe(request: replication.DescribeRangeRequest): Promise<replication.DescribeRangeResponse> {
+  async describe(
+    request: replication.DescribeRangeRequest,
+    isAfterRestart = false,
+  ): Promise<replication.DescribeRangeResponse> {
     const { topicId, partition, isChallenge, ...range } = request;
     const log = this.#options.logs.get(topicId, partition);
     const truncationsCount = log?.truncationsCount ?? 0;
-    const own = await describeRange(log, range);
+    const own = await describeRange(log, range, isAfterRestart ? log?.recoveredEnd : undefined);
     if (isChallenge && log !== undefined) await this.#compare({ log, range, own, truncationsCount, isChallenge });
     return own;
+  }
+
+  describeAll(request: replication.DescribeRangesRequest): Promise<replication.DescribeRangesResponse> {
+    return serveRanges(this.#options.runtime.clock, request, (range) => this.describe(range, true));
   }
 
   /** A dispute continues in the background. */
@@ -108,26 +114,27 @@ export class ReplicaComparison {
 
   async #compareEnd(log: PartitionLog): Promise<boolean> {
     if (this.#peersOf(log).length === 0) return false;
-    const first = await this.#slots.run(async () => {
-      const sample = await this.#endOf(log);
-      return sample && { sample, dispute: await this.#vote(sample) };
-    });
-    if (first === undefined) return true;
+    const sample = await this.#reads.run(() => this.#endOf(log));
+    if (sample === undefined) return true;
+    const dispute = await this.#vote(sample, 'together');
     const deadlineMs = this.#nowMs + thirdReplicaWaitMs;
     // Without a third replica, the log that consumers have read prevails.
-    await this.#settle(first.sample, first.dispute, () => {
+    await this.#settle(sample, dispute, () => {
       const { state, replicas = [] } = this.#context.partitionOf(log) ?? {};
       const isFollower = state !== undefined && state.leader !== noLeader && state.leader !== this.#options.brokerId;
       return isFollower && (replicas.length === 2 || this.#nowMs >= deadlineMs);
     });
-    return first.sample.isAnswered === true;
+    return sample.isAnswered === true;
   }
 
   async #endOf(log: PartitionLog): Promise<Sample | undefined> {
     const { logStartOffset, logEndOffset, sizeBytes, leaderEpochs } = log;
-    const count = Math.ceil(((logEndOffset - logStartOffset) * tailBytes) / Math.max(tailBytes, sizeBytes));
-    const from = Math.max(logEndOffset - count, log.segments.at(-segmentsMax)?.baseOffset ?? 0);
-    const digest = await digestOf(log, from, logEndOffset);
+    const count = Math.ceil(((logEndOffset - logStartOffset) * endBytes) / Math.max(endBytes, sizeBytes));
+    const earliest = Math.max(logStartOffset, log.segments.at(-segmentsMax)?.baseOffset ?? 0);
+    const from = Math.max(logEndOffset - count, earliest);
+    const known = log.recoveredEnd;
+    const isKnown = known?.endOffset === logEndOffset && known.offset >= earliest && known.offset <= from;
+    const digest = isKnown ? known : await digestOf(log, from, logEndOffset);
     const epochEnds = leaderEpochs.entries.slice(-epochsMax).map(({ startOffset }) => startOffset - 1);
     return digest === undefined || digest.isEmpty ? undefined : this.#sampleOf(log, digest, epochEnds);
   }
@@ -156,13 +163,13 @@ export class ReplicaComparison {
   }
 
   /** Asks one replica, and the others unless that one agrees. Returns the dispute if it remains open. */
-  async #vote(sample: Sample): Promise<Dispute | undefined> {
+  async #vote(sample: Sample, how: 'alone' | 'together' = 'alone'): Promise<Dispute | undefined> {
     const { log, truncationsCount } = sample;
     const testimonies: Testimony[] = [];
     const dissenters: number[] = [];
     let dispute: Dispute | undefined;
     for (const brokerId of this.#peersOf(log)) {
-      const testimony = await this.#ask(brokerId, sample);
+      const testimony = await this.#ask(brokerId, sample, how);
       if (log.recoveryPoint === undefined || log.truncationsCount !== truncationsCount) return undefined;
       if (testimony === 'same' && dispute === undefined) return undefined;
       testimonies.push(testimony);
@@ -177,7 +184,8 @@ export class ReplicaComparison {
       if ([...isr, ...elr].every(({ brokerId }) => brokerId === this.#options.brokerId)) return dispute;
       condemn(log, dispute);
     }
-    if (standing === 'sound' && !sample.isChallenge) for (const id of dissenters) await this.#ask(id, sample, true);
+    if (standing === 'sound' && !sample.isChallenge)
+      for (const id of dissenters) await this.#ask(id, sample, 'challenge');
     return standing === 'disputed' ? dispute : undefined;
   }
 
@@ -190,20 +198,16 @@ export class ReplicaComparison {
     );
   }
 
-  async #ask(brokerId: number, sample: Sample, isChallenge = false): Promise<Testimony> {
+  async #ask(brokerId: number, sample: Sample, how: 'alone' | 'together' | 'challenge'): Promise<Testimony> {
     const { log, range, own } = sample;
-    const brokerEpoch = this.#options.image().brokers.get(brokerId)?.epoch ?? -1;
-    if (this.#nowMs < (this.#silentUntilMs.get(brokerEpoch) ?? 0)) return 'unknown';
     const request = {
       topicId: log.topicId,
       partition: log.partition,
       ...range,
       probes: [...range.probes],
-      isChallenge,
+      isChallenge: how === 'challenge',
     };
-    const other = await this.#options.peers.call(brokerId, peerMethods.describeRange, request, timeoutMs).catch(() => {
-      this.#silentUntilMs.set(brokerEpoch, this.#nowMs + retryMs);
-    });
+    const other = await this.#requests[how === 'together' ? 'together' : 'alone'](brokerId, request);
     if (other === undefined) return 'unknown';
     sample.isAnswered = true;
     return compareRange(range, own, other);

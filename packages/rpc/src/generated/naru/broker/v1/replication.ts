@@ -158,6 +158,15 @@ export interface DescribeRangeRequest {
   isChallenge: boolean;
 }
 
+export interface DescribeRangesRequest {
+  ranges: DescribeRangeRequest[];
+}
+
+export interface DescribeRangesResponse {
+  /** In the order of the request. A slow broker describes only the first ranges, but at least one. */
+  ranges: DescribeRangeResponse[];
+}
+
 export interface DescribeRangeResponse {
   /** A checksum of the batches in the range. Absent if the log lacks some of them, or if compaction has changed them. */
   digest?:
@@ -1225,6 +1234,98 @@ export const DescribeRangeRequest: MessageFns<DescribeRangeRequest> = {
             }
 
             message.isChallenge = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeRangesRequest(): DescribeRangesRequest {
+  return { ranges: [] };
+}
+
+export const DescribeRangesRequest: MessageFns<DescribeRangesRequest> = {
+  encode(message: DescribeRangesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.ranges) {
+      DescribeRangeRequest.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeRangesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeRangesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ranges.push(DescribeRangeRequest.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeRangesResponse(): DescribeRangesResponse {
+  return { ranges: [] };
+}
+
+export const DescribeRangesResponse: MessageFns<DescribeRangesResponse> = {
+  encode(message: DescribeRangesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.ranges) {
+      DescribeRangeResponse.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeRangesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeRangesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ranges.push(DescribeRangeResponse.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -2905,6 +3006,15 @@ export const PeerDefinition = {
       requestType: DescribeRangeRequest as typeof DescribeRangeRequest,
       requestStream: false,
       responseType: DescribeRangeResponse as typeof DescribeRangeResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The same for many logs, after a restart. It needs level 2 of the feature `replica_comparison`. */
+    describeRanges: {
+      name: "DescribeRanges",
+      requestType: DescribeRangesRequest as typeof DescribeRangesRequest,
+      requestStream: false,
+      responseType: DescribeRangesResponse as typeof DescribeRangesResponse,
       responseStream: false,
       options: {},
     },
