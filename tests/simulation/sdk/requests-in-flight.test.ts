@@ -131,7 +131,7 @@ test.each([1, 2, 3])(
       sending.push(producer.send(record));
       await cluster.sim.runFor(25);
       if (sending.length !== 20 + seed) continue;
-      expect(producer.counters.requests).toBeGreaterThan(12);
+      expect(producer.counters.requests).toBeGreaterThan(8);
       cluster.crashBroker(cluster.leaderOf('t', 0) as number);
     }
     const results = await cluster.sim.complete(Promise.all(sending));

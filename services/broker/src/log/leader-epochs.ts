@@ -180,7 +180,7 @@ export class LeaderEpochs {
     return marked;
   }
 
-  /** Creates the marker file of the latest epoch, which the next write of the checkpoint removes. Throws `DiskError`. */
+  /** Creates the marker file of the latest epoch, which `persist` removes. Throws `DiskError`. */
   markLatest(): EpochStart | undefined {
     const latest = this.#entries.at(-1);
     if (latest !== undefined) this.#marks.add(latest);

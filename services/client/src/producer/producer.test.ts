@@ -220,6 +220,21 @@ describe('the order is kept despite retries (C5)', () => {
     expect(overlaps).toBeGreaterThan(0);
   });
 
+  test.each([2, 5])('a stalled partition leaves one of %i requests to the others', async (requestsMax) => {
+    const { cluster, producer } = await setUp(
+      { enableIdempotence: true, maxInFlightRequestsPerConnection: requestsMax },
+      2,
+    );
+    await cluster.run(producer.send({ topic: 't', partition: 0, value: 'first' }));
+    cluster.onProduce = () => ({ kind: 'append', delayMs: 1_000 });
+    for (const partition of [0, 0, 0, 0, 0, 0, 1]) {
+      void producer.send({ topic: 't', partition, value: 'next' });
+      await cluster.simulation.runFor(30);
+    }
+    const sent = cluster.produced.slice(1).flatMap(({ request }) => request.partitions.map((each) => each.partition));
+    expect(sent).toEqual(requestsMax === 2 ? [0, 1] : [0, 0, 0, 1]);
+  });
+
   test('when a leader dies, the next one gets the records that were not acknowledged, after those that were', async () => {
     const { cluster, producer, log } = await setUp({ batchSize: 200, lingerMs: 1 }, 1, 2);
     const results = Promise.all(numbers(300).map((value) => producer.send({ topic: 't', value })));

@@ -29,6 +29,8 @@ export interface SenderSettings {
  */
 const followMs = 20;
 const smallRequestBytes = 16_384;
+/** A stalled partition must leave requests to the others. It never takes the last one of a connection either. */
+const smallFlightsMax = 3;
 
 /**
  * Sends ready batches to the leaders. One pass (`#runPass`) checks every partition that has batches and fills requests.
@@ -181,11 +183,11 @@ export class Sender {
     const never = Number.POSITIVE_INFINITY;
     if (sequence === undefined || batches[0]?.numbering !== undefined || lastError !== undefined) return never;
     const isKafka = this.#cluster.connections.protocol === 'kafka';
-    if (isKafka ? batches.length < 2 : batches.length > 1) return never;
+    if (isKafka ? batches.length < 2 : batches.length > 1 || flights.all.length >= smallFlightsMax) return never;
     const atMs = isKafka ? nowMs : (flights.all.at(-1)?.followAtMs ?? never);
-    return atMs < never && flights.canBeFollowed(sequence, this.#lanes.get(this.#leaderOf(queue)), nowMs)
-      ? atMs
-      : never;
+    const lane = atMs < never ? this.#lanes.get(this.#leaderOf(queue)) : undefined;
+    if (lane === undefined || (!isKafka && lane.openCount >= this.#settings.openRequestsMax - 1)) return never;
+    return flights.canBeFollowed(sequence, lane, nowMs) ? atMs : never;
   }
 
   #onNoLeader(queue: PartitionQueue): void {
