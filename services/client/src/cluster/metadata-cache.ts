@@ -31,6 +31,12 @@ const quickRefreshesMax = 30;
 /** A refresh after this time without one has a new cause, so it starts with the shortest backoff again. */
 const quietMs = 2_000;
 
+/**
+ * A broker that has suddenly become slow still responds, and its next responses are not overdue. The cluster replaces
+ * it within seconds, so the first overdue response after a calm period is followed by a series of refreshes.
+ */
+const followUp = { calmMs: 10_000, count: 12, intervalMs: 250 } as const;
+
 export interface TopicOptions {
   /** Waits until the topic has at least this many partitions; default: 1. */
   readonly partitionsMin?: number;
@@ -55,6 +61,7 @@ export class MetadataCache {
   #unchangedRefreshes = 0;
   #lastError: KafkaError | undefined;
   #ageTimer: Timer | undefined;
+  #suspectedMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: ClusterContext, connections: BrokerConnections) {
     this.#context = context;
@@ -131,8 +138,19 @@ export class MetadataCache {
    * broker may not respond to that request either.
    */
   suspect(brokerId: number): void {
+    const nowMs = this.#context.nowMs();
+    if (nowMs - this.#suspectedMs > followUp.calmMs) void this.#followUp();
+    this.#suspectedMs = nowMs;
     this.#connections.suspect(brokerId);
     this.requestRefresh();
+  }
+
+  async #followUp(): Promise<void> {
+    const { runtime, closing } = this.#context;
+    for (let count = 0; count < followUp.count && !closing.aborted; count++) {
+      await sleep(runtime.timers, followUp.intervalMs, closing).catch(() => {});
+      this.requestRefresh();
+    }
   }
 
   /** Applies the leader that a broker named in an error response (KIP-951). Returns true if the image has changed. */

@@ -53,11 +53,11 @@ test('a leader that is always slow gets each batch once, and causes no further m
   cluster.onProduce = () => ({ kind: 'append', delayMs: 900 });
   const producer = cluster.client().producer();
   const send = (): Promise<unknown> => cluster.run(producer.send({ topic: 't', value: 'v' }));
-  await send();
-  await send();
+  // The first slow response is followed by three seconds of refreshes.
+  for (let i = 0; i < 4; i++) await send();
   const before = cluster.metadataRequests;
-  for (let i = 0; i < 8; i++) await send();
-  expect([cluster.produced.length, cluster.metadataRequests]).toEqual([10, before]);
+  for (let i = 0; i < 16; i++) await send();
+  expect([cluster.produced.length, cluster.metadataRequests]).toEqual([20, before]);
 });
 
 test('an old producer leaves a frozen leader, which keeps another partition of the request', async () => {

@@ -428,7 +428,11 @@ export class Fetcher<K, V> {
     if (this.#wakeups.isClosed) return;
     this.#cluster.logger.debug({ err: error, broker: lane.brokerId }, 'fetch stream failed');
     this.#leaveFollower(lane.brokerId, this.#parts.partitions().values());
-    const describe = (): string => `records cannot be fetched: ${error.message}`;
+    const hasMoved = (state: TopicPartition): boolean => this.#cluster.metadata.hasOtherLeader(state, lane.brokerId);
+    const describe = (): string | undefined =>
+      [...this.#parts.partitions().values()].every(hasMoved)
+        ? undefined
+        : `records cannot be fetched: ${error.message}`;
     this.#cluster.problems.report(`fetch ${lane.brokerId}`, describe);
     this.#cluster.metadata.requestRefresh();
     this.#wakeups.wakeAt(this.#cluster.nowMs() + Math.max(1, lane.link.pauseMs));
