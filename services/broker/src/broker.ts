@@ -7,7 +7,7 @@ import {
   type Notice,
   silentLogger,
 } from '@naru/observability';
-import { createRpc } from '@naru/rpc';
+import { createRpc, type Rpc } from '@naru/rpc';
 import type { Address, Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
 import type { BrokerConfig } from './config/broker-config.ts';
@@ -47,12 +47,12 @@ import { bindPorts } from './start/listeners.ts';
 import { openBudget, watchMemory } from './start/memory.ts';
 import { prepareMaintenance, serveRestartCheck } from './start/operations.ts';
 import { limitReplicaWait } from './start/replica-wait.ts';
-import { replicate } from './start/replication.ts';
+import { type Replication, replicate } from './start/replication.ts';
 import { createHandlers, type ServingParts, serve } from './start/requests.ts';
 import { RunningParts } from './start/running-parts.ts';
 import { coordinateSchedules } from './start/schedules.ts';
 import { leadShares } from './start/shares.ts';
-import { watchSlowHosts } from './start/slow-hosts.ts';
+import { type ProbeHandler, watchSlowHosts } from './start/slow-hosts.ts';
 import { openStorage, watchDisks } from './start/storage.ts';
 import { openListenerTls } from './start/tls.ts';
 import { coordinateTransactions, type TransactionParts } from './start/transactions.ts';
@@ -167,8 +167,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   });
   const cluster = prepareMembership(context, { sessions, clusterId, endpoints, logs });
   const replication = replicate(context, cluster, logs, rpc);
-  const faults = reportImpairments(context, cluster, { disk, logs, replicas: replication.replicas, rpc });
-  const probe = watchSlowHosts(context, cluster, replication, { rpc, isFetchOverdue: () => faults.isFetchOverdue });
+  const probe = watchFaults(context, cluster, replication, disk, rpc);
   limitReplicaWait(context, cluster);
   const control = prepareController(context, cluster, replication.peers);
   const rules = clientRulesOf(context, cluster.publisher, links.gate);
@@ -219,6 +218,19 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
       return closing;
     },
   };
+}
+
+/** Reports failed, slow and silent disks and brokers to the controller. */
+function watchFaults(
+  context: BrokerContext,
+  cluster: Cluster,
+  replication: Replication,
+  disk: DataDisks,
+  rpc: Rpc,
+): ProbeHandler {
+  const { logs, replicas } = replication;
+  const faults = reportImpairments(context, cluster, { disk, logs, replicas, rpc });
+  return watchSlowHosts(context, cluster, replication, { rpc, isFetchOverdue: () => faults.isFetchOverdue });
 }
 
 /** Creates the parts that keep their state in internal topics. */

@@ -1,15 +1,13 @@
 import type { Logger } from '@naru/observability';
 import type { Message, NodeId, Raft } from '@naru/raft';
 import type { quorum } from '@naru/rpc';
-import { type Clock, formatMs, isMuchSlower, Slowness } from '@naru/runtime';
+import { busyShareMin, type Clock, formatMs, isMuchSlower, Slowness } from '@naru/runtime';
 import { LinkMeter, PauseMeter, periodMs, RecentPeaks } from './pace-meter.ts';
 
 /** A peer that has been silent for longer than this and a heartbeat interval is neither judged nor compared with. */
 const reportAgeMsMax = 1_000;
 /** One long pause counts as at most this many periods. The election timeout decides about silence. */
 const periodsPerPauseMax = 2;
-/** Above this share of a core, the work of a process explains its delays, and would move with the leadership. */
-const busyShareMin = 0.25;
 /** The interval of the syncs that show whether a slow disk has recovered. */
 const recheckDiskMs = 2_000;
 /** A failed transfer blocks writes for an election timeout, so it is not repeated at once. */

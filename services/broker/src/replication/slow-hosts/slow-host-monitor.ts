@@ -1,5 +1,5 @@
 import type { Rpc, replication } from '@naru/rpc';
-import { type Clock, isMuchSlower, type Timer, type Timers, untilNextTick } from '@naru/runtime';
+import { busyShareMin, type Clock, isMuchSlower, type Timer, type Timers, untilNextTick } from '@naru/runtime';
 import { tickMs } from '../../log/directories/disk-monitor.ts';
 import { addressOf } from '../../metadata/endpoint.ts';
 import type { BrokerImage } from '../../metadata/metadata-image.ts';
@@ -11,8 +11,6 @@ import { ProbedPeer } from './probed-peer.ts';
 /** Longer than a pause of one second, and short enough to leave half of three seconds for the failover. */
 export const defaultSilenceMsMax = 1_250;
 
-/** A process that computes for more than this share of the time responds late because of its load. */
-const busyShareMin = 0.25;
 /** Up to this rate, the amount of data does not explain slow syncs. */
 const lightBytesPerSecond = 5_000_000;
 /** How long probes continue after the last record, and after a neighbour has announced a suspicion. */
