@@ -22,6 +22,7 @@ import type {
   OperationKind,
   QueueKind,
   ReminderKind,
+  SlowKind,
 } from './schedule.ts';
 import { damageSmallFile } from './small-files.ts';
 import { coordinatorPort, idOf, type World } from './world.ts';
@@ -143,7 +144,10 @@ const calls: readonly (DiskCall | undefined)[] = [
   'batch',
 ];
 
-type PlainKind = Exclude<FaultKind, AmbushKind | HostKind | BackupKind | OperationKind | QueueKind | ReminderKind>;
+type PlainKind = Exclude<
+  FaultKind,
+  AmbushKind | HostKind | SlowKind | BackupKind | OperationKind | QueueKind | ReminderKind
+>;
 
 export const actions: Readonly<Record<PlainKind, Action>> = {
   clog: (scene) => {
