@@ -23,7 +23,9 @@ let isStopped = false;
 let rate: Promise<number> | undefined;
 
 async function flood(client: Client, partitions: number): Promise<number> {
-  const [producer, value, startMs] = [client.producer(), randomBytes(1_024), performance.now()];
+  // With small batches, the round trips would limit the rate before the brokers do.
+  const producer = client.producer({ batchSize: 262_144 });
+  const [value, startMs] = [randomBytes(1_024), performance.now()];
   let acknowledged = 0;
   let failure: Error | undefined;
   for (let i = 0; !isStopped; i++) {

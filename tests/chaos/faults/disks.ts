@@ -177,7 +177,7 @@ export const diskFaults: readonly Fault[] = [
   syncs(
     'slow-sync-coordinator-leader',
     "a sync of the coordinators' leader takes a second longer (row 27)",
-    false,
+    true,
     coordinatorLeader,
     slow,
   ),
