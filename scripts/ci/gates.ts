@@ -194,6 +194,11 @@ const release: readonly Stage[] = [
     minutesMax: 20,
     programs: ['go', 'kcat', ...java],
   },
+  chaos(
+    'bad-host-chaos',
+    'A power failure and a replaced disk while a host is set aside',
+    '--once --cell light/set-aside-power-loss',
+  ),
   chaos('more-chaos', 'Cells with queues, Streams, the backup, ext4, XFS and the controls', '--runs 17', 25),
   {
     name: 'aws',

@@ -15,8 +15,9 @@ const holdMsMax = 300_000;
 /** After this long in service, earlier faults no longer prolong the hold. */
 const forgivenMs = 600_000;
 
-export function isMuchSlower(ms: number, peersMs: number): boolean {
-  return ms > factorMin * peersMs && ms > peersMs + excessMsMin;
+/** Half of the factor suffices for a node that `isSetAside`, so that a bad moment of its peers does not readmit it. */
+export function isMuchSlower(ms: number, peersMs: number, isSetAside = false): boolean {
+  return ms > (isSetAside ? factorMin / 2 : factorMin) * peersMs && ms > peersMs + excessMsMin;
 }
 
 /** `recovering`: the node appears to be healthy again, but has not been so for long enough. */

@@ -86,7 +86,8 @@ export class Pace {
   compare(peersMs: number | undefined, nowMs: number): void {
     const isBetweenOperations = this.#idleMs > 0 && this.#idleMs < outdatedMs;
     if (isBetweenOperations || this.#stalledMs > countedStallMs) return;
-    const isSlow = this.#idleMs === 0 && peersMs !== undefined && isMuchSlower(this.#currentMs, peersMs);
+    const isSetAside = this.#slowness.stage !== undefined;
+    const isSlow = this.#idleMs === 0 && peersMs !== undefined && isMuchSlower(this.#currentMs, peersMs, isSetAside);
     if (isSlow) this.#figures = { ms: Math.max(...this.#recent), peersMs };
     this.#slowness.observe(isSlow, nowMs);
   }

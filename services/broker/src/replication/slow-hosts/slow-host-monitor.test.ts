@@ -114,3 +114,13 @@ test('a healthy cluster sends four probes a second on each link, and an idle one
   await probesIn(6_000);
   expect(await probesIn(60_000)).toBe(0);
 });
+
+test('a slow disk stays aside until it is nearly as fast as the others', async () => {
+  const { hosts, first, slowAfter } = await monitors();
+  first.syncMs = 300;
+  expect(await slowAfter(3_000)).toEqual(['0 syncs slow']);
+  for (const host of hosts.slice(1)) host.syncMs = 150;
+  expect(await slowAfter(8_000)).toEqual(['0 syncs slow']);
+  first.syncMs = 180;
+  expect(await slowAfter(8_000)).toEqual([]);
+});
