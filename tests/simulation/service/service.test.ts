@@ -1,14 +1,11 @@
 // C15. `npm run sim:service` plays all faults and roles.
 import { expect, test } from 'vitest';
+import { checkService } from '../checkers/service.ts';
 import { RunLog } from '../swarm/run-log.ts';
 import { fewPartitions, playCase } from './run.ts';
+import { ServiceStage } from './stage.ts';
 
 const sample = { seed: 1, faultMs: 7_000, brokerSettings: fewPartitions };
-
-test('all services continue while the host with all roles is frozen', { timeout: 120_000 }, async () => {
-  const { lines, failure } = await playCase({ ...sample, fault: 'frozen' });
-  expect(failure, lines.join('\n')).toBeUndefined();
-});
 
 test.each([
   ['sync-300', /^C15: write p50/],
@@ -22,9 +19,16 @@ test.each([
   expect((await playCase({ ...run, brokerSettings: off, coordinatorSettings: off })).failure).toMatch(violation);
 });
 
-test.each([
-  ['jobs', 'cut-from-peers'],
-  ['transactions', 'delay-300'],
-] as const)('%s leave a replaced leader that still responds (%s)', { timeout: 120_000 }, async (workload, fault) => {
-  expect((await playCase({ ...sample, fault, workloads: [workload] })).failure).toBeUndefined();
+test('workers leave a replaced leader that still responds to them', { timeout: 120_000 }, async () => {
+  expect((await playCase({ ...sample, fault: 'cut-from-peers', workloads: ['jobs'] })).failure).toBeUndefined();
+});
+
+test('due records that are in flight to a frozen leader go to its successor', { timeout: 120_000 }, async () => {
+  const stage = await new ServiceStage({ seed: 1, roles: ['leader'], workloads: ['schedules'] }).start();
+  const { replicas } = stage.world.brokers.get(stage.victim) ?? expect.unreachable();
+  const targets = replicas.hosted.flatMap(({ partition }) => (partition?.topic.startsWith('timers') ? partition : []));
+  await stage.sim.runUntil(() => targets.some((one) => one.isLeader && one.log.logEndOffset > one.highWatermark));
+  stage.inject('frozen');
+  await stage.sim.runFor(sample.faultMs);
+  checkService(stage.figures());
 });

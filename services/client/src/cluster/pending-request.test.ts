@@ -54,8 +54,11 @@ test('a leader that is always slow gets each batch once, and causes no further m
   const producer = cluster.client().producer();
   const send = (): Promise<unknown> => cluster.run(producer.send({ topic: 't', value: 'v' }));
   // The first slow response is followed by three seconds of refreshes.
-  for (let i = 0; i < 4; i++) await send();
+  for (let i = 0; i < 2; i++) await send();
+  const early = cluster.metadataRequests;
+  for (let i = 0; i < 2; i++) await send();
   const before = cluster.metadataRequests;
+  expect(before).toBeGreaterThan(early);
   for (let i = 0; i < 16; i++) await send();
   expect([cluster.produced.length, cluster.metadataRequests]).toEqual([20, before]);
 });
