@@ -79,4 +79,8 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 774_437_717, showed: 'a foreign segment replaced that of an unused log, and was committed (row 98)' },
   { seed: 2_084_313_524, showed: 'a corrected clock moved with each comparison, and ended a delay early (Q4)' },
   { seed: 338_500_007, showed: 'a lost manifest discarded the proof that exposed a foreign segment (row 98)' },
+  {
+    seed: 5_000_000_023,
+    showed: 'a broker whose commits needed more syncs than those of others stayed aside (row 111)',
+  },
 ];

@@ -230,7 +230,11 @@ function watchFaults(
 ): ProbeHandler {
   const { logs, replicas } = replication;
   const faults = reportImpairments(context, cluster, { disk, logs, replicas, rpc });
-  return watchSlowHosts(context, cluster, replication, { rpc, isFetchOverdue: () => faults.isFetchOverdue });
+  return watchSlowHosts(context, cluster, replication, {
+    rpc,
+    isFetchOverdue: () => faults.isFetchOverdue,
+    diskOf: (path) => disk.all.find(({ directory }) => directory === path),
+  });
 }
 
 /** Creates the parts that keep their state in internal topics. */

@@ -18,15 +18,18 @@ import type { Partition } from './partition.ts';
 export class LeaderConfirmation {
   readonly #sync: MetadataSync;
   readonly #publisher: MetadataPublisher;
+  readonly #isCutOff: () => boolean;
 
-  constructor(sync: MetadataSync, publisher: MetadataPublisher) {
+  constructor(sync: MetadataSync, publisher: MetadataPublisher, isCutOff = (): boolean => false) {
+    this.#isCutOff = isCutOff;
     this.#sync = sync;
     this.#publisher = publisher;
   }
 
   /** Whether this broker could be replaced as a leader without being notified, for an unlimited time. */
   get mayMissElections(): boolean {
-    return !this.#sync.isConnected;
+    // Other brokers replace a silent leader before its session shows the fault.
+    return !this.#sync.isConnected || this.#isCutOff();
   }
 
   /** Resolves with true if no other broker had led the partition in a later epoch at the time of the call. */

@@ -48,7 +48,7 @@ export interface BrokerContext extends CoordinatorAccess {
     publisher?: MetadataPublisher;
     backup?: { readonly admin: BackupAdministration; readonly upkeep: StoreUpkeep; store(): BackupStore | undefined };
     shares?: ShareLeader;
-    slowHosts?: { readonly addedWaitMs: number };
+    slowHosts?: { readonly isCutOff: boolean; readonly addedWaitMs: number };
     recall?: Recall;
   };
 }

@@ -159,7 +159,7 @@ function openGate(
 }
 
 function connectBrokers(
-  { runtime: { timers, clock }, config, parts }: BrokerContext,
+  { runtime: { timers, clock }, config, parts, late }: BrokerContext,
   { publisher, membership }: Cluster,
   rpc: Rpc,
   turnEnd: TurnEnd,
@@ -176,7 +176,7 @@ function connectBrokers(
     sync.close();
     return peers.close();
   });
-  return { leaders: new LeaderConfirmation(sync, publisher), peers };
+  return { leaders: new LeaderConfirmation(sync, publisher, () => late.slowHosts?.isCutOff === true), peers };
 }
 
 function reportDamaged({ logger }: BrokerContext, { membership }: Cluster, { damaged }: LogManager): void {

@@ -1,10 +1,14 @@
-import type { Rpc, replication } from '@naru/rpc';
+import type { replication } from '@naru/rpc';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
 import type { SlowReport } from '../metadata/slow-reports.ts';
 import { observeSlowBrokers } from '../observability/conditions/slow-brokers.ts';
 import { Recall } from '../operations/recall.ts';
-import { defaultSilenceMsMax, SlowHostMonitor } from '../replication/slow-hosts/slow-host-monitor.ts';
+import {
+  defaultSilenceMsMax,
+  SlowHostMonitor,
+  type SlowHostMonitorOptions,
+} from '../replication/slow-hosts/slow-host-monitor.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 import { replicasIn } from './impairments.ts';
@@ -20,7 +24,7 @@ export function watchSlowHosts(
   context: BrokerContext,
   cluster: Cluster,
   { replicas, logs, syncs }: Replication,
-  links: { readonly rpc: Rpc; readonly isFetchOverdue: () => boolean },
+  sources: Pick<SlowHostMonitorOptions, 'rpc' | 'isFetchOverdue' | 'diskOf'>,
 ): ProbeHandler {
   const { runtime, config, load, logger, parts, late } = context;
   const { membership, publisher } = cluster;
@@ -30,7 +34,7 @@ export function watchSlowHosts(
   if (!config['fast.failover.enable']) return () => ({ isBusy: false, bytesPerSecond: 0 });
   const nobody = new Map<number, BrokerImage>();
   const monitor = new SlowHostMonitor({
-    ...links,
+    ...sources,
     ...toleratedStalls(config),
     brokerId: config['broker.id'],
     clock: runtime.clock,

@@ -32,6 +32,8 @@ export class DiskMonitor {
   readonly calls = new Set<DiskCall>();
   /** The sync that has ended most recently. */
   lastSync = { durationMs: 0, overdueMs: 0 };
+  /** The longest sync that has ended since the reader of this field has reset it. */
+  longestSyncMs = 0;
   readonly budget: SpaceBudget;
   onTick: (() => void) | undefined;
   /** How long the disk has been full. */

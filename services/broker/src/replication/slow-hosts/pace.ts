@@ -4,6 +4,7 @@ import type { SlowReport } from '../../metadata/slow-reports.ts';
 
 /** The number of ticks that make up the recent time of an operation. */
 export const recentTicks = 4;
+const averagedTicks = 16;
 /** Only the beginning of a stall counts as slowness, so that the tolerated silence alone limits a single stall. */
 const countedStallMs = 3 * tickMs;
 /** Without operations for this long, earlier ones no longer say anything about the present. */
@@ -27,6 +28,7 @@ export class Pace {
   #stalledMs = 0;
   #idleMs = outdatedMs;
   #recent: readonly number[] = [];
+  #averageMs = 0;
   #isSilent = false;
   #figures = { ms: 0, peersMs: 0 };
 
@@ -50,6 +52,8 @@ export class Pace {
     if (this.#hasEnded || this.#stalledMs > 0) {
       this.#recent = [...(this.#idleMs < outdatedMs ? this.#recent.slice(1 - recentTicks) : []), this.#currentMs];
       this.#idleMs = 0;
+      // A fault that was found is not what is usual for this operation.
+      this.#averageMs = this.finding ? 0 : this.#averageMs + (this.#currentMs - this.#averageMs) / averagedTicks;
     } else this.#idleMs += tickMs;
     this.#wasPending = this.#pendingCount > 0;
     this.#hasEnded = false;
@@ -66,6 +70,10 @@ export class Pace {
   get recentMs(): number | undefined {
     if (this.#idleMs >= outdatedMs) return undefined;
     return Math.max(this.#currentMs, this.#recent.reduce((sum, ms) => sum + ms, 0) / this.#recent.length);
+  }
+
+  get averageMs(): number {
+    return this.#averageMs;
   }
 
   /** How long operations have been waiting without any of them ending. */
@@ -103,6 +111,7 @@ export class Pace {
     this.#pendingCount = 0;
     this.#wasPending = false;
     this.#idleMs = outdatedMs;
+    this.#averageMs = 0;
     this.#slowness.reset(nowMs);
   }
 

@@ -8,7 +8,7 @@ import { confirmedReports } from '../../metadata/slow-brokers.ts';
 import { Pace } from './pace.ts';
 import { defaultSilenceMsMax, SlowHostMonitor } from './slow-host-monitor.ts';
 
-const healthy = { responseMs: 1, syncMs: 2, cpuShare: 0.05, bytesPerMs: 10 };
+const healthy = { responseMs: 1, syncMs: 2, syncsPerCommit: 1, cpuShare: 0.05, bytesPerMs: 10 };
 
 /** Monitors whose probes and syncs take the times of their hosts. */
 async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
@@ -55,6 +55,7 @@ async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
       stallMsMax: defaultSilenceMsMax,
       brokers: () => brokers,
       syncs: new Map([['/data', pace]]),
+      diskOf: () => ({ longestSyncMs: host.syncMs / host.syncsPerCommit }),
       replicasIn: undefined,
       appendedBytes: () => totals.bytes,
       cpuMs: () => totals.cpuMs,
@@ -107,9 +108,9 @@ test('a disk at full load is compared only with disks that have a similar load',
   expect(await slowAfter(4_000)).toEqual(['0 syncs slow']);
 });
 
-test('a healthy cluster sends four probes a second on each link, and an idle one none', async () => {
+test('a healthy cluster sends twelve probes a second on each link, and an idle one none', async () => {
   const { hosts, probesIn } = await monitors();
-  expect(await probesIn(10_000)).toBe(6 * 40);
+  expect(await probesIn(10_000)).toBe(6 * 120);
   for (const host of hosts) host.bytesPerMs = 0;
   await probesIn(6_000);
   expect(await probesIn(60_000)).toBe(0);
@@ -123,4 +124,10 @@ test('a slow disk stays aside until it is nearly as fast as the others', async (
   expect(await slowAfter(8_000)).toEqual(['0 syncs slow']);
   first.syncMs = 180;
   expect(await slowAfter(8_000)).toEqual([]);
+});
+
+test('many quick syncs for each commit are not a slow disk', async () => {
+  const { first, slowAfter } = await monitors();
+  Object.assign(first, { syncMs: 100, syncsPerCommit: 50 });
+  expect(await slowAfter(4_000)).toEqual([]);
 });

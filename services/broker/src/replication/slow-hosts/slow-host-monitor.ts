@@ -1,6 +1,6 @@
 import type { Rpc, replication } from '@naru/rpc';
 import { busyShareMin, type Clock, isMuchSlower, type Timer, type Timers, untilNextTick } from '@naru/runtime';
-import { tickMs } from '../../log/directories/disk-monitor.ts';
+import { type DiskMonitor, tickMs } from '../../log/directories/disk-monitor.ts';
 import { addressOf } from '../../metadata/endpoint.ts';
 import type { BrokerImage } from '../../metadata/metadata-image.ts';
 import { canCompare, currentReports, neighboursOf } from '../../metadata/slow-brokers.ts';
@@ -19,6 +19,9 @@ const alertMs = 750;
 /** Only frequent probes notice that a link loses some of its packets. Keeping a finding up takes fewer. */
 const suspectedPauseMs = 15;
 const reportedPauseMs = 40;
+/** With one probe per tick, a lossy link would sometimes raise no suspicion for seconds. */
+const activePauseMs = 90;
+const silenceFactor = 15;
 const cutOffWaitMs = 1_000;
 
 export interface SlowHostMonitorOptions {
@@ -34,6 +37,7 @@ export interface SlowHostMonitorOptions {
   readonly brokers: () => ReadonlyMap<number, BrokerImage>;
   /** The syncs that acknowledgements wait for, by data directory. */
   readonly syncs: ReadonlyMap<string, Pace>;
+  readonly diskOf: (directory: string) => Pick<DiskMonitor, 'longestSyncMs'> | undefined;
   /** The replicas in a data directory, by `replicaKey`. Undefined if the broker has one directory. */
   readonly replicasIn: ((directory: string) => readonly string[]) | undefined;
   /** The totals since the start of the process. */
@@ -66,7 +70,7 @@ export class SlowHostMonitor {
   #brokers: ReadonlyMap<number, BrokerImage> | undefined;
   #samples: readonly Sample[] = [];
   #appendedBytes = 0;
-  #activeUntilMs = 0;
+  #activeAtMs = Number.NEGATIVE_INFINITY;
   #alertUntilMs = 0;
   /** How long at least one other neighbour has been responding, for each neighbour. */
   readonly #witnessedMs = new Map<ProbedPeer, number>();
@@ -91,14 +95,17 @@ export class SlowHostMonitor {
     };
   }
 
+  /** A broker that reaches no neighbour may have been replaced without learning of it. */
+  get isCutOff(): boolean {
+    return this.#neighbours.length > 1 && this.#neighbours.every(({ pace }) => pace.stalledMs >= alertMs);
+  }
+
   /**
-   * The additional wait of a fetch that finds no records. A broker that reaches no neighbour would not learn that it
-   * was replaced. It keeps serving, because the others may be dead, but a late response makes the SDK ask another
-   * broker.
+   * The additional wait of a fetch that finds no records. A broker that is cut off keeps serving, because the others
+   * may be dead, but a late response makes the SDK ask another broker.
    */
   get addedWaitMs(): number {
-    const isCutOff = this.#neighbours.length > 1 && this.#neighbours.every(({ pace }) => pace.stalledMs >= alertMs);
-    return isCutOff ? cutOffWaitMs : 0;
+    return this.isCutOff ? cutOffWaitMs : 0;
   }
 
   close(): void {
@@ -162,9 +169,9 @@ export class SlowHostMonitor {
     const { appendedBytes, isFetchOverdue, syncs } = this.#options;
     if (this.#neighbours.length === 0) return false;
     const bytes = appendedBytes();
-    if (bytes !== this.#appendedBytes || isFetchOverdue()) this.#activeUntilMs = nowMs + activeMs;
+    if (bytes !== this.#appendedBytes || isFetchOverdue()) this.#activeAtMs = nowMs;
     this.#appendedBytes = bytes;
-    if (nowMs < Math.max(this.#activeUntilMs, this.#alertUntilMs)) return true;
+    if (nowMs < Math.max(this.#activeAtMs + activeMs, this.#alertUntilMs)) return true;
     for (const pace of syncs.values()) if (pace.recentMs !== undefined || pace.finding) return true;
     return this.#neighbours.some(({ pace, needsProbe }) => needsProbe || pace.isSuspected || pace.finding);
   }
@@ -177,7 +184,9 @@ export class SlowHostMonitor {
     // Further probes reveal nothing about a broker that does not respond at all.
     if (this.#neighbours.some(({ pace }) => pace.stalledMs >= alertMs)) return undefined;
     if (this.#neighbours.some(({ pace }) => pace.finding !== undefined)) return reportedPauseMs;
-    return this.#isSuspicious || this.#options.clock.monotonicMs() < this.#alertUntilMs ? suspectedPauseMs : undefined;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (this.#isSuspicious || nowMs < this.#alertUntilMs) return suspectedPauseMs;
+    return nowMs < this.#activeAtMs + alertMs ? activePauseMs : undefined;
   };
 
   #judgeSyncs(ownDelayMs: number, nowMs: number): void {
@@ -186,8 +195,12 @@ export class SlowHostMonitor {
     const peersMs = upperMedian(responses.flatMap(({ syncMs }) => syncMs ?? []));
     // A disk that has much more to write than the others may merely be at full load.
     const isComparable = ownRate < lightBytesPerSecond || responses.some((each) => ownRate < 1.5 * each.bytesPerSecond);
-    for (const pace of this.#options.syncs.values()) {
-      pace.compare(peersMs !== undefined && isComparable ? peersMs + ownDelayMs : undefined, nowMs);
+    for (const [directory, pace] of this.#options.syncs) {
+      const disk = this.#options.diskOf(directory) ?? { longestSyncMs: 0 };
+      // A log that needs many quick syncs, for example because its segments are tiny, does not show a slow disk.
+      const isDiskLate = peersMs !== undefined && Math.max(disk.longestSyncMs, pace.stalledMs) > peersMs;
+      disk.longestSyncMs = 0;
+      pace.compare(isDiskLate && isComparable ? peersMs + ownDelayMs : undefined, nowMs);
       if (peersMs === undefined || pace.stalledMs < this.#options.stallMsMax) continue;
       if (isMuchSlower(pace.stalledMs, peersMs)) pace.declareSilent(peersMs, nowMs);
     }
@@ -205,8 +218,11 @@ export class SlowHostMonitor {
       other.pace.finding?.stage === 'silent' ? [] : (other.pace.recentMs ?? []),
     );
     const peersMs = upperMedian(times) ?? pace.finding?.peersMs;
-    pace.compare(peersMs === undefined || response.isBusy ? undefined : Math.max(peersMs, ownDelayMs), nowMs);
-    if (Math.min(pace.stalledMs, witnessedMs) >= response.silenceMsMax) pace.declareSilent(peersMs ?? 0, nowMs);
+    // If all links lose packets, each has quiet seconds, and also stalls that are many times as long as its average.
+    const usualMs = upperMedian(others.flatMap((other) => (other.pace.finding ? [] : other.pace.averageMs))) ?? 0;
+    pace.compare(peersMs === undefined || response.isBusy ? undefined : Math.max(peersMs, usualMs, ownDelayMs), nowMs);
+    const silenceMsMax = Math.max(response.silenceMsMax, silenceFactor * usualMs);
+    if (Math.min(pace.stalledMs, witnessedMs) >= silenceMsMax) pace.declareSilent(peersMs ?? 0, nowMs);
   }
 
   #reports(): readonly SlowReport[] {
