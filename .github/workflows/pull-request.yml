@@ -30,6 +30,7 @@ jobs:
           - connect
           - arm64
           - seeds
+          - service
           - damage
     uses: ./.github/workflows/stage.yml
     with:
