@@ -166,6 +166,15 @@ describe('a slow coordinator', () => {
     await expectNoElection(quorum, 8_000);
   });
 
+  test.each([100, 133, 167, 200, 233])('hosts that run in turn, %i ms apart: the leader stays', async (apartMs) => {
+    const { quorum, sim, leader } = await start(apartMs);
+    for (const id of [leader, ...quorum.ids.filter((each) => each !== leader)]) {
+      quorum.host(id).starve(0.1, 500);
+      await sim.runFor(apartMs);
+    }
+    await expectNoElection(quorum, 8_000);
+  });
+
   test.each(casesOf(silences).filter(([name]) => name === 'frozen' || name === 'killed'))(
     'a slow follower does not succeed a leader that is %s, seed %i',
     async (_, seed, fault) => {

@@ -60,6 +60,8 @@ export class SlowVoters {
   #syncRound = 0;
   #syncRoundMs = 0;
   #nextTransferMs = 0;
+  /** The end of the first period in a row in which this process was starved. */
+  #starvedSinceMs: number | undefined;
 
   constructor(options: SlowVotersOptions) {
     this.#options = options;
@@ -121,7 +123,8 @@ export class SlowVoters {
       echoMs: this.#voters.get(to)?.link.echo(nowMs),
       syncMs: this.#options.syncMs(),
       starvedMs: this.#pauses.starvedMs,
-      pauseMs: this.#pauses.recent.peak,
+      // After a pause, a heartbeat can be answered before the late tick has measured that pause.
+      pauseMs: Math.max(this.#pauses.recent.peak, nowMs - this.#tickedMs - 1.5 * this.#options.heartbeatMs),
       followersMs: this.#probesFollowers ? this.#roundTripWithout(this.#raft.leader) : undefined,
       isBusy: this.#isBusy,
       syncRound: this.#syncRound,
@@ -144,6 +147,7 @@ export class SlowVoters {
     const startMs = this.#periodStartMs;
     this.#periodStartMs = nowMs;
     this.#pauses.endPeriod(nowMs - startMs);
+    this.#starvedSinceMs = this.#pauses.starvedMs > 0 ? (this.#starvedSinceMs ?? nowMs) : undefined;
     if (configuration.voters.length < 3) {
       this.#voters.clear();
       return;
@@ -168,7 +172,16 @@ export class SlowVoters {
       for (let period = 0; period < periods; period++) voter.slowness.observe(evidence !== undefined, nowMs);
       voter.evidence = evidence ?? voter.evidence;
     }
-    if (self.slowness.stage === 'slow' && nowMs >= this.#nextTransferMs) this.#resign(self, judged, nowMs);
+    const isDue = self.slowness.stage === 'slow' && nowMs >= this.#nextTransferMs;
+    if (isDue && !this.#mayAllBeStarved(self, judged)) this.#resign(self, judged, nowMs);
+  }
+
+  /** A starved leader sends few heartbeats, so the reports that it has compared can be from before the fault. */
+  #mayAllBeStarved(self: Voter, voters: readonly Voter[]): boolean {
+    const sinceMs = this.#starvedSinceMs;
+    if (sinceMs === undefined) return false;
+    const current = voters.filter((voter) => voter !== self && (voter.report.echoMs ?? 0) >= sinceMs);
+    return this.#processor(self, current) === undefined;
   }
 
   /** The number of periods for which a slow period of the leader counts. */
