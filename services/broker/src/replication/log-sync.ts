@@ -24,6 +24,8 @@ export interface LogSyncOptions {
 export class LogSync {
   readonly #options: LogSyncOptions;
   #isRunning = false;
+  #pace: Pace | undefined;
+  #startedMs = 0;
 
   constructor(options: LogSyncOptions) {
     this.#options = options;
@@ -37,23 +39,25 @@ export class LogSync {
     const { log, clock, paceOf } = this.#options;
     if (this.#isRunning || log.state.kind !== 'open') return;
     this.#isRunning = true;
-    const pace = paceOf?.(log);
-    const startedMs = clock.monotonicMs();
-    const ended = (): void => pace?.ended(clock.monotonicMs() - startedMs);
-    pace?.started();
-    const commit = log.commit();
-    commit.then(ended, ended);
-    commit.then(this.#done, this.#failed);
+    this.#pace = paceOf?.(log);
+    this.#pace?.started();
+    this.#startedMs = clock.monotonicMs();
+    log.commit().then(this.#done, this.#failed);
   };
 
-  readonly #done = (): void => {
+  #ended(): void {
     this.#isRunning = false;
+    this.#pace?.ended(this.#options.clock.monotonicMs() - this.#startedMs);
+  }
+
+  readonly #done = (): void => {
+    this.#ended();
     this.#options.onFlushed();
     this.request();
   };
 
   readonly #failed = (): void => {
-    this.#isRunning = false;
+    this.#ended();
     if (this.#options.log.state.kind === 'open') this.#options.onRefused();
   };
 }

@@ -181,7 +181,8 @@ export class SlowHostMonitor {
   }
 
   readonly #pauseMs = (): number | undefined => {
-    // Further probes reveal nothing about a broker that does not respond at all.
+    // Further probes reveal nothing about a broker that does not respond at all, or that is busy.
+    if (this.#neighbours.every(({ response }) => response?.isBusy)) return undefined;
     if (this.#neighbours.some(({ pace }) => pace.stalledMs >= alertMs)) return undefined;
     if (this.#neighbours.some(({ pace }) => pace.finding !== undefined)) return reportedPauseMs;
     const nowMs = this.#options.clock.monotonicMs();
