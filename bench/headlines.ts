@@ -19,6 +19,17 @@ const chosen = [
   ['light', `${fullBatches}: memory of a broker`, 'Memory of a broker at full load'],
   ['sustained', `${tenMinutes}: p50`, 'Median write latency at 5,000 records/s'],
   ['sustained', `${tenMinutes}: p99`, 'p99 write latency at 5,000 records/s'],
+  ['bad-host', 'One host is frozen: longest write', 'Longest write when one of three hosts freezes'],
+  [
+    'bad-host',
+    'One host runs a tenth of the time: p50 of writes from 5 s on',
+    'Median write latency while one host is starved',
+  ],
+  [
+    'bad-host',
+    'Syncs of one host take 300 ms longer: p50 of writes from 5 s on',
+    'Median write latency while one disk is slow',
+  ],
 ] as const;
 /** The best and the worst result are a rate or a cost. Latencies of short runs mostly show the wait for a core. */
 const rankedUnits = ['records/s', 'µs'];
