@@ -129,6 +129,7 @@ test('a log stops rolling small segments while memory is tight, and a closed log
   const { world, log } = await openLog(1, memory, 100);
   const segmentsAfter = (failoverBytes: number): number => {
     budget.neighbours = { failoverBytes, brokers: [] };
+    budget.update();
     for (let i = 0; i < 30; i++) log.appendAsLeader(batchOf(log.logEndOffset), 0, 0);
     return log.segmentsCount;
   };

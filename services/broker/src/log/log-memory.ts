@@ -1,12 +1,10 @@
-import { heapShares, type Steps } from '@naru/runtime';
+import type { Steps } from '@naru/runtime';
 import type { MemoryBudget } from '../memory/budget.ts';
 import { itemBytes } from '../memory/sizes.ts';
 import type { LogConfig } from './log-config.ts';
 import type { ProducerState } from './producers/producer-state.ts';
 import type { ProducerAccount } from './producers/producer-table.ts';
 
-/** Eviction frees this share more than necessary, so that the next producers are not refused at once. */
-const marginShare = 0.02;
 /** The bytes of a cached batch are outside the heap, but the entries of small batches can take 30 MiB. */
 const fewCachedBatches = 8_192;
 /** While memory is tight, a log with more segments than this no longer rolls small ones. */
@@ -47,22 +45,19 @@ export class LogMemory implements ProducerAccount {
   }
 
   get cachedBatchesMax(): number {
-    return this.#budget.share < heapShares.spare ? Number.POSITIVE_INFINITY : fewCachedBatches;
+    return this.#budget.demands('shrink-caches') ? fewCachedBatches : Number.POSITIVE_INFINITY;
   }
 
   replayedIdleMsMax(): number {
-    const share = this.#budget.measure();
-    if (share < heapShares.spare) return Number.POSITIVE_INFINITY;
-    if (share < heapShares.tight) return this.#times.expirationMs();
+    const budget = this.#budget.measure();
+    if (!budget.demands('drop-expired-producers')) return Number.POSITIVE_INFINITY;
+    if (!budget.demands('trim-replays')) return this.#times.expirationMs();
     // No broker has admitted this many, and the replay would otherwise end the process at every start.
-    return share < heapShares.full ? this.retryMs : Number.NEGATIVE_INFINITY;
+    return budget.demands('drop-replayed-producers') ? Number.NEGATIVE_INFINITY : this.retryMs;
   }
 
   /** Drops expired producers and then, while memory is tight, those that have been idle for the longest time. */
   *evictProducers(logs: () => Iterable<{ readonly producers: ProducerState }>, nowMs: number): Steps {
-    const budget = this.#budget;
-    const reservedShare = budget.reservedBytes / budget.limitBytes;
-    const isTight = (): boolean => budget.measure() + reservedShare >= heapShares.tight - marginShare;
     for (let idleMs = this.#times.expirationMs(); ; idleMs = Math.max(0.8 * idleMs, this.retryMs)) {
       let oldestMs = nowMs;
       for (const { producers } of logs()) {
@@ -70,13 +65,13 @@ export class LogMemory implements ProducerAccount {
         yield;
       }
       idleMs = Math.min(idleMs, nowMs - oldestMs);
-      if (idleMs <= this.retryMs || !isTight()) return;
+      if (idleMs <= this.retryMs || !this.#budget.measure().demands('evict-idle-producers')) return;
     }
   }
 
   /** The settings by which a log rolls its segments. */
   rollingOf(config: LogConfig, segmentsCount: number): LogConfig {
-    if (segmentsCount <= segmentsMax || this.#budget.share < heapShares.tight) return config;
+    if (segmentsCount <= segmentsMax || !this.#budget.demands('roll-large-segments')) return config;
     const raised = Object.entries(largeSegments).map(([key, least]) => [
       key,
       Math.max(config[key as keyof typeof largeSegments], least),

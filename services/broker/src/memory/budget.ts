@@ -1,5 +1,6 @@
 import { type Clock, type Heap, heapShares } from '@naru/runtime';
 import { largeBytes, minimumBytes, type Pressure, refusedBytes, usageShare } from './allowance.ts';
+import { levelAt, type MemoryAction, type MemoryLevel } from './levels.ts';
 import { type Client, type Owner, Owners } from './owners.ts';
 import { isMetadata, type StateKind, stateKinds } from './sizes.ts';
 
@@ -45,6 +46,8 @@ export class MemoryBudget {
   neighbours: Neighbours = { failoverBytes: 0, brokers: [] };
   refusalsCount = 0;
   isFilling = false;
+  /** The level at the last measurement. Other modules ask `demands`, and have no thresholds of their own. */
+  level: MemoryLevel = levelAt(0);
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #heap: Heap | undefined;
   readonly #collections: { readonly kind: StateKind; readonly bytes: () => number }[] = [];
@@ -81,17 +84,25 @@ export class MemoryBudget {
     return this.#collections.reduce((sum, { bytes }) => sum + bytes(), 0);
   }
 
-  /** The share of the budget that is in use at this moment. */
-  measure(): number {
-    return (this.#stateBytes + this.#otherBytes) / this.limitBytes;
+  /** Sets the level from the present state, for work that changes much of it between two updates. */
+  measure(): this {
+    this.level = levelAt(
+      (this.#stateBytes + this.#otherBytes) / this.limitBytes,
+      this.#reservedBytes / this.limitBytes,
+    );
+    return this;
+  }
+
+  demands(action: MemoryAction): boolean {
+    return this.level.actions.has(action);
   }
 
   /** The share that was in use or reserved at the last update. */
   get share(): number {
-    return (this.#usedBytes + this.reservedBytes) / this.limitBytes;
+    return (this.#usedBytes + this.#reservedBytes) / this.limitBytes;
   }
 
-  get reservedBytes(): number {
+  get #reservedBytes(): number {
     return Math.max(0, this.neighbours.failoverBytes - failoverShare * this.limitBytes);
   }
 
@@ -106,14 +117,15 @@ export class MemoryBudget {
 
   /** The use hovers around its limit while a client keeps asking, and an alert must not end with each dip. */
   get isFull(): boolean {
-    return this.share >= heapShares.filling && this.#clock.monotonicMs() - this.#tightMs < fullMsMin;
+    return this.demands('warn') && this.#clock.monotonicMs() - this.#tightMs < fullMsMin;
   }
 
   update(): void {
     this.#heap?.refresh(this.share);
     this.#usedBytes = this.#stateBytes + this.#otherBytes;
-    this.isFilling = this.share >= heapShares.filling - (this.isFilling ? noiseShare : 0);
-    if (this.share >= heapShares.tight) this.#tightMs = this.#clock.monotonicMs();
+    this.measure();
+    this.isFilling = levelAt(this.share + (this.isFilling ? noiseShare : 0)).actions.has('warn');
+    if (this.demands('refuse-large-clients')) this.#tightMs = this.#clock.monotonicMs();
     for (const kind of kinds) this.owners.fit(kind, this.bytesOf(kind));
   }
 
@@ -177,7 +189,7 @@ export class MemoryBudget {
   /** Names the largest kind of state and its owner, for an operator. */
   describe(): string {
     const [kind = 'producers'] = kinds.toSorted((a, b) => this.bytesOf(b) - this.bytesOf(a));
-    const { reservedBytes } = this;
+    const reservedBytes = this.#reservedBytes;
     const reserved = reservedBytes > 0 ? `, and ${mebibytes(reservedBytes)} are reserved for a failover` : '';
     const origin = this.#originOf(kind);
     const use = `${mebibytes(this.#usedBytes)} of ${mebibytes(this.limitBytes)} are in use${reserved}`;

@@ -19,6 +19,10 @@ test('logs that were measured before the metadata arrived are never counted twic
   Array.from(census.countMetadata());
   const topic = { partitions: Array(3_000).fill({ replicas: [1] }) } as unknown as TopicImage;
   image = { ...image, topics: image.topics.with(new Map([['orders', topic]])) };
-  expect([...Array.from(census.countMetadata(), () => budget.measure()), budget.measure()]).toEqual([0.6, 0.6]);
+  const share = (): number => {
+    budget.update();
+    return budget.share;
+  };
+  expect([...Array.from(census.countMetadata(), share), share()]).toEqual([0.6, 0.6]);
   expect(budget.bytesOf('partitions')).toBeGreaterThan(4e7);
 });

@@ -78,7 +78,7 @@ export class MemoryNeighbours {
 
   send(bySuccessor: ReadonlyMap<number, number>): void {
     const { brokerId, budget, clock, image, peers } = this.#options;
-    const share = budget.share < heapShares.filling ? 0 : Math.min(budget.share, 1);
+    const share = budget.demands('tell-neighbours') ? Math.min(budget.share, 1) : 0;
     const atMs = clock.monotonicMs();
     for (const id of image().brokers.keys()) {
       const failoverBytes = bySuccessor.get(id) ?? 0;

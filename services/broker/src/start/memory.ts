@@ -1,4 +1,4 @@
-import { heapShares, longWorkOf, type Runtime, type Steps, type Timer, untilNextTick } from '@naru/runtime';
+import { longWorkOf, type Runtime, type Steps, type Timer, untilNextTick } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
@@ -58,7 +58,8 @@ export function watchMemory(context: BrokerContext, serving: Omit<ServingParts, 
   repeat(intervalsMs.walk, function* () {
     yield* census.countRest();
     budget.owners.removeSilent(clock.monotonicMs());
-    if (budget.share >= heapShares.spare) yield* logMemory.evictProducers(() => logs.logs, witnesses.agreedMs());
+    if (budget.demands('drop-expired-producers'))
+      yield* logMemory.evictProducers(() => logs.logs, witnesses.agreedMs());
   });
   parts.started('memory budget', () => {
     for (const timer of running.values()) timer.cancel();

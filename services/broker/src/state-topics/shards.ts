@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { type Clock, heapShares, longWorkOf, Slots, sleep, type Timer, type Timers } from '@naru/runtime';
+import { type Clock, longWorkOf, Slots, sleep, type Timer, type Timers } from '@naru/runtime';
 import type { MemoryBudget } from '../memory/budget.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -92,7 +92,7 @@ export class Shards<OwnShard extends Shard> {
   #replayOf(shard: OwnShard): Replay {
     const { memory, timers } = this.#options;
     return async (steps) => {
-      while (memory.measure() >= heapShares.full && !shard.isClosed) await sleep(timers, loadPollMs);
+      while (memory.measure().demands('postpone-loads') && !shard.isClosed) await sleep(timers, loadPollMs);
       await longWorkOf(this.#options).run(steps);
     };
   }

@@ -1,6 +1,5 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
-import { heapShares } from '@naru/runtime';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { fetchNeeds } from '../../fetch/fetch-stream-session.ts';
 import { type KafkaApi, type KafkaCall, kafkaApi } from '../kafka-api.ts';
@@ -44,7 +43,7 @@ export function fetchApi(deps: KafkaDependencies): KafkaApi {
       call.respond({ kind: 'response', response: { throttleTimeMs, errorCode: errorCodes.NONE, topics: [] } });
       return undefined;
     }
-    if (deps.memory.share >= heapShares.spare) sessions.removeIdle();
+    if (deps.memory.demands('shrink-caches')) sessions.removeIdle();
     const plan = sessions.plan(call.request, call.version >= topicIdVersion);
     if (plan.kind === 'fetch' && throttleTimeMs > 0) {
       const sessionId = plan.session?.id ?? noSession;
