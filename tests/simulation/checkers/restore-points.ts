@@ -6,8 +6,8 @@ import {
   type LoadedObject,
   type Manifest,
   objectKey,
-  type Point,
   type SavedPartition,
+  type WholePoint,
 } from '@naru/broker/backup';
 import { storedObjectsOf } from '../backup/stored-objects.ts';
 import { churnTopic } from '../swarm/churn.ts';
@@ -15,7 +15,7 @@ import { require } from '../swarm/violation.ts';
 import { type CommittedLog, type CommittedLogs, firstDifference, type KeptBatch, LogScan } from './committed-logs.ts';
 import { compactedTopics } from './compaction.ts';
 
-export interface CheckedPoint extends Point {
+export interface CheckedPoint extends WholePoint {
   readonly name: string;
   /** The point and all objects that it names, by their keys in the store. */
   readonly objects: ReadonlyMap<string, Buffer>;
@@ -51,7 +51,7 @@ export function checkPoint(key: string, store: ReadonlyMap<string, Buffer>, logs
   return { ...point, name, objects };
 }
 
-function isMarkedForDeletion({ tree }: Point, topic: string): boolean {
+function isMarkedForDeletion({ tree }: WholePoint, topic: string): boolean {
   return tree.some(({ path }) => path === `/admin/delete_topics/${topic}`);
 }
 
@@ -90,7 +90,7 @@ function checkCompacted(
 }
 
 /** Row 102: no batch of the point was committed after a batch that it lacks. */
-function checkInstant(point: Point, logs: CommittedLogs): void {
+function checkInstant(point: WholePoint, logs: CommittedLogs): void {
   const ends = new Map(point.partitions.map((saved) => [logs.of(saved), saved.endOffset]));
   const isSaved = ({ log, endOffset }: KeptBatch): boolean => endOffset <= (ends.get(log) ?? 0);
   const mayBeDeleted = (log: CommittedLog): boolean =>

@@ -25,10 +25,12 @@ export async function pointsToHold(
     const heldBefore = held.length;
     for (const { name, kind } of ancestryOf(points, last.name)) {
       if (kind === 'partial' && held.length > heldBefore) continue;
-      const point = await store.loadPoint(name).catch(unlessUnusable);
-      if (point === undefined) continue;
-      const znode = point.tree.find(({ path }) => path === paths.backup);
-      held.push(name, ...((znode && decodeBackupState(znode.path, znode.data).held) ?? []));
+      let state: Uint8Array | undefined;
+      const loading = store.loadPoint(name, ({ path, data }) => {
+        if (path === paths.backup) state = data;
+      });
+      if ((await loading.catch(unlessUnusable)) === undefined) continue;
+      held.push(name, ...((state && decodeBackupState(paths.backup, state).held) ?? []));
       if (kind !== 'partial') break;
     }
   }

@@ -4,7 +4,7 @@ import { BackupObjectError, hashOf } from './core/document.ts';
 import { parsePointName, pointName, pointsFolder } from './core/keys.ts';
 import { foreignPointOf } from './core/lineage.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
-import { encodePoint, type Point, type SavedPartition } from './core/point.ts';
+import { encodePoint, type Point, type SavedPartition, type WholePoint } from './core/point.ts';
 import { takeCut } from './cut.ts';
 import { confirmElsewhere } from './probe.ts';
 import { runnerOf } from './status.ts';
@@ -55,7 +55,7 @@ export class Round {
       (saved) => saved.isBehind && saved.manifest?.round !== state.round && tried.has(partitionKey(saved)),
     );
     const replaces = problem !== undefined && parent?.kind === 'partial' && this.#mayReplace(parent, partitions);
-    const point: Point = {
+    const point: WholePoint = {
       round: state.round,
       timeMs: cut.timeMs,
       kind: problem === undefined ? this.#kind : 'partial',

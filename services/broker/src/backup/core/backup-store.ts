@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { type ByteRange, isObjectStoreError, type ListedObject, type ObjectStore } from '@naru/runtime';
-import { BackupObjectError, decodeDocument, encodeDocument, hashOf, type ObjectId } from './document.ts';
+import { BackupObjectError, decodeDocument, encodeDocument, hashOf, hashOfChunks, type ObjectId } from './document.ts';
 import { type Block, decodeFooter, type Footer } from './footer.ts';
 import {
   entryKey,
@@ -24,13 +24,16 @@ import {
   totalsOf,
 } from './manifest.ts';
 import { decodeSlice, outlineOf } from './outline.ts';
-import { decodePoint, type Point } from './point.ts';
+import { type Point, PointDecoder, type SavedZnode } from './point.ts';
 
 /** Has one marker for each backup, so that the backups of a store are found without listing their objects. */
 const markersFolder = 'backups/';
 
 /** Work on this many bytes gets a turn of the event loop to itself. */
 export const longStepBytes = 65_536;
+/** A point is downloaded in ranges, and each range is processed in chunks. */
+const rangeBytes = 2 * 1024 * 1024;
+const chunkBytes = 256 * 1024;
 
 /** The verified content of a data object. */
 export interface LoadedObject {
@@ -54,7 +57,7 @@ export class BackupStore {
   readonly #store: ObjectStore;
   readonly #nextTurn: (() => Promise<void>) | undefined;
 
-  /** With `nextTurn`, large manifests that arrive together are decoded in separate turns of the event loop. */
+  /** With `nextTurn`, large documents are decoded in separate turns of the event loop. */
   constructor(store: ObjectStore, id: string, nextTurn?: () => Promise<void>) {
     this.#nextTurn = nextTurn;
     this.id = id;
@@ -71,11 +74,14 @@ export class BackupStore {
     return points.sort((a, b) => a.round - b.round || a.timeMs - b.timeMs);
   }
 
-  async loadPoint(name: string): Promise<Point> {
+  /** What `onZnode` receives is verified only when the call has succeeded. */
+  async loadPoint(name: string, onZnode?: (node: SavedZnode) => void): Promise<Point> {
     const key = this.#keyOf(pointsFolder + name);
     const listed = parsePointName(name);
     if (listed === undefined) throw new BackupObjectError('missing', key, 'this is not the name of a point');
-    return decodePoint(key, verified(key, await this.#get(key), listed));
+    const decoder = new PointDecoder(onZnode);
+    await this.verifyDocument(pointsFolder + name, listed.hash, (chunk) => decoder.push(chunk));
+    return decoder.end(key);
   }
 
   /** Throws unless the store has the committed point of the backup, or its marker before the first point. */
@@ -142,9 +148,9 @@ export class BackupStore {
 
   // The following keys are relative to the backup, as in `keys.ts`.
 
-  async verifyDocument(relative: string, hash: string): Promise<void> {
+  async verifyDocument(relative: string, hash: string, visit?: (chunk: Uint8Array) => void): Promise<void> {
     const key = this.#keyOf(relative);
-    verified(key, await this.#get(key), { hash });
+    if ((await hashOfChunks(this.#chunksOf(key), visit)) !== hash) throw wrongHash(key);
   }
 
   /** Unlike everything else, the result is not verified. */
@@ -174,6 +180,17 @@ export class BackupStore {
     return `${this.id}/${relative}`;
   }
 
+  async *#chunksOf(key: string): AsyncGenerator<Uint8Array> {
+    for (let start = 0; ; start += rangeBytes) {
+      const range = await this.#get(key, { start, length: rangeBytes });
+      for (let at = 0; at < range.length; at += chunkBytes) {
+        if (range.length >= longStepBytes) await this.#nextTurn?.();
+        yield range.subarray(at, at + chunkBytes);
+      }
+      if (range.length !== rangeBytes) return;
+    }
+  }
+
   async #getManifest(key: string, id: ObjectId): Promise<Uint8Array> {
     const bytes = await this.#get(key);
     if (bytes.length >= longStepBytes) await this.#nextTurn?.();
@@ -200,8 +217,12 @@ export function decodeDataObject(key: string, bytes: Uint8Array, object: DataObj
 }
 
 function verified(key: string, bytes: Uint8Array, { hash }: Pick<ObjectId, 'hash'>): Uint8Array {
-  if (hashOf(bytes) !== hash) throw new BackupObjectError('damaged', key, 'its content does not match its hash');
+  if (hashOf(bytes) !== hash) throw wrongHash(key);
   return bytes;
+}
+
+function wrongHash(key: string): BackupObjectError {
+  return new BackupObjectError('damaged', key, 'its content does not match its hash');
 }
 
 function verifiedBlocks(key: string, bytes: Uint8Array, blocks: readonly Block[]): Uint8Array {

@@ -3,7 +3,7 @@ import { encodeJson, ZnodeDecodeError, ZnodeFields } from '../../metadata/znode-
 
 /** The latest stored format. Every document carries the number of the first format that could express it. */
 export const backupFormat = 2;
-/** The largest footer, manifest or point. */
+/** The largest footer or manifest. */
 export const documentBytesMax = 256 * 1024 * 1024;
 
 /** An object that the backup names cannot be used. A store that cannot be reached throws its own errors instead. */
@@ -36,6 +36,19 @@ export interface ObjectId {
 /** The first 128 bits of the SHA-256, in hexadecimal. */
 export function hashOf(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex').slice(0, 32);
+}
+
+/** Like `hashOf`, for a document in chunks. `visit` receives each of them. */
+export async function hashOfChunks(
+  chunks: AsyncIterable<Uint8Array>,
+  visit?: (chunk: Uint8Array) => void,
+): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of chunks) {
+    hash.update(chunk);
+    visit?.(chunk);
+  }
+  return hash.digest('hex').slice(0, 32);
 }
 
 /** A document is a JSON object, so that an operator can read a backup without Naru. */

@@ -1,5 +1,6 @@
-import type { ZnodeFields } from '../../metadata/znode-fields.ts';
+import { ZnodeFields } from '../../metadata/znode-fields.ts';
 import { decodeDocument, encodeDocument, keyPartOf, longOf, type ObjectId, objectIdOf } from './document.ts';
+import { ListSplitter } from './list-splitter.ts';
 import type { PartitionId } from './manifest.ts';
 
 export const pointKinds = ['scheduled', 'requested', 'partial'] as const;
@@ -13,11 +14,14 @@ export interface PointHeader {
   readonly parentHash: string | undefined;
 }
 
-/** A restore point. */
+/** A restore point without its tree, which can be too large for the memory of a broker. */
 export interface Point extends PointHeader {
   readonly clusterId: string;
   /** Every partition of the tree, and those of topics that have left the tree without a recorded deletion. */
   readonly partitions: readonly SavedPartition[];
+}
+
+export interface WholePoint extends Point {
   /** The persistent znodes, parents first. They were read just after the cut. */
   readonly tree: readonly SavedZnode[];
 }
@@ -43,45 +47,102 @@ export interface SavedZnode {
 }
 
 const znodeTextMax = 32 * 1024 * 1024;
+const partitionsPerPiece = 1_000;
 
-export function encodePoint(point: Point): Uint8Array {
-  return encodeDocument({
-    round: point.round,
-    time: point.timeMs,
-    kind: point.kind,
-    parent: point.parentHash,
-    cluster_id: point.clusterId,
-    partitions: point.partitions.map((saved) => ({
-      topic: saved.topic,
-      topic_id: saved.topicId,
-      partition: saved.partition,
-      start: saved.startOffset,
-      end: saved.endOffset,
-      last_epoch: saved.lastEpoch,
-      size: saved.sizeBytes,
-      manifest: saved.manifest && { round: saved.manifest.round, hash: saved.manifest.hash },
-      behind: saved.isBehind || undefined,
-      witnessed_end: saved.witnessedEnd,
-    })),
-    // One character for each byte preserves any content, and leaves JSON readable.
-    tree: point.tree.map(({ path, data }) => ({ path, data: Buffer.from(data).toString('latin1') })),
-  });
+export function encodePoint(point: WholePoint): Uint8Array {
+  return Buffer.concat([...beforeTree(point), encodeZnodes(point.tree, true), afterTree]);
+}
+
+/** A stored point consists of these pieces, the results of `encodeZnodes`, and `afterTree`. */
+export function* beforeTree({ round, timeMs, kind, parentHash, clusterId, partitions }: Point): Generator<Uint8Array> {
+  const header = { round, time: timeMs, kind, parent: parentHash, cluster_id: clusterId, partitions: [] };
+  yield encodeDocument(header).subarray(0, -']}'.length);
+  for (let from = 0; from < partitions.length; from += partitionsPerPiece)
+    yield encodeItems(partitions.slice(from, from + partitionsPerPiece).map(storedPartition), from === 0);
+  yield Buffer.from('],"tree":[');
+}
+
+export const afterTree: Uint8Array = Buffer.from(']}');
+
+export function encodeZnodes(nodes: readonly SavedZnode[], areFirst: boolean): Uint8Array {
+  // One character for each byte preserves any content, and leaves JSON readable.
+  const stored = nodes.map(({ path, data }) => ({ path, data: Buffer.from(data).toString('latin1') }));
+  return encodeItems(stored, areFirst);
+}
+
+function encodeItems(items: readonly object[], areFirst: boolean): Uint8Array {
+  return Buffer.from((areFirst || items.length === 0 ? '' : ',') + JSON.stringify(items).slice(1, -1));
+}
+
+function storedPartition(saved: SavedPartition): object {
+  return {
+    topic: saved.topic,
+    topic_id: saved.topicId,
+    partition: saved.partition,
+    start: saved.startOffset,
+    end: saved.endOffset,
+    last_epoch: saved.lastEpoch,
+    size: saved.sizeBytes,
+    manifest: saved.manifest && { round: saved.manifest.round, hash: saved.manifest.hash },
+    behind: saved.isBehind || undefined,
+    witnessed_end: saved.witnessedEnd,
+  };
 }
 
 /** Throws `BackupObjectError`. */
-export function decodePoint(key: string, bytes: Uint8Array): Point {
-  return decodeDocument(key, bytes, (fields) => ({
-    round: longOf(fields, 'round'),
-    timeMs: longOf(fields, 'time'),
-    kind: pointKinds.find((kind) => kind === fields.text('kind')) ?? fields.fail('the kind is unknown'),
-    parentHash: fields.has('parent') ? keyPartOf(fields, 'parent') : undefined,
-    clusterId: fields.text('cluster_id'),
-    partitions: fields.objects('partitions').map(decodePartition),
-    tree: fields.objects('tree').map((node) => ({
-      path: node.text('path', znodeTextMax),
-      data: Buffer.from(node.text('data', znodeTextMax), 'latin1'),
-    })),
-  }));
+export function decodePoint(key: string, bytes: Uint8Array): WholePoint {
+  const tree: SavedZnode[] = [];
+  const decoder = new PointDecoder((node) => tree.push(node));
+  decoder.push(bytes);
+  return { ...decoder.end(key), tree };
+}
+
+/** Decodes a point from its chunks, and keeps only the partitions. */
+export class PointDecoder {
+  readonly #partitions: SavedPartition[] = [];
+  readonly #splitter: ListSplitter;
+  /** It waits for the end, because a wrong hash or a later format would be the real cause. */
+  #error: unknown;
+
+  constructor(onZnode?: (node: SavedZnode) => void) {
+    this.#splitter = new ListSplitter((list, item) => {
+      if (this.#error !== undefined) return;
+      try {
+        if (list === 'partitions') this.#partitions.push(decodePartition(ZnodeFields.parse(list, item)));
+        else if (list === 'tree') onZnode?.(decodeZnode(ZnodeFields.parse(list, item)));
+      } catch (error) {
+        this.#error = error;
+      }
+    });
+  }
+
+  push(chunk: Uint8Array): void {
+    try {
+      this.#splitter.push(chunk);
+    } catch (error) {
+      this.#error ??= error;
+    }
+  }
+
+  /** Throws `BackupObjectError`. */
+  end(key: string): Point {
+    return decodeDocument(key, this.#splitter.rest, (fields) => {
+      if (this.#error !== undefined) throw this.#error;
+      for (const list of ['partitions', 'tree']) fields.objects(list);
+      return {
+        round: longOf(fields, 'round'),
+        timeMs: longOf(fields, 'time'),
+        kind: pointKinds.find((kind) => kind === fields.text('kind')) ?? fields.fail('the kind is unknown'),
+        parentHash: fields.has('parent') ? keyPartOf(fields, 'parent') : undefined,
+        clusterId: fields.text('cluster_id'),
+        partitions: this.#partitions,
+      };
+    });
+  }
+}
+
+function decodeZnode(fields: ZnodeFields): SavedZnode {
+  return { path: fields.text('path', znodeTextMax), data: Buffer.from(fields.text('data', znodeTextMax), 'latin1') };
 }
 
 function decodePartition(fields: ZnodeFields): SavedPartition {

@@ -7,6 +7,7 @@ import type { LogConfig } from '../../log/log-config.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import { isExcluded } from '../../metadata/backup-state.ts';
 import { type ConfigOverrides, noConfig, topicById } from '../../metadata/metadata-image.ts';
+import { subjectOf } from '../../metadata/znode-paths.ts';
 import type { RemovalGate } from '../../replication/removal/removal-gate.ts';
 import { transactionsTopic } from '../../transactions/coordinator/transactions-topic.ts';
 import { Outcomes } from './outcomes.ts';
@@ -93,7 +94,12 @@ export class BrokerDownload {
 
   async #run(): Promise<void> {
     const { source, logger } = this.#options;
-    const selected = await openPoint(this.#patientStore(), source.backup, source.point);
+    const selected = await openPoint(
+      this.#patientStore(),
+      source.backup,
+      source.point,
+      (path) => 'topic' in subjectOf(path),
+    );
     const { backup, point } = selected;
     const assigned = new Set(this.#options.replicas.map(partitionKey));
     const replicas: ReplicaDownload[] = [];

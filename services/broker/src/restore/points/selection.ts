@@ -3,7 +3,7 @@ import { BackupStore, listBackups } from '../../backup/core/backup-store.ts';
 import { BackupObjectError } from '../../backup/core/document.ts';
 import { type ListedPoint, parsePointName } from '../../backup/core/keys.ts';
 import { partitionKey } from '../../backup/core/manifest.ts';
-import type { Point, SavedPartition } from '../../backup/core/point.ts';
+import type { Point, SavedPartition, SavedZnode, WholePoint } from '../../backup/core/point.ts';
 import { applySnapshot } from '../../metadata/metadata-builder.ts';
 import { emptyImage, type MetadataImage } from '../../metadata/metadata-image.ts';
 
@@ -30,7 +30,7 @@ export interface SelectedPoint {
   readonly url: string;
   readonly backup: BackupStore;
   readonly name: string;
-  readonly point: Point;
+  readonly point: WholePoint;
   /** The metadata in the point. */
   readonly image: MetadataImage;
 }
@@ -123,10 +123,19 @@ function namesOf(partitions: readonly SavedPartition[]): string {
   return names.join(', ') + (partitions.length > names.length ? ` and ${partitions.length - names.length} more` : '');
 }
 
-/** This call and later reads of the point throw `RestoreError` if it has expired. */
-export async function openPoint(store: ObjectStore, backupId: string, name: string): Promise<SelectedPoint> {
+/**
+ * This call and later reads of the point throw `RestoreError` if it has expired. The tree and the image have only the
+ * wanted znodes.
+ */
+export async function openPoint(
+  store: ObjectStore,
+  backupId: string,
+  name: string,
+  isWanted: (path: string) => boolean = () => true,
+): Promise<SelectedPoint> {
   const backup = new BackupStore(noticingExpiry(store, backupId, name), backupId);
-  const point = await backup.loadPoint(name);
+  const tree: SavedZnode[] = [];
+  const point = { ...(await backup.loadPoint(name, (node) => isWanted(node.path) && tree.push(node))), tree };
   const nodes = point.tree.map((node) => ({ ...node, stat: unknownStat }));
   // The cluster has also run without the znodes that it could not decode, and the adoption logs them.
   return { url: store.url, backup, name, point, image: applySnapshot(emptyImage, nodes, 1, () => {}) };
