@@ -3,9 +3,10 @@
  *
  * The output ends with the failures and skips of all stages, one line for each stage, and the totals.
  */
+import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { interruptedStatus, runCommand } from '../tests/harness/command-line.ts';
-import { type Exploration, turnsOf } from './ci/exploration.ts';
+import { type Exploration, tooLargeFor, turnsOf } from './ci/exploration.ts';
 import { reportsFolder, type Stage } from './ci/gates.ts';
 import { type Plan, planOf, usage } from './ci/plan.ts';
 import { installMissing, root } from './ci/programs.ts';
@@ -51,7 +52,10 @@ async function runAll({ stages, change }: Plan): Promise<void> {
 }
 
 async function explore(exploration: Exploration): Promise<void> {
-  for (const turn of turnsOf(exploration, () => process.uptime() / 60)) {
+  const skipped = tooLargeFor(exploration, Math.min(totalmem(), process.constrainedMemory() || Infinity));
+  for (const { name, memoryGb } of skipped) lines.push(`not run ${name}: it needs a machine with ${memoryGb} GB`);
+  const searches = exploration.searches.filter((search) => !skipped.includes(search));
+  for (const turn of turnsOf({ ...exploration, searches }, () => process.uptime() / 60)) {
     installMissing(turn.programs ?? []);
     await run(turn);
     if (interruption.signal.aborted) return;

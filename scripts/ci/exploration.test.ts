@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { searches, turnsOf } from './exploration.ts';
+import { searches, tooLargeFor, turnsOf } from './exploration.ts';
 
 /** Plays an exploration in which every turn takes the time that it has asked for. */
 function play(minutes: number, seed: number, only?: string) {
@@ -34,4 +34,10 @@ test('explorations of an hour with different seeds reach every shard of every se
 test('a named search gets at least one turn, and then another shard in each', () => {
   expect(play(1, 1, 'deploy')).toMatchObject([{ search: 'deploy' }]);
   expect(new Set(play(14 * 25, 1, 'deploy').map(({ command }) => command)).size).toBe(14);
+});
+
+test('a search that needs more memory than the machine has runs only if it is named', () => {
+  const skipped = (memoryGb: number, runsEach: boolean): string[] =>
+    tooLargeFor({ searches, seed: 1, minutes: 60, runsEach }, memoryGb * 1e9).map(({ name }) => name);
+  expect([skipped(8, false), skipped(16, false), skipped(8, true)]).toEqual([['partitions'], [], []]);
 });

@@ -12,6 +12,8 @@ export interface Search {
   /** The number of turns that cover the search. The seed selects one of these shards. */
   readonly shardsCount?: number;
   readonly programs?: readonly string[];
+  /** The memory that the machine must have, in GB. */
+  readonly memoryGb?: number;
 }
 
 const simulation: Search = {
@@ -140,6 +142,7 @@ export const searches: readonly Search[] = [
     description: '100,000 simulated partitions, which need about 10 GB of memory',
     command: 'NARU_PARTITIONS=100000 NODE_OPTIONS=--max-old-space-size=12288 npx vitest run idle-partitions',
     minutes: 15,
+    memoryGb: 12,
   },
 ];
 
@@ -149,6 +152,11 @@ export interface Exploration {
   readonly minutes: number;
   /** Whether each search gets a turn even if it does not fit into the time. */
   readonly runsEach: boolean;
+}
+
+/** The searches that the machine has too little memory for. A search that was requested by name always runs. */
+export function tooLargeFor({ searches, runsEach }: Exploration, memoryBytes: number): readonly Search[] {
+  return runsEach ? [] : searches.filter(({ memoryGb = 0 }) => memoryGb * 1e9 > memoryBytes);
 }
 
 /** Higher seeds select special runs of the simulation. */
