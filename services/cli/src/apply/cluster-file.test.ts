@@ -64,6 +64,8 @@ test('passwords come from a file, a variable or the directory, without the final
   const { users } = read('users: [{name: a, passwordFile: one}, {name: b, passwordEnv: SECOND}, name: c, name: ./c]');
   vi.unstubAllEnvs();
   expect(users.map(({ password }) => password)).toEqual([' first ', 'second', 'third', undefined]);
+  for (const source of ['passwordFile: one', 'passwordEnv: SECOND'])
+    expect(read(`users: {name: c, ${source}}`).users).toMatchObject([{ password: 'third' }]);
   saved('empty', '\n');
   expect(mistakesOf('users:\n- name: empty\n- {name: a, passwordFile: absent}')).toHaveLength(2);
 });

@@ -6,12 +6,15 @@ import { fileBytesMax } from './yaml-values.ts';
 
 const passwordBytesMax = 4096;
 
-/** Reads a file for `naru apply` with its passwords. `passwordDirectory` has a file for each user. */
+/**
+ * Reads a file for `naru apply` with its passwords. A user's file in `passwordDirectory` takes precedence, so that a
+ * Job or a playbook can apply a file whose own sources exist only on its author's machine.
+ */
 export function readClusterFile(path: string, passwordDirectory?: string): ClusterFile {
   const listed = new Set(passwordDirectory === undefined ? [] : readdirSync(passwordDirectory));
   const read: PasswordReader = (user, source) => {
-    if (source === undefined)
-      return listed.has(user) ? readText(join(passwordDirectory ?? '', user), passwordBytesMax) : undefined;
+    if (listed.has(user)) return readText(join(passwordDirectory ?? '', user), passwordBytesMax);
+    if (source === undefined) return undefined;
     if (source.key === 'passwordFile') return readText(resolve(dirname(path), source.name), passwordBytesMax);
     if (Object.hasOwn(process.env, source.name)) return process.env[source.name];
     // A template may have put the password in the place of the name.

@@ -8,7 +8,7 @@ const flags = {
   'password-dir': {
     kind: 'value',
     value: 'directory',
-    doc: 'Passwords of the users without passwordFile or passwordEnv, in files named after the users',
+    doc: 'Passwords in files named after the users; they override passwordFile and passwordEnv',
   },
   'allow-data-loss': { kind: 'switch', doc: 'Allow changes that can lose records, such as a shorter retention' },
   'allow-more-partitions': { kind: 'switch', doc: 'Allow adding partitions, which moves keys to other partitions' },
