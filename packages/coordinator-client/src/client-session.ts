@@ -347,8 +347,7 @@ class ClientSession implements CoordinatorSession {
         this.#sawZxid(message.value.zxid);
         return;
       case 'watchSnapshot':
-        if (message.value.done) this.#sawZxid(message.value.zxid);
-        this.#watches.get(message.value.watchId)?.onSnapshot(message.value);
+        this.#onSnapshot(message.value);
         return;
       case 'watchChanges':
         this.#sawZxid(message.value.zxid);
@@ -365,6 +364,13 @@ class ClientSession implements CoordinatorSession {
       case 'refused':
         return;
     }
+  }
+
+  #onSnapshot(part: wire.WatchSnapshot): void {
+    const { watchId, zxid, done, isScan } = part;
+    if (done) this.#sawZxid(zxid);
+    this.#watches.get(watchId)?.onSnapshot(part);
+    if (isScan && !done && this.#watches.has(watchId)) this.#link?.send({ $case: 'continueScan', value: { watchId } });
   }
 
   #onWatchFailed({ watchId, error, errorMessage }: wire.WatchFailed): void {

@@ -28,11 +28,13 @@ export class ClientWatch {
   }
 
   request(): wire.Watch {
-    return { watchId: this.id, path: this.path, recursive: this.recursive, afterZxid: this.#zxid };
+    const isScan = this.listener.onPart && true;
+    return { watchId: this.id, path: this.path, recursive: this.recursive, afterZxid: this.#zxid, isScan };
   }
 
   onSnapshot({ nodes, zxid, done }: wire.WatchSnapshot): void {
-    for (const node of nodes) this.#parts.push(znodeOf(node));
+    if (this.listener.onPart) this.listener.onPart(nodes.map(znodeOf), zxid);
+    else for (const node of nodes) this.#parts.push(znodeOf(node));
     if (!done) return;
     const whole = this.#parts;
     this.#parts = [];

@@ -9,20 +9,52 @@ export interface TreeContent {
 /** A state listener cannot be removed, so one for each read would keep every tree in memory. */
 const pendingReads = new WeakMap<CoordinatorSession, Set<() => void>>();
 
-/** Reads all znodes at one zxid, which includes every change that was committed before the call. */
-export function readTree(session: CoordinatorSession): Promise<TreeContent> {
+/** Reads the wanted znodes at one zxid, which includes every change that was committed before the call. */
+export async function readTree(
+  session: CoordinatorSession,
+  isWanted: (path: string) => boolean = () => true,
+): Promise<TreeContent> {
+  const nodes: Znode[] = [];
+  const zxid = await scanTree(session, (part) => {
+    for (const node of part) if (isWanted(node.path)) nodes.push(node);
+  });
+  return { nodes: nodes.sort((a, b) => (a.path < b.path ? -1 : 1)), zxid };
+}
+
+/**
+ * Like `readTree`, but passes the znodes on in parts, with parents before their children. The first part arrives at the
+ * position of its zxid among the events of the session's watches. An error of `visit` ends the scan.
+ */
+export function scanTree(
+  session: CoordinatorSession,
+  visit: (nodes: readonly Znode[], zxid: Zxid) => void,
+  signal?: AbortSignal,
+): Promise<Zxid> {
   const pending = pendingReads.get(session) ?? watchConnection(session);
   return new Promise((resolve, reject) => {
-    const interrupt = (): void => {
-      reject(new CoordinatorError('connection-loss', 'lost the connection during the read'));
-    };
-    const onSnapshot = (nodes: readonly Znode[], zxid: Zxid): void => {
+    const end = (): void => {
       watch.cancel();
       pending.delete(interrupt);
-      resolve({ nodes, zxid });
     };
-    const watch = session.watch('/', { recursive: true }, { onSnapshot, onChanges: () => {}, onFailed: reject });
+    const fail = (error: unknown): void => {
+      end();
+      reject(error);
+    };
+    const interrupt = (): void => fail(new CoordinatorError('connection-loss', 'lost the connection during the read'));
+    const onPart = (nodes: readonly Znode[], zxid: Zxid): void => {
+      try {
+        visit(nodes, zxid);
+      } catch (error) {
+        fail(error);
+      }
+    };
+    const onSnapshot = (_: unknown, zxid: Zxid): void => {
+      end();
+      resolve(zxid);
+    };
+    const watch = session.watch('/', { recursive: true }, { onPart, onSnapshot, onChanges: () => {}, onFailed: fail });
     pending.add(interrupt);
+    signal?.addEventListener('abort', () => fail(signal.reason));
   });
 }
 
@@ -32,7 +64,6 @@ function watchConnection(session: CoordinatorSession): Set<() => void> {
   session.onState((state) => {
     if (state === 'connected') return;
     for (const interrupt of pending) interrupt();
-    pending.clear();
   });
   return pending;
 }

@@ -66,6 +66,8 @@ export type WatchChange =
  */
 export interface WatchListener {
   onSnapshot(nodes: readonly Znode[], zxid: Zxid): void;
+  /** For `scanTree`. It receives the znodes of the snapshot, and `onSnapshot` then only marks their end. */
+  onPart?(nodes: readonly Znode[], zxid: Zxid): void;
   /** All changes of one zxid that the watch covers. */
   onChanges(changes: readonly WatchChange[], zxid: Zxid): void;
   /** The coordinator rejected the watch because of an invalid path or a limit. No further events follow. */

@@ -174,7 +174,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const parts = coordinate(context, { cluster, replication, control }, rules);
   const { groups, transactions, shares, schedules } = parts;
   const activity = prepareActivity(context, cluster, replication, groups.coordinator, transactions.coordinator);
-  const backup = prepareBackup(context, cluster, replication);
+  const backup = prepareBackup(context, cluster, replication, logs);
   const counted = { ...parts, rpc, rules, backup, activity, logins, gate: links.gate, logThreshold, probe };
   const serving = { ...counted, neighbours: watchMemory(context, counted) };
   const handlers = createHandlers(context, serving);

@@ -4,6 +4,7 @@ export interface StoreWatcher {
   /** Whether the node now reaches another store at the same URL, as with a wrong endpoint or mount. */
   isMisdirected?(): boolean;
   onChange?(method: 'put' | 'delete', key: string, sizeBytes?: number): void;
+  /** Points are left out, because their ranges extend beyond their ends. */
   onRange?(sizeBytes: number): void;
 }
 
@@ -18,7 +19,7 @@ export function withWatchedStore(runtime: Runtime, watcher: StoreWatcher): Runti
       url: right.url,
       prepare: () => current().prepare(),
       get: (key, range) => {
-        if (range !== undefined) watcher.onRange?.(range.length);
+        if (range !== undefined && !key.includes('/points/')) watcher.onRange?.(range.length);
         return current().get(key, range);
       },
       list: (prefix, afterKey) => current().list(prefix, afterKey),

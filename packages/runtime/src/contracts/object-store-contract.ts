@@ -14,6 +14,24 @@ const cases: Record<string, (store: ObjectStore) => Promise<void>> = {
     }
   },
 
+  async 'a body in chunks is written whole, or not at all if any reading of it fails'(store) {
+    for (const count of [2, 50]) {
+      const chunks = Array.from({ length: count }, () => randomBytes(100_000));
+      for (const intactReads of [0, 1, 2]) {
+        let reads = 0;
+        const read = async function* (): AsyncGenerator<Uint8Array> {
+          yield* chunks.slice(0, -1);
+          if (++reads > intactReads) throw new Error('the disk has failed');
+          yield* chunks.slice(-1);
+        };
+        const key = `${count}-${intactReads}`;
+        const problem = await store.put(key, { length: count * 100_000, read }).catch(String);
+        if (reads <= intactReads) expect((await store.get(key)).equals(Buffer.concat(chunks))).toBe(true);
+        else expect([problem, await listAll(store, key)]).toEqual([expect.stringContaining('the disk has failed'), []]);
+      }
+    }
+  },
+
   async 'a range ends with the object'(store) {
     await store.put('digits', Buffer.from('0123456789'));
     for (const start of [0, 3, 9, 10, 11]) {

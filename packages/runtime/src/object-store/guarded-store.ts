@@ -1,11 +1,17 @@
 import type { Timers } from '../clock.ts';
 import type { StoreLocation } from './location.ts';
-import { type ByteRange, type ListedObject, type ObjectStore, ObjectStoreError } from './object-store.ts';
+import {
+  type ByteRange,
+  type ListedObject,
+  type ObjectBody,
+  type ObjectStore,
+  ObjectStoreError,
+} from './object-store.ts';
 
 /** One kind of store. The signal aborts when nobody waits for the result any more. */
 export interface StoreBackend {
   prepare?(signal: AbortSignal): Promise<void>;
-  put(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>;
+  put(key: string, body: Uint8Array | ObjectBody, signal: AbortSignal): Promise<void>;
   get(key: string, range: ByteRange | undefined, signal: AbortSignal): Promise<Buffer>;
   /** `token` is the `next` of the previous page. */
   list(prefix: string, token: string | undefined, signal: AbortSignal, afterKey?: string): Promise<ListingPage>;
@@ -42,8 +48,8 @@ export class GuardedStore implements ObjectStore {
     return this.#request('create a store', async (signal) => this.#backend.prepare?.(signal));
   }
 
-  put(key: string, bytes: Uint8Array): Promise<void> {
-    return this.#request(`write ${key}`, (signal) => this.#backend.put(validKey(key), bytes, signal));
+  put(key: string, body: Uint8Array | ObjectBody): Promise<void> {
+    return this.#request(`write ${key}`, (signal) => this.#backend.put(validKey(key), body, signal));
   }
 
   get(key: string, range?: ByteRange): Promise<Buffer> {

@@ -13,8 +13,8 @@ export interface ObjectStore {
    * A bucket must exist already.
    */
   prepare(): Promise<void>;
-  /** Writes an object atomically and durably, and may be repeated. `bytes` must not change, even after a failure. */
-  put(key: string, bytes: Uint8Array): Promise<void>;
+  /** Writes an object atomically and durably, and may be repeated. `body` must not change, even after a failure. */
+  put(key: string, body: Uint8Array | ObjectBody): Promise<void>;
   /** Returns bytes that belong to the caller. A range that extends beyond the object gives fewer bytes. */
   get(key: string, range?: ByteRange): Promise<Buffer>;
   /** Yields the objects whose keys start with `prefix` and follow `afterKey`, in the order of their keys. */
@@ -23,6 +23,23 @@ export interface ObjectStore {
   delete(key: string): Promise<void>;
   /** Fails all pending and later requests with `unavailable`. */
   close(): void;
+}
+
+/** The content of an object that need not fit into memory. */
+export interface ObjectBody {
+  readonly length: number;
+  /** Yields the same bytes in every call. If it throws, no object is written. */
+  read(): AsyncIterable<Uint8Array>;
+}
+
+export function chunksOfBody(body: Uint8Array | ObjectBody): AsyncIterable<Uint8Array> | Iterable<Uint8Array> {
+  return 'read' in body ? body.read() : [body];
+}
+
+export async function wholeBody(body: ObjectBody): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of body.read()) chunks.push(chunk);
+  return Buffer.concat(chunks);
 }
 
 export interface ByteRange {

@@ -1,6 +1,6 @@
 import { assert } from '../assert.ts';
 import type { ListingPage, StoreBackend } from '../object-store/guarded-store.ts';
-import { ObjectStoreError } from '../object-store/object-store.ts';
+import { ObjectStoreError, wholeBody } from '../object-store/object-store.ts';
 import type { EventLoop } from './event-loop.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { SeededRandom } from './seeded-random.ts';
@@ -68,8 +68,8 @@ export class SimulatedBucket {
   /** @internal */
   backendOf(process: SimulatedProcess): StoreBackend {
     return {
-      put: (key, bytes) => {
-        const copy = Buffer.from(bytes);
+      put: async (key, body) => {
+        const copy = 'read' in body ? await wholeBody(body) : Buffer.from(body);
         return this.#request(process, 'write', () => this.#replace(key, copy));
       },
       get: async (key, range) => {

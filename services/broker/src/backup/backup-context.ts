@@ -5,6 +5,7 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
 import type { BackupZnode } from './backup-znode.ts';
 import type { BackupStore } from './core/backup-store.ts';
+import type { Spool } from './spool.ts';
 
 /** What all parts of the backup share on one broker. */
 export interface BackupContext {
@@ -16,6 +17,7 @@ export interface BackupContext {
   readonly peers: Pick<PeerChannels, 'call'>;
   readonly znode: BackupZnode;
   readonly storeOf: (state: Pick<BackupState, 'url' | 'id'>) => BackupStore;
+  readonly newSpool: (user: 'round' | 'move') => Spool;
   /** Aborts when the broker stops. */
   readonly signal: AbortSignal;
 }

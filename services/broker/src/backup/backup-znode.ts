@@ -1,4 +1,4 @@
-import { CoordinatorError, type CoordinatorSession, readTree, type TreeContent } from '@naru/coordinator-client';
+import { CoordinatorError, type CoordinatorSession, scanTree, type Znode, type Zxid } from '@naru/coordinator-client';
 import { type BackupState, decodeBackupState, encodeBackupState } from '../metadata/backup-state.ts';
 import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import { paths } from '../metadata/znode-paths.ts';
@@ -50,8 +50,8 @@ export class BackupZnode {
   }
 
   /** Reads the tree without the remains of a recovery. */
-  async readTree(): Promise<TreeContent> {
-    const { nodes, zxid } = await readTree(this.#session);
-    return { nodes: nodes.filter(({ path }) => path !== '/' && !`${path}/`.startsWith(`${recoveryPath}/`)), zxid };
+  async scanTree(visit: (nodes: readonly Znode[], zxid: Zxid) => void, signal: AbortSignal): Promise<void> {
+    const isSaved = ({ path }: Znode): boolean => path !== '/' && !`${path}/`.startsWith(`${recoveryPath}/`);
+    await scanTree(this.#session, (nodes, zxid) => visit(nodes.filter(isSaved), zxid), signal);
   }
 }

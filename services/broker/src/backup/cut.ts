@@ -1,16 +1,15 @@
 import { type backupRound, peerMethods } from '@naru/rpc';
-import { sleep } from '@naru/runtime';
+import { longWorkOf, type Steps, sleep } from '@naru/runtime';
 import { type BackupState, isExcluded } from '../metadata/backup-state.ts';
 import { logStartOf, visibleStart } from '../metadata/log-start.ts';
-import { applySnapshot } from '../metadata/metadata-builder.ts';
 import { type MetadataImage, type PartitionImage, topicById } from '../metadata/metadata-image.ts';
 import { awaitsMembers } from '../metadata/partition-state.ts';
 import { slowBrokers } from '../metadata/slow-brokers.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
 import { type BackupContext, partitionProblem } from './backup-context.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
-import type { SavedZnode } from './core/point.ts';
-import { callTimeoutMs, holdMsMax } from './timing.ts';
+import { callTimeoutMs, holdMsMax, partitionsPerStep } from './timing.ts';
+import { TreeCopy } from './tree-copy.ts';
 
 const attemptsMax = 3;
 /** Long enough for a new leader to learn its latest offset. */
@@ -18,7 +17,8 @@ const retryMs = 200;
 
 export interface Cut {
   readonly timeMs: number;
-  readonly tree: readonly SavedZnode[];
+  /** The caller must close it. */
+  readonly tree: TreeCopy;
   readonly image: MetadataImage;
   /** The brokers that have kept their records since before the cut. */
   readonly brokerIds: readonly number[];
@@ -51,6 +51,7 @@ export async function takeCut(context: BackupContext, state: BackupState): Promi
   for (let attempt = 1; ; attempt++) {
     const cut = await attemptCut(context, state, attempt, before);
     if (cut.flaw === undefined || attempt === attemptsMax) return cut;
+    cut.tree.close();
     await sleep(context.runtime.timers, attempt * retryMs, context.signal);
   }
 }
@@ -76,15 +77,15 @@ async function attemptCut(
     const { wasHeld, partitions } = await peers.call(id, peerMethods.releaseCut, { round, attempt }, callTimeoutMs);
     return { wasHeld, ranges: new Map(partitions.map((range) => [partitionKey(range), range])) };
   });
-  const { nodes, zxid } = await context.znode.readTree();
-  // The publisher reports znodes that cannot be decoded.
-  const image = applySnapshot(publisher.image, nodes, zxid, () => {});
-  const { partitions, flaw } = matchReports(image, state, reports, before);
+  const timeMs = Math.floor(runtime.clock.wallMs());
+  const tree = new TreeCopy(context);
+  const image = await tree.image;
+  const { partitions, flaw } = await longWorkOf(runtime).run(matchReports(image, state, reports, before));
   const replicas = partitions.flatMap(({ placement }) => placement.replicas);
   const allBrokerIds = [...new Set([...image.brokers.keys(), ...replicas])];
   return {
-    timeMs: Math.floor(runtime.clock.wallMs()),
-    tree: nodes.filter(({ stat }) => stat.ephemeralOwner === ''),
+    timeMs,
+    tree,
     image,
     brokerIds: [...joined.keys()],
     allBrokerIds,
@@ -114,12 +115,12 @@ function isAlone(
  * The image is newer than the cut. If it still has the leader epoch of a report, no later leader can have committed
  * anything at the instant of the cut.
  */
-function matchReports(
+function* matchReports(
   image: MetadataImage,
   backup: BackupState,
   reports: ReadonlyMap<number, Report>,
   before: MetadataImage,
-): Pick<Cut, 'partitions' | 'flaw'> {
+): Steps<Pick<Cut, 'partitions' | 'flaw'>> {
   const partitions: CutPartition[] = [];
   let flaw: string | undefined;
   for (const topic of image.topics.values()) {
@@ -135,6 +136,7 @@ function matchReports(
       const start = logStartOf(placement.state);
       const range = isCurrent ? { ...reported, startOffset: visibleStart(start, reported.startOffset) } : undefined;
       partitions.push({ ...id, placement, isExcluded: excluded, range });
+      if (partitions.length % partitionsPerStep === 0) yield;
       if (excluded) continue;
       if (!isCurrent) flaw ??= partitionProblem(id, 'no leader has reported its latest offset');
       else if (!report?.wasHeld) flaw ??= `the brokers did not all respond within ${holdMsMax} ms`;

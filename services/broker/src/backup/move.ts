@@ -104,7 +104,13 @@ export class Move {
     if (copies !== 'nothing') await probeEverywhere(this.#context, this.#plan);
     if (history !== undefined && (await this.#areOneStore(history, backupOf(target))))
       return znode.update((state) => this.#plan.switched(this.#unchanged(state)));
-    const options: CopyOptions = { source, target, request: (call) => this.#request(call), progress: this.#progress };
+    const options: CopyOptions = {
+      context: this.#context,
+      source,
+      target,
+      request: (call) => this.#request(call),
+      progress: this.#progress,
+    };
     const copier = new PointCopier(options);
     const listed = history && (await this.#request(() => history.listPoints())).map(({ name }) => name);
     const held = this.#from.held?.filter((name) => listed?.includes(name) ?? copies === 'history') ?? [];

@@ -1,11 +1,20 @@
-import { assert, checkObject, isObjectStoreError, type ObjectStore, Slots } from '@naru/runtime';
+import {
+  assert,
+  checkObject,
+  isObjectStoreError,
+  longWorkOf,
+  type ObjectBody,
+  type ObjectStore,
+  Slots,
+} from '@naru/runtime';
 import { forEachConcurrently } from '../log/concurrently.ts';
-import { type BackupStore, decodeDataObject } from './core/backup-store.ts';
+import type { BackupContext } from './backup-context.ts';
+import { BackupStore, decodeDataObject } from './core/backup-store.ts';
 import { BackupObjectError, hashOf, type ObjectId, unlessUnusable } from './core/document.ts';
 import { entryKey, type ListedPoint, objectKey, pointsFolder } from './core/keys.ts';
 import { type DataObject, decodeManifest, decodePage, type Entry, partitionKey } from './core/manifest.ts';
 import { between, objectsOf, type PageSource } from './core/pages.ts';
-import { decodePoint, type SavedPartition } from './core/point.ts';
+import type { Point, SavedPartition } from './core/point.ts';
 
 /** With objects of the default size, these limits allow 48 MiB. */
 const smallBytesMax = 512 * 1024;
@@ -23,6 +32,7 @@ export interface Side {
 }
 
 export interface CopyOptions {
+  readonly context: Pick<BackupContext, 'runtime' | 'newSpool'>;
   /** Without a source, nothing is written, and only the sizes of data objects are checked. */
   readonly source: Side | undefined;
   readonly target: Side;
@@ -67,21 +77,34 @@ export class PointCopier {
     assert(point.round >= this.#round, 'points are copied in the order of their history');
     this.#round = point.round;
     const { source, target } = this.#options;
-    const [key, decode] = [pointsFolder + point.name, verifying(point, decodePoint)];
-    const present = await this.#read(target, key, decode);
-    const found = present ?? (await this.#read(source, key, decode));
+    const load = (store: BackupStore): Promise<Point> => store.loadPoint(point.name);
+    const present = await this.#ifIntact(target, load);
+    const found = present ?? (await this.#ifIntact(source, load));
     if (found === undefined) return undefined;
-    const { partitions } = found.content;
+    const { partitions } = found;
     const current = new Set(partitions.map(partitionKey));
     for (const known of this.#copied.keys()) if (!current.has(known)) this.#copied.delete(known);
     const lacks: Lacks = { count: 0, firstKeys: [] };
     await forEachConcurrently(partitions, (saved) => this.#copyPartition(saved, lacks));
-    if (present !== undefined) return lacks;
-    // Expiry deletes a point before its objects.
-    if (lacks.count > 0 && (await this.#read(source, key, decode)) === undefined) return undefined;
     // The point comes last, so that an interrupted copy lists only what can be restored.
-    await this.#write(key, found.bytes);
-    return lacks;
+    return present !== undefined || (await this.#copyDocument(point)) ? lacks : undefined;
+  }
+
+  /** False if the point has expired. That explains any lacks, because expiry deletes a point before its objects. */
+  async #copyDocument({ name, hash }: ListedPoint): Promise<boolean> {
+    const { source, context } = this.#options;
+    const body = await this.#ifIntact(source, async (store) => {
+      const spool = context.newSpool('move');
+      try {
+        await store.verifyDocument(pointsFolder + name, hash, (chunk) => spool.append(chunk));
+        return spool;
+      } catch (error) {
+        spool.close();
+        throw error;
+      }
+    });
+    if (body !== undefined) await this.#write(pointsFolder + name, body).finally(() => body.close());
+    return body !== undefined;
   }
 
   /** No point names the quarantined segments, but they have the only copy of their records. */
@@ -144,22 +167,31 @@ export class PointCopier {
     return found?.content;
   }
 
-  async #read<Content>(
+  #read<Content>(
     side: Side | undefined,
     key: string,
     decode: Decode<Content>,
   ): Promise<{ readonly bytes: Uint8Array; readonly content: Content } | undefined> {
-    if (side === undefined) return undefined;
-    try {
-      const bytes = await this.#options.request(() => side.store.get(`${side.id}/${key}`));
+    return this.#ifIntact(side, async (store) => {
+      const bytes = await store.read(key);
       return { bytes, content: decode(key, bytes) };
+    });
+  }
+
+  async #ifIntact<Result>(
+    side: Side | undefined,
+    read: (store: BackupStore) => Promise<Result>,
+  ): Promise<Result | undefined> {
+    if (side === undefined) return undefined;
+    const { request, context } = this.#options;
+    try {
+      return await request(() => read(new BackupStore(side.store, side.id, () => longWorkOf(context.runtime).next())));
     } catch (error) {
-      const isAbsent = isObjectStoreError(error) && (error.code === 'not-found' || error.code === 'archived');
-      return isAbsent ? undefined : unlessUnusable(error);
+      return isObjectStoreError(error, 'archived') ? undefined : unlessUnusable(error);
     }
   }
 
-  async #write(key: string, bytes: Uint8Array): Promise<void> {
+  async #write(key: string, bytes: Uint8Array | ObjectBody): Promise<void> {
     const { target, request, progress } = this.#options;
     await request(() => target.store.put(`${target.id}/${key}`, bytes));
     progress.copiedBytes += bytes.length;

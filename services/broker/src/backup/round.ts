@@ -1,11 +1,11 @@
 import { type BackupState, isRoundRunning } from '../metadata/backup-state.ts';
 import { type BackupContext, problemOf } from './backup-context.ts';
-import { BackupObjectError, hashOf } from './core/document.ts';
-import { parsePointName, pointName, pointsFolder } from './core/keys.ts';
+import { BackupObjectError } from './core/document.ts';
+import { type ListedPoint, parsePointName, pointName, pointsFolder } from './core/keys.ts';
 import { foreignPointOf } from './core/lineage.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
-import { encodePoint, type Point, type SavedPartition, type WholePoint } from './core/point.ts';
-import { takeCut } from './cut.ts';
+import type { Point, SavedPartition } from './core/point.ts';
+import { type Cut, takeCut } from './cut.ts';
 import { confirmElsewhere } from './probe.ts';
 import { runnerOf } from './status.ts';
 import { Transfers } from './transfers.ts';
@@ -49,29 +49,32 @@ export class Round {
     if (foreign !== undefined) return { suspension: `another cluster has written the point ${foreign.name}` };
     const parent = await this.#loadParent();
     const cut = await takeCut(this.#context, state);
+    return this.#saveCut(cut, parent, points).finally(() => cut.tree.close());
+  }
+
+  async #saveCut(cut: Cut, parent: Point | undefined, points: readonly ListedPoint[]): Promise<Partial<BackupState>> {
+    const state = this.#state;
     const { partitions, problem } = await new Transfers(this.#context, state, cut, parent).run();
     const tried = new Set(cut.partitions.filter(({ range }) => range !== undefined).map(partitionKey));
     this.unsaved = partitions.filter(
       (saved) => saved.isBehind && saved.manifest?.round !== state.round && tried.has(partitionKey(saved)),
     );
     const replaces = problem !== undefined && parent?.kind === 'partial' && this.#mayReplace(parent, partitions);
-    const point: WholePoint = {
+    const point: Point = {
       round: state.round,
       timeMs: cut.timeMs,
       kind: problem === undefined ? this.#kind : 'partial',
       parentHash: replaces ? parent.parentHash : parsePointName(state.point ?? '')?.hash,
       clusterId: state.clusterId,
       partitions,
-      tree: cut.tree,
     };
-    const bytes = encodePoint(point);
-    const hash = hashOf(bytes);
+    const { body, hash } = await cut.tree.encode(point);
     const name = pointName(point, hash);
     // Without this record, the next runner would take the point of a crashed runner for that of another cluster.
     const written = [...state.written, hash].slice(-writtenMax);
     await this.#record({ written, listedRound: Math.max(state.listedRound, points.at(-1)?.round ?? 0) });
     const key = pointsFolder + name;
-    await store.put(key, bytes);
+    await this.#context.storeOf(state).put(key, body);
     // The last host commits alone only for the sake of records that would otherwise stay unsaved.
     if (!cut.isAlone || partitions.every(({ witnessedEnd }) => witnessedEnd === undefined))
       await confirmElsewhere(this.#context, state, cut, { writerId: this.#context.brokerId, key, hash });

@@ -13,4 +13,6 @@ export const stallMs = 20_000;
 export const roundMsMin = 60_000;
 /** The wait after a round without a complete point doubles from here up to the interval. */
 export const retryMsMin = 500;
+/** Work on this many partitions takes about a millisecond. */
+export const partitionsPerStep = 500;
 export const probeTimeoutMs = 15_000;

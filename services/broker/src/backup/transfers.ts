@@ -59,7 +59,7 @@ export class Transfers {
       if (cause !== undefined) this.#problem ??= partitionProblem(partition, cause);
       this.#pending.delete(partition);
     });
-    await this.#keepRecordsDuring(saving.then(() => true));
+    await this.#keepRecordsDuring(Promise.all([saving, this.#cut.tree.completed]).then(() => true));
     return { partitions: [...this.#saved.values()], problem: this.#problem };
   }
 

@@ -9,8 +9,10 @@ import { ObjectRepair } from '../backup/object-repair.ts';
 import { Participant } from '../backup/participant.ts';
 import { probe } from '../backup/probe.ts';
 import { Runner } from '../backup/runner.ts';
+import { Spool } from '../backup/spool.ts';
 import { ageOf, damageText, overdueText, suspendedText } from '../backup/status.ts';
 import { StoreScrubber } from '../backup/store-scrubber.ts';
+import type { LogManager } from '../log/log-manager.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
 import type { StoreUpkeep } from '../replication/tiering/saved-logs.ts';
 import { interBrokerEntry } from '../requests/authorization/inter-broker-acl.ts';
@@ -36,6 +38,7 @@ export function prepareBackup(
   broker: BrokerContext,
   { publisher, membership }: Cluster,
   replication: Replication,
+  { directories }: LogManager,
 ): Backup {
   const { runtime, logger, dynamic } = broker;
   const stopping = new AbortController();
@@ -56,6 +59,8 @@ export function prepareBackup(
       stores.set(url, store);
       return new BackupStore(store, id, () => longWorkOf(runtime).next());
     },
+    newSpool: (user) =>
+      new Spool({ runtime, logger, path: `${directories.online[0]?.path ?? directories.paths[0]}/backup-${user}.tmp` }),
     signal,
   };
   const rates = {

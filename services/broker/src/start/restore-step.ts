@@ -6,6 +6,7 @@ import { applySnapshot } from '../metadata/metadata-builder.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
 import { createIfMissing } from '../metadata/registration.ts';
 import { encodeJson } from '../metadata/znode-fields.ts';
+import { subjectOf } from '../metadata/znode-paths.ts';
 import { recoveryPaths } from '../restore/adoption.ts';
 import { BrokerDownload } from '../restore/points/broker-download.ts';
 import { decodeSource } from '../restore/points/restore-plan.ts';
@@ -70,7 +71,7 @@ export class RestoreStep {
     const root = await session.getData(recoveryPaths.root);
     const source = root && decodeSource(root.path, root.data);
     if (source === undefined) return undefined;
-    const { nodes, zxid } = await readTree(session);
+    const { nodes, zxid } = await readTree(session, (path) => subjectOf(path).kind === 'topic');
     const replicas = [...applySnapshot(emptyImage, nodes, zxid, () => {}).topics.values()].flatMap((topic) =>
       topic.partitions.flatMap((each, partition) =>
         each.replicas.includes(config['broker.id']) ? [{ topicId: topic.id, partition }] : [],

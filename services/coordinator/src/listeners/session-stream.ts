@@ -129,6 +129,9 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
       case 'watch':
         this.#onWatch(message.value);
         return;
+      case 'continueScan':
+        this.#feeds.get(message.value.watchId)?.continueScan();
+        return;
       case 'unwatch':
         this.#feeds.get(message.value.watchId)?.close();
         this.#feeds.delete(message.value.watchId);
@@ -286,7 +289,8 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
     this.#awaitBarrier(slot);
   }
 
-  #onWatch({ watchId, path, recursive, afterZxid }: wire.Watch): void {
+  #onWatch(watch: wire.Watch): void {
+    const { watchId, path } = watch;
     const problem = pathProblem(path);
     if (problem !== undefined) this.#stream.send(watchFailed(watchId, 'invalid-path', problem));
     else if (this.#feeds.has(watchId)) {
@@ -295,7 +299,7 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
       const message = `the session has ${limits.watchesPerSessionMax} watches (watchesPerSessionMax)`;
       this.#stream.send(watchFailed(watchId, 'limit-exceeded', message));
     } else {
-      const feed = new WatchFeed({ watchId, path, recursive, afterZxid }, this.#services.machine, this.#stream);
+      const feed = new WatchFeed(watch, this.#services.machine, this.#stream);
       this.#feeds.set(watchId, feed);
       const slot: Slot = { kind: 'watch', feed, ready: false };
       this.#queue.push(slot);

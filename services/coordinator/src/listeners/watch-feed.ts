@@ -1,5 +1,6 @@
 import { RpcError, type RpcStream, type coordinator as wire } from '@naru/rpc';
 import type { Change, Zxid } from '../tree/command.ts';
+import type { FrozenZnodes } from '../tree/frozen-znodes.ts';
 import type { ZnodeView } from '../tree/tree.ts';
 import type { TreeMachine } from '../tree/tree-machine.ts';
 import { covers, type Watcher } from '../tree/watch-index.ts';
@@ -17,6 +18,8 @@ export interface WatchOptions {
   readonly recursive: boolean;
   /** 0: start with a snapshot. */
   readonly afterZxid: Zxid;
+  /** See `Watch` in coordinator.proto. */
+  readonly isScan?: boolean | undefined;
 }
 
 /**
@@ -35,7 +38,7 @@ export class WatchFeed implements Watcher {
   readonly #options: WatchOptions;
   readonly #machine: TreeMachine;
   readonly #stream: RpcStream<wire.SessionResponse, wire.SessionRequest>;
-  #snapshot: { readonly zxid: Zxid; readonly nodes: readonly ZnodeView[]; next: number } | undefined;
+  #snapshot: { readonly zxid: Zxid; readonly nodes: FrozenZnodes<ZnodeView>; next: number } | undefined;
   #live = false;
   #closed = false;
 
@@ -57,18 +60,31 @@ export class WatchFeed implements Watcher {
    */
   catchUp(): boolean {
     if (this.#live || this.#closed) return true;
-    const { afterZxid } = this.#options;
+    const { afterZxid, isScan } = this.#options;
+    // The other requests of the session do not wait for the further parts of a scan.
+    if (isScan) {
+      this.#takeSnapshot();
+      this.continueScan();
+      return true;
+    }
     if (this.#snapshot === undefined && !(afterZxid > 0 && this.#resume(afterZxid))) this.#takeSnapshot();
     while (this.#snapshot !== undefined) {
       const { zxid } = this.#snapshot;
-      if (!this.#sendParts()) return false;
-      this.#snapshot = undefined;
+      const isFlowing = this.#sendPart();
+      if (this.#snapshot !== undefined) {
+        if (isFlowing) continue;
+        return false;
+      }
       // The history may no longer hold the changes since the snapshot if the client was slow.
       if (!this.#resume(zxid)) this.#takeSnapshot();
     }
     this.#machine.watches.add(this);
     this.#live = true;
     return true;
+  }
+
+  continueScan(): void {
+    if (this.#options.isScan) this.#sendPart();
   }
 
   onChanges(changes: readonly Change[], zxid: Zxid): void {
@@ -84,7 +100,7 @@ export class WatchFeed implements Watcher {
     if (this.#live) this.#machine.watches.remove(this);
     this.#live = false;
     this.#closed = true;
-    this.#snapshot = undefined;
+    this.#endSnapshot();
   }
 
   /**
@@ -107,27 +123,28 @@ export class WatchFeed implements Watcher {
 
   #takeSnapshot(): void {
     const { tree } = this.#machine;
-    this.#snapshot = { zxid: tree.zxid, nodes: tree.subtree(this.path, this.recursive), next: 0 };
+    const nodes = tree.freeze(this.path, this.recursive, this.#options.isScan ? 'parents-first' : 'by-path');
+    this.#snapshot = { zxid: tree.zxid, nodes, next: 0 };
   }
 
-  #sendParts(): boolean {
+  #endSnapshot(): void {
+    this.#snapshot?.nodes.release();
+    this.#snapshot = undefined;
+  }
+
+  /** Returns false if the connection is full. */
+  #sendPart(): boolean {
     const snapshot = this.#snapshot;
     if (snapshot === undefined) return true;
-    const { nodes, zxid } = snapshot;
-    for (;;) {
-      const first = snapshot.next;
-      let bytes = 0;
-      while (snapshot.next < nodes.length && (bytes === 0 || bytes < snapshotPartBytesMax)) {
-        const node = nodes[snapshot.next] as ZnodeView;
-        bytes += 100 + node.path.length + node.data.length;
-        snapshot.next += 1;
-      }
-      const done = snapshot.next === nodes.length;
-      const flowing = this.#stream.send(
-        watchSnapshot(this.#options.watchId, zxid, nodes.slice(first, snapshot.next), done),
-      );
-      if (done) return true;
-      if (!flowing) return false;
+    const { watchId, isScan } = this.#options;
+    const nodes: ZnodeView[] = [];
+    for (let bytes = 0; snapshot.next < snapshot.nodes.length && bytes < snapshotPartBytesMax; ) {
+      const node = snapshot.nodes.at(snapshot.next++);
+      nodes.push(node);
+      bytes += 100 + node.path.length + node.data.length;
     }
+    const done = snapshot.next === snapshot.nodes.length;
+    if (done) this.#endSnapshot();
+    return this.#stream.send(watchSnapshot({ watchId, zxid: snapshot.zxid, nodes, done, isScan }));
   }
 }

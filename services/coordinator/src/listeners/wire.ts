@@ -107,8 +107,8 @@ export function childrenResult(xid: number, zxid: Zxid, children: readonly strin
   return result({ xid, zxid, children: [...children], stat });
 }
 
-export function watchSnapshot(watchId: number, zxid: Zxid, nodes: readonly ZnodeView[], done: boolean): Response {
-  return { message: { $case: 'watchSnapshot', value: { watchId, zxid, nodes: [...nodes], done } } };
+export function watchSnapshot(value: wire.WatchSnapshot): Response {
+  return { message: { $case: 'watchSnapshot', value } };
 }
 
 export function watchChanges(watchId: number, zxid: Zxid, changes: readonly Change[]): Response {

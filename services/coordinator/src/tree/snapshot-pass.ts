@@ -1,4 +1,5 @@
 import { TreeSnapshot, type ZnodeRecord } from '@naru/rpc/generated/naru/coordinator/v1/command';
+import type { FrozenZnodes } from './frozen-znodes.ts';
 import type { Sessions } from './session-state.ts';
 import type { Znode } from './znode.ts';
 
@@ -15,37 +16,23 @@ const pieceBytesMax = 256 * 1024;
  * A snapshot of the state at one index (row 32), encoded piece by piece while commands continue to change the tree.
  * Encoding 100,000 znodes at once would block the event loop for longer than a heartbeat may take.
  *
- * The list of znodes is taken at the start. Before a znode is changed, `beforeChange` saves its state for the snapshot.
- * Deleted znodes remain in the list, and new ones are not in it. The concatenated pieces are one `TreeSnapshot`,
- * because protobuf merges repeated fields. Parents precede their children, because the map of the znodes keeps the
- * order of creation.
+ * The concatenated pieces are one `TreeSnapshot`, because protobuf merges repeated fields.
  */
 export class SnapshotPass implements Iterable<Uint8Array> {
   readonly #head: Uint8Array;
-  readonly #znodes: readonly Znode[];
-  readonly #before = new Map<Znode, ZnodeRecord>();
-  readonly #onReleased: (pass: SnapshotPass) => void;
+  readonly #znodes: FrozenZnodes<ZnodeRecord>;
 
-  constructor(
-    state: { readonly znodes: ReadonlyMap<string, Znode>; readonly sessions: Sessions; readonly zxid: number },
-    commandChain: number,
-    onReleased: (pass: SnapshotPass) => void,
-  ) {
-    this.#head = encodePart({ ...headOf(state, commandChain), znodes: [] });
-    this.#znodes = [...state.znodes.values()];
-    this.#onReleased = onReleased;
-  }
-
-  beforeChange(znode: Znode): void {
-    if (!this.#before.has(znode)) this.#before.set(znode, recordOf(znode));
+  constructor(head: Omit<TreeSnapshot, 'znodes'>, znodes: FrozenZnodes<ZnodeRecord>) {
+    this.#head = encodePart({ ...head, znodes: [] });
+    this.#znodes = znodes;
   }
 
   *[Symbol.iterator](): Iterator<Uint8Array> {
     yield this.#head;
     let piece: ZnodeRecord[] = [];
     let bytes = 0;
-    for (const znode of this.#znodes) {
-      const record = this.#before.get(znode) ?? recordOf(znode);
+    for (let index = 0; index < this.#znodes.length; index++) {
+      const record = this.#znodes.at(index);
       piece.push(record);
       bytes += record.data.length;
       if (piece.length < pieceZnodesMax && bytes < pieceBytesMax) continue;
@@ -58,8 +45,7 @@ export class SnapshotPass implements Iterable<Uint8Array> {
 
   /** Ends the snapshot: no more pieces are read, and changes need not be saved for it. */
   release(): void {
-    this.#before.clear();
-    this.#onReleased(this);
+    this.#znodes.release();
   }
 }
 

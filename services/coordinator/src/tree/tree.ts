@@ -1,9 +1,10 @@
 import { assert } from '@naru/runtime';
 import type { Applied, Command, Failure, SessionId, Stat, WriteStep, Zxid } from './command.ts';
+import { type ChangeObserver, FrozenZnodes } from './frozen-znodes.ts';
 import { limits } from './limits.ts';
 import { isWithin } from './path.ts';
 import { newSession, type Session, type Sessions, sessionIdOf } from './session-state.ts';
-import { SnapshotPass } from './snapshot-pass.ts';
+import { headOf, recordOf, SnapshotPass } from './snapshot-pass.ts';
 import { Transaction, type Znodes } from './transaction.ts';
 import { newZnode, statOf, type Znode } from './znode.ts';
 
@@ -33,7 +34,7 @@ export class Tree {
   readonly sessions: Sessions = new Map();
   #zxid: Zxid = 0;
   /** Snapshots in progress. */
-  readonly #passes = new Set<SnapshotPass>();
+  readonly #passes = new Set<ChangeObserver>();
 
   constructor() {
     this.znodes.set('/', newZnode('/', new Uint8Array(0), 0, 0, ''));
@@ -68,9 +69,16 @@ export class Tree {
 
   /** Starts a snapshot of the current state. The caller must release it. */
   beginSnapshot(commandChain: number): SnapshotPass {
-    const pass = new SnapshotPass(this, commandChain, (released) => this.#passes.delete(released));
-    this.#passes.add(pass);
-    return pass;
+    return new SnapshotPass(
+      headOf(this, commandChain),
+      new FrozenZnodes(this.#covered('/', true), recordOf, this.#passes),
+    );
+  }
+
+  /** The znodes that a watch covers. Sorting them by path blocks the event loop if they are many. */
+  freeze(path: string, recursive: boolean, order: 'by-path' | 'parents-first'): FrozenZnodes<ZnodeView> {
+    const znodes = this.#covered(path, recursive);
+    return new FrozenZnodes(order === 'by-path' ? znodes.sort(byPath) : znodes, viewOf, this.#passes);
   }
 
   /** Called by a transaction before it modifies or deletes a znode. */
@@ -80,7 +88,7 @@ export class Tree {
 
   get(path: string): ZnodeView | undefined {
     const node = this.znodes.get(path);
-    return node && { path, data: node.data, stat: statOf(node) };
+    return node && viewOf(node);
   }
 
   /** Names in order, or undefined if the znode does not exist. */
@@ -91,9 +99,13 @@ export class Tree {
 
   /** The znodes that a watch covers: the znode itself and, if `recursive`, everything below it, in order of path. */
   subtree(path: string, recursive: boolean): readonly ZnodeView[] {
-    if (!recursive) return [this.get(path) ?? []].flat();
-    const paths = path === '/' ? [...this.znodes.keys()] : this.#pathsBelow(path);
-    return paths.sort().map((each) => this.get(each) as ZnodeView);
+    return this.#covered(path, recursive).sort(byPath).map(viewOf);
+  }
+
+  /** Parents precede their children, because the map of the znodes keeps the order of creation. */
+  #covered(path: string, recursive: boolean): Znode[] {
+    if (recursive && path === '/') return [...this.znodes.values()];
+    return (recursive ? this.#pathsBelow(path) : [path]).flatMap((each) => this.znodes.get(each) ?? []);
   }
 
   #pathsBelow(path: string): string[] {
@@ -183,6 +195,14 @@ export function writeProblem(steps: readonly WriteStep[]): string | undefined {
   return bytes > limits.bytesPerWriteMax
     ? `a write of more than ${limits.bytesPerWriteMax} bytes (bytesPerWriteMax)`
     : undefined;
+}
+
+function viewOf(node: Znode): ZnodeView {
+  return { path: node.path, data: node.data, stat: statOf(node) };
+}
+
+function byPath(a: Znode, b: Znode): number {
+  return a.path < b.path ? -1 : 1;
 }
 
 function expired(session: SessionId): Failure {

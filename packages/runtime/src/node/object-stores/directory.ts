@@ -2,7 +2,13 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ListingPage, StoreBackend } from '../../object-store/guarded-store.ts';
-import { type ByteRange, type ListedObject, ObjectStoreError } from '../../object-store/object-store.ts';
+import {
+  type ByteRange,
+  chunksOfBody,
+  type ListedObject,
+  type ObjectBody,
+  ObjectStoreError,
+} from '../../object-store/object-store.ts';
 import { spaceOf } from '../reserve-file.ts';
 
 /** Distinguishes a store from the empty mount point that remains without its file system. `cp DIR/*` copies it. */
@@ -39,16 +45,16 @@ export class DirectoryBackend implements StoreBackend {
     });
   }
 
-  put(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
+  put(key: string, body: Uint8Array | ObjectBody, signal: AbortSignal): Promise<void> {
     return request(signal, async () => {
       await this.#requireMarker();
-      await this.#requireSpace(bytes.length);
+      await this.#requireSpace(body.length);
       const upload = join(this.#root, uploadsName, randomUUID());
       await mkdir(dirname(upload), { recursive: true });
       const path = join(this.#root, key);
       const publish = (): Promise<void> => mkdir(dirname(path), { recursive: true }).then(() => rename(upload, path));
       try {
-        await writeDurably(upload, bytes);
+        await writeDurably(upload, body);
         if (!this.#hasRemovedAbandoned) await this.#removeAbandoned(upload);
         // A concurrent deletion removes the directory if it finds it empty.
         await publish().catch(publish);
@@ -181,10 +187,10 @@ async function readRange(path: string, range: ByteRange | undefined): Promise<Bu
   }
 }
 
-async function writeDurably(path: string, bytes: Uint8Array): Promise<void> {
+async function writeDurably(path: string, body: Uint8Array | ObjectBody): Promise<void> {
   const file = await open(path, 'w');
   try {
-    await file.writeFile(bytes);
+    for await (const chunk of chunksOfBody(body)) await file.writeFile(chunk);
     await file.datasync();
   } finally {
     await file.close();

@@ -1,17 +1,27 @@
 import { createHash } from 'node:crypto';
 import process from 'node:process';
-import { addAbortSignal, type Readable } from 'node:stream';
-import { setImmediate } from 'node:timers/promises';
+import { addAbortSignal, Readable } from 'node:stream';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import type * as Aws from '@aws-sdk/client-s3';
 import type { ListingPage, StoreBackend } from '../../object-store/guarded-store.ts';
 import type { StoreLocation } from '../../object-store/location.ts';
-import { type ByteRange, ObjectStoreError } from '../../object-store/object-store.ts';
+import {
+  type ByteRange,
+  chunksOfBody,
+  type ObjectBody,
+  ObjectStoreError,
+  wholeBody,
+} from '../../object-store/object-store.ts';
 import { importPeer } from '../import-peer.ts';
 
 /** Hashing this much occupies the event loop for less than a millisecond. */
 const hashSliceBytes = 128 * 1024;
 /** Resolving credentials can take requests of its own, which a lack of permissions must not multiply. */
 const renewalMsMin = 1_000;
+/** A smaller body is sent in one piece, as a data object is. */
+const streamedBytesMin = 4 * 1024 * 1024;
+/** The library tries other requests as often, but cannot repeat a stream. */
+const streamAttempts = 3;
 const archiveClasses = ['GLACIER', 'DEEP_ARCHIVE'];
 
 /** A bucket of Amazon S3 or a compatible server. AWS's library finds the credentials in the environment. */
@@ -32,9 +42,14 @@ export class S3Backend implements StoreBackend {
     await this.list('', undefined, abortSignal);
   }
 
-  async put(key: string, Body: Uint8Array, abortSignal: AbortSignal): Promise<void> {
-    const request = { ...this.#object(key), Body, ContentMD5: await md5Of(Body) };
-    await this.#call('s3:PutObject', (client) => client.putObject(request, { abortSignal }));
+  async put(key: string, body: Uint8Array | ObjectBody, abortSignal: AbortSignal): Promise<void> {
+    const Body = 'read' in body && body.length < streamedBytesMin ? await wholeBody(body) : body;
+    const request = { ...this.#object(key), ContentLength: Body.length, ContentMD5: await md5Of(Body) };
+    await this.#call('s3:PutObject', (client) =>
+      'read' in Body
+        ? putStream(client, request, Body, abortSignal)
+        : client.putObject({ ...request, Body }, { abortSignal }),
+    );
   }
 
   get(key: string, range: ByteRange | undefined, abortSignal: AbortSignal): Promise<Buffer> {
@@ -152,11 +167,38 @@ async function bytesOf(body: Readable, length: number | undefined): Promise<Buff
   return bytes;
 }
 
-async function md5Of(bytes: Uint8Array): Promise<string> {
+async function putStream(
+  client: Aws.S3,
+  request: Aws.PutObjectCommandInput,
+  body: ObjectBody,
+  signal: AbortSignal,
+): Promise<unknown> {
+  for (let attempt = 1; ; attempt++) {
+    signal.throwIfAborted();
+    // The library would keep the connection of a stream that has ended early.
+    const failure = new AbortController();
+    const Body = addAbortSignal(signal, Readable.from(body.read(), { objectMode: false }));
+    Body.on('error', (error) => failure.abort(error));
+    signal.addEventListener('abort', () => failure.abort(signal.reason));
+    try {
+      return await client.putObject({ ...request, Body }, { abortSignal: failure.signal });
+    } catch (error) {
+      failure.signal.throwIfAborted();
+      failure.abort();
+      Body.destroy();
+      if (attempt === streamAttempts || (statusOf(error) ?? 500) < 500) throw error;
+    }
+    await setTimeout(100 * attempt);
+  }
+}
+
+async function md5Of(body: Uint8Array | ObjectBody): Promise<string> {
   const hash = createHash('md5');
-  for (let start = 0; start < bytes.length; start += hashSliceBytes) {
-    if (start > 0) await setImmediate();
-    hash.update(bytes.subarray(start, start + hashSliceBytes));
+  for await (const bytes of chunksOfBody(body)) {
+    for (let start = 0; start < bytes.length; start += hashSliceBytes) {
+      if (start > 0) await setImmediate();
+      hash.update(bytes.subarray(start, start + hashSliceBytes));
+    }
   }
   return hash.digest('base64');
 }

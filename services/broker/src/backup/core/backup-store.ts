@@ -1,6 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
-import { type ByteRange, isObjectStoreError, type ListedObject, type ObjectStore } from '@naru/runtime';
+import {
+  type ByteRange,
+  isObjectStoreError,
+  type ListedObject,
+  type ObjectBody,
+  type ObjectStore,
+} from '@naru/runtime';
 import { BackupObjectError, decodeDocument, encodeDocument, hashOf, hashOfChunks, type ObjectId } from './document.ts';
 import { type Block, decodeFooter, type Footer } from './footer.ts';
 import {
@@ -154,12 +160,12 @@ export class BackupStore {
   }
 
   /** Unlike everything else, the result is not verified. */
-  read(key: string, range: ByteRange): Promise<Buffer> {
+  read(key: string, range?: ByteRange): Promise<Buffer> {
     return this.#get(this.#keyOf(key), range);
   }
 
-  put(key: string, bytes: Uint8Array): Promise<void> {
-    return this.#store.put(this.#keyOf(key), bytes);
+  put(key: string, body: Uint8Array | ObjectBody): Promise<void> {
+    return this.#store.put(this.#keyOf(key), body);
   }
 
   delete(key: string): Promise<void> {

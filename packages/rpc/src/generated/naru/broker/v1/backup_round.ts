@@ -33,6 +33,8 @@ export interface JoinRoundRequest {
   keepsAll: boolean;
   /** After the cut, the partitions that are not saved yet. */
   kept: KeptRecords[];
+  /** The broker spreads its work over this time. Without it, the broker works at full speed. */
+  spreadMs?: number | undefined;
 }
 
 export interface KeptRecords {
@@ -45,6 +47,8 @@ export interface KeptRecords {
 export interface JoinRoundResponse {
   /** Grows while the jobs of this broker make progress. */
   steps: number;
+  /** A client, the cleaner or a short disk of this broker waits for the round. */
+  isAwaited?: boolean | undefined;
 }
 
 export interface HoldCutRequest {
@@ -254,7 +258,7 @@ export const ProbeBackupResponse: MessageFns<ProbeBackupResponse> = {
 };
 
 function createBaseJoinRoundRequest(): JoinRoundRequest {
-  return { round: 0, keepsAll: false, kept: [] };
+  return { round: 0, keepsAll: false, kept: [], spreadMs: undefined };
 }
 
 export const JoinRoundRequest: MessageFns<JoinRoundRequest> = {
@@ -267,6 +271,9 @@ export const JoinRoundRequest: MessageFns<JoinRoundRequest> = {
     }
     for (const v of message.kept) {
       KeptRecords.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.spreadMs !== undefined) {
+      writer.uint32(32).int64(message.spreadMs);
     }
     return writer;
   },
@@ -306,6 +313,14 @@ export const JoinRoundRequest: MessageFns<JoinRoundRequest> = {
             }
 
             message.kept.push(KeptRecords.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.spreadMs = longToNumber(reader.int64());
             continue;
           }
         }
@@ -390,13 +405,16 @@ export const KeptRecords: MessageFns<KeptRecords> = {
 };
 
 function createBaseJoinRoundResponse(): JoinRoundResponse {
-  return { steps: 0 };
+  return { steps: 0, isAwaited: undefined };
 }
 
 export const JoinRoundResponse: MessageFns<JoinRoundResponse> = {
   encode(message: JoinRoundResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.steps !== 0) {
       writer.uint32(8).int64(message.steps);
+    }
+    if (message.isAwaited !== undefined) {
+      writer.uint32(16).bool(message.isAwaited);
     }
     return writer;
   },
@@ -420,6 +438,14 @@ export const JoinRoundResponse: MessageFns<JoinRoundResponse> = {
             }
 
             message.steps = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isAwaited = reader.bool();
             continue;
           }
         }

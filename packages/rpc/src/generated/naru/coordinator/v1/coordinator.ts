@@ -57,6 +57,7 @@ export interface SessionRequest {
     | { $case: "watch"; value: Watch }
     | { $case: "unwatch"; value: Unwatch }
     | { $case: "close"; value: CloseSession }
+    | { $case: "continueScan"; value: ContinueScan }
     | undefined;
 }
 
@@ -180,6 +181,15 @@ export interface Watch {
    * requests a snapshot.
    */
   afterZxid: number;
+  /**
+   * Sends only the snapshot, with parents before their children but not in order of path. Each part after the first
+   * waits for a ContinueScan. Releases up to 0.6.0 ignore this field.
+   */
+  isScan?: boolean | undefined;
+}
+
+export interface ContinueScan {
+  watchId: number;
 }
 
 export interface Unwatch {
@@ -307,6 +317,8 @@ export interface WatchSnapshot {
   zxid: number;
   nodes: Znode[];
   done: boolean;
+  /** The coordinator has understood `is_scan`. */
+  isScan?: boolean | undefined;
 }
 
 /** All changes of one zxid that the watch covers. */
@@ -493,6 +505,9 @@ export const SessionRequest: MessageFns<SessionRequest> = {
       case "close":
         CloseSession.encode(message.message.value, writer.uint32(50).fork()).join();
         break;
+      case "continueScan":
+        ContinueScan.encode(message.message.value, writer.uint32(58).fork()).join();
+        break;
     }
     return writer;
   },
@@ -556,6 +571,14 @@ export const SessionRequest: MessageFns<SessionRequest> = {
             }
 
             message.message = { $case: "close", value: CloseSession.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.message = { $case: "continueScan", value: ContinueScan.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1448,7 +1471,7 @@ export const GetChildren: MessageFns<GetChildren> = {
 };
 
 function createBaseWatch(): Watch {
-  return { watchId: 0, path: "", recursive: false, afterZxid: 0 };
+  return { watchId: 0, path: "", recursive: false, afterZxid: 0, isScan: undefined };
 }
 
 export const Watch: MessageFns<Watch> = {
@@ -1464,6 +1487,9 @@ export const Watch: MessageFns<Watch> = {
     }
     if (message.afterZxid !== 0) {
       writer.uint32(32).int64(message.afterZxid);
+    }
+    if (message.isScan !== undefined) {
+      writer.uint32(40).bool(message.isScan);
     }
     return writer;
   },
@@ -1511,6 +1537,60 @@ export const Watch: MessageFns<Watch> = {
             }
 
             message.afterZxid = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isScan = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseContinueScan(): ContinueScan {
+  return { watchId: 0 };
+}
+
+export const ContinueScan: MessageFns<ContinueScan> = {
+  encode(message: ContinueScan, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.watchId !== 0) {
+      writer.uint32(8).int64(message.watchId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ContinueScan {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseContinueScan();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.watchId = longToNumber(reader.int64());
             continue;
           }
         }
@@ -2495,7 +2575,7 @@ export const Znode: MessageFns<Znode> = {
 };
 
 function createBaseWatchSnapshot(): WatchSnapshot {
-  return { watchId: 0, zxid: 0, nodes: [], done: false };
+  return { watchId: 0, zxid: 0, nodes: [], done: false, isScan: undefined };
 }
 
 export const WatchSnapshot: MessageFns<WatchSnapshot> = {
@@ -2511,6 +2591,9 @@ export const WatchSnapshot: MessageFns<WatchSnapshot> = {
     }
     if (message.done !== false) {
       writer.uint32(32).bool(message.done);
+    }
+    if (message.isScan !== undefined) {
+      writer.uint32(40).bool(message.isScan);
     }
     return writer;
   },
@@ -2558,6 +2641,14 @@ export const WatchSnapshot: MessageFns<WatchSnapshot> = {
             }
 
             message.done = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isScan = reader.bool();
             continue;
           }
         }
