@@ -114,8 +114,8 @@ export const backupMutants: readonly Mutant[] = [
   {
     name: 'restored-cluster-owns-the-backup',
     file: `${broker}backup/runner.ts`,
-    line: 'if (!(await this.#isOwner(seen)))',
-    wrong: 'if (false)',
+    line: 'if (!mayWrite(seen, await thisCluster(this.#context))) await this.#change(seen, suspend(seen));',
+    wrong: 'if (false) {}',
     guard: 'row 104: B7',
     test: 'tests/simulation/restore/restore.test.ts',
   },

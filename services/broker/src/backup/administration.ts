@@ -3,27 +3,21 @@ import { isObjectStoreError, parseStoreUrl, within } from '@naru/runtime';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { upgradeFor } from '../metadata/features.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
-import type { BackupContext } from './backup-context.ts';
+import { type BackupContext, thisCluster } from './backup-context.ts';
 import { BackupStore } from './core/backup-store.ts';
 import { BackupObjectError, hashOf } from './core/document.ts';
 import { type ListedPoint, parsePointName } from './core/keys.ts';
 import { ancestryOf, foreignPointOf } from './core/lineage.ts';
+import { mayWrite, type Owner, suspensionOf } from './core/ownership.ts';
+import * as transitions from './core/transitions.ts';
 import { checkSilence, heldWith, pointsToHold } from './held-points.ts';
 import { Move, type MovePlan, MoveUnderWay } from './move.ts';
 import { probeEverywhere, withStore } from './probe.ts';
-import {
-  BackupRefusal,
-  type BackupSettings,
-  changedMeanwhile,
-  checkNotTiered,
-  checkUrlLength,
-  settingsAfter,
-} from './settings.ts';
+import { BackupRefusal, changedMeanwhile, checkNotTiered, checkUrlLength, settingsAfter } from './settings.ts';
 import { activityOf, statusOf } from './status.ts';
 
 /** Below the usual timeout of a client, so that the operator sees the cause. */
 const requestMsMax = 25_000;
-const noHistory = { point: undefined, complete: undefined, suspension: undefined, listedRound: 0, written: [] };
 const besideOriginal = "To keep both clusters, run 'naru backup move URL' instead";
 const dependence =
   "tiered topics lose their remote records if another cluster expires their point, unless 'naru backup move URL' has given this cluster a store of its own";
@@ -64,18 +58,16 @@ export class BackupAdministration {
     const before = await znode.read();
     const { url, retainedPoints } = settingsAfter(request, before, publisher.image);
     const needsMove = (state: BackupState): boolean => this.#isTiered() && !isSamePlace(state.url, url);
-    const continuing = (current: BackupState): BackupState => {
-      const changed = { ...current, ...settingsAfter(request, current, publisher.image) };
-      if (current.isEnabled && current.url === changed.url) return changed;
-      return { ...changed, ...this.#restart(current.round), check: 'footers' };
-    };
+    const continuing = (current: BackupState): transitions.Transition =>
+      transitions.configure(current, settingsAfter(request, current, publisher.image), this.#nowMs);
+    const isOwn = before !== undefined && suspensionOf(before, owner) === undefined;
     // A copy that is behind has only the marker, and one of the backup's own folder has only the point.
     if (
       before &&
       needsMove(before) &&
       ((await this.#isAt(url, { id: before.id })) || (await this.#isAt(url, before)))
     ) {
-      const copies = mayWrite(before, owner) ? 'history' : 'nothing';
+      const copies = isOwn ? 'history' : 'nothing';
       return this.#moved(request, before, { url, id: before.id, copies, skipsDamage: false, switched: continuing });
     }
     const continued = before && (before.url === url || (await this.#isAt(url, before))) ? before : undefined;
@@ -84,15 +76,12 @@ export class BackupAdministration {
     // A full store fails the probe, and fewer points are the remedy.
     const freesSpace = before?.isEnabled && before.url === url && retainedPoints < before.retainedPoints;
     if (continued === undefined) await this.#probeNew(url, id);
-    else if (mayWrite(continued, owner) && !freesSpace) await probeEverywhere(this.#context, { url, id });
+    else if (isOwn && !freesSpace) await probeEverywhere(this.#context, { url, id });
     return znode.update((current) => {
       if (current?.id !== before?.id || (current && needsMove(current))) throw changedMeanwhile();
-      if (current?.id !== id) {
-        const settings = settingsAfter(request, current, publisher.image);
-        const start = this.#restart(current?.round ?? 0);
-        return { id, ...settings, ...owner, ...start, ...noHistory, runnerId: brokerId, check: 'none' };
-      }
-      return continuing(current);
+      if (current?.id === id) return continuing(current);
+      const settings = settingsAfter(request, current, publisher.image);
+      return transitions.create(current, { id, ...settings, ...owner, runnerId: brokerId }, this.#nowMs);
     });
   }
 
@@ -103,12 +92,7 @@ export class BackupAdministration {
     const owner = await this.#owner(2);
     const before = await this.#context.znode.read();
     if (!before?.isEnabled) throw notEnabled();
-    const moved = (state: BackupState): BackupState => ({
-      ...state,
-      url,
-      ...this.#restart(state.round),
-      check: 'footers',
-    });
+    const moved = (state: BackupState): transitions.Transition => transitions.move(state, url, this.#nowMs);
     if (mayWrite(before, owner)) {
       if (before.url === url) return before;
       return this.#moved(request, before, { url, id: before.id, copies: 'history', skipsDamage, switched: moved });
@@ -121,8 +105,7 @@ export class BackupAdministration {
       throw new BackupRefusal('INVALID_CONFIG', 'This is the store of the suspended backup. Choose another URL.');
     // No other cluster writes below this id, wherever the URL leads, and a repeated request finds its objects again.
     const id = hashOf(Buffer.from(before.id + owner.clusterId)).slice(0, 16);
-    const own = { ...owner, id, suspension: undefined, held: undefined };
-    const switched = (state: BackupState): BackupState => ({ ...moved(state), ...own, listedRound: state.round });
+    const switched: MovePlan['switched'] = (state) => transitions.fork(state, { ...owner, url, id }, this.#nowMs);
     return this.#moved(request, before, { url, id, copies: 'point', skipsDamage, switched });
   }
 
@@ -132,17 +115,16 @@ export class BackupAdministration {
     if (!before?.isEnabled) return before;
     return znode.update((current = before) => {
       checkNotTiered(publisher.image, 'be disabled');
-      return { ...current, isEnabled: false, endedRound: current.round };
+      return transitions.disable(current);
     });
   }
 
-  /** A running round does not count, because its cut may be older than the request. */
   requestPoint(): Promise<BackupState> {
     const { znode, publisher } = this.#context;
     return znode.update((current) => {
       if (!current?.isEnabled) throw notEnabled();
       const { state, problem } = activityOf(publisher.image, current);
-      if (state === 'active') return { ...current, requestedRound: current.round + 1 };
+      if (state === 'active') return transitions.requestRound(current);
       const fix = state === 'suspended' ? " If no other cluster uses it, run 'naru backup resume'." : '';
       throw new BackupRefusal('INVALID_REQUEST', `The backup is ${state}: ${problem}.${fix}`);
     });
@@ -168,22 +150,13 @@ export class BackupAdministration {
     const isOwn = ({ name, round, hash }: ListedPoint): boolean =>
       before.clusterId === owner.clusterId &&
       (name === parent?.name || round <= before.listedRound || before.written.includes(hash));
-    const held = await pointsToHold(store, points, isOwn);
+    const held = (await pointsToHold(store, points, isOwn)).filter((name) => points.some((each) => each.name === name));
     return znode.update((current) => {
       if (current?.id !== before.id || !current.isEnabled) throw changedMeanwhile();
-      const listedRound = Math.max(current.listedRound, points.at(-1)?.round ?? 0);
-      return {
-        ...current,
-        ...owner,
-        ...this.#restart(Math.max(current.round, listedRound)),
-        // A point that was committed in the meantime is the better parent.
-        ...(current.point === before.point && { point: parent?.name, complete }),
-        suspension: undefined,
-        listedRound,
-        held: points.map(({ name }) => name).filter((name) => held.includes(name) || current.held?.includes(name)),
-        // The only reason to resume a backup that is not suspended is damage.
-        check: mayWrite(before, owner) ? 'records' : 'footers',
-      };
+      // A point that was committed in the meantime is the better parent.
+      const chosen = current.point === before.point ? { point: parent?.name, complete } : undefined;
+      const takeover = { owner, listedRound: points.at(-1)?.round ?? 0, held, parent: chosen };
+      return transitions.resume(current, takeover, this.#nowMs);
     });
   }
 
@@ -196,7 +169,7 @@ export class BackupAdministration {
     const points = await storeOf(before).listPoints();
     return znode.update((current) => {
       checkExpiresPoints(current, owner);
-      if (current.point === before.point) return { ...current, held: heldWith(round, points, current) };
+      if (current.point === before.point) return transitions.hold(current, heldWith(round, points, current));
       throw new BackupRefusal('REQUEST_TIMED_OUT', 'A point was saved during the request. Try again.');
     });
   }
@@ -206,9 +179,9 @@ export class BackupAdministration {
     const owner = await this.#owner();
     return this.#context.znode.update((current) => {
       checkExpiresPoints(current, owner);
-      const held = current.held?.filter((name) => parsePointName(name)?.round !== round);
-      if (held?.length !== current.held?.length) return { ...current, held };
-      const rounds = held?.map((name) => parsePointName(name)?.round).join(', ') || 'none';
+      const held = current.held?.map((name) => parsePointName(name)?.round) ?? [];
+      if (held.includes(round)) return transitions.giveUp(current, round);
+      const rounds = held.join(', ') || 'none';
       throw new BackupRefusal('INVALID_REQUEST', `The point ${round} is not held. The held points are: ${rounds}.`);
     });
   }
@@ -237,10 +210,10 @@ export class BackupAdministration {
   }
 
   async #owner(level = 1): Promise<Owner> {
-    const { brokers, clusterId = '' } = this.#context.publisher.image;
+    const { brokers } = this.#context.publisher.image;
     const upgrade = upgradeFor(brokers, 'backup', level);
     if (upgrade !== undefined) throw new BackupRefusal('UNSUPPORTED_VERSION', `The backup requires ${upgrade}.`);
-    return { clusterId, generation: await this.#context.znode.generation() };
+    return thisCluster(this.#context);
   }
 
   /** Whether another URL leads to the same backup, as after a change of the endpoint. */
@@ -267,25 +240,16 @@ export class BackupAdministration {
     }
   }
 
-  /** Ends the running round, and makes the next one due. */
-  #restart(round: number): Restart {
-    const enabledMs = Math.floor(this.#context.runtime.clock.wallMs());
-    const rounds = { round, endedRound: round, checkRound: round, requestedRound: round + 1 };
-    return { isEnabled: true, enabledMs, ...rounds, scheduledMs: 0, failures: 0, problem: undefined };
+  get #nowMs(): number {
+    return this.#context.runtime.clock.wallMs();
   }
 }
 
 type Description = Pick<backup.BackupResponse, 'status' | 'heldPoints'>;
-type Owner = Pick<BackupState, 'clusterId' | 'generation'>;
-type Restart = Omit<BackupState, keyof (BackupSettings & Owner & typeof noHistory) | 'id' | 'runnerId' | 'check'>;
-
-function mayWrite(state: BackupState, { clusterId, generation }: Owner): boolean {
-  return state.suspension === undefined && state.clusterId === clusterId && state.generation === generation;
-}
 
 function checkExpiresPoints(state: BackupState | undefined, owner: Owner): asserts state is BackupState {
   if (state === undefined) throw notEnabled();
-  if (mayWrite(state, owner)) return;
+  if (suspensionOf(state, owner) === undefined) return;
   throw new BackupRefusal('INVALID_REQUEST', 'The backup is suspended. Ask the cluster that saves the points.');
 }
 

@@ -5,6 +5,7 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
 import type { BackupZnode } from './backup-znode.ts';
 import type { BackupStore } from './core/backup-store.ts';
+import type { Owner } from './core/ownership.ts';
 import type { Spool } from './spool.ts';
 
 /** What all parts of the backup share on one broker. */
@@ -20,6 +21,11 @@ export interface BackupContext {
   readonly newSpool: (user: 'round' | 'move') => Spool;
   /** Aborts when the broker stops. */
   readonly signal: AbortSignal;
+}
+
+/** Asks the coordinators, because the image does not show a recovery of the metadata. Throws `CoordinatorError`. */
+export async function thisCluster({ publisher, znode }: BackupContext): Promise<Owner> {
+  return { clusterId: publisher.image.clusterId ?? '', generation: await znode.generation() };
 }
 
 /** The text of a failure for the operator. It is short enough for `/backup`. */

@@ -2,6 +2,7 @@ import { CoordinatorError, type CoordinatorSession, scanTree, type Znode, type Z
 import { type BackupState, decodeBackupState, encodeBackupState } from '../metadata/backup-state.ts';
 import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import { paths } from '../metadata/znode-paths.ts';
+import { assertTransition, type Transition } from './core/transitions.ts';
 
 /** Its czxid is the generation of restored coordinators. */
 const recoveryPath = '/recovery';
@@ -27,12 +28,15 @@ export class BackupZnode {
   }
 
   /** Changes `/backup` with a compare-and-set. `change` runs again after a conflict, and throws to give up. */
-  async update(change: (state: BackupState | undefined) => BackupState): Promise<BackupState> {
+  async update(change: (state: BackupState | undefined) => Transition): Promise<BackupState> {
     const path = paths.backup;
     const session = this.#session;
     for (let attempt = 1; ; attempt++) {
       const node = await session.getData(path);
-      const next = change(node && decodeBackupState(path, node.data));
+      const before = node && decodeBackupState(path, node.data);
+      const transition = change(before);
+      assertTransition(before, transition);
+      const { next } = transition;
       const data = encodeBackupState(next);
       try {
         await session.write([

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { backup } from '@naru/rpc';
 import { isObjectStoreError, objectStoreOf, sleep, within } from '@naru/runtime';
 import type { BackupState } from '../metadata/backup-state.ts';
@@ -6,6 +7,8 @@ import { BackupStore } from './core/backup-store.ts';
 import { unlessUnusable } from './core/document.ts';
 import { type ListedPoint, parsePointName } from './core/keys.ts';
 import { ancestryOf } from './core/lineage.ts';
+import { isSameTerm, suspensionOf } from './core/ownership.ts';
+import { besideOthers, postponeRounds, type Transition } from './core/transitions.ts';
 import { checkSilence, lastPointsOf, pointsToHold } from './held-points.ts';
 import { type CopyOptions, type Lacks, PointCopier, type Side } from './point-copier.ts';
 import { probeEverywhere, withStore } from './probe.ts';
@@ -29,8 +32,7 @@ export interface MovePlan {
    */
   readonly copies: 'history' | 'point' | 'nothing';
   readonly skipsDamage: boolean;
-  /** The state after the switch. */
-  readonly switched: (current: BackupState) => BackupState;
+  readonly switched: (current: BackupState) => Transition;
 }
 
 /** The client must repeat its request. Those of release 0.5.0 do so because of the code. */
@@ -131,7 +133,7 @@ export class Move {
           const checked = this.#unchanged(latest);
           if (checked.point !== state.point) throw new Overtaken();
           if (point !== undefined) this.#accept(point, lacks);
-          return this.#plan.switched(holding(checked, foreign));
+          return this.#plan.switched(besideOthers(checked, foreign));
         });
         logger.info({ url, ...this.#progress }, 'moved the backup to another store');
         return switched;
@@ -221,22 +223,18 @@ export class Move {
     return !done;
   }
 
-  /** Lasts for one interval. A requested round still runs, because a full disk may be waiting for it. */
   #postponeRounds(): Promise<BackupState> {
     const { znode, runtime } = this.#context;
-    return znode.update((current) => {
-      const state = this.#unchanged(current);
-      const endedRound = state.requestedRound > state.endedRound ? state.endedRound : state.round;
-      return { ...state, endedRound, scheduledMs: Math.floor(runtime.clock.wallMs()) };
-    });
+    return znode.update((current) => postponeRounds(this.#unchanged(current), runtime.clock.wallMs()));
   }
 
   /** Throws unless the committed point continues the history with which the move began. */
   #unchanged(state: BackupState | undefined): BackupState {
     this.#checkIsWanted();
-    const termsOf = ({ isEnabled, url, id, enabledMs, held, suspension }: BackupState): string =>
-      [isEnabled, url, id, enabledMs, held, this.#plan.copies === 'history' && suspension].join();
-    if (state === undefined || termsOf(state) !== termsOf(this.#from)) throw changedMeanwhile();
+    const from = this.#from;
+    const isSame = state && isSameTerm(state, from) && isDeepStrictEqual(state.held ?? [], from.held ?? []);
+    if (!isSame || (this.#plan.copies === 'history' && suspensionOf(state, from) !== undefined))
+      throw changedMeanwhile();
     return state;
   }
 
@@ -260,13 +258,6 @@ export class Move {
 
 function backupOf({ store, id }: Side): BackupStore {
   return new BackupStore(store, id);
-}
-
-/** The rounds continue after those of the other clusters, as they do after `resume`. */
-function holding(state: BackupState, foreign: readonly string[]): BackupState {
-  const listedRound = Math.max(state.listedRound, ...foreign.map((name) => parsePointName(name)?.round ?? 0));
-  const held = [...new Set([...(state.held ?? []), ...foreign])].sort();
-  return { ...state, held, listedRound, round: Math.max(state.round, listedRound) };
 }
 
 function lackOf({ name }: ListedPoint): Lacks {

@@ -1,16 +1,16 @@
 import { type RateLimit, Slots } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
-import type { BackupContext } from './backup-context.ts';
+import { type BackupContext, thisCluster } from './backup-context.ts';
 import type { BackupStore } from './core/backup-store.ts';
 import { hashOf, unlessUnusable } from './core/document.ts';
 import type { OpenTransaction } from './core/footer.ts';
 import { entryKey, quarantineKey } from './core/keys.ts';
 import type { DataObject, Manifest } from './core/manifest.ts';
 import { replay } from './core/manifest-builder.ts';
+import { mayWrite } from './core/ownership.ts';
 import { holding, objectsOf } from './core/pages.ts';
 import { readLog } from './partition-job.ts';
-import { activityOf } from './status.ts';
 
 /**
  * Writes an unusable data object again from the local log. It gets its old key, which repairs every point that names
@@ -60,10 +60,8 @@ export class ObjectRepair {
 
   /** B7: a restored cluster may not have noticed yet that it is suspended. */
   async #writableState(): Promise<BackupState | undefined> {
-    const { publisher, znode } = this.#context;
-    const state = await znode.read();
-    const isActive = state !== undefined && activityOf(publisher.image, state).state === 'active';
-    return isActive && state.generation === (await znode.generation()) ? state : undefined;
+    const state = await this.#context.znode.read();
+    return state && mayWrite(state, await thisCluster(this.#context)) ? state : undefined;
   }
 
   async #rebuild(

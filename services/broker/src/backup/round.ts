@@ -1,17 +1,18 @@
 import { type BackupState, isRoundRunning } from '../metadata/backup-state.ts';
-import { type BackupContext, problemOf } from './backup-context.ts';
+import { type BackupContext, problemOf, thisCluster } from './backup-context.ts';
 import { BackupObjectError } from './core/document.ts';
 import { type ListedPoint, parsePointName, pointName, pointsFolder } from './core/keys.ts';
 import { foreignPointOf } from './core/lineage.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
+import { mayWrite } from './core/ownership.ts';
 import type { Point, SavedPartition } from './core/point.ts';
+import { announcePoint, completeRound, failRound, suspend, type Transition } from './core/transitions.ts';
 import { type Cut, takeCut } from './cut.ts';
 import { confirmElsewhere } from './probe.ts';
 import { runnerOf } from './status.ts';
 import { Transfers } from './transfers.ts';
 
-/** Enough for the points whose writes are still under way in the store. */
-const writtenMax = 32;
+type Change = (current: BackupState) => Transition;
 
 /** One round, from the moment at which `/backup` has recorded its number. */
 export class Round {
@@ -32,27 +33,29 @@ export class Round {
   /** Records the outcome in `/backup` and returns the new state. Throws if it cannot be recorded. */
   async run(): Promise<BackupState> {
     const outcome = await this.#savePoint().catch((error: unknown) => this.#failure(problemOf(error)));
-    const state = await this.#record({ ...outcome, endedRound: this.#state.round });
-    const { point, problem = outcome.suspension } = outcome;
+    const state = await this.#record(outcome);
+    const point = state.point === this.#state.point ? undefined : state.point;
+    const problem = state.suspension ?? state.problem;
     const { logger } = this.#context;
     if (problem === undefined) logger.info({ point }, 'saved a restore point');
     else logger.warn({ round: state.round, point, problem }, 'the backup has no complete point from this round');
     return state;
   }
 
-  async #savePoint(): Promise<Partial<BackupState>> {
+  async #savePoint(): Promise<Change> {
     const state = this.#state;
     const store = this.#context.storeOf(state);
     // The listing comes first, so that a store that is down delays neither acknowledgements nor removals.
     const points = await store.listPoints(state.listedRound);
     const foreign = foreignPointOf(points, state);
-    if (foreign !== undefined) return { suspension: `another cluster has written the point ${foreign.name}` };
+    if (foreign !== undefined)
+      return (current) => suspend(current, `another cluster has written the point ${foreign.name}`);
     const parent = await this.#loadParent();
     const cut = await takeCut(this.#context, state);
     return this.#saveCut(cut, parent, points).finally(() => cut.tree.close());
   }
 
-  async #saveCut(cut: Cut, parent: Point | undefined, points: readonly ListedPoint[]): Promise<Partial<BackupState>> {
+  async #saveCut(cut: Cut, parent: Point | undefined, points: readonly ListedPoint[]): Promise<Change> {
     const state = this.#state;
     const { partitions, problem } = await new Transfers(this.#context, state, cut, parent).run();
     const tried = new Set(cut.partitions.filter(({ range }) => range !== undefined).map(partitionKey));
@@ -70,18 +73,14 @@ export class Round {
     };
     const { body, hash } = await cut.tree.encode(point);
     const name = pointName(point, hash);
-    // Without this record, the next runner would take the point of a crashed runner for that of another cluster.
-    const written = [...state.written, hash].slice(-writtenMax);
-    await this.#record({ written, listedRound: Math.max(state.listedRound, points.at(-1)?.round ?? 0) });
+    await this.#record((current) => announcePoint(current, hash, points));
     const key = pointsFolder + name;
     await this.#context.storeOf(state).put(key, body);
     // The last host commits alone only for the sake of records that would otherwise stay unsaved.
     if (!cut.isAlone || partitions.every(({ witnessedEnd }) => witnessedEnd === undefined))
       await confirmElsewhere(this.#context, state, cut, { writerId: this.#context.brokerId, key, hash });
-    if (problem !== undefined) return { point: name, ...this.#failure(problem) };
-    const schedule = this.#kind === 'scheduled' && { scheduledMs: this.#begunMs };
-    const complete = { name, timeMs: point.timeMs };
-    return { point: name, complete, failures: 0, problem: undefined, check: 'none', ...schedule };
+    if (problem !== undefined) return this.#failure(problem, name);
+    return (current) => completeRound(current, name, this.#begunMs);
   }
 
   /** A partial point takes the place of the previous one if they have the same records, or if enough have piled up. */
@@ -104,20 +103,20 @@ export class Round {
   }
 
   /** The cause may be this broker, so the next one tries. */
-  #failure(problem: string): Partial<BackupState> {
+  #failure(problem: string, partialPoint?: string): Change {
     const { publisher, brokerId } = this.#context;
-    return { problem, failures: this.#state.failures + 1, runnerId: runnerOf(publisher.image, brokerId + 1) };
+    return (current) => failRound(current, problem, runnerOf(publisher.image, brokerId + 1), partialPoint);
   }
 
-  async #record(change: Partial<BackupState>): Promise<BackupState> {
+  async #record(change: Change): Promise<BackupState> {
     const { znode, signal } = this.#context;
     signal.throwIfAborted();
     // A snapshot that was taken during this round shows it as running.
-    const generation = await znode.generation();
+    const cluster = await thisCluster(this.#context);
     return znode.update((current) => {
-      const isOwn = current?.generation === generation && isRoundRunning(current, this.#state);
+      const isOwn = current && mayWrite(current, cluster) && isRoundRunning(current, this.#state);
       if (!isOwn) throw new Error('the round was superseded');
-      return { ...current, ...change };
+      return change(current);
     });
   }
 }

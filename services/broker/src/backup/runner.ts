@@ -1,13 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ObjectStoreError, sleep, type Timer, within } from '@naru/runtime';
+import { AssertionError, ObjectStoreError, sleep, type Timer, within } from '@naru/runtime';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { brokersWithout } from '../metadata/features.ts';
-import { type BackupContext, problemOf } from './backup-context.ts';
+import { type BackupContext, problemOf, thisCluster } from './backup-context.ts';
 import { BackupObjectError } from './core/document.ts';
 import type { PartitionId } from './core/manifest.ts';
+import { mayWrite } from './core/ownership.ts';
+import { beginRound, suspend, type Transition } from './core/transitions.ts';
 import { Expiry } from './expiry.ts';
 import { Round } from './round.ts';
-import { activityOf, restoredCluster, runnerOf } from './status.ts';
+import { activityOf, runnerOf } from './status.ts';
 import type { StoreScrubber } from './store-scrubber.ts';
 import { callTimeoutMs, retryMsMin, roundMsMin } from './timing.ts';
 
@@ -92,11 +94,10 @@ export class Runner {
     const { publisher, runtime, logger, signal, brokerId } = this.#context;
     this.#isBusy = true;
     try {
-      if (!(await this.#isOwner(seen)))
-        await this.#change(seen, { suspension: restoredCluster, endedRound: seen.round });
+      if (!mayWrite(seen, await thisCluster(this.#context))) await this.#change(seen, suspend(seen));
       else if (kind !== undefined) {
         const sweptKey = this.#expiry?.work.sweptKey ?? seen.sweptKey;
-        const next = { round: seen.round + 1, runnerId: brokerId, sweptKey, ...this.#formatAfter(seen) };
+        const next = beginRound(seen, { runnerId: brokerId, sweptKey, pageEntries: this.#pageEntriesAfter(seen) });
         const round = new Round(this.#context, await this.#change(seen, next), kind);
         const ended = await round.run();
         await publisher.waitUntil(({ backup }) => (backup?.endedRound ?? 0) >= ended.round, callTimeoutMs);
@@ -105,7 +106,10 @@ export class Runner {
       }
       this.#checkedEpoch = epoch;
     } catch (error) {
-      logger.debug({ err: error }, 'could not record a round of the backup');
+      logger[error instanceof AssertionError ? 'error' : 'debug'](
+        { err: error },
+        'could not record a round of the backup',
+      );
       await sleep(runtime.timers, retryMsMin, signal).catch(() => {});
     }
     this.#isBusy = false;
@@ -113,29 +117,22 @@ export class Runner {
   }
 
   /** Pages begin when every broker with a replica is known to read them, and end if an earlier release registers. */
-  #formatAfter(seen: BackupState): Partial<BackupState> {
+  #pageEntriesAfter({ pageEntries }: BackupState): number | undefined {
     const { publisher, runtime } = this.#context;
     const { brokers, topics } = publisher.image;
-    const areUnderstood = brokersWithout(brokers, 'backup', 2).length === 0;
-    if (areUnderstood === (seen.pageEntries !== undefined)) return {};
-    const formatRound = seen.round + 1;
-    if (!areUnderstood) return { pageEntries: undefined, formatRound };
+    if (brokersWithout(brokers, 'backup', 2).length > 0) return undefined;
+    if (pageEntries !== undefined) return pageEntries;
     const partitions = [...topics.values()].flatMap((topic) => topic.partitions);
-    if (partitions.some(({ replicas }) => replicas.some((id) => !brokers.has(id)))) return {};
-    return { pageEntries: runtime.hasTinyLimits ? 2 : fullPageEntries, formatRound };
-  }
-
-  async #isOwner({ clusterId, generation }: BackupState): Promise<boolean> {
-    const { publisher, znode } = this.#context;
-    return clusterId === publisher.image.clusterId && generation === (await znode.generation());
+    if (partitions.some(({ replicas }) => replicas.some((id) => !brokers.has(id)))) return undefined;
+    return runtime.hasTinyLimits ? 2 : fullPageEntries;
   }
 
   /** Changes `/backup` unless it differs from the state on which the decision was based. */
-  async #change(seen: BackupState, change: Partial<BackupState>): Promise<BackupState> {
+  async #change(seen: BackupState, transition: Transition): Promise<BackupState> {
     const { publisher, znode } = this.#context;
     const changed = await znode.update((current) => {
       if (!isDeepStrictEqual(current, seen)) throw new Error('the state of the backup has changed');
-      return { ...seen, ...change };
+      return transition;
     });
     await publisher.waitUntil(({ backup }) => !isDeepStrictEqual(backup, seen), callTimeoutMs);
     return changed;
@@ -147,8 +144,7 @@ export class Runner {
     const { logger, znode, signal } = this.#context;
     const ownState = async (): Promise<BackupState> => {
       const state = await znode.read();
-      const isSame = state?.id === committed.id && state.enabledMs === committed.enabledMs && !signal.aborted;
-      if (isSame && state.isEnabled && state.suspension === undefined && (await this.#isOwner(state))) return state;
+      if (state && !signal.aborted && mayWrite(state, await thisCluster(this.#context), committed)) return state;
       throw new Error('the backup was disabled, suspended or resumed');
     };
     try {

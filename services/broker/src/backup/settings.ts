@@ -3,6 +3,7 @@ import type { backup } from '@naru/rpc';
 import { type BackupState, isExcluded } from '../metadata/backup-state.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
+import type { BackupSettings } from './core/transitions.ts';
 
 const weekMs = 7 * 86_400_000;
 const defaultIntervalMs = 300_000;
@@ -24,11 +25,6 @@ export class BackupRefusal extends Error {
     this.code = code;
   }
 }
-
-export type BackupSettings = Pick<
-  BackupState,
-  'url' | 'intervalMs' | 'retainedPoints' | 'coveredMs' | 'objectBytes' | 'excluded'
->;
 
 /** The settings after a request. Throws `BackupRefusal`. */
 export function settingsAfter(

@@ -5,9 +5,9 @@ import { upgradeFor } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { slowBrokers } from '../metadata/slow-brokers.ts';
 import { parsePointName } from './core/keys.ts';
+import { suspensionOf } from './core/ownership.ts';
 import { retryMsMin } from './timing.ts';
 
-export const restoredCluster = 'the cluster or its metadata was restored';
 /** With a very short interval, a single election would otherwise make the backup overdue. */
 const overdueMsMin = 10_000;
 
@@ -32,11 +32,12 @@ export function statusOf(image: MetadataImage, nowMs: number, state = image.back
 }
 
 export function activityOf(
-  { brokers, clusterId }: MetadataImage,
+  { brokers, clusterId = '' }: MetadataImage,
   state: BackupState,
 ): { readonly state: 'disabled' | 'suspended' | 'paused' | 'active'; readonly problem: string } {
   if (!state.isEnabled) return { state: 'disabled', problem: '' };
-  const suspension = state.clusterId === clusterId ? state.suspension : restoredCluster;
+  // The runner compares the generations, and records a suspension if they differ.
+  const suspension = suspensionOf(state, { clusterId, generation: state.generation });
   if (suspension !== undefined) return { state: 'suspended', problem: suspension };
   const upgrade = upgradeFor(brokers, 'backup');
   if (upgrade !== undefined) return { state: 'paused', problem: `the backup waits for ${upgrade}` };

@@ -9,11 +9,10 @@ import { entryKey, parseObjectKey, relativeKey } from './core/keys.ts';
 import { type Entry, isPage, partitionKey } from './core/manifest.ts';
 import { type Check, damageOf, leadingTo } from './core/object-check.ts';
 import type { SavedPartition } from './core/point.ts';
+import { listedDamageMax, recordFindings, type Transition } from './core/transitions.ts';
 import { activityOf, runnerOf } from './status.ts';
 import { probeTimeoutMs } from './timing.ts';
 
-/** `/backup` lists the latest findings. The next pass finds the others again. */
-const listedMax = 64;
 // A step reads this much, or one object and `bytesPerPartition` for each partition if that is more.
 const objectsMin = 64;
 const bytesMin = 16 * 1_048_576;
@@ -62,7 +61,8 @@ export class StoreScrubber {
   /** Examines an object that this broker could not read. */
   suspect(named: string): void {
     const [key, suspects] = [relativeKey(named), this.#suspects];
-    if (!parseObjectKey(key) || suspects.has(key) || suspects.size >= listedMax || this.#listed.includes(key)) return;
+    if (!parseObjectKey(key) || suspects.has(key) || suspects.size >= listedDamageMax || this.#listed.includes(key))
+      return;
     if (suspects.add(key).size === 1) void this.#examineSuspects();
   }
 
@@ -100,12 +100,11 @@ export class StoreScrubber {
         const saved = partitions.get(partition);
         if (saved !== undefined) await this.#check(visit, saved, { isWanted: leadingTo(saved, own) });
       }
-      const positions = task === 'scrub' && (await this.#scrub(visit));
+      const positions = task === 'scrub' ? await this.#scrub(visit) : undefined;
       // Objects are also missing if their point has expired in the meantime.
       if (visit.found.size > 0) await storeOf(state).checkIsCurrent(state.point);
-      const change = (current = state): BackupState =>
-        current.enabledMs === state.enabledMs ? { ...withFindings(current, keys, visit), ...positions } : current;
-      if (!isDeepStrictEqual(change(publisher.image.backup), publisher.image.backup)) await znode.update(change);
+      const change = (current = state): Transition => recordFindings(current, { ...visit, examined: keys, positions });
+      if (!isDeepStrictEqual(change(publisher.image.backup).next, publisher.image.backup)) await znode.update(change);
     } catch (err) {
       if (!signal.aborted) logger.warn({ err }, 'could not check the objects of the backup');
     }
@@ -175,23 +174,4 @@ export class StoreScrubber {
   #pause(delayMs: number): Promise<void> {
     return sleep(this.#context.runtime.timers, delayMs, this.#context.signal).catch(() => {});
   }
-}
-
-function withFindings(current: BackupState, examined: readonly string[], visit: Visit): BackupState {
-  const { found, state, mayRepair } = visit;
-  const kept = current.damage?.filter(({ key }) => found.has(key) || !examined.includes(key)) ?? [];
-  const added = [...found.values()].filter(({ key }) => !kept.some((each) => each.key === key));
-  const damage = [...kept, ...added.map((each) => ({ ...each, foundRound: current.round }))].slice(-listedMax);
-  const rounds = damage.map(({ key }) => parseObjectKey(key)?.round ?? 0);
-  // The list may have dropped findings, and the complete points may have some that a partial one has replaced.
-  const isOver = damage.length === 0 && state.point === state.complete?.name;
-  if (!isOver && current.damagedRound !== undefined) rounds.push(current.damagedRound);
-  // A round can replace what no replica can write again. Only the first finding requests one, because each leads here.
-  const needsRound = mayRepair && current.damage === undefined && added.length > 0;
-  return {
-    ...current,
-    damage: damage.length > 0 ? damage : undefined,
-    damagedRound: rounds.length > 0 ? Math.min(...rounds) : undefined,
-    requestedRound: needsRound ? current.round + 1 : current.requestedRound,
-  };
 }
