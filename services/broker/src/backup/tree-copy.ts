@@ -4,7 +4,7 @@ import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { BackupContext } from './backup-context.ts';
 import { longStepBytes } from './core/backup-store.ts';
 import { hashOfChunks } from './core/document.ts';
-import { afterTree, beforeTree, encodeZnodes, type Point } from './core/point.ts';
+import { encodeZnodes, type Point, piecesOf } from './core/point.ts';
 import type { Spool } from './spool.ts';
 
 /** The persistent znodes at one zxid, on their way from the coordinators into a point. The caller must close it. */
@@ -62,11 +62,9 @@ export class TreeCopy {
   }
 
   async *#chunksOf(point: Point): AsyncGenerator<Uint8Array> {
-    for (const piece of beforeTree(point)) {
-      yield piece;
+    for (const piece of piecesOf(point)) {
+      yield* piece === 'tree' ? this.#spool.read() : [piece];
       if (piece.length >= longStepBytes) await longWorkOf(this.#context.runtime).next();
     }
-    yield* this.#spool.read();
-    yield afterTree;
   }
 }

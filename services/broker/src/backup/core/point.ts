@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { ZnodeFields } from '../../metadata/znode-fields.ts';
 import { decodeDocument, encodeDocument, keyPartOf, longOf, type ObjectId, objectIdOf } from './document.ts';
 import { ListSplitter } from './list-splitter.ts';
@@ -50,19 +51,35 @@ const znodeTextMax = 32 * 1024 * 1024;
 const partitionsPerPiece = 1_000;
 
 export function encodePoint(point: WholePoint): Uint8Array {
-  return Buffer.concat([...beforeTree(point), encodeZnodes(point.tree, true), afterTree]);
+  return Buffer.concat(
+    Array.from(piecesOf(point), (piece) => (piece === 'tree' ? encodeZnodes(point.tree, true) : piece)),
+  );
 }
 
-/** A stored point consists of these pieces, the results of `encodeZnodes`, and `afterTree`. */
-export function* beforeTree({ round, timeMs, kind, parentHash, clusterId, partitions }: Point): Generator<Uint8Array> {
+/** The stored form of a point. `tree` stands for the results of `encodeZnodes`. */
+export function* piecesOf(point: Point): Generator<Uint8Array | 'tree'> {
+  const { round, timeMs, kind, parentHash, clusterId, partitions } = point;
   const header = { round, time: timeMs, kind, parent: parentHash, cluster_id: clusterId, partitions: [] };
   yield encodeDocument(header).subarray(0, -']}'.length);
-  for (let from = 0; from < partitions.length; from += partitionsPerPiece)
-    yield encodeItems(partitions.slice(from, from + partitionsPerPiece).map(storedPartition), from === 0);
+  const partitionsHash = createHash('sha256');
+  for (let from = 0; from < partitions.length; from += partitionsPerPiece) {
+    const piece = encodeItems(partitions.slice(from, from + partitionsPerPiece).map(storedPartition), from === 0);
+    partitionsHash.update(piece);
+    yield piece;
+  }
   yield Buffer.from('],"tree":[');
+  yield 'tree';
+  // The seal spares a reader that already has the same partitions the download of the point.
+  const digest = partitionsHash.digest('hex').slice(0, 32);
+  yield Buffer.from(`],"seal":"${round}-${timeMs}-${digest}"}`);
 }
 
-export const afterTree: Uint8Array = Buffer.from(']}');
+export const sealBytesMax = 80;
+
+/** The digest of the partitions, if these bytes are the end of this point, and it has a seal. */
+export function sealedDigestOf({ round, timeMs }: PointHeader, end: Buffer): string | undefined {
+  return new RegExp(`"seal":"${round}-${timeMs}-(\\w{32})"}$`).exec(end.toString())?.[1];
+}
 
 export function encodeZnodes(nodes: readonly SavedZnode[], areFirst: boolean): Uint8Array {
   // One character for each byte preserves any content, and leaves JSON readable.
