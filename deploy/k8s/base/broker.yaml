@@ -107,9 +107,10 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # A condition that all brokers share, such as full volumes, must not empty the bootstrap Service.
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?scope=bootstrap
               port: http
             periodSeconds: 5
             timeoutSeconds: 5

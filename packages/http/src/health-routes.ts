@@ -8,6 +8,8 @@ export interface Readiness {
   /** The node is part of the cluster. */
   readonly isReady: boolean;
   readonly conditions: readonly Condition[];
+  /** Whether another node that clients can use instead of this one is ready. */
+  readonly hasReadyPeer?: (() => Promise<boolean>) | undefined;
 }
 
 export function healthRoutes(readiness: (request: HttpRequest) => Readiness): Route[] {
@@ -30,9 +32,19 @@ function startupPage(request: HttpRequest, { hasStarted, conditions }: Readiness
  * A node with a condition of severity `error` is not ready, so that a rolling restart does not proceed to the next
  * node.
  */
-function readyPage(request: HttpRequest, { isReady, conditions }: Readiness): HttpResponse {
-  const serves = isReady && conditions.every(({ severity }) => severity !== 'error');
-  return page(request, { name: 'ready', holds: serves, conditions });
+export function isServing({ isReady, conditions }: Readiness): boolean {
+  return isReady && conditions.every(({ severity }) => severity !== 'error');
+}
+
+/**
+ * With `?scope=bootstrap`, a started node fails only while another one is ready. A condition of one node then still
+ * stops drains and rollouts, but a condition of all nodes does not leave a load balancer without a target.
+ */
+async function readyPage(request: HttpRequest, readiness: Readiness): Promise<HttpResponse> {
+  const { hasStarted, hasReadyPeer, conditions } = readiness;
+  const mayBeNeeded = hasStarted && request.query.get('scope') === 'bootstrap';
+  const holds = isServing(readiness) || (mayBeNeeded && (await hasReadyPeer?.()) === false);
+  return page(request, { name: 'ready', holds, conditions });
 }
 
 interface Check {

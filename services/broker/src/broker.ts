@@ -45,7 +45,7 @@ import { prepareActivity } from './start/history.ts';
 import { reportImpairments } from './start/impairments.ts';
 import { bindPorts } from './start/listeners.ts';
 import { openBudget, watchMemory } from './start/memory.ts';
-import { prepareMaintenance, serveRestartCheck } from './start/operations.ts';
+import { prepareMaintenance, readinessOf, serveRestartCheck, shareReadiness } from './start/operations.ts';
 import { limitReplicaWait } from './start/replica-wait.ts';
 import { type Replication, replicate } from './start/replication.ts';
 import { createHandlers, type ServingParts, serve } from './start/requests.ts';
@@ -167,7 +167,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   });
   const cluster = prepareMembership(context, { sessions, clusterId, endpoints, logs });
   const replication = replicate(context, cluster, logs, rpc);
-  const probe = watchFaults(context, cluster, replication, disk, rpc);
+  const probe = shareReadiness(context, cluster, replication, watchFaults(context, cluster, replication, disk, rpc));
   limitReplicaWait(context, cluster);
   const control = prepareController(context, cluster, replication.peers);
   const rules = clientRulesOf(context, cluster.publisher, links.gate);
@@ -268,7 +268,7 @@ async function openHttpPort(
   links: BrokerLinks,
   logThreshold: LogThreshold | undefined,
 ): Promise<HttpServer | undefined> {
-  const { runtime, config, logger, metrics, health, parts, late } = context;
+  const { runtime, config, logger, metrics, parts } = context;
   const http = await serveNodeEndpoints(runtime, {
     address: { host: config['metrics.host'], port: config['metrics.port'] },
     logger,
@@ -277,11 +277,7 @@ async function openHttpPort(
     metricsTokenFile: config['metrics.token.file'],
     changes: changePolicyOf(context),
     metrics,
-    readiness: () => ({
-      hasStarted: health.phase !== 'starting',
-      isReady: late.membership?.self !== undefined,
-      conditions: health.conditions.current,
-    }),
+    readiness: () => readinessOf(context),
   });
   if (http !== undefined) serveRestartCheck(context, links, http);
   parts.started('HTTP port', () => http?.close());

@@ -50,6 +50,7 @@ export interface BrokerContext extends CoordinatorAccess {
     shares?: ShareLeader;
     slowHosts?: { readonly isCutOff: boolean; readonly addedWaitMs: number };
     recall?: Recall;
+    hasReadyPeer?: () => Promise<boolean>;
   };
 }
 

@@ -1,16 +1,40 @@
-import type { HttpServer } from '@naru/http';
+import { type HttpServer, isServing, type Readiness } from '@naru/http';
 import { partitionSettings } from '../controller/core/controller-settings.ts';
 import { addressOf } from '../metadata/endpoint.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
 import { MaintenanceMode } from '../operations/maintenance.ts';
+import { readyPeerCheck } from '../operations/ready-peers.ts';
 import { maintenanceRoutes, restartRoute } from '../operations/routes.ts';
 import type { AdminDependencies } from '../requests/admin/admin-dependencies.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { BrokerLinks } from './broker-links.ts';
 import type { Cluster } from './cluster.ts';
 import { controllerSettings } from './controller.ts';
+import type { Replication } from './replication.ts';
+import type { ProbeHandler } from './slow-hosts.ts';
 
 const connectTimeoutMs = 1_000;
+
+export function readinessOf({ health, late }: BrokerContext): Readiness {
+  return {
+    hasStarted: health.phase !== 'starting',
+    isReady: late.membership?.self !== undefined,
+    conditions: health.conditions.current,
+    hasReadyPeer: health.phase === 'running' ? late.hasReadyPeer : undefined,
+  };
+}
+
+/** Lets brokers ask each other whether they are ready, and returns `probe` with this broker's answer. */
+export function shareReadiness(
+  context: BrokerContext,
+  { publisher }: Cluster,
+  { peers }: Replication,
+  probe: ProbeHandler,
+): ProbeHandler {
+  const { config, runtime, late } = context;
+  late.hasReadyPeer = readyPeerCheck({ brokerId: config['broker.id'], publisher, peers, timers: runtime.timers });
+  return (request) => ({ ...probe(request), isReady: isServing(readinessOf(context)) });
+}
 
 /** Responds from the beginning of startup, because a rolling restart must not continue while this broker recovers. */
 export function serveRestartCheck(context: BrokerContext, links: BrokerLinks, http: HttpServer): void {

@@ -76,6 +76,8 @@ export interface ProbeResponse {
     | undefined;
   /** The rate at which it appends records. */
   bytesPerSecond: number;
+  /** Its /readyz returns 200. */
+  isReady?: boolean | undefined;
 }
 
 export interface RelayRequest {
@@ -398,7 +400,7 @@ export const ProbeRequest: MessageFns<ProbeRequest> = {
 };
 
 function createBaseProbeResponse(): ProbeResponse {
-  return { silenceMsMax: undefined, isBusy: false, syncMs: undefined, bytesPerSecond: 0 };
+  return { silenceMsMax: undefined, isBusy: false, syncMs: undefined, bytesPerSecond: 0, isReady: undefined };
 }
 
 export const ProbeResponse: MessageFns<ProbeResponse> = {
@@ -414,6 +416,9 @@ export const ProbeResponse: MessageFns<ProbeResponse> = {
     }
     if (message.bytesPerSecond !== 0) {
       writer.uint32(33).double(message.bytesPerSecond);
+    }
+    if (message.isReady !== undefined) {
+      writer.uint32(40).bool(message.isReady);
     }
     return writer;
   },
@@ -461,6 +466,14 @@ export const ProbeResponse: MessageFns<ProbeResponse> = {
             }
 
             message.bytesPerSecond = reader.double();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isReady = reader.bool();
             continue;
           }
         }
