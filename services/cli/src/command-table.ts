@@ -20,6 +20,10 @@ export const commands: CommandTable = {
     summary: 'Create, renew and check the certificates of nodes',
     load: () => import('./commands/certificates.ts'),
   },
+  kubernetes: {
+    summary: 'Create the Secrets, roll out changes and stop nodes on Kubernetes',
+    load: () => import('./commands/kubernetes.ts'),
+  },
   'add-user': {
     summary: 'Add the first user before any broker is running',
     load: () => import('./commands/add-user.ts'),

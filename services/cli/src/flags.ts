@@ -104,6 +104,12 @@ export function parseFlags<const T extends Flags>(
   return { values: values as FlagValues<T>, positional };
 }
 
+/** Refuses the named flags, which must have no default. `where` completes the sentence "--flag does not apply". */
+export function rejectFlags<Values>(values: Values, names: readonly (keyof Values & string)[], where: string): void {
+  const given = names.find((name) => [values[name] ?? false].flat().some((value) => value !== false));
+  if (given !== undefined) throw new UsageError(`--${given} does not apply ${where}`);
+}
+
 /** Returns the flags in their order as `--name` or `--name=value`, with their full names. */
 export function canonicalArguments(flags: Flags, argv: readonly string[]): string[] {
   return readArguments(flags, argv, 0).uses.flatMap(({ name, words }) =>

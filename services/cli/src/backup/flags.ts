@@ -1,5 +1,5 @@
 import { bootstrapFlags } from '../bootstrap.ts';
-import { type FlagValues, UsageError } from '../flags.ts';
+import type { FlagValues } from '../flags.ts';
 
 export const flags = {
   'bootstrap-server': { ...bootstrapFlags['bootstrap-server'], doc: 'Brokers to connect to first' },
@@ -37,12 +37,6 @@ export const flags = {
 
 export type Values = FlagValues<typeof flags>;
 export type FlagName = keyof Values;
-
-/** Rejects flags that would have no effect. */
-export function rejectFlags(values: Values, names: readonly FlagName[], where: string): void {
-  const given = names.find((name) => [values[name] ?? false].flat().some((value) => value !== false));
-  if (given !== undefined) throw new UsageError(`--${given} does not apply ${where}`);
-}
 
 /** Returns undefined without the flag, and no topics for `--exclude ''`. */
 export function excludedTopics({ exclude }: Values): string[] | undefined {

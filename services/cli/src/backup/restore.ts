@@ -8,7 +8,7 @@ import { CommandError } from '../command.ts';
 import { quorumClientOf, withCopies } from '../commands/coordinator-actions.ts';
 import { hostSources } from '../config-providers.ts';
 import { readPropertiesFile } from '../connection.ts';
-import { keyValues, remark, UsageError, wholeNumber } from '../flags.ts';
+import { keyValues, rejectFlags, remark, UsageError, wholeNumber } from '../flags.ts';
 import { dataDirFlag } from '../local-cluster/control.ts';
 import {
   brokersMax,
@@ -25,7 +25,7 @@ import {
 } from '../local-cluster/layout.ts';
 import { isSecured, securityDirectory } from '../local-cluster/security-files.ts';
 import { serverHost } from '../server-host.ts';
-import { excludedTopics, rejectFlags, type Values } from './flags.ts';
+import { excludedTopics, type Values } from './flags.ts';
 import { print } from './reporting.ts';
 import { criteriaOf, storeUrlOf, withStore } from './store.ts';
 

@@ -10,6 +10,7 @@ import type { CertificateRequest } from './request.ts';
 
 /** The common name by which the command recognizes a CA that it created and may renew. */
 const authorityName = 'Naru authority';
+export const authoritySubject = `CN=${authorityName}`;
 /** The directory may also contain the password of the first user, as in the instructions for Kubernetes. */
 const generatedFiles = ['*.pem', 'ca.key', 'password'];
 const dayMs = 86_400_000;
@@ -21,10 +22,12 @@ export class CertificateDirectory {
   readonly #caFile: string;
   readonly #keyFile: string;
   readonly #validityMs: number;
+  readonly #renewsAll: boolean;
   readonly #nowMs = Date.now();
 
   /** `days` is the validity period of new certificates. */
-  constructor(path: string, days: number) {
+  constructor(path: string, days: number, { renewsAll = false } = {}) {
+    this.#renewsAll = renewsAll;
     this.#path = path;
     this.#caFile = `${path}/ca.pem`;
     this.#keyFile = `${path}/ca.key`;
@@ -85,7 +88,7 @@ export class CertificateDirectory {
   }
 
   #isOwn(authority: X509Certificate): boolean {
-    return existsSync(this.#keyFile) && authority.subject === `CN=${authorityName}`;
+    return existsSync(this.#keyFile) && authority.subject === authoritySubject;
   }
 
   /** A renewed CA keeps its key and subject, so the old and the new `ca.pem` verify the same certificates. */
@@ -117,16 +120,14 @@ export class CertificateDirectory {
         `${file} ${reason}, and its subject is not CN=${name}. Replace the file, or remove it to get a new one`,
       );
     // A running broker accepts a renewed certificate only if it has all names of the old certificate.
-    const kept = (old?.subjectAltName ?? '')
-      .split(', ')
-      .flatMap((entry) => /^(?:DNS|IP Address):(.*)/.exec(entry)?.[1] ?? []);
-    return [{ name, hosts: [...kept, ...added] }];
+    return [{ name, hosts: [...hostsOf(old), ...added] }];
   }
 
   #reasonToIssue(old: X509Certificate | undefined, added: readonly string[]): string | undefined {
     if (old === undefined) return 'does not exist';
     if (added.length > 0) return `is not for ${added[0]}`;
     if (expiresBefore(old, this.#nowMs)) return 'has expired';
+    if (this.#renewsAll) return 'is to be renewed';
     return expiresBefore(old, this.#nowMs + this.#validityMs / 3) ? 'expires soon' : undefined;
   }
 
@@ -164,6 +165,11 @@ function isSignedBy(trusted: readonly X509Certificate[], [first, ...rest]: reado
   if (trusted.some((anchor) => anchor.raw.equals(first.raw) || isIssuer(anchor))) return true;
   const issuer = rest.find(isIssuer);
   return issuer !== undefined && isSignedBy(trusted, [issuer, ...rest.filter((other) => other !== issuer)]);
+}
+
+export function hostsOf(certificate: X509Certificate | undefined): string[] {
+  const entries = (certificate?.subjectAltName ?? '').split(', ');
+  return entries.flatMap((entry) => /^(?:DNS|IP Address):(.*)/.exec(entry)?.[1] ?? []);
 }
 
 function isFor(certificate: X509Certificate, host: string): boolean {

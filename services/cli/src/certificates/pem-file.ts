@@ -2,19 +2,26 @@ import { type KeyObject, randomUUID, type X509Certificate } from 'node:crypto';
 import { linkSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { readContents } from '@naru/runtime/certificates';
 
+/** The path of a file, or its contents. */
+type Source = string | Buffer | undefined;
+
+function contentsOf(source: Source): ReturnType<typeof readContents> {
+  return readContents(typeof source === 'string' ? readFileSync(source) : (source ?? Buffer.alloc(0)));
+}
+
 /** Returns the certificates in a file, or an empty list if the file is missing or invalid. */
-export function readCertificates(file: string): readonly X509Certificate[] {
+export function readCertificates(file: Source): readonly X509Certificate[] {
   try {
-    return readContents(readFileSync(file)).certificates;
+    return contentsOf(file).certificates;
   } catch {
     return [];
   }
 }
 
 /** Returns the private key in a file, or undefined if the file has no key that can be read without a password. */
-export function readKey(file: string): KeyObject | undefined {
+export function readKey(file: Source): KeyObject | undefined {
   try {
-    return readContents(readFileSync(file)).keys[0]?.open('');
+    return contentsOf(file).keys[0]?.open('');
   } catch {
     return undefined;
   }
@@ -25,7 +32,7 @@ export function expiresBefore(certificate: X509Certificate, ms: number): boolean
 }
 
 /** Writes a file atomically. With `keepsExisting`, the first of several concurrent writers wins. */
-export function writeAtomically(file: string, content: string, { keepsExisting = false } = {}): void {
+export function writeAtomically(file: string, content: string | Buffer, { keepsExisting = false } = {}): void {
   const temporary = `${file}.${randomUUID()}.new`;
   try {
     writeFileSync(temporary, content, { mode: 0o600, flush: true });

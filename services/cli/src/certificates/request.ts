@@ -25,7 +25,7 @@ export function parseRequest(argument: string): CertificateRequest {
   );
 }
 
-function isHost(host: string): boolean {
+export function isHost(host: string): boolean {
   // An IPv6 address is accepted only in hexadecimal form, without a zone.
   if (isIP(host) !== 0) return isIP(host) === 4 || !/[.%]/.test(host);
   const labels = host.replace(/^\*\./, '').split('.');

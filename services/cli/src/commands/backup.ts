@@ -1,10 +1,10 @@
 import { disable, enable, giveUp, hold, move, now, resume, status } from '../backup/control.ts';
 import { extract } from '../backup/extract.ts';
-import { type FlagName, flags, rejectFlags, type Values } from '../backup/flags.ts';
+import { type FlagName, flags, type Values } from '../backup/flags.ts';
 import { list, verify } from '../backup/inspect.ts';
 import { progress, restore } from '../backup/restore.ts';
 import type { Command } from '../command.ts';
-import { parseFlags, UsageError } from '../flags.ts';
+import { parseFlags, rejectFlags, UsageError } from '../flags.ts';
 
 interface Action {
   readonly run: (values: Values, url: string | undefined) => Promise<void>;

@@ -10,7 +10,7 @@ const waitMsMax = 180_000;
 const responseTimeoutMs = 10_000;
 
 /** The response of a node's `/v1/can-restart` endpoint. */
-interface RestartCheck {
+export interface RestartCheck {
   readonly canRestart: boolean;
   readonly reasons: readonly string[];
   readonly isLeader?: boolean;

@@ -1,0 +1,30 @@
+import type { Node, NodeSet } from './nodes.ts';
+import { type AskNode, safeToStop } from './restart-check.ts';
+
+export type Step =
+  | { readonly kind: 'done' }
+  | { readonly kind: 'wait'; readonly reason: string }
+  /** `replace` deletes a pod that serves nothing, and `restart` evicts one that is safe to stop. */
+  | { readonly kind: 'replace' | 'restart' | 'fail'; readonly node: Node };
+
+/** Decides from the current state alone, so that a repeated command continues an interrupted rollout. */
+export async function nextStep(sets: readonly NodeSet[], ask: AskNode): Promise<Step> {
+  if (!sets.every(({ isObserved }) => isObserved))
+    return { kind: 'wait', reason: 'Kubernetes has not processed the StatefulSets yet' };
+  const nodes = sets.flatMap((set) => set.nodes);
+  // The new template may be the correction that such a node needs.
+  const idle = nodes.find(({ state, isOutdated }) => isOutdated && (state === 'starting' || state === 'crashing'));
+  if (idle !== undefined) return { kind: 'replace', node: idle };
+  const crashing = nodes.find(({ state }) => state === 'crashing');
+  if (crashing !== undefined) return { kind: 'fail', node: crashing };
+  for (const set of sets) {
+    const outdated = set.nodes.filter(({ state, isOutdated }) => isOutdated && state !== 'stopped');
+    if (outdated.length > 0) {
+      const node = await safeToStop(set, outdated, ask);
+      return typeof node === 'string' ? { kind: 'wait', reason: node } : { kind: 'restart', node };
+    }
+    const unready = set.nodes.find(({ state }) => state !== 'ready');
+    if (unready !== undefined) return { kind: 'wait', reason: unready.description };
+  }
+  return { kind: 'done' };
+}
