@@ -1,6 +1,6 @@
 // The preStop hook of every pod: node before-stop.mjs HTTP-PORT SECONDS
-// The node keeps running until it is safe to stop, but for at most SECONDS. A rolling update therefore waits for the
-// previously restarted broker to catch up before it stops the next one.
+// The node keeps running until it is safe to stop, but for at most SECONDS, because a hook cannot cancel the deletion of
+// its pod. `naru kubernetes rollout` waits before it deletes a pod.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 
 const [port, seconds] = process.argv.slice(2);
@@ -19,6 +19,8 @@ else log(`stopping after ${seconds} seconds, although it is not safe: ${reason}`
 
 /** Returns undefined when the node is safe to stop, or the reasons why it is not when the time has run out. */
 async function waitUntilSafeToStop() {
+  // A node that has not started serves nothing, and may be waiting for a corrected setting.
+  if ((await request('GET', '/startupz', 5_000, { accept: 'application/json' }))?.status === 503) return undefined;
   for (let logged; !existsSync(clusterStopFile); ) {
     const response = await request('GET', '/v1/can-restart', 10_000, authorization());
     // There is no reason to wait for a node that does not respond.

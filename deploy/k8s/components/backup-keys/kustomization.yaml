@@ -1,5 +1,5 @@
 # Gives access keys to the pods that use the bucket. Requires the Secret naru-backup, and must follow the components
-# backup and restore; see docs/operations/kubernetes.md.
+# backup and restore; see docs/operations/kubernetes-recovery.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,5 +1,5 @@
 # Runs the brokers with the ServiceAccount naru-backup, to which your cloud can grant access to a bucket. Connect does
-# not share it. See docs/operations/kubernetes.md.
+# not share it. See docs/operations/kubernetes-recovery.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -15,6 +15,10 @@ patches:
       kind: StatefulSet
       name: naru-broker
     path: broker-volume.yaml
+  - target:
+      kind: Job
+      name: naru-apply
+    path: apply-volume.yaml
 
 # Some names in the certificates contain the namespace, which is taken from the overlay.
 replacements:

@@ -1,5 +1,5 @@
 # Fills the empty volumes of a new cluster from a backup. Requires the component backup and the ConfigMap naru-restore.
-# Remove it when the brokers are ready; see docs/operations/kubernetes.md.
+# Remove it when the brokers are ready; see docs/operations/kubernetes-recovery.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
