@@ -5,6 +5,8 @@ import { type DigestProgress, type DigestRules, digestTask, isTableFull } from '
 
 /** 64 MiB, which is enough for three million keys. */
 const defaultSlotsMax = 4 * 1024 * 1024;
+/** The table begins at this share of its limit, because most logs have far fewer keys than records. */
+const firstShare = 1 / 16;
 
 /** One copy of a range of a compacted log. */
 export interface CompactedCopy {
@@ -28,13 +30,18 @@ export interface Comparison extends Pick<DigestRules, 'startOffset' | 'countsTom
  */
 export function haveSameValues(first: CompactedCopy, second: CompactedCopy, comparison: Comparison): Promise<boolean> {
   const { startOffset, countsTombstones, keysMax, slotsMax = defaultSlotsMax } = comparison;
-  const slots = Math.min(slotsMax, 2 * keysMax + 4);
+  const limit = Math.min(slotsMax, 2 * keysMax + 4);
+  let slots = Math.min(limit, Math.max(4, Math.ceil(firstShare * slotsMax)));
   const memory = [new TaskMemory(), new TaskMemory()] as const;
   const compare = async (slice: number, slices: number): Promise<boolean> => {
     const rules = { startOffset, countsTombstones, slots, slice, slices };
     const one = await digestOf(first, rules, comparison, memory);
     const other = one && (await digestOf(second, rules, comparison, memory));
     if (other !== undefined) return one === other;
+    if (slots < limit) {
+      slots = Math.min(limit, 4 * slots);
+      return compare(slice, slices);
+    }
     return (await compare(slice, 2 * slices)) && compare(slice + slices, 2 * slices);
   };
   return compare(0, 1);

@@ -15,6 +15,7 @@ import { longStepBytes } from './core/backup-store.ts';
 import { BackupObjectError } from './core/document.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
 import { holding, objectsOf } from './core/pages.ts';
+import { jobBytes, Pace } from './pace.ts';
 import { type PartitionJob, wasCleaned } from './partition-job.ts';
 import { holdMsMax, leaseMs, pollMs } from './timing.ts';
 import { upload } from './upload.ts';
@@ -42,6 +43,7 @@ interface HeldCut {
 interface JoinedRound {
   readonly state: BackupState;
   readonly delay: Delay;
+  readonly pace: Pace;
   readonly jobs: Map<number, Promise<backupRound.Upload>>;
   /** The first needed offset by `partitionKey`. Undefined until the cut, when everything is needed. */
   kept?: ReadonlyMap<string, number>;
@@ -59,6 +61,8 @@ export class Participant {
   readonly #uploads = new Slots(jobsPerRole);
   readonly #witnesses = new Slots(jobsPerRole);
   readonly #digests = new Slots(1);
+  /** The end of each log in the last round that needed it. */
+  readonly #lastEnds = new WeakMap<PartitionLog, number>();
   #round: JoinedRound | undefined;
   #fault: { readonly round: number; readonly error: Error } | undefined;
 
@@ -81,9 +85,11 @@ export class Participant {
       if (backup?.round === request.round && !(this.#round && this.#isRunning(this.#round))) this.#begin(backup);
     }
     const round = this.#joined(request.round);
+    if (round.kept === undefined) this.#expect(round.pace, request.kept);
+    round.pace.spreadMs = request.spreadMs ?? 0;
     if (!request.keepsAll) round.kept = new Map(request.kept.map((each) => [partitionKey(each), each.fromOffset]));
     round.renewedMs = runtime.clock.monotonicMs();
-    return { steps: round.steps };
+    return { steps: round.steps, isAwaited: round.delay.isAwaited() || round.pace.isDiskFilling };
   }
 
   /**
@@ -150,8 +156,20 @@ export class Participant {
     };
     const delay = this.#options.delay.begin({ isRunning: () => this.#isRunning(round), needOf });
     const renewedMs = this.#options.runtime.clock.monotonicMs();
-    const round: JoinedRound = { state, delay, jobs: new Map(), renewedMs, steps: 0 };
+    const pace = new Pace(this.#options.runtime);
+    const round: JoinedRound = { state, delay, pace, jobs: new Map(), renewedMs, steps: 0 };
     this.#round = round;
+  }
+
+  #expect(pace: Pace, partitions: readonly PartitionId[]): void {
+    const { replicas, publisher } = this.#options;
+    for (const { topicId, partition } of partitions) {
+      const log = replicas.partitionById(topicId, partition)?.log;
+      const placement = topicById(publisher.image, topicId)?.partitions[partition];
+      if (log === undefined || placement === undefined) continue;
+      pace.expect(log, this.#lastEnds.get(log) ?? 0, placement.replicas.length);
+      this.#lastEnds.set(log, log.logEndOffset);
+    }
   }
 
   #isRunning({ state, renewedMs }: JoinedRound): boolean {
@@ -184,9 +202,10 @@ export class Participant {
   }
 
   #start(round: JoinedRound, request: backupRound.SavePartitionRequest): Promise<backupRound.Upload> {
-    const { runtime } = this.#options;
+    const { runtime, signal } = this.#options;
     const lateMs = runtime.clock.monotonicMs() + request.budgetMs;
     return (request.upload ? this.#witnesses : this.#uploads).run(async () => {
+      await round.pace.take(jobBytes, signal);
       const job = this.#jobOf(round, request);
       this.#checkLog(round, job);
       // In a wrong or outdated store, objects would look missing, and whole logs would be uploaded there.
@@ -228,6 +247,7 @@ export class Participant {
       },
       logger,
       step: async (direction, bytes = 0) => {
+        await round.pace.take(bytes, signal);
         if (direction !== undefined) await rates[direction].take(bytes, signal);
         else if (bytes >= longStepBytes) await longWorkOf(runtime).next();
         this.#joined(state.round).steps++;

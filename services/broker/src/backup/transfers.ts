@@ -1,5 +1,5 @@
 import { type backupRound, peerMethods, RpcError } from '@naru/rpc';
-import { within } from '@naru/runtime';
+import { longWorkOf, type Steps, within } from '@naru/runtime';
 import { forEachConcurrently } from '../log/concurrently.ts';
 import { type BackupState, isOutdated, isRoundRunning, keysToReplace } from '../metadata/backup-state.ts';
 import { brokersWithout } from '../metadata/features.ts';
@@ -12,12 +12,15 @@ import { partitionKey } from './core/manifest.ts';
 import { type Pair, pairsOf } from './core/pairs.ts';
 import type { Point, SavedPartition } from './core/point.ts';
 import { askEach, type Cut, type CutPartition } from './cut.ts';
+import { spreadMsOf } from './pace.ts';
 import { stalledOffset } from './participant.ts';
 import { confirmElsewhere } from './probe.ts';
-import { callTimeoutMs, renewalMs, roundMsMin, stallMs } from './timing.ts';
+import { callTimeoutMs, partitionsPerStep, renewalMs, roundMsMin, stallMs } from './timing.ts';
 
 /** A broker gets no more jobs in a round after this many in a row have not reached it, or its store. */
 const outagesMax = 3;
+/** The brokers only estimate their work. After this multiple of the planned time, they continue at full speed. */
+const overrunMax = 1.5;
 
 type Job = Omit<backupRound.SavePartitionRequest, 'round' | 'job' | 'budgetMs' | 'timeMs'>;
 
@@ -34,7 +37,8 @@ export class Transfers {
   readonly #cut: Cut;
   readonly #lateMs: number;
   /** By `partitionKey`. An entry is that of the parent until its partition is saved. */
-  readonly #saved: Map<string, SavedPartition>;
+  readonly #saved = new Map<string, SavedPartition>();
+  readonly #inherited: readonly SavedPartition[];
   readonly #pending = new Map<CutPartition, backupRound.PartitionCut>();
   readonly #outages = new Map<number, number>();
   #jobs = 0;
@@ -44,16 +48,17 @@ export class Transfers {
     this.#context = context;
     this.#state = state;
     this.#cut = cut;
-    this.#lateMs = context.runtime.clock.monotonicMs() + Math.max(state.intervalMs, roundMsMin);
+    // Spreading must not make a point partial that would be complete at full speed.
+    const budgetMs = Math.max(state.intervalMs, roundMsMin) + overrunMax * spreadMsOf(state, cut.timeMs);
+    this.#lateMs = context.runtime.clock.monotonicMs() + budgetMs;
     // The absence of a topic is no evidence of its deletion.
-    const inherited = parent?.partitions.filter(({ topicId }) => !cut.image.deletedTopicIds.has(topicId)) ?? [];
-    this.#saved = new Map(inherited.map((saved) => [partitionKey(saved), saved]));
+    this.#inherited = parent?.partitions.filter(({ topicId }) => !cut.image.deletedTopicIds.has(topicId)) ?? [];
     this.#problem = cut.flaw;
   }
 
   /** Returns the partitions of the point, and why it is partial if it is. */
   async run(): Promise<{ readonly partitions: SavedPartition[]; readonly problem: string | undefined }> {
-    for (const partition of this.#cut.partitions) this.#plan(partition);
+    await longWorkOf(this.#context.runtime).run(this.#planAll());
     const saving = forEachConcurrently(this.#pending, async ([partition, range]) => {
       const cause = await this.#save(partition, range);
       if (cause !== undefined) this.#problem ??= partitionProblem(partition, cause);
@@ -61,6 +66,18 @@ export class Transfers {
     });
     await this.#keepRecordsDuring(Promise.all([saving, this.#cut.tree.completed]).then(() => true));
     return { partitions: [...this.#saved.values()], problem: this.#problem };
+  }
+
+  *#planAll(): Steps {
+    let count = 0;
+    for (const saved of this.#inherited) {
+      this.#saved.set(partitionKey(saved), saved);
+      if (++count % partitionsPerStep === 0) yield;
+    }
+    for (const partition of this.#cut.partitions) {
+      this.#plan(partition);
+      if (++count % partitionsPerStep === 0) yield;
+    }
   }
 
   #plan(partition: CutPartition): void {
@@ -170,21 +187,26 @@ export class Transfers {
     }
   }
 
-  /** Tells the brokers repeatedly which records are still needed. */
+  /** Tells the brokers repeatedly which records are still needed, and how fast they should work. */
   async #keepRecordsDuring(saving: Promise<true>): Promise<void> {
     const { clock } = this.#context.runtime;
-    const steps = new Map<number, number>();
-    let progressedMs = clock.monotonicMs();
+    const latest = new Map<number, backupRound.JoinRoundResponse>();
+    const begunMs = clock.monotonicMs();
+    let progressedMs = begunMs;
     const renew = (): void => {
       const isStalled = clock.monotonicMs() - progressedMs >= stallMs;
       const kept = [...this.#pending.values()].map(({ topicId, partition, startOffset }) => {
         return { topicId, partition, fromOffset: isStalled ? stalledOffset : startOffset };
       });
-      const request = { round: this.#state.round, keepsAll: false, kept };
+      const spreadMs = spreadMsOf(this.#context.publisher.image.backup ?? this.#state, this.#cut.timeMs);
+      const hurries =
+        clock.monotonicMs() - begunMs >= overrunMax * spreadMs ||
+        [...latest.values()].some(({ isAwaited }) => isAwaited);
+      const request = { round: this.#state.round, keepsAll: false, kept, spreadMs: hurries ? 0 : spreadMs };
       void askEach(this.#cut.brokerIds, async (id) => {
         const response = await this.#context.peers.call(id, peerMethods.joinRound, request, callTimeoutMs);
-        if (response.steps !== steps.get(id)) progressedMs = clock.monotonicMs();
-        steps.set(id, response.steps);
+        if (response.steps !== latest.get(id)?.steps) progressedMs = clock.monotonicMs();
+        latest.set(id, response);
       });
     };
     renew();

@@ -78,7 +78,11 @@ export async function witness(
   const read = async function* (): AsyncGenerator<Uint8Array> {
     for await (const object of added()) {
       await job.step('fetch', object.sizeBytes);
-      yield (await store.loadObject(cut, object)).batches;
+      const { batches, footer } = await store.loadObject(cut, object);
+      for (const { position, sizeBytes } of footer.blocks) {
+        await job.step(undefined, sizeBytes);
+        yield batches.subarray(position, position + sizeBytes);
+      }
     }
   };
   const copy = await derive(job, { ...source, read });

@@ -19,7 +19,15 @@ export interface DelayTerms {
 export interface Delay {
   /** False if the delay has ended, or if a lack of disk space has let a removal from this log pass. */
   hasKept(log: PartitionLog): boolean;
+  /** Whether an urgent removal is waiting. */
+  isAwaited(): boolean;
   end(): void;
+}
+
+interface Waiter {
+  readonly signal?: AbortSignal;
+  /** A client or the cleaner waits with the removal. */
+  readonly isUrgent?: boolean;
 }
 
 interface Round extends DelayTerms {
@@ -34,8 +42,8 @@ const recheckMs = 100;
  */
 export class RemovalDelay {
   readonly #runtime: Pick<Runtime, 'timers'>;
-  /** Each function lets one removal continue if it may. */
-  readonly #waiting = new Set<() => void>();
+  /** Each function lets one removal continue if it may. The value tells whether the removal is urgent. */
+  readonly #waiting = new Map<() => void, boolean>();
   #round: Round | undefined;
   #isRecheckDue = false;
 
@@ -50,6 +58,7 @@ export class RemovalDelay {
     this.#recheck();
     return {
       hasKept: (log) => this.#isActive(round) && !round.abandoned.has(log),
+      isAwaited: () => [...this.#waiting.values()].includes(true),
       end: () => {
         if (this.#round === round) this.#round = undefined;
         this.#recheck();
@@ -58,7 +67,7 @@ export class RemovalDelay {
   }
 
   /** Resolves when the removal may continue, or after `signal`. Undefined if there is no need to wait. */
-  wait(log: PartitionLog, removal: Removal, signal?: AbortSignal): Promise<void> | undefined {
+  wait(log: PartitionLog, removal: Removal, { signal, isUrgent = false }: Waiter = {}): Promise<void> | undefined {
     const round = this.#round;
     if (round === undefined || !this.#keeps(round, log, removal)) return undefined;
     return new Promise((resolve) => {
@@ -67,7 +76,7 @@ export class RemovalDelay {
         this.#waiting.delete(check);
         resolve();
       };
-      this.#waiting.add(check);
+      this.#waiting.set(check, isUrgent);
       this.#recheckLater();
     });
   }
@@ -86,7 +95,7 @@ export class RemovalDelay {
   }
 
   #recheck(): void {
-    for (const check of this.#waiting) check();
+    for (const check of this.#waiting.keys()) check();
   }
 
   #recheckLater(): void {

@@ -66,7 +66,9 @@ export class StartGate implements CleanupGate {
   compactionOf(log: PartitionLog): CompactionPermit | undefined {
     if (this.#isTiered(log)) return undefined;
     const permit = this.#expiry.compactionOf(log);
-    return permit && { ...permit, beforeSwap: (signal) => this.delay.wait(log, 'compaction', signal) };
+    return (
+      permit && { ...permit, beforeSwap: (signal) => this.delay.wait(log, 'compaction', { signal, isUrgent: true }) }
+    );
   }
 
   deletionsOf(log: PartitionLog): DeletedRecords {
@@ -135,7 +137,7 @@ export class StartGate implements CleanupGate {
     const needsRecord = context.areRemovalsRecorded && context.partitionOf(log)?.replicas.length !== 1;
     const isRecorded = !(needsRecord || this.#isTiered(log)) || (await recording);
     if (context.partitionOf(log)?.state?.leader === this.#options.brokerId) await this.#survey(log, offset);
-    const delay = this.delay.wait(log, offset);
+    const delay = this.delay.wait(log, offset, { isUrgent: reason === 'a request' });
     if (delay !== undefined) await delay;
     if (log.truncationsCount !== truncationsCount || log.lifecycle.isTruncating) return false;
     await this.#delete(log, isRecorded ? offset : permittedStart(offset, context.recordedStart(log).retained), reason);

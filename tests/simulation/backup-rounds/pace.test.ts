@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { backupWorld, topic } from './backup-world.ts';
+
+const intervalMs = 20_000;
+
+/** Returns at the start of a scheduled round with 10 MB. */
+async function duringRound() {
+  const world = await backupWorld({}, { brokers: 1 });
+  const { sim, run, client, enable, state, cluster } = world;
+  await enable({ intervalMs, objectBytes: 1 << 20 });
+  const records = Array.from({ length: 100 }, () => ({ topic, value: Buffer.alloc(100_000) }));
+  await run(client.producer().sendMany(records));
+  await sim.runUntil(() => state().round === 2, intervalMs);
+  const { clock } = cluster.client.runtime;
+  const begunMs = clock.monotonicMs();
+  const durationMs = async (): Promise<number> => {
+    await sim.runUntil(() => state().endedRound >= 2, intervalMs);
+    expect(state().failures).toBe(0);
+    return clock.monotonicMs() - begunMs;
+  };
+  await sim.runFor(100);
+  return { ...world, durationMs };
+}
+
+type World = Awaited<ReturnType<typeof duringRound>>;
+
+test('a scheduled round spreads its uploads over a quarter of the interval', async () => {
+  const { sim, bucket, durationMs } = await duringRound();
+  for (let second = 0; second < 3; second++) {
+    const before = bucket.objects.size;
+    await sim.runFor(1_000);
+    expect(bucket.objects.size - before).toBeOneOf([2, 3]);
+  }
+  expect((await durationMs()) / intervalMs).toBeCloseTo(0.25, 1);
+});
+
+test.each<[string, (world: World) => unknown]>([
+  ['a requested point', ({ call }) => call('requestBackupPoint')],
+  ['a deletion', ({ run, client }) => run(client.admin().deleteRecords([{ topic, partition: 0, beforeOffset: 50 }]))],
+  ['a disk that fills', ({ cluster }) => cluster.node('b1').disk.tree.setFreeBytes(50_000)],
+])('%s hurries the round', async (_, urge) => {
+  const world = await duringRound();
+  await urge(world);
+  expect(await world.durationMs()).toBeLessThan(3_500);
+});
