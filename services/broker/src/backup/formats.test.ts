@@ -4,7 +4,7 @@ import { decodeDataObject } from './core/backup-store.ts';
 import { BackupObjectError, hashOf } from './core/document.ts';
 import { parsePointName, pointName } from './core/keys.ts';
 import { decodeManifest, encodeManifest } from './core/manifest.ts';
-import { decodePoint, encodePoint, pointKinds } from './core/point.ts';
+import { decodePoint, encodePoint, PointDecoder, pointKinds, type SavedZnode } from './core/point.ts';
 import { isMarker, logs, outcomeOf, saved } from './testing/generated-logs.ts';
 
 test('a decoded manifest and footer show the outcome of every record', () => {
@@ -49,6 +49,35 @@ test('a point keeps any znode, and its name keeps its header', () => {
       expect(decodePoint('key', bytes)).toEqual(point);
       expect(parsePointName(pointName(header, hashOf(bytes)))).toMatchObject({ ...header, hash: hashOf(bytes) });
     }),
+  );
+});
+
+test('a point in any chunks and any layout decodes to what JSON.parse finds', () => {
+  const text = fc.string({ unit: fc.constantFrom(...'"\\[]{},:aé\n') });
+  const range = { startOffset: 0, endOffset: 0, lastEpoch: -1, sizeBytes: 0, manifest: undefined, isBehind: false };
+  const counts = fc.constantFrom(0, 1, 2, 1_001);
+  const znodes = fc.array(fc.record({ path: text, data: text.map((each) => Buffer.from(each)) }));
+  fc.assert(
+    fc.property(text, counts, znodes, fc.integer({ min: 1, max: 200 }), (topic, length, tree, chunkBytes) => {
+      const partitions = Array.from({ length }, (_, partition) => ({ topic, topicId: 'id', partition, ...range }));
+      const point = {
+        round: 1,
+        timeMs: 1,
+        kind: 'partial',
+        parentHash: undefined,
+        clusterId: topic,
+        partitions,
+      } as const;
+      const parsed = JSON.parse(String(encodePoint({ ...point, tree })));
+      const unknown = { list: [1, [topic], { topic }], object: { tree: [{}] } };
+      const bytes = Buffer.from(JSON.stringify({ tree: [], ...unknown, ...parsed }, undefined, chunkBytes % 2));
+      const found: SavedZnode[] = [];
+      const decoder = new PointDecoder((node) => found.push(node));
+      for (let at = 0; at < bytes.length; at += chunkBytes) decoder.push(bytes.subarray(at, at + chunkBytes));
+      expect([decoder.end('key'), found]).toEqual([point, tree]);
+      expect(() => decodePoint('key', bytes.subarray(0, -chunkBytes))).toThrow(BackupObjectError);
+    }),
+    { numRuns: 40 },
   );
 });
 

@@ -247,7 +247,7 @@ export class Participant {
       },
       logger,
       step: async (direction, bytes = 0) => {
-        await round.pace.take(bytes, signal);
+        if (direction !== 'copy') await round.pace.take(bytes, signal);
         if (direction !== undefined) await rates[direction].take(bytes, signal);
         else if (bytes >= longStepBytes) await longWorkOf(runtime).next();
         this.#joined(state.round).steps++;

@@ -111,6 +111,8 @@ async function writeObjects(job: PartitionJob, source: Source, shouldStop: () =>
   const write = async (): Promise<void> => {
     const { object, footer } = builder.seal();
     await job.step('copy', footer.length);
+    // Concurrent uploads fill their objects at the same moment, and would otherwise write them in a burst.
+    await job.step(undefined, object.sizeBytes);
     await job.store.put(objectKey(job.cut, object, 'data'), buffer.write(object.sizeBytes, footer));
   };
   reading: for await (const chunk of source.read()) {

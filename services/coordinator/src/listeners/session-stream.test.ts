@@ -123,6 +123,21 @@ describe('watches', () => {
     expect(textOf(7)).toBe('changed');
   });
 
+  test('a scan sends each part on request, delays no other request, and shows no later change', async () => {
+    const paths = ['/c', '/b', '/a'];
+    for (const path of paths) await client.say(create(1, path), set(2, path, 'x'.repeat(300_000)));
+    const expected = ['/', ...paths].map((path) => node.machine.tree.get(path)?.stat);
+    client.received.length = 0;
+    await client.say({ $case: 'watch', value: { watchId: 1, path: '/', recursive: true, afterZxid: 0, isScan: true } });
+    await client.say(set(3, '/a', 'changed'), create(4, '/b/child'));
+    expect(client.cases).toEqual(['watchSnapshot', 'result 3', 'result 4']);
+    for (const _ of paths) await client.say({ $case: 'continueScan', value: { watchId: 1 } });
+    const parts = client.received.flatMap((each) => (each.$case === 'watchSnapshot' ? each.value : []));
+    expect(parts.map(({ done }) => done)).toEqual([false, false, true]);
+    expect(parts.flatMap(({ nodes }) => nodes.map(({ stat }) => stat))).toEqual(expected);
+    expect(node.machine.watches.size).toBe(0);
+  });
+
   test('a cancelled watch and a broken stream receive no more events', async () => {
     await client.say(watch(1, '/'), watch(2, '/'));
     expect(node.machine.watches.size).toBe(2);

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import type { StatsFs } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ListingPage, StoreBackend } from '../../object-store/guarded-store.ts';
@@ -19,6 +20,9 @@ const abandonedAfterMs = 86_400_000;
 const pageSize = 1000;
 /** On one machine, the brokers share the file system. The smaller of these amounts is left to them. */
 const reserve = { bytes: 2 ** 30, share: 0.05 } as const;
+/** ext4, XFS and Btrfs. Their disk may also hold logs, whose syncs wait for a large sync of an object. */
+const localTypes = [0xef53, 0x5846_5342, 0x9123_683e];
+const localSyncBytes = 1024 * 1024;
 
 /** A mount that hangs blocks a thread for each request, and the node's own disks need the rest of the pool. */
 const requestsMax = 2;
@@ -48,13 +52,14 @@ export class DirectoryBackend implements StoreBackend {
   put(key: string, body: Uint8Array | ObjectBody, signal: AbortSignal): Promise<void> {
     return request(signal, async () => {
       await this.#requireMarker();
-      await this.#requireSpace(body.length);
+      const system = await statfs(this.#root);
+      this.#requireSpace(system, body.length);
       const upload = join(this.#root, uploadsName, randomUUID());
       await mkdir(dirname(upload), { recursive: true });
       const path = join(this.#root, key);
       const publish = (): Promise<void> => mkdir(dirname(path), { recursive: true }).then(() => rename(upload, path));
       try {
-        await writeDurably(upload, body);
+        await writeDurably(upload, body, localTypes.includes(system.type) ? localSyncBytes : Infinity);
         if (!this.#hasRemovedAbandoned) await this.#removeAbandoned(upload);
         // A concurrent deletion removes the directory if it finds it empty.
         await publish().catch(publish);
@@ -124,8 +129,8 @@ export class DirectoryBackend implements StoreBackend {
     throw new ObjectStoreError('no-store', `the directory is not a store, because ${markerName} is missing; ${advice}`);
   }
 
-  async #requireSpace(bytes: number): Promise<void> {
-    const { freeBytes, totalBytes } = spaceOf(await statfs(this.#root));
+  #requireSpace(system: StatsFs, bytes: number): void {
+    const { freeBytes, totalBytes } = spaceOf(system);
     // Some network file systems report no size.
     if (totalBytes === 0 || freeBytes - bytes >= Math.min(reserve.bytes, totalBytes * reserve.share)) return;
     throw new Error(`the file system is nearly full, with ${Math.floor(freeBytes / 2 ** 20)} MiB left`);
@@ -187,10 +192,21 @@ async function readRange(path: string, range: ByteRange | undefined): Promise<Bu
   }
 }
 
-async function writeDurably(path: string, body: Uint8Array | ObjectBody): Promise<void> {
+async function writeDurably(path: string, body: Uint8Array | ObjectBody, syncBytes = Infinity): Promise<void> {
   const file = await open(path, 'w');
   try {
-    for await (const chunk of chunksOfBody(body)) await file.writeFile(chunk);
+    let unsyncedBytes = 0;
+    for await (const chunk of chunksOfBody(body)) {
+      for (let at = 0; at < chunk.length; at += syncBytes) {
+        if (unsyncedBytes >= syncBytes) {
+          await file.datasync();
+          unsyncedBytes = 0;
+        }
+        const slice = chunk.subarray(at, at + syncBytes);
+        await file.writeFile(slice);
+        unsyncedBytes += slice.length;
+      }
+    }
     await file.datasync();
   } finally {
     await file.close();

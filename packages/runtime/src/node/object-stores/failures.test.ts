@@ -71,6 +71,22 @@ async function storeBehind(listener: RequestListener, timers = nodeTimers): Prom
   return store;
 }
 
+test('a streamed body is sent again after a refusal and after a broken connection', async () => {
+  const lengths: number[] = [];
+  let requests = 0;
+  const store = await storeBehind(async (request, response) => {
+    if (++requests === 1) return void response.writeHead(503).end('<Error><Code>SlowDown</Code></Error>');
+    if (requests === 2) return void request.once('data', () => request.destroy());
+    lengths.push(Buffer.concat(await request.toArray()).length);
+    response.end();
+  });
+  const read = async function* (): AsyncGenerator<Uint8Array> {
+    for (let i = 0; i < 5; i++) yield Buffer.alloc(1_000_000);
+  };
+  await store.put('a', { length: 5_000_000, read });
+  expect(lengths).toEqual([5_000_000]);
+});
+
 test('the deadline ends a body that stalls, and closes its connection', async () => {
   let expire = (): void => {};
   let closed: Promise<unknown> | undefined;

@@ -135,6 +135,8 @@ function createClient({ S3 }: typeof Aws, location: StoreLocation, previous?: Aw
   const client = new S3({
     region: location.region || env.AWS_REGION || env.AWS_DEFAULT_REGION || 'us-east-1',
     followRegionRedirects: true,
+    // The library would report a failed stream on the console, outside the node's log.
+    logger: { debug() {}, info() {}, warn() {}, error() {} },
     // Content-MD5 protects uploads, and not every compatible server knows the newer checksums.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
