@@ -14,7 +14,7 @@ const namesPerRequest = 1_000;
 
 test('a broker with 128 MiB saves 124,000 ACLs, also after a crash, and restores them', async () => {
   await using cluster = await SmallCluster.prepare(current, [current]);
-  await saveAndRestore(cluster, 62_000);
+  await saveAndRestore(cluster, 62_000, 10_000);
 }, 900_000);
 
 test.skipIf(!isInHistory(release)).each(['coordinator', 'broker'])(
@@ -23,12 +23,12 @@ test.skipIf(!isInHistory(release)).each(['coordinator', 'broker'])(
     const earlier = { ...current, root: checkOutRelease(release) };
     const brokers = kind === 'broker' ? [current, earlier] : [current];
     await using cluster = await SmallCluster.prepare(kind === 'broker' ? current : earlier, brokers);
-    await saveAndRestore(cluster, 10_000);
+    await saveAndRestore(cluster, 10_000, 2_000);
   },
   900_000,
 );
 
-async function saveAndRestore(cluster: SmallCluster, names: number): Promise<void> {
+async function saveAndRestore(cluster: SmallCluster, names: number, intervalMs: number): Promise<void> {
   const { coordinator, brokers } = cluster;
   const url = pathToFileURL(join(coordinator.directory, 'store')).href;
   await withAdmin(cluster, async (admin, client) => {
@@ -36,7 +36,7 @@ async function saveAndRestore(cluster: SmallCluster, names: number): Promise<voi
     await client.producer().send({ topic: 'orders', value: 'saved' });
     for (let from = 0; from < names; from += namesPerRequest)
       await admin.createAcls(Array.from({ length: namesPerRequest }, (_, i) => aclsOf(from + i)).flat()).orThrow();
-    await admin.enableBackup({ url, intervalMs: 10_000, retainedPoints: 2 });
+    await admin.enableBackup({ url, intervalMs, retainedPoints: 2 });
     await passRounds(cluster, admin, 3);
   });
   await brokers[0]?.kill();
@@ -52,7 +52,7 @@ async function saveAndRestore(cluster: SmallCluster, names: number): Promise<voi
   });
   await withAdmin(cluster, async (admin, client) => {
     expect(await admin.describeAcls({ entry: { principal: 'User:team-7' } })).toHaveLength((2 * names) / 100);
-    expect(await client.producer().send({ topic: 'orders', value: 'new' })).toMatchObject({ offset: 1 });
+    expect(await client.producer().send({ topic: 'orders', value: 'new' })).toMatchObject({ offset: 1n });
   });
 }
 
