@@ -14,3 +14,8 @@ jobs:
     uses: ./.github/workflows/stage.yml
     with:
       mode: explore --minutes 300
+
+  kubernetes:
+    uses: ./.github/workflows/kind.yml
+    with:
+      parts: kubernetes-{install,accepted,rollout,secrets,recovery,to-tls}

@@ -17,8 +17,13 @@ jobs:
   macos:
     uses: ./.github/workflows/macos.yml
 
+  kubernetes:
+    uses: ./.github/workflows/kind.yml
+    with:
+      parts: kubernetes-install
+
   release:
-    needs: [gate, macos]
+    needs: [gate, macos, kubernetes]
     runs-on: ubuntu-latest
     permissions:
       contents: write

@@ -38,7 +38,7 @@ jobs:
       - name: Install a current Python for the newest Ansible, and a kubectl that supports components
         if: inputs.stage == ''
         run: micromamba create --yes --prefix "$PWD/.cache/conda" --channel conda-forge python kubernetes-client
-      # Debian's Go is too old for Kubernetes and for the Go clients.
+      # Debian's Go is too old for the Go clients.
       - if: startsWith(inputs.mode, 'explore')
         uses: actions/setup-go@v5
         with:

@@ -25,7 +25,8 @@ export const pageAreas: readonly Area[] = [
     tests: ['compatibility/interfaces'],
     stages: ['static'],
   },
-  { paths: ['docs/operations/{ansible,kubernetes}.md'], stages: ['deploy'] },
+  { paths: ['docs/operations/{ansible,kubernetes*}.md'], stages: ['deploy'] },
+  { paths: ['docs/operations/kubernetes*.md', 'docs/connect/deployment.md'], tests: ['deploy/kubernetes/manual'] },
 ];
 
 export const codeAreas: readonly Area[] = [

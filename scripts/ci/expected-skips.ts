@@ -19,6 +19,7 @@ const onEveryMachine: Skips = {
     /migrations\.test\.ts > .*\b1[0-7]\b.*can have generated columns/,
   'the test needs the enum types of PostgreSQL':
     /sql-repairs\.slow\.test\.ts > copies in '(?!PostgreSQL).*the constraints that only the copy still has$/,
+  'the workflow kind.yml runs the scenarios on such machines': / > kubernetes-\S+ > without cgroup v1$/,
   'Debian provides neither of them': /^deploy > aws-hosts > (Amazon Linux|Grafana)$/,
 };
 
@@ -32,7 +33,8 @@ const unlessStrict: Skips = {
     /^(\w+-)?chaos > | > tests\/(chaos\/|processes\/(developer-machine|handover|resource-limits|waiting))/,
   'a container may lack IPv6': /\/bind\.test\.ts > with IPv6/,
   'a sandbox may lack /dev/full': /\/(log-output|disk)\.system\.test\.ts > .*(full|space)/,
-  'these parts need downloads, namespaces, IPv6 or loop devices': /^(deploy|aws) > (?!checks >|monitoring >)/,
+  'these parts need downloads, namespaces, IPv6 or loop devices':
+    /^(deploy|aws|kubernetes) > (?!checks >|monitoring >)/,
 };
 
 export interface Machine {

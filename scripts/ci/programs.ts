@@ -15,13 +15,14 @@ export function isInstalled(program: string): boolean {
   return searchPath.split(delimiter).some((folder) => existsSync(resolve(folder, program)));
 }
 
+const podNetwork = '/usr/lib/cni/ptp';
 const arm64Library = '/usr/aarch64-linux-gnu/lib/libstdc++.so.6';
 
 /** The Debian package of each program whose name differs from the name of the package. */
 const debianPackages: Readonly<Record<string, string>> = {
   'ansible-playbook': 'ansible-core',
   cc: 'gcc',
-  etcd: 'etcd-server',
+  [podNetwork]: 'containernetworking-plugins',
   go: 'golang-go',
   ip: 'iproute2',
   javac: 'default-jdk-headless',
@@ -30,6 +31,7 @@ const debianPackages: Readonly<Record<string, string>> = {
   'mkfs.ext4': 'e2fsprogs',
   'mkfs.xfs': 'xfsprogs',
   mvn: 'maven',
+  nft: 'nftables',
   pg_ctlcluster: 'postgresql',
   pgrep: 'procps',
   promtool: 'prometheus',
@@ -72,6 +74,20 @@ export const deployHosts: readonly string[] = [
   'buildah',
   'podman',
   'crun',
+];
+export const kubernetes: readonly string[] = [
+  'containerd',
+  'runc',
+  podNetwork,
+  'buildah',
+  'mmdebstrap',
+  'catatonit',
+  'nft',
+  'conntrack',
+  'ip',
+  'pgrep',
+  'openssl',
+  'curl',
 ];
 
 /** The programs that test files need, by their paths. */

@@ -12,11 +12,7 @@ import { part as checks } from './checks/part.ts';
 import { part as container } from './container/part.ts';
 import { descriptions } from './descriptions.ts';
 import { parts as hosts } from './hosts/part.ts';
-import {
-  part as kubernetes,
-  restorePart as kubernetesRestore,
-  changePart as kubernetesToTls,
-} from './kubernetes/part.ts';
+import { part as kubernetes, scenarioParts as kubernetesScenarios } from './kubernetes/part.ts';
 import { part as monitoring } from './monitoring/part.ts';
 import { type Form, type Part, Results } from './part.ts';
 
@@ -26,13 +22,12 @@ const parts: readonly Part[] = [
   ansible,
   container,
   kubernetes,
-  kubernetesToTls,
-  kubernetesRestore,
   monitoring,
   ...aws,
   ...hosts,
+  ...kubernetesScenarios,
 ];
-/** The default parts of `--short`. They need no host image, no release archive and no Kubernetes build. */
+/** The default parts of `--short`. They need no host image, no release archive and no Kubernetes. */
 const shortParts: readonly Part[] = [checks, ansible, container, kubernetes, monitoring];
 
 const usage = `npm run test:deploy -- [PART …] [--short] [--shard 2/4] [--list]

@@ -27,7 +27,7 @@ export const part: Part = {
       documents,
     );
     const scripts = [...files, ...filesBelow(import.meta.dirname, '..')].filter(isShellScript);
-    await judge(results, 'shellcheck', scripts, scripts);
+    await judge(results, 'shellcheck', ['--external-sources', '--check-sourced', ...scripts], scripts);
     const units = files.filter((file) => /\.(service|socket|target|timer|slice)$/.test(file));
     if (units.length === 0) results.check('there are units', false, 'none below deploy/');
     else if (!(await isInstalled('systemd-analyze'))) results.skip('systemd-analyze verify', 'it is not installed');

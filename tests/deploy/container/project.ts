@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PodNetwork } from '../kubernetes/containers/network.ts';
 import { Container } from './container.ts';
 import type { Engine } from './engine.ts';
+import { Network } from './network.ts';
 
 /** The fields of `docker-compose config` that the tests apply. */
 export interface ComposeFile {
@@ -25,7 +25,7 @@ export class Project implements AsyncDisposable {
   readonly engine: Engine;
   readonly names: readonly string[];
   readonly #file: ComposeFile;
-  readonly #network = new PodNetwork('IPv4');
+  readonly #network = new Network();
   readonly #namespaces: readonly string[];
   readonly #containers = new Map<string, Container>();
   #hosts = '';

@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import { type Delivered, type Delivery, faultsOf } from './delivery.ts';
 import type { Running, World } from './world.ts';
 
-const bin = join(import.meta.dirname, '..', '..', '..', 'bin');
+const binOfCheckout = join(import.meta.dirname, '..', '..', '..', 'bin');
 const recordsPerSecond = 200;
 /** The test stops waiting for the clients after this time without progress. */
 const idleMs = 60_000;
@@ -16,12 +16,15 @@ interface Event {
   readonly offset?: number;
 }
 
+/** Where the clients run. `bin` is the folder of the tools there, unless they are those of this checkout. */
+export type ClientHost = Pick<World, 'must' | 'start'> & { readonly bin?: string };
+
 /** Each load has a topic of its own. */
 let topics = 0;
 
 /** The verifiable producer and consumer, which run during an operation on the cluster. */
 export class Load {
-  readonly #world: World;
+  readonly #host: ClientHost;
   /** The connection arguments for the tools. */
   readonly #connection: readonly string[];
   readonly #topic: string;
@@ -33,8 +36,8 @@ export class Load {
   readonly #producer: Running;
   readonly #consumer: Running;
 
-  private constructor(world: World, connection: readonly string[], topic: string) {
-    this.#world = world;
+  private constructor(host: ClientHost, connection: readonly string[], topic: string) {
+    this.#host = host;
     this.#connection = connection;
     this.#topic = topic;
     this.#producer = this.#start('producer', '--throughput', String(recordsPerSecond));
@@ -49,12 +52,12 @@ export class Load {
   }
 
   /** Creates a topic with three replicas and min.insync.replicas=2, and starts the clients. */
-  static async start(world: World, connection: readonly string[]): Promise<Load> {
+  static async start(host: ClientHost, connection: readonly string[]): Promise<Load> {
     const topic = `load-${++topics}`;
     const settings = ['--partitions', '6', '--replication-factor', '3', '--config', 'min.insync.replicas=2'];
     const argv = [...connection, '--create', '--topic', topic, ...settings];
-    await world.must(join(bin, 'kafka-topics.sh'), ...argv);
-    const load = new Load(world, connection, topic);
+    await host.must(join(host.bin ?? binOfCheckout, 'kafka-topics.sh'), ...argv);
+    const load = new Load(host, connection, topic);
     await load.#until(() => load.#read.length > 0, 'the first record');
     return load;
   }
@@ -93,7 +96,11 @@ export class Load {
 
   #start(client: 'producer' | 'consumer', ...argv: string[]): Running {
     const common = [...this.#connection, '--topic', this.#topic];
-    return this.#world.start([join(bin, `kafka-verifiable-${client}.sh`), ...common, ...argv]);
+    return this.#host.start([
+      join(this.#host.bin ?? binOfCheckout, `kafka-verifiable-${client}.sh`),
+      ...common,
+      ...argv,
+    ]);
   }
 
   #events(client: Running, handle: (event: Event) => void): void {

@@ -1,5 +1,5 @@
-import { type Pod, podsOf } from './kubelet.ts';
 import { type Manifest, ofKind, type StatefulSet, selects } from './manifests.ts';
+import { type Pod, podsOf } from './pod-template.ts';
 
 /** The resources that one kustomization deploys. */
 export interface Deployment {

@@ -19,9 +19,6 @@ export const kustomizations = [
 /** The steps that enable TLS on a running cluster. Each step is a component on top of a plaintext overlay. */
 export const stepsToTls = ['to-tls/1-accept-both', 'to-tls/2-use-tls', 'secured'] as const;
 
-/** The manual's command for a coordinator with an empty disk. The arguments of the container remain. */
-export const replacingCommand = ['sh', '-c', 'naru coordinator replace "$@" && sleep infinity', 'sh'] as const;
-
 export interface Manifest {
   readonly apiVersion: string;
   readonly kind: string;
@@ -38,11 +35,6 @@ export type Labels = Readonly<Record<string, string>>;
 
 export interface ConfigMap extends Manifest {
   readonly data: Readonly<Record<string, string>>;
-}
-
-/** A Secret as `kubectl create secret` creates it, with the values as text. */
-export interface Secret extends Manifest {
-  readonly stringData: Readonly<Record<string, string>>;
 }
 
 export interface StatefulSet extends Manifest {
@@ -78,18 +70,11 @@ export interface InitContainer {
 
 export interface Container extends InitContainer {
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
-  readonly startupProbe: Probe;
-  readonly livenessProbe: Probe;
-  readonly readinessProbe: Probe;
   readonly lifecycle: { readonly preStop: { readonly exec: { readonly command: readonly string[] } } };
   readonly resources: { readonly requests: Quantities; readonly limits: Quantities };
 }
 
 type Quantities = Readonly<Partial<Record<'cpu' | 'memory', string>>>;
-
-export interface Probe {
-  readonly httpGet: { readonly path: string; readonly port: string };
-}
 
 export interface Variable {
   readonly name: string;
@@ -114,11 +99,7 @@ export async function renderText(kustomization: string): Promise<string> {
 }
 
 /** Renders a user's kustomization of the namespace `naru`: an overlay, with these components. */
-export async function renderOwn(
-  overlay: string,
-  components: readonly string[],
-  restoreArguments = 's3://bucket',
-): Promise<readonly Manifest[]> {
+export async function renderOwn(overlay: string, components: readonly string[]): Promise<readonly Manifest[]> {
   const folder = mkdtempSync(join(tmpdir(), 'naru-kustomization-'));
   const pathOf = (path: string): string => relative(folder, join(repository, 'deploy/k8s', path));
   const kustomization = {
@@ -127,7 +108,7 @@ export async function renderOwn(
     components: components.map((name) => pathOf(`components/${name}`)),
     configMapGenerator: [
       { name: 'naru-outside', literals: ['domain=logs.example.com'] },
-      { name: 'naru-restore', literals: [`arguments=${restoreArguments}`] },
+      { name: 'naru-restore', literals: ['arguments=s3://bucket'] },
     ],
   };
   try {

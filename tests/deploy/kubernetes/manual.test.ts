@@ -1,17 +1,18 @@
-// The manual's commands for Kubernetes run in a shell in which kubectl is a mock that records its arguments.
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+// The manual's commands run in a shell in which kubectl and naru are mocks that record their arguments.
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { run } from '../../harness/processes.ts';
-import { codeBlocks, codeSpans, manualPages, read, root } from '../../manual/pages.ts';
+import { codeBlocks, codeSpans, manualPages, read } from '../../manual/pages.ts';
+import { blockOf, kubernetesPages, type Step, steps } from './harness/steps.ts';
 
 const blocksOf = (page: string): string[] =>
   codeBlocks(read(page)).flatMap(({ language, code }) => (/^(ba)?sh$/.test(language) ? code : []));
 
 /** All commands that use kubectl. A code span that only names a subcommand is not a command. */
 const commands = manualPages.flatMap((page) => [
-  ...blocksOf(page).filter((code) => code.includes('kubectl')),
+  ...blocksOf(page).filter((code) => /kubectl|^naru kubernetes/m.test(code)),
   ...codeSpans(read(page)).filter((span) => /^kubectl .*(naru|my-cluster|delete)/.test(span)),
 ]);
 
@@ -23,9 +24,8 @@ function workplace(): string {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   mkdirSync(join(folder, 'mocks'));
   // The arguments are not quoted, so that each call becomes one line.
-  writeFileSync(join(folder, 'mocks/kubectl'), `#!/bin/sh\nset -f\necho kubectl $* >> ${folder}/calls\n`, {
-    mode: 0o755,
-  });
+  const record = `#!/bin/sh\nset -f\necho \${0##*/} $* >> ${folder}/calls\n`;
+  for (const name of ['kubectl', 'naru']) writeFileSync(join(folder, 'mocks', name), record, { mode: 0o755 });
   writeFileSync(join(folder, 'calls'), '');
   return folder;
 }
@@ -33,9 +33,11 @@ function workplace(): string {
 /** Runs all commands. Like an interactive shell, it continues after errors. No real program is in the `PATH`. */
 async function callsAfter(preparation: string): Promise<string[]> {
   const folder = workplace();
-  const subshells = commands.flatMap((code) => code.split(/^(?=kubectl)/m)).map((code) => `(:\n${code}\n)`);
+  const subshells = commands
+    .flatMap((code) => code.split(/^(?=kubectl|naru kubernetes)/m))
+    .map((code) => `(:\n${code}\nwait)`);
   await run('bash', ['-c', [`PATH=${folder}/mocks`, preparation, ...subshells].join('\n')], { cwd: folder });
-  const calls = readFileSync(join(folder, 'calls'), 'utf8').match(/(?<=^kubectl ).*/gm) ?? [];
+  const calls = readFileSync(join(folder, 'calls'), 'utf8').match(/(?<=^kubectl |^naru kubernetes ).*/gm) ?? [];
   expect(calls).toEqual(expect.arrayContaining(elsewhere));
   return calls.filter((call) => !elsewhere.includes(call));
 }
@@ -51,19 +53,13 @@ test.each(['unset NAMESPACE', 'NAMESPACE='])('after %s, no command reaches the c
   expect(await callsAfter(preparation)).toEqual([]);
 });
 
-test('repeating the installation keeps the password, and git ignores all secrets', async () => {
-  const folder = workplace();
-  symlinkSync(join(root, 'deploy'), join(folder, 'deploy'));
-  const steps = blocksOf('docs/operations/kubernetes.md').filter((code) => /^NAMESPACE=|create secret/.test(code));
-  const options = { cwd: folder, env: { PATH: `${folder}/mocks${delimiter}${process.env.PATH}` } };
-  const install = async (): Promise<string> => {
-    expect(await run('bash', ['-ec', steps.join('\n')], options)).toMatchObject({ status: 0 });
-    return readFileSync(join(folder, 'certificates/password'), 'utf8');
-  };
-  const password = await install();
-  expect(password).toMatch(/^[0-9a-f]{48}\n$/);
-  expect(await install()).toBe(password);
-  const added = await run('sh', ['-c', 'git init --quiet && git add --dry-run .'], options);
-  expect(added.stdout).toContain('calls');
-  expect(added.stdout).not.toContain('certificates');
-}, 120_000);
+test('the scenarios follow every block of the pages, unless it needs software that their cluster lacks', () => {
+  const sources = globSync('{scenarios,harness}/*.ts', { cwd: import.meta.dirname })
+    .map((file) => readFileSync(join(import.meta.dirname, file), 'utf8'))
+    .join();
+  const followed = (Object.keys(steps) as Step[]).filter((step) => sources.includes(`'${step}'`)).map(blockOf);
+  const others = kubernetesPages
+    .flatMap((page) => codeBlocks(read(page)).map(({ code }) => code))
+    .filter((code) => !followed.some((block) => block.code === code));
+  expect(others).toEqual(['PrometheusRule', 'naru-authority', 'keda.sh'].map((word) => expect.stringContaining(word)));
+});

@@ -1,39 +1,43 @@
 import { spawnSync } from 'node:child_process';
-import type { Form, Part, Results } from '../part.ts';
-import { checkChangeToTls } from './containers/change-to-tls.ts';
-import { checkPods, namespacesUnavailable } from './containers/checks.ts';
-import { checkRestore } from './containers/restore.ts';
-import { buildControlPlane, builtControlPlane } from './control-plane/build.ts';
-import { ControlPlane } from './control-plane/control-plane.ts';
-import { checkAccepted, checkCertManager, checkGuard } from './control-plane/manifests-check.ts';
-import { checkRollout } from './control-plane/rollout-check.ts';
+import type { Part, Results } from '../part.ts';
 import { deploymentOf } from './deployment.ts';
+import { partOf } from './harness/scenario.ts';
 import { kustomizations, type Manifest, render, renderOwn, stepsToTls } from './manifests.ts';
 import { rules } from './rules.ts';
+import { accepted } from './scenarios/accepted.ts';
+import { install } from './scenarios/install.ts';
+import { laptop } from './scenarios/laptop.ts';
+import { lifecycle } from './scenarios/lifecycle.ts';
+import { memory } from './scenarios/memory.ts';
+import { recovery } from './scenarios/recovery.ts';
+import { restore } from './scenarios/restore.ts';
+import { rollout } from './scenarios/rollout.ts';
+import { secrets } from './scenarios/secrets.ts';
+import { services } from './scenarios/services.ts';
+import { toTls } from './scenarios/to-tls.ts';
 import { schemaProblems } from './schemas.ts';
 
-/** These procedures take minutes, so they are separate parts. */
-export const changePart = procedure('kubernetes-to-tls', checkChangeToTls);
-export const restorePart = procedure('kubernetes-restore', checkRestore);
+/** These parts run on a real Kubernetes. The last one needs a cluster with IPv6. */
+export const scenarioParts: readonly Part[] = [
+  install,
+  accepted,
+  lifecycle,
+  rollout,
+  secrets,
+  recovery,
+  restore,
+  memory,
+  toTls,
+  laptop,
+  services,
+].map(partOf);
 
-function procedure(name: string, check: (results: Results) => Promise<void>): Part {
-  return {
-    name,
-    async run(results, form) {
-      if (form === 'short') return;
-      const reason = podsUnavailable();
-      if (reason === undefined) await check(results);
-      else results.skip('everything', reason);
-    },
-  };
-}
-
-/** Checks `deploy/k8s` against schemas and rules, with a real API server, and by running the processes of its pods. */
+/** Checks `deploy/k8s` against schemas and rules, which needs no server. */
 export const part: Part = { name: 'kubernetes', run };
 
-async function run(results: Results, form: Form): Promise<void> {
-  if (!hasKubectl()) {
-    results.skip('everything', noKubectl);
+async function run(results: Results): Promise<void> {
+  if (spawnSync('kubectl', ['version', '--client']).status !== 0) {
+    results.skip('everything', 'kubectl is not installed, which renders the manifests');
     return;
   }
   for (const kustomization of kustomizations) await judge(results, kustomization, await render(kustomization));
@@ -48,21 +52,9 @@ async function run(results: Results, form: Form): Promise<void> {
     'metrics-token',
   ]);
   await judge(results, 'connect and schema-registry', complete);
-  await checkPods(results, complete, form);
-  if (form === 'whole') await askKubernetes(results);
+  await judge(results, 'a client on a laptop', await renderOwn('staging', ['port-forward', 'manual-rollout']));
 }
 
-const noKubectl = 'kubectl is not installed, which renders the manifests';
-
-function hasKubectl(): boolean {
-  return spawnSync('kubectl', ['version', '--client']).status === 0;
-}
-
-function podsUnavailable(): string | undefined {
-  return hasKubectl() ? namespacesUnavailable() : noKubectl;
-}
-
-/** Runs the checks that require no server. */
 async function judge(results: Results, name: string, manifests: readonly Manifest[]): Promise<void> {
   const problems = (await Promise.all(manifests.map(schemaProblems))).flat();
   results.check(`${name}: ${manifests.length} objects fit their schemas`, problems.length === 0, problems.join('; '));
@@ -70,34 +62,5 @@ async function judge(results: Results, name: string, manifests: readonly Manifes
   for (const [rule, violations] of Object.entries(rules)) {
     const found = violations(deployment);
     results.check(`${name}: ${rule}`, found.length === 0, found.join('; '));
-  }
-}
-
-async function askKubernetes(results: Results): Promise<void> {
-  const what = 'an API server and controllers of Kubernetes';
-  if (spawnSync('etcd', ['--version']).status !== 0) {
-    results.skip(what, 'etcd is not installed');
-    return;
-  }
-  let files = builtControlPlane();
-  if (files === undefined) {
-    results.say('building Kubernetes, which takes ten minutes on the first run');
-    const built = buildControlPlane();
-    if (typeof built === 'string') {
-      results.skip(what, built);
-      return;
-    }
-    files = built;
-  }
-  const plane = await ControlPlane.start(files.program);
-  try {
-    await plane.kubectl(['create', '-f', files.podMonitors]);
-    await plane.kubectl(['wait', '--for=condition=established', '--timeout=60s', '-f', files.podMonitors]);
-    await checkAccepted(results, plane);
-    await checkGuard(results, plane);
-    await checkCertManager(results, plane);
-    await checkRollout(results, plane);
-  } finally {
-    await plane.stop();
   }
 }

@@ -5,8 +5,8 @@ import { readProperties, resolveProviders } from '@naru/config';
 import { type CoordinatorConfig, initialMembers, parseCoordinatorConfig } from '@naru/coordinator';
 import { parseArguments } from '@naru/service-process';
 import type { Deployment, Rule } from './deployment.ts';
-import type { Pod } from './kubelet.ts';
 import { type Labels, type Manifest, ofKind, repository, selects } from './manifests.ts';
+import type { Pod } from './pod-template.ts';
 import { secretRules } from './secret-rules.ts';
 
 /** Rules that schemas cannot express. They check that the manifests agree with each other and with the product. */

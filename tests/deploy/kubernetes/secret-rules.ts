@@ -8,7 +8,7 @@ type SecretVolume = NonNullable<Volume['secret']>;
 /** How the manifests treat passwords and keys. */
 export const secretRules: Readonly<Record<string, Rule>> = {
   'every Secret that a pod needs is in the manual': ({ brokers, coordinators }) => {
-    const manual = readFileSync(join(repository, 'docs/operations/kubernetes.md'), 'utf8');
+    const manual = readFileSync(join(repository, 'docs/operations/kubernetes-secrets.md'), 'utf8');
     return [brokers, coordinators].flatMap(secretsOf).flatMap(({ secretName }) => {
       return manual.includes(`\`${secretName}\``) ? [] : [secretName];
     });

@@ -5,12 +5,11 @@ import {
   type Labels,
   type Manifest,
   ofKind,
-  type Secret,
   type StatefulSet,
   type Variable,
 } from './manifests.ts';
 
-/** One pod of a StatefulSet as its kubelet starts it. */
+/** The template of a pod with its variables expanded, from which the rules read the settings of a node. */
 export interface Pod {
   readonly name: string;
   readonly namespace: string;
@@ -18,18 +17,16 @@ export interface Pod {
   readonly container: Container;
   readonly command: readonly string[];
   readonly environment: Environment;
-  /** The init containers, which run to completion in this order. */
-  readonly before: readonly Process[];
   /** Contents of the files below each mount path. */
   readonly files: Readonly<Record<string, Files>>;
 }
 
-export interface Process {
+interface Process {
   readonly command: readonly string[];
   readonly environment: Environment;
 }
 
-export type Files = Readonly<Record<string, string>>;
+type Files = Readonly<Record<string, string>>;
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -62,14 +59,12 @@ function podOf(set: StatefulSet, manifests: readonly Manifest[], { number, zoneO
     },
   };
   const maps = new Map(ofKind<ConfigMap>(manifests, 'ConfigMap').map((map) => [map.metadata.name, map.data]));
-  const secrets = new Map(ofKind<Secret>(manifests, 'Secret').map((each) => [each.metadata.name, each.stringData]));
   const mounts = container.volumeMounts.flatMap(({ name, mountPath }) => {
     const volume = spec.volumes.find((each) => each.name === name);
-    const files = maps.get(volume?.configMap?.name ?? '') ?? secrets.get(volume?.secret?.secretName ?? '');
+    const files = maps.get(volume?.configMap?.name ?? '');
     return files === undefined ? [] : [[mountPath, files] as const];
   });
-  const before = (spec.initContainers ?? []).map((each) => processOf(each, identity, maps));
-  return { ...identity, container, ...processOf(container, identity, maps), before, files: Object.fromEntries(mounts) };
+  return { ...identity, container, ...processOf(container, identity, maps), files: Object.fromEntries(mounts) };
 }
 
 function processOf(container: InitContainer, pod: Identity, maps: ReadonlyMap<string, Files>): Process {

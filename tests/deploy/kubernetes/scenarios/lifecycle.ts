@@ -1,0 +1,119 @@
+import { releases } from '../../../compatibility/releases.ts';
+import { codeBlocks } from '../../../manual/pages.ts';
+import { control, must } from '../cluster/cluster.ts';
+import { currentImage, releasedArchive, unpacked } from '../cluster/images.ts';
+import { asAdmin } from '../harness/client-pod.ts';
+import { allNodes, brokers, coordinators } from '../harness/pod-history.ts';
+import type { Scenario } from '../harness/scenario.ts';
+import type { Site } from '../harness/site.ts';
+import { blockOf } from '../harness/steps.ts';
+import { repository } from '../manifests.ts';
+import {
+  checkOrders,
+  expendableMachine,
+  renewElsewhere,
+  rollOutBehindDrain,
+  uninstall,
+  untilNoBrokerIsReady,
+  writeOrders,
+} from './procedures.ts';
+
+const earlier = releases['0.6.0'];
+
+export const lifecycle: Scenario = {
+  name: 'lifecycle',
+  needsOwnNodes: 'crashes a machine and limits the size of volumes',
+  volumeSize: '128m',
+  async run(site) {
+    await installEarlierRelease(site);
+    await site.underLoad('an upgrade, a lost machine, full volumes and a renewal', async () => {
+      await upgrade(site);
+      await writeOrders(site);
+      await loseMachine(site);
+      await fillVolumes(site);
+      await renewElsewhere(site);
+      await checkOrders(site, 'after the renewal');
+    });
+    await copyThroughExport(site);
+  },
+};
+
+/** Follows the page of that release, which creates the Secrets with kubectl. */
+async function installEarlierRelease(site: Site): Promise<void> {
+  const { operator, client } = site;
+  await site.cluster.load(await releasedArchive(earlier));
+  operator.useCheckout(unpacked(earlier));
+  // That page names the script relative to the checkout, and the manifests relative to its parent.
+  await operator.run('ln -s naru/deploy deploy');
+  const page = await must('git', ['show', `${earlier.commit}:docs/operations/kubernetes.md`], { cwd: repository });
+  const [installation = ''] = page.split('**5. Connect');
+  for (const block of codeBlocks(installation)) await operator.follow(block);
+  await site.untilUp(`${earlier.version} starts`);
+  await client.create();
+  await client.receiveCredentials();
+}
+
+async function upgrade(site: Site): Promise<void> {
+  const { operator } = site;
+  operator.useCheckout();
+  for (const step of ['createSecrets', 'kustomization', 'clusterFile'] as const) await operator.follow(step);
+  await rollOutBehindDrain(site);
+  const images = await operator.kubectl(`get pods ${allNodes.join(' ')} -o 'jsonpath={..spec..image}'`);
+  site.checkNone(
+    'all pods have the new image',
+    images.split(' ').filter((image) => image !== currentImage),
+  );
+  await site.client.receiveCredentials();
+}
+
+async function loseMachine(site: Site): Promise<void> {
+  const { operator, pods } = site;
+  await untilInSync(site, 'after the upgrade');
+  const machine = expendableMachine(site);
+  const lostOf = (names: readonly string[]): string => names.find((name) => pods.machineOf(name) === machine) ?? '';
+  const names = { 'naru-broker-2': lostOf(brokers), 'naru-coordinator-2': lostOf(coordinators) };
+  pods.crashedMachines.add(machine);
+  await control('stop-node', machine.replace('node-', ''));
+  await checkOrders(site, 'right after a machine has crashed');
+  await operator.kubectl(`delete node ${machine}`);
+  await operator.follow('replaceVolumes', names);
+  await site.untilUp('new pods replace those of the lost machine');
+  await untilInSync(site, 'on the new volume');
+}
+
+function untilInSync(site: Site, when: string): Promise<void> {
+  const describe = `kafka-topics.sh ${asAdmin} --describe --under-replicated-partitions`;
+  return site.eventually(`all replicas are in sync ${when}`, async () => (await site.client.run(describe)) === '');
+}
+
+async function fillVolumes(site: Site): Promise<void> {
+  const { operator, client } = site;
+  await client.run(`kafka-topics.sh ${asAdmin} --create --topic clicks --partitions 3 --config segment.bytes=4000000`);
+  const flags = '--topic clicks --num-records 2000 --record-size 100000 --throughput 100';
+  const producer = client.start(`kafka-producer-perf-test.sh ${asAdmin} ${flags}`.split(' '));
+  await untilNoBrokerIsReady(site, /disk-full/);
+  const [doctor] = await Promise.all([
+    operator.attempt(blockOf('doctor').code),
+    checkOrders(site, 'while all volumes are full'),
+    producer.stop('KILL'),
+  ]);
+  site.checkText('the doctor names the cure', doctor.output, /lower the retention/);
+  await operator.follow('lowerRetention');
+  await site.eventually('the cure makes all brokers ready', async () => {
+    const responses = await Promise.all(brokers.map((name) => site.httpGet(name, '/readyz')));
+    return responses.every((text) => /^\S+ 200/.test(text));
+  });
+}
+
+async function copyThroughExport(site: Site): Promise<void> {
+  const { operator } = site;
+  await site.client.run(`kafka-configs.sh ${asAdmin} --alter --user shop --add-config producer_byte_rate=1000000`);
+  const exported = await operator.follow('export');
+  site.checkText('the export has every section', exported, /topics:.*retention.bytes.*users:.*acls:.*quotas:/s);
+  await uninstall(site);
+  await site.install(() => operator.write('my-cluster/cluster.yaml', exported));
+  const copied = await operator.follow('export');
+  site.results.check('the export gives an empty cluster the same export', copied === exported, copied);
+  await writeOrders(site);
+  await checkOrders(site, 'in the copy, with the same password');
+}

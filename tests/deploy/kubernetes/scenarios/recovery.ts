@@ -1,0 +1,73 @@
+import { Load } from '../../hosts/load.ts';
+import { asAdmin } from '../harness/client-pod.ts';
+import { namespace } from '../harness/operator.ts';
+import { brokers, coordinators } from '../harness/pod-history.ts';
+import type { Scenario } from '../harness/scenario.ts';
+import { naruKubernetes, type Site } from '../harness/site.ts';
+import { checkOrders, loseVolumes, untilNoBrokerIsReady, writeOrders } from './procedures.ts';
+
+export const recovery: Scenario = {
+  name: 'recovery',
+  async run(site) {
+    const { operator } = site;
+    await site.install();
+    await writeOrders(site);
+    await checkOrders(site, 'before any failure');
+    await checkStoppedBroker(site);
+
+    await recover(site, 'a surviving coordinator', async () => {
+      await operator.run(`${naruKubernetes} stop --force naru-coordinator-{2,3}`);
+      await untilNoBrokerIsReady(site, /coordinators-unreachable/);
+      await checkOrders(site, 'while the coordinators have no majority');
+      for (const name of coordinators.slice(1))
+        await operator.kubectl(`exec ${name} -c stopped -- rm -r /data/coordinator`);
+      await operator.follow('recoverFromSurvivor');
+    });
+    await recover(site, 'a snapshot', async () => {
+      await operator.follow('saveSnapshot');
+      await loseAllCoordinators(site);
+      await operator.follow('restoreSnapshot');
+    });
+    await recover(site, 'the brokers alone', async () => {
+      await loseAllCoordinators(site);
+      await operator.follow('recoverFromBrokers');
+    });
+  },
+};
+
+async function checkStoppedBroker(site: Site): Promise<void> {
+  const { operator } = site;
+  site.checkText('a stopped broker offers its files', await operator.follow('stopAndStart'), /meta.properties/);
+  await operator.run(`${naruKubernetes} stop naru-broker-2`);
+  await site.checkFailure('a second broker is not stopped', `${naruKubernetes} stop naru-broker-1`, /--force/);
+  const log = operator.start(`kubectl -n ${namespace} logs --follow naru-broker-1`);
+  await operator.kubectl('delete pod naru-broker-1 --wait=false');
+  await site.untilPrinted('a deleted broker waits for the stopped one', log, /waiting until it is safe to stop/);
+  await operator.run(`${naruKubernetes} start`);
+  await site.untilUp('both brokers return');
+  site.checkNone('the deleted broker has stopped safely', log.stdout.match(/.*although it is not safe.*/g) ?? []);
+}
+
+async function loseAllCoordinators(site: Site): Promise<void> {
+  await loseVolumes(site, coordinators);
+  await site.eventually('the brokers point to the recovery', () =>
+    site.haveLogged(brokers, /naru coordinator recover/),
+  );
+}
+
+/** Writes may fail during the outage, but no acknowledged record may be lost. */
+async function recover(site: Site, source: string, loseAndRecover: () => Promise<void>): Promise<void> {
+  const { operator } = site;
+  const load = await Load.start(site.client, asAdmin.split(' '));
+  const before = await operator.follow('export');
+  await loseAndRecover();
+  await site.untilUp(`all pods are ready after a recovery from ${source}`);
+  await checkOrders(site, `after a recovery from ${source}`);
+  const faults = (await load.stop()).filter((fault) => !/^\d+ failed/.test(fault));
+  site.checkNone(`a recovery from ${source} keeps every acknowledged record`, faults);
+  const after = await operator.follow('export');
+  site.results.check('the topics, users and ACLs are the same', after === before, after);
+  await site.eventually('all coordinators are voters', async () =>
+    /(\bvoter\b.*){3}/s.test(await operator.follow('coordinatorStatus')),
+  );
+}
