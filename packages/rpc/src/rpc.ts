@@ -171,6 +171,15 @@ export interface StreamEvents<In> {
   onClose(error: RpcError | undefined): void;
 }
 
+/** Sends unary calls to one peer, directly or through a relay. */
+export interface UnaryCaller {
+  call<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Request,
+    timeoutMs: number,
+  ): Promise<Response>;
+}
+
 export interface RpcChannel {
   readonly remote: Address;
   readonly closed: boolean;

@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { RpcError, type UnaryMethod } from '@naru/rpc';
+import { RpcError, type UnaryCaller, type UnaryMethod } from '@naru/rpc';
 import { backoffMs, type Clock, sleep, type Timers } from '@naru/runtime';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Controller } from './controller.ts';
@@ -7,18 +7,10 @@ import type { Controller } from './controller.ts';
 const retryMinMs = 20;
 const retryMaxMs = 200;
 
-interface Route {
-  call<Request, Response>(
-    method: UnaryMethod<Request, Response>,
-    request: Request,
-    timeoutMs: number,
-  ): Promise<Response>;
-}
-
 export interface ForwarderOptions {
   /** Implemented by `PeerChannels`. */
   readonly peers: {
-    routeTo(brokerId: number, hasRole: () => boolean): Promise<Route>;
+    routeTo(brokerId: number, hasRole: () => boolean): Promise<UnaryCaller>;
   };
   readonly publisher: MetadataPublisher;
   /** The controller of this broker. While it is active, requests are handled locally. */
@@ -110,7 +102,7 @@ export class ControllerForwarder {
     if (broker === undefined) return { kind: 'not-sent' };
     const isController = (): boolean =>
       publisher.image.controllerId === broker.id && publisher.image.brokers.get(broker.id)?.epoch === broker.epoch;
-    let route: Route;
+    let route: UnaryCaller;
     try {
       route = await peers.routeTo(broker.id, isController);
     } catch (error) {

@@ -1,4 +1,12 @@
-import { peerMethods, type Rpc, type RpcChannel, RpcError, type replication, type UnaryMethod } from '@naru/rpc';
+import {
+  peerMethods,
+  type Rpc,
+  type RpcChannel,
+  RpcError,
+  type replication,
+  type UnaryCaller,
+  type UnaryMethod,
+} from '@naru/rpc';
 import type { Address, Clock } from '@naru/runtime';
 import { addressOf } from '../metadata/endpoint.ts';
 import { supports } from '../metadata/features.ts';
@@ -19,14 +27,6 @@ export interface PeerChannelsOptions {
 interface Connection {
   readonly broker: BrokerImage;
   readonly channel: Promise<RpcChannel>;
-}
-
-interface Route {
-  call<Request, Response>(
-    method: UnaryMethod<Request, Response>,
-    request: Request,
-    timeoutMs: number,
-  ): Promise<Response>;
 }
 
 const connectTimeoutMs = 3_000;
@@ -72,7 +72,7 @@ export class PeerChannels {
    * waits for the connection and for a response therefore end as soon as the metadata shows that the broker has lost
    * the role for which it is called, or that there is a better route. The caller then retries.
    */
-  async routeTo(brokerId: number, hasRole?: () => boolean): Promise<Route> {
+  async routeTo(brokerId: number, hasRole?: () => boolean): Promise<UnaryCaller> {
     const relayId = this.relayFor(brokerId);
     const failed = (error: unknown): never => {
       if (error instanceof RpcError && (error.code === 'unavailable' || error.code === 'deadline-exceeded')) {
@@ -83,7 +83,7 @@ export class PeerChannels {
     };
     const isCurrent = hasRole && (() => hasRole() && this.relayFor(brokerId) === relayId);
     const channel = await this.#while(isCurrent, () => this.#channelTo(relayId ?? brokerId)).catch(failed);
-    const call: Route['call'] = (method, request, timeoutMs) =>
+    const call: UnaryCaller['call'] = (method, request, timeoutMs) =>
       this.#while(isCurrent, (abort) =>
         channel.call(method, request, { timeoutMs, ...(abort && { signal: abort.signal }) }),
       ).catch(failed);
