@@ -1,4 +1,4 @@
-import { type HttpServer, serveNodeEndpoints } from '@naru/http';
+import { type HttpServer, type Route, serveNodeEndpoints } from '@naru/http';
 import {
   type Condition,
   type Logger,
@@ -25,7 +25,6 @@ import { inspectBroker } from './observability/conditions/inspections.ts';
 import { registerBrokerState, registerMetrics } from './observability/metrics/index.ts';
 import { RequestMetrics } from './observability/traffic/request-metrics.ts';
 import type { MaintenanceMode } from './operations/maintenance.ts';
-import type { Recall } from './operations/recall.ts';
 import { CheckedClock } from './replication/checked-clock.ts';
 import type { ReplicaManager } from './replication/replica-manager.ts';
 import { returnConsumers } from './replication/return-consumers.ts';
@@ -45,7 +44,7 @@ import { prepareActivity } from './start/history.ts';
 import { reportImpairments } from './start/impairments.ts';
 import { bindPorts } from './start/listeners.ts';
 import { openBudget, watchMemory } from './start/memory.ts';
-import { prepareMaintenance, readinessOf, serveRestartCheck, shareReadiness } from './start/operations.ts';
+import { prepareMaintenance, readinessOf, restartCheckOf, shareReadiness } from './start/operations.ts';
 import { limitReplicaWait } from './start/replica-wait.ts';
 import { type Replication, replicate } from './start/replication.ts';
 import { createHandlers, type ServingParts, serve } from './start/requests.ts';
@@ -82,7 +81,7 @@ export interface Broker {
   readonly shares: ShareLeader;
   readonly schedules: ScheduleCoordinator;
   readonly maintenance: MaintenanceMode;
-  readonly recall?: Recall | undefined;
+  readonly restartCheck: Route;
   readonly consoleParts: ConsoleParts;
   /** Current problems of the broker, or of the cluster as the broker sees it. */
   readonly conditions: readonly Condition[];
@@ -207,7 +206,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
     shares,
     schedules,
     maintenance,
-    recall: context.late.recall,
+    restartCheck: restartCheckOf(context, links),
     consoleParts: { ...activity, logger, rpc, audit, authorizer: handlers.authorizer, tls, logins, cluster },
     get conditions() {
       return health.conditions.current;
@@ -279,7 +278,7 @@ async function openHttpPort(
     metrics,
     readiness: () => readinessOf(context),
   });
-  if (http !== undefined) serveRestartCheck(context, links, http);
+  http?.add([restartCheckOf(context, links)]);
   parts.started('HTTP port', () => http?.close());
   return http;
 }

@@ -1,3 +1,4 @@
+import type { HttpRequest } from '@naru/http';
 import { describe, expect, test } from 'vitest';
 import { excessesOf } from '../checkers/service.ts';
 import { DisksStage, topic } from '../storage/disks-stage.ts';
@@ -165,12 +166,17 @@ test('one hung data directory sets aside only its own replicas', async () => {
   expect(cluster.leaderOf(topic, 1)).toBe(1);
 });
 
-test('an announced restart recalls a slow broker, and the recall ends if no restart follows', async () => {
-  const { stage, second, isAside, isInSync } = await start({ slowdown: 4 });
+test('a request for /v1/can-restart recalls a slow broker, and the recall ends if no restart follows', async () => {
+  const brokerSettings = { 'min.insync.replicas': 2 };
+  const { stage, second, isAside, isInSync } = await start({ slowdown: 4, brokerSettings });
   stage.inject('sync-300');
   await stage.until(isAside, 4_000);
-  stage.world.brokers.get(second)?.recall?.announce();
+  const request = { query: new URLSearchParams(), mayReadNames: () => true } as HttpRequest;
+  const status = async () => (await stage.world.brokers.get(second)?.restartCheck.handle(request))?.status;
+  expect(await stage.sim.complete(status())).toBe(503);
   await stage.until(isInSync, 2_000);
+  await stage.sim.runFor(1_000);
+  expect(await stage.sim.complete(status())).toBe(200);
   await stage.sim.runFor(55_000);
   expect(isInSync()).toBe(true);
   await stage.sim.runFor(6_000);

@@ -1,4 +1,4 @@
-import { type HttpServer, isServing, type Readiness } from '@naru/http';
+import { type HttpServer, isServing, type Readiness, type Route } from '@naru/http';
 import { partitionSettings } from '../controller/core/controller-settings.ts';
 import { addressOf } from '../metadata/endpoint.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
@@ -37,10 +37,10 @@ export function shareReadiness(
 }
 
 /** Responds from the beginning of startup, because a rolling restart must not continue while this broker recovers. */
-export function serveRestartCheck(context: BrokerContext, links: BrokerLinks, http: HttpServer): void {
+export function restartCheckOf(context: BrokerContext, links: BrokerLinks): Route {
   const { config, health, late } = context;
   const settings = controllerSettings(config);
-  const route = restartRoute({
+  return restartRoute({
     brokerId: config['broker.id'],
     cluster: () => late,
     minIsrOf: (topic) => partitionSettings(topic, late.publisher?.image ?? emptyImage, settings).minInsyncReplicas,
@@ -48,7 +48,6 @@ export function serveRestartCheck(context: BrokerContext, links: BrokerLinks, ht
     announceRestart: () => late.recall?.announce(),
     silentBrokers: () => silentBrokers(context, links),
   });
-  http.add([route]);
 }
 
 async function silentBrokers({ config, late }: BrokerContext, { runtime }: BrokerLinks): Promise<ReadonlySet<number>> {
