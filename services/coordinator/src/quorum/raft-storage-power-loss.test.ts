@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { cpSync, linkSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Entry } from '@naru/raft';
@@ -39,6 +39,12 @@ function logFiles(directory: string): string[] {
  */
 async function fillUp(directory: string, last: number): Promise<{ name: string; syncedBytes: number } | undefined> {
   const { storage } = await RaftStorage.open(await stores.open(directory), undefined);
+  // LevelDB compacts and deletes a full log file in the background. The power fails before that, so the other files are
+  // copied while the store is still idle, and a hard link keeps the log file.
+  const [name] = logFiles(directory) as [string];
+  const lost = `${directory}-lost`;
+  cpSync(directory, lost, { recursive: true, filter: (path) => !path.endsWith(name) });
+  linkSync(join(directory, name), join(lost, name));
   for (let from = 1; from <= last; from += 1_000) {
     const count = Math.min(1_000, last + 1 - from);
     await storage.write(
@@ -46,15 +52,13 @@ async function fillUp(directory: string, last: number): Promise<{ name: string; 
       hardState,
     );
   }
-  const [name] = logFiles(directory) as [string];
-  const syncedBytes = statSync(join(directory, name)).size;
+  const syncedBytes = statSync(join(lost, name)).size;
   await storage.removeBefore(keepFrom);
   await storage.write([entry(last + 1)], hardState);
-  const now = logFiles(directory);
-  // Copies the current files, because closing the store would change them.
-  const isFull = now.length === 2 && now[0] === name && statSync(join(directory, name)).size > syncedBytes;
-  if (isFull) cpSync(directory, `${directory}-lost`, { recursive: true });
   await storage.close();
+  const next = logFiles(directory).at(-1) as string;
+  const isFull = next !== name && statSync(join(lost, name)).size > syncedBytes;
+  if (isFull) cpSync(join(directory, next), join(lost, next));
   return isFull ? { name, syncedBytes } : undefined;
 }
 
