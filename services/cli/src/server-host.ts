@@ -1,6 +1,6 @@
-import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, readFileSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { ServerHost } from '@naru/broker';
 
 /** Describes the machine or the container on which `naru server` runs. */
@@ -15,8 +15,13 @@ export function serverHost(): ServerHost {
       workingDirectory: process.cwd(),
       hasData: (directory) => ['meta.properties', 'coordinator'].some((name) => existsSync(join(directory, name))),
       isWritable,
+      realPath,
     },
   };
+}
+
+function realPath(path: string): string {
+  return existsSync(path) ? realpathSync(path) : join(realPath(dirname(path)), basename(path));
 }
 
 function isWritable(directory: string): boolean {

@@ -11,6 +11,8 @@ export interface ContainerFiles {
   /** Whether a node has already used the directory. */
   hasData(directory: string): boolean;
   isWritable(directory: string): boolean;
+  /** Resolves the symbolic links in an absolute path, whose last parts need not exist. */
+  realPath(path: string): string;
 }
 
 const defaultDirectory = '/var/lib/kafka/data';
@@ -31,9 +33,17 @@ const usualVolumes: readonly (readonly [mountPoint: string, subdirectory?: strin
 
 /** Keeps the data of a new node in the mounted volume. Throws `ConfigError` if that volume is not writable. */
 export function withDataInVolume(given: ConfigInput, files: ContainerFiles): Rewritten {
+  const placed = place(given, files);
+  // Releases before 0.7.0 did not see a volume behind a link, and may have put the data into another volume.
+  const { settings, movedTo } = place(given, { ...files, realPath: (path) => path });
+  if (movedTo === undefined || movedTo === placed.movedTo || !files.hasData(movedTo)) return placed;
+  return { settings, remarks: [`the data stays in ${movedTo}, because the configured volume has none`] };
+}
+
+function place(given: ConfigInput, files: ContainerFiles): Rewritten & { readonly movedTo?: string } {
   const mounts = mountsOf(files.mountInfo);
   const isKept = (directory: string): boolean => {
-    let path = posix.resolve(files.workingDirectory, directory);
+    let path = files.realPath(posix.resolve(files.workingDirectory, directory));
     while (path !== '/' && !mounts.has(path)) path = posix.dirname(path);
     return path !== '/' && mounts.get(path) === true;
   };
@@ -52,7 +62,8 @@ export function withDataInVolume(given: ConfigInput, files: ContainerFiles): Rew
     return { settings, remarks: [`${problem}, so the data is lost with the container; to keep it, ${fix}`] };
   }
   if (!metadata.every(isKept)) delete settings['metadata.log.dir'];
-  return { settings: { ...settings, 'log.dirs': directory }, remarks: [`${problem}, so the data is in ${directory}`] };
+  const remarks = [`${problem}, so the data is in ${directory}`];
+  return { settings: { ...settings, 'log.dirs': directory }, remarks, movedTo: directory };
 }
 
 function directoryInVolume(

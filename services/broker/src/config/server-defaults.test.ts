@@ -1,7 +1,7 @@
 import type { ConfigInput } from '@naru/config';
 import { describe, expect, test } from 'vitest';
 import type { BrokerConfig } from './broker-config.ts';
-import type { ContainerFiles } from './data-volume.ts';
+import { type ContainerFiles, withDataInVolume } from './data-volume.ts';
 import { readBrokerConfig } from './process-config.ts';
 import { parseServerConfig } from './server-defaults.ts';
 
@@ -15,7 +15,8 @@ function containerWith(volumes: readonly string[], more: Partial<ContainerFiles>
     ...anonymous.map((path) => line('5e'.repeat(32), path)),
   ];
   const mountInfo = ['1 0 0:50 / / rw - overlay overlay rw', ...lines, ''].join('\n');
-  return { mountInfo, workingDirectory: '/data', hasData: () => false, isWritable: () => true, ...more };
+  const realPath = (path: string): string => path.replace('/opt/kafka', '/usr/local/naru');
+  return { mountInfo, realPath, workingDirectory: '/data', hasData: () => false, isWritable: () => true, ...more };
 }
 
 function parse(given: ConfigInput, isInContainer = false): BrokerConfig {
@@ -63,6 +64,18 @@ test('with ACLs, a single coordinator keeps its id and is private, and several a
 describe('the data directory in a container', () => {
   const inContainer = (given: ConfigInput, ...files: Parameters<typeof containerWith>): BrokerConfig =>
     parseServerConfig(given, undefined, { container: containerWith(...files) });
+
+  test('a volume behind a link is used, unless an earlier release has put the data into another volume', () => {
+    const [linked, real, other] = ['/opt/kafka/data-0', '/usr/local/naru/data-0', '/var/lib/kafka/data'];
+    const place = (given: ConfigInput, volumes: readonly string[], ...used: string[]) =>
+      withDataInVolume(given, containerWith(volumes, { hasData: (directory) => used.includes(directory) }));
+    expect(place({ 'log.dirs': linked }, [real]).remarks).toEqual([]);
+    for (const settings of [{ 'log.dirs': linked }, { 'log.dirs': other, 'metadata.log.dir': linked }]) {
+      expect(place(settings, [real, other])).toEqual({ settings, remarks: [] });
+      expect(place(settings, [real, other], linked, other)).toEqual({ settings, remarks: [] });
+      expect(place(settings, [real, other], other).settings).toEqual({ 'log.dirs': other });
+    }
+  });
 
   test.each([
     ['/bitnami/kafka', {}, '/bitnami/kafka/data'],
