@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { findingsOf } from './cluster-findings.ts';
 import type { BrokerView, ClusterView, TopicView } from './cluster-view.ts';
-import { leastSkew } from './node-report.ts';
+import { leastSkew, type NodeReport } from './node-report.ts';
 import { reportFindings } from './report-findings.ts';
 import { coordinatorHosts } from './shared-hosts.ts';
 
@@ -77,4 +77,16 @@ test.each([
   const nodes = [...hosts].map((hostId, index) => ({ nodeId: index + 1, hostId }));
   const ids = nodes.map(({ nodeId }) => nodeId);
   expect(coordinatorHosts(nodes, ids, [...brokerHosts]).map(({ what }) => what)).toEqual(expected);
+});
+
+test.each([
+  [[1, 2, 3], /^start broker 4,/],
+  [[1, 2, 4], /^broker 3 is running, but is set aside as slow/],
+  [[1, 3, 4], /^broker 2 is running: wait/],
+  [[1, 2], /^broker 3 .* slow.*; start broker 4,/],
+])('with the ISR %j, only a broker that does not run is to be started', (isr, remedy) => {
+  const slow = { name: 'broker-slow', text: 'broker 3 on b3 syncs slowly' } as NodeReport['conditions'][number];
+  const { brokers } = three((id) => (id === 1 ? { reports: [{ node: 'broker 1', conditions: [slow] }] } : {}));
+  const cluster = { clusterId: 'c', controller: 1, brokers };
+  expect(findingsOf({ cluster, brokers, topics: [topic('t', [1, 2, 3, 4], { isr })] })[0]?.remedy).toMatch(remedy);
 });

@@ -90,9 +90,9 @@ function replicasInSync(topics: readonly TopicView[], brokers: readonly BrokerVi
   const offline = partitions.filter((each) => each.leader === undefined && !hasHiddenLeader(each, brokers));
   const behind = partitions.filter(({ leader, isr, replicas }) => leader !== undefined && isr.length < replicas.length);
   const refusing = behind.filter(({ isr, replicas, topic }) => isr.length < needed(topic, replicas.length));
-  const missing = [
-    ...new Set(behind.flatMap(({ isr, replicas }) => replicas.filter((id) => !isr.includes(id)))),
-  ].sort();
+  const missing = [...new Set(behind.flatMap(({ isr, replicas }) => replicas.filter((id) => !isr.includes(id))))].sort(
+    (a, b) => a - b,
+  );
   const findings: Finding[] = [];
   if (offline.length > 0) {
     findings.push({
@@ -110,10 +110,23 @@ function replicasInSync(topics: readonly TopicView[], brokers: readonly BrokerVi
       what: `${countText(behind.length, 'partition')} replicas that are not in sync${refused}: ${listed(behind.map(({ name }) => name))}`,
       condition: 'under-replicated',
       why: 'they survive fewer failures than planned.',
-      remedy: `start broker ${missing.join(', ')}, or wait until it has caught up.`,
+      remedy: remedyForMissing(missing, brokers),
     });
   }
   return findings;
+}
+
+function remedyForMissing(missing: readonly number[], brokers: readonly BrokerView[]): string {
+  const conditions = brokers.flatMap(({ reports }) => reports.flatMap((report) => report.conditions));
+  const remedyOf = (id: number): string => {
+    if (!brokers.some((broker) => broker.id === id && broker.unreachable === undefined))
+      return 'start broker IDS, or wait until it has caught up';
+    return conditions.some(({ name, text }) => name === 'broker-slow' && text.includes(`broker ${id} on `))
+      ? 'broker IDS is running, but is set aside as slow: repair its host (docs/operations/slow-hosts.md)'
+      : 'broker IDS is running: wait until it has caught up, or look for the cause in its log';
+  };
+  const remedies = Array.from(groupBy(missing, remedyOf), ([remedy, ids]) => remedy.replace('IDS', ids.join(', ')));
+  return `${remedies.join('; ')}.`;
 }
 
 function needed({ minInsyncReplicas }: TopicView, replicas: number): number {
