@@ -9,13 +9,14 @@ import { openCertificate } from './node-certificate.ts';
 
 const dayMs = 86_400_000;
 
-test('a node warns before and after its certificate expires, and stops when the file is renewed', () => {
+test('a node warns of an expiry until its certificate is renewed, and of a replaced CA for a day', () => {
   const folder = mkdtempSync(join(tmpdir(), 'naru-expiry-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const authority = new CertificateAuthority('CA', { untilMs: 1_000 * dayMs });
   const file = join(folder, 'node.pem');
-  const issue = (day: number): void => {
-    const { certificate, key } = authority.issue({ subject: [['CN', 'node']], fromMs: 0, untilMs: day * dayMs });
+  const issue = (day: number, issuer = authority): void => {
+    writeFileSync(`${file}.ca`, issuer.certificate);
+    const { certificate, key } = issuer.issue({ subject: [['CN', 'node']], fromMs: 0, untilMs: day * dayMs });
     writeFileSync(file, `${'\n'.repeat(day)}${certificate}${key}`);
   };
   let [nowMs, check] = [0, (): void => {}];
@@ -26,10 +27,10 @@ test('a node warns before and after its certificate expires, and stops when the 
   };
   const logger = { info: vi.fn(), warn: vi.fn(), error: vi.fn() } as unknown as Logger;
   issue(30);
-  const trust = { 'ssl.truststore.certificates': authority.certificate, 'ssl.expiry.warning.days': 21 };
+  const trust = { 'ssl.truststore.location': `${file}.ca`, 'ssl.expiry.warning.days': 21 };
   const certificate = openCertificate({ ...trust, 'ssl.keystore.location': file }, { clock, logger });
   const conditions = new Conditions(conditionTableOf('coordinator'), { clock, timers: { after }, logger });
-  watchCertificates(conditions, () => [certificate.expiry(), certificate.expiry()]);
+  watchCertificates(conditions, () => [certificate.expiry(), certificate.expiry(), certificate.replacedAuthority()]);
   const on = (day: number): string[] => {
     nowMs = day * dayMs;
     check();
@@ -47,4 +48,11 @@ test('a node warns before and after its certificate expires, and stops when the 
   issue(200);
   expect(on(32)).toEqual([]);
   expect(logger.info).toHaveBeenCalledExactlyOnceWith({ subject: 'CN=node' }, 'the certificate was renewed');
+  issue(300, new CertificateAuthority('other', { untilMs: 1_000 * dayMs }));
+  expect(on(33)).toEqual(['warning ca-replaced']);
+  expect(logger.warn).toHaveBeenLastCalledWith(
+    { condition: 'ca-replaced' },
+    expect.stringMatching(/'CN=CA' .* was replaced by 'CN=other' .* restore the previous files/),
+  );
+  expect(on(34)).toEqual([]);
 });

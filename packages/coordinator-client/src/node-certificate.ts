@@ -3,6 +3,7 @@ import type { Clock, TlsSource } from '@naru/runtime';
 import {
   type ExpiryProblem,
   RenewableTls,
+  type ReplacedAuthority,
   renewalIntervalMs,
   SslError,
   type SslValues,
@@ -15,6 +16,7 @@ export interface NodeCertificate {
   readonly source: TlsSource;
   /** Reports a certificate or CA that has expired or is about to expire. Changed files are reloaded first. */
   expiry(): ExpiryProblem | undefined;
+  replacedAuthority(): ReplacedAuthority | undefined;
 }
 
 export interface CertificateEdges {
@@ -54,7 +56,8 @@ export function openCertificate(values: SslValues, { clock, logger }: Certificat
     source();
     return tls.expiryAt(clock.wallMs());
   };
-  return { subject: tls.certificate?.subject ?? '', source, expiry };
+  const replacedAuthority = (): ReplacedAuthority | undefined => tls.replacedAuthorityAt(clock.wallMs());
+  return { subject: tls.certificate?.subject ?? '', source, expiry, replacedAuthority };
 }
 
 function missing(key: 'ssl.keystore.location' | 'ssl.truststore.location', what: string): SslError {

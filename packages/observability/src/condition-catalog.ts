@@ -329,7 +329,8 @@ const catalog = {
     of: ['broker'],
     severity: 'warning',
     why: 'These partitions survive fewer failures than planned.',
-    remedy: 'Start the brokers that are not in sync, or wait until they have caught up.',
+    remedy:
+      'Start the brokers that are stopped, repair those that are reported as slow, and wait until they have caught up.',
     alerts: ['NaruUnderReplicated'],
   },
   'unclean-election': {
@@ -486,6 +487,13 @@ const catalog = {
     remedy: 'Replace the certificate before you restart the node. See docs/security/tls.md.',
     alerts: ['NaruCertificateExpired'],
     failsClients: true,
+  },
+  'ca-replaced': {
+    of: ['broker', 'coordinator'],
+    severity: 'warning',
+    over: 'the previous CA is in use again, or was replaced more than a day ago',
+    why: 'Within the last day, the certificate and the truststore changed to another CA in one step. Clients and nodes that trust only the previous CA cannot connect.',
+    remedy: 'Restore the previous files, or give the new CA to all clients and nodes. See docs/security/tls.md.',
   },
   'connectors-failing': {
     of: ['connect'],

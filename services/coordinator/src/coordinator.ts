@@ -100,7 +100,10 @@ export async function createCoordinator(
     if (load?.heap !== undefined) health.watchHeap(load.heap);
     health.watchDisk(runtime.disk, config['data.dir']);
     health.conditions.watch('descriptors-exhausted', { trouble: () => runtime.descriptors?.trouble });
-    watchCertificates(health.conditions, () => [security.certificate?.expiry()]);
+    watchCertificates(health.conditions, () => [
+      security.certificate?.expiry(),
+      security.certificate?.replacedAuthority(),
+    ]);
     registerDiskMetrics(metrics, health.syncMs);
     const tree = new TreeMachine({
       entriesMax: config['watch.history.entries'],

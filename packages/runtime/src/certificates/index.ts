@@ -4,6 +4,7 @@ export {
   type KeyPair,
   newPrivateKey,
 } from './authority.ts';
+export type { ReplacedAuthority } from './authority-watch.ts';
 export { chainFrom } from './chain.ts';
 export { type ExpiryProblem, expiryProblem, firstExpiry } from './expiry.ts';
 export { readContents } from './formats/read-contents.ts';

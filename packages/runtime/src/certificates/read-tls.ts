@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { secureContextOf } from '../node/tls/tls-context.ts';
 import type { TlsSettings } from '../tls.ts';
+import type { Trust } from './authority-watch.ts';
 import { isAnchored, untilMsOf } from './chain.ts';
 import { opensslName } from './cipher-suites.ts';
 import { type Expiry, firstExpiry } from './expiry.ts';
@@ -12,7 +13,7 @@ import { type Identity, type ReadStore, readAnchors, readIdentities, unusable } 
 export type TlsRole = 'server' | 'client';
 
 /** The TLS settings of an endpoint with one key of its keystore, or without a keystore. */
-export interface TlsChoice {
+export interface TlsChoice extends Trust {
   readonly settings: TlsSettings;
   readonly certificate: OwnCertificate | undefined;
   readonly expiry: Expiry | undefined;
@@ -27,20 +28,27 @@ const clientCertificates = { none: 'none', requested: 'requested', required: 're
  */
 export function readTls(values: SslValues, read: ReadStore, role: TlsRole = 'client'): TlsChoice[] {
   const identities = readIdentities(values, read);
-  const anchors = readAnchors(values, read);
-  const common = { ...optionsOf(values), authorities: anchors?.join('') };
+  const trusted = readAnchors(values, read);
+  const anchors = trusted ?? [];
+  const common = { ...optionsOf(values), authorities: trusted?.join('') };
   if (identities.length === 0) {
-    return [{ settings: common, certificate: undefined, expiry: firstExpiry(undefined, anchors ?? []) }];
+    return [{ settings: common, certificate: undefined, expiry: firstExpiry(undefined, anchors), chain: [], anchors }];
   }
   const problems: unknown[] = [];
-  const choices = bestFirst(identities, anchors ?? [], role).flatMap((identity) => {
+  const choices = bestFirst(identities, anchors, role).flatMap((identity) => {
     const { chain, key } = identity;
     try {
       const pem = key.export({ type: 'pkcs8', format: 'pem' }) as string;
       const settings = { ...common, certificate: chain.join(''), key: pem };
       checkStrength(identity, settings);
       return [
-        { settings, certificate: ownCertificate(identity, anchors ?? []), expiry: firstExpiry(chain, anchors ?? []) },
+        {
+          settings,
+          certificate: ownCertificate(identity, anchors),
+          expiry: firstExpiry(chain, anchors),
+          chain,
+          anchors,
+        },
       ];
     } catch (error) {
       problems.push(error);

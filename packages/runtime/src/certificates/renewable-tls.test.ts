@@ -120,3 +120,36 @@ test('a CA is reported whether it is in the keystore or in the truststore, unles
   expect(expiryOf(90, '', unrelated + ending + root.certificate)).toBeUndefined();
   expect(expiryOf(90, '', unrelated)?.text).toContain("the last CA of the truststore, 'CN=old', expired");
 });
+
+// A step is the CA of the certificate, and the CAs of the truststore. `A` is the CA `a`, renewed with the same key.
+test.each([
+  ['a:a b:b', true],
+  ['a:a a:b b:b', true],
+  ['a:a b:a b:b', true],
+  ['a:ac b:bc', true],
+  ['a:a b:b b:b', true],
+  ['a:a b:b b:ab', true],
+  ['a:a b:b a:a', false],
+  ['a:a b:b c:c a:a', false],
+  ['a:a a:a', false],
+  ['a:a A:A', false],
+  ['a:a a:ab b:ab b:b', false],
+  ['a:a a:ab b:b', false],
+  ['a:a b:ab', false],
+  ['a:c b:c', false],
+  ['a:c b:b', false],
+])('the files %s are adopted, and count as a replaced CA: %s', (steps, isReported) => {
+  const all = { a: root, A: rootUntil(950), b: new CertificateAuthority('root'), c: new CertificateAuthority('root') };
+  let tls: RenewableTls | undefined;
+  for (const step of steps.split(' ')) {
+    const [issuer = root, ...trusted] = [...step.replace(':', '')].map((name) => all[name as keyof typeof all]);
+    const pair = issuer.issue({ subject: [['CN', 'node']] });
+    const truststore = write('ca.crt', trusted.map(({ certificate }) => certificate).join(''));
+    const values = { ...twoFiles(pair), 'ssl.truststore.location': truststore };
+    tls ??= new RenewableTls(values);
+    tls.refresh();
+    expect(tls.source()).toMatchObject(pair);
+  }
+  const reports = [0, 0.9, 1].map((days) => tls?.replacedAuthorityAt(day(days)) !== undefined);
+  expect(reports).toEqual([isReported, isReported, false]);
+});

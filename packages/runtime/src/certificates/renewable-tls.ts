@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import type { TlsSource } from '../tls.ts';
+import { AuthorityWatch, type ReplacedAuthority } from './authority-watch.ts';
 import { type ExpiryProblem, expiryProblem } from './expiry.ts';
 import type { OwnCertificate } from './inspect.ts';
 import { readTls, type TlsChoice, type TlsRole } from './read-tls.ts';
@@ -20,6 +21,7 @@ export class RenewableTls {
   readonly source: TlsSource = () => this.#current.settings;
   readonly #check: CheckCertificate;
   readonly #role: TlsRole;
+  readonly #authority: AuthorityWatch;
   #values: SslValues;
   #stamp: string;
   #current: TlsChoice;
@@ -36,6 +38,7 @@ export class RenewableTls {
     this.#values = values;
     this.#stamp = stampOf(values);
     this.#current = this.#choose(readTls(values, readFileSync, role), undefined);
+    this.#authority = new AuthorityWatch(this.#current);
   }
 
   /** The local certificate that is currently in use. */
@@ -46,6 +49,11 @@ export class RenewableTls {
   /** Reports a certificate in use, or one of its CAs, that has expired or is about to expire. */
   expiryAt(nowMs: number): ExpiryProblem | undefined {
     return expiryProblem(this.#current.expiry, nowMs, this.#values['ssl.expiry.warning.days'] ?? 0);
+  }
+
+  /** Reports a recent reload that locks out the peers with the previous truststore. */
+  replacedAuthorityAt(nowMs: number): ReplacedAuthority | undefined {
+    return this.#authority.replacedAt(nowMs);
   }
 
   /**
@@ -83,7 +91,9 @@ export class RenewableTls {
     const next = isSame ? current : this.#choose(choices, current.certificate);
     this.#pending = [];
     const changes = changesOf(current, next);
-    if (changes.length > 0) this.#current = next;
+    if (changes.length === 0) return changes;
+    this.#current = next;
+    this.#authority.adopt(next);
     return changes;
   }
 

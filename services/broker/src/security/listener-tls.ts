@@ -5,6 +5,7 @@ import {
   type ExpiryProblem,
   type OwnCertificate,
   RenewableTls,
+  type ReplacedAuthority,
   SslError,
   type SslKey,
   type SslValues,
@@ -66,6 +67,10 @@ export class ListenerTls {
 
   get expiry(): ExpiryProblem | undefined {
     return this.#tls.expiryAt(this.#options.clock.wallMs());
+  }
+
+  get replacedAuthority(): ReplacedAuthority | undefined {
+    return this.#tls.replacedAuthorityAt(this.#options.clock.wallMs());
   }
 
   /** The principal that other brokers derive from this listener's certificate. Undefined if no rule matches. */

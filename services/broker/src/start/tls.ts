@@ -42,8 +42,9 @@ export function openListenerTls(context: BrokerContext): ReadonlyMap<string, Lis
   });
   const { health, coordinatorCertificate } = context;
   watchCertificates(health.conditions, () => [
-    ...Array.from(opened.values(), ({ expiry }) => expiry),
+    ...[...opened.values()].flatMap(({ expiry, replacedAuthority }) => [expiry, replacedAuthority]),
     coordinatorCertificate?.expiry(),
+    coordinatorCertificate?.replacedAuthority(),
   ]);
   if (opened.size === 0) return opened;
   const renew = (): void => {

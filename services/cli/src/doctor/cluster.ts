@@ -26,6 +26,10 @@ export interface ClusterExamination extends Examination {
 /** Enough to pass over two brokers that hang. */
 const timeoutMs = 8_000;
 
+const untrustedRemedy =
+  "add the CA of the brokers to the client's truststore. If this client could connect before and the brokers log " +
+  'ca-replaced, their CA has changed; see "Replace the CA" in docs/security/tls.md.';
+
 /** Checks a cluster as a client on this machine. */
 export async function examineCluster(connection: Connection): Promise<ClusterExamination> {
   const servers = connection['bootstrap-server'].split(',').map((server) => server.trim().replace(/^\w+:\/\//, ''));
@@ -77,9 +81,10 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
         severity: 'error',
         what: `no broker responds at ${servers.join(', ')}: ${error.message}`,
         why: 'clients cannot start.',
-        remedy:
-          'check the address and port, that the brokers are running, and that no firewall blocks the connection. ' +
-          "A broker that has just started serves nothing while the coordinators have no leader: 'naru coordinator status' names the cause, and 'naru coordinator elect' ends their wait for a lost coordinator.",
+        remedy: error.message.includes('not signed by a trusted CA')
+          ? untrustedRemedy
+          : 'check the address and port, that the brokers are running, and that no firewall blocks the connection. ' +
+            "A broker that has just started serves nothing while the coordinators have no leader: 'naru coordinator status' names the cause, and 'naru coordinator elect' ends their wait for a lost coordinator.",
       },
     );
     return { seen: [], findings, notChecked: [], reports, hostIds: [], coordinators: [] };
