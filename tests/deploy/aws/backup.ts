@@ -29,8 +29,11 @@ export async function checkBackupResources(account: Account, results: Results): 
   await account.play(up, settings);
   const created = await account.act('list');
   checkCreated(created, results);
-  const { changed } = await account.play(up, settings);
+  const { changed, output } = await account.play(up, settings);
   results.check('a second run with a bucket reports no change', changed === 0, `${changed} changes`);
+  const withoutEndpoint = await account.attempt(up, { ...settings, aws_s3_endpoint: false });
+  const warns = [output, withoutEndpoint.output].map((text) => text.includes('through the NAT gateway'));
+  results.check('only a bucket behind the NAT gateway causes a warning', `${warns}` === 'false,true', `${warns}`);
 
   await account.play(up, { ...settings, aws_backup_bucket: 'foreign', aws_backup_read_only: true });
   const granted = (await account.act('list')).roles[role]?.join();

@@ -73,3 +73,11 @@
         lacks the tag naru:cluster={{ aws_cluster }}. Choose another name, or add the tag if the bucket is meant for
         this cluster. To rehearse a restore from it, set aws_backup_read_only.
       is_valid: "{{ aws_bucket.region == [] or aws_backup_read_only | bool or aws_cluster_tag in aws_bucket.tags }}"
+
+- name: Warn that the brokers depend on the NAT gateway
+  ansible.builtin.debug:
+    msg: >-
+      WARNING: The brokers reach the bucket {{ aws_backup_bucket }} through the NAT gateway, because
+      {{ 'it is in another region' if aws_backup_region != aws_cluster_region else 'aws_s3_endpoint is false' }}.
+      Every byte is billed, and all brokers lose the bucket when the first zone fails. See docs/operations/aws.md.
+  when: aws_backup_region != aws_cluster_region or not aws_s3_endpoint | bool

@@ -43,7 +43,7 @@
     filters: {subnet-id: "{{ aws_subnets.results[3].subnet.id }}", state: [pending, available]}
   register: aws_nats
 
-# The cluster does not depend on this gateway. The hosts use it for updates, and connectors for external systems.
+# The hosts use this gateway for updates, connectors for external systems, and brokers for a store outside the region.
 - name: Create the NAT gateway
   amazon.aws.ec2_vpc_nat_gateway:
     subnet_id: "{{ aws_subnets.results[3].subnet.id }}"
