@@ -21,6 +21,7 @@ const sample = 'topics:\n  - name: 007\n    configs:\n      retention.ms: 922337
 
 test.each<[string, string | Buffer]>([
   ['a byte-order mark and CRLF', `\ufeff${sample.replaceAll('\n', '\r\n')}`],
+  ['a decimal point', sample.replace('807', '807.0')],
   ['CR', sample.replaceAll('\n', '\r')],
   ['UTF-16', Buffer.from(`\ufeff${sample}`, 'utf16le')],
   ['several documents and an empty section', `---\nusers:\n---\n${sample}---\n`],
@@ -66,6 +67,7 @@ test('passwords come from a file, a variable or the directory, without the final
   expect(users.map(({ password }) => password)).toEqual([' first ', 'second', 'third', undefined]);
   for (const source of ['passwordFile: one', 'passwordEnv: SECOND'])
     expect(read(`users: {name: c, ${source}}`).users).toMatchObject([{ password: 'third' }]);
+  expect(() => readClusterFile('unused', join(directory, 'one'))).toThrow('--password-dir must be a directory');
   saved('empty', '\n');
   expect(mistakesOf('users:\n- name: empty\n- {name: a, passwordFile: absent}')).toHaveLength(2);
 });

@@ -11,6 +11,7 @@ import {
 import type { AclBinding, AclResourceType, QuotaEntity, QuotaLimits, ScramMechanismName } from '@naru/client';
 import { ConfigError } from '@naru/config';
 import { scramIterations, scramMechanismNames } from '@naru/kafka-protocol';
+import { canonicalValue } from './setting-changes.ts';
 import { type Fields, fieldsOf, itemsOf, Mistake, parseValues, textOf, type Value } from './yaml-values.ts';
 
 export interface Located<T> {
@@ -133,7 +134,7 @@ function settingOf(key: string, field: Value): Located<string> {
     if (!logConfigDefinition.has(key)) throw logConfigDefinition.unknownKey(key);
     const value = (Array.isArray(field.content) ? field.content : [field]).map((item) => textOf(item, key)).join(',');
     logConfigDefinition.parseValue(key, value);
-    return { line: field.line, value };
+    return { line: field.line, value: canonicalValue(key, value) };
   } catch (error) {
     throw error instanceof ConfigError ? new Mistake(field, error.message) : error;
   }

@@ -4,13 +4,16 @@ import { Document, isScalar, visit } from 'yaml';
 import { CommandError } from '../command.ts';
 import { aclText, quotaText, resourceKeys, userText } from './cluster-file.ts';
 import { isOwnSetting, lacksAuthorizer, readTopics, readUsers, withSettings } from './cluster-state.ts';
+import { canonicalValue } from './setting-changes.ts';
 
 /** Returns a file for `naru apply`. It is sorted, so that equal clusters give equal files. */
 export async function exportCluster(admin: Admin): Promise<string> {
   const topics: object[] = [];
   for await (const [{ name, replicaCounts }, { entries, error }] of withSettings(admin, await readTopics(admin))) {
     if (error !== undefined) throw new CommandError(`cannot read the settings of the topic ${name}: ${error.message}`);
-    const own = entries.filter(isOwnSetting).map((entry) => [entry.name, typed(entry.value ?? '')] as const);
+    const own = entries
+      .filter(isOwnSetting)
+      .map((entry) => [entry.name, typed(canonicalValue(entry.name, entry.value ?? ''))] as const);
     const configs = own.length === 0 ? undefined : sortedFields(own);
     topics.push({ name, partitions: replicaCounts.length, replicationFactor: replicaCounts[0], configs });
   }

@@ -11,7 +11,7 @@ const passwordBytesMax = 4096;
  * Job or a playbook can apply a file whose own sources exist only on its author's machine.
  */
 export function readClusterFile(path: string, passwordDirectory?: string): ClusterFile {
-  const listed = new Set(passwordDirectory === undefined ? [] : readdirSync(passwordDirectory));
+  const listed = new Set(passwordDirectory === undefined ? [] : usersIn(passwordDirectory));
   const read: PasswordReader = (user, source) => {
     if (listed.has(user)) return readText(join(passwordDirectory ?? '', user), passwordBytesMax);
     if (source === undefined) return undefined;
@@ -28,6 +28,14 @@ export function readClusterFile(path: string, passwordDirectory?: string): Clust
     if (/[\r\n]/.test(password ?? '')) throw new Error('it has more than one line');
     return password;
   });
+}
+
+function usersIn(directory: string): string[] {
+  try {
+    return readdirSync(directory);
+  } catch (error) {
+    throw new Error(`--password-dir must be a directory with a file for each user: ${(error as Error).message}`);
+  }
 }
 
 /** The size of a pipe is not known in advance. `-` is standard input. */

@@ -48,6 +48,12 @@ function parsed(name: string, text: string): unknown {
   return Array.isArray(value) ? value.toSorted() : value;
 }
 
+/** Some programs write a whole number as `1.0`. Brokers would return that text, which other tools cannot parse. */
+export function canonicalValue(name: string, text: string): string {
+  const type = logConfigDefinition.settingOf(name)?.type;
+  return type === 'int' || type === 'long' ? text.replace(/\.0+$/, '') : text;
+}
+
 export function isSameValue(name: string, before: string, after: string): boolean {
   return String(parsed(name, before)) === String(parsed(name, after));
 }
