@@ -25,3 +25,6 @@
       ansible.builtin.debug:
         msg: /usr/local/kafka already exists and was not changed. The tools of Naru are in /usr/local/naru/bin.
       when: kafka_directory.stat.exists and kafka_directory.stat.lnk_target | default('') != '/usr/local/naru'
+
+- name: Topics, users, ACLs and quotas
+  ansible.builtin.import_playbook: apply.yml

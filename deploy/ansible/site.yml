@@ -6,3 +6,6 @@
 
 - name: Brokers
   ansible.builtin.import_playbook: broker.yml
+
+- name: Topics, users, ACLs and quotas
+  ansible.builtin.import_playbook: apply.yml

@@ -15,9 +15,13 @@
 #   log.retention.hours: 72
 # coordinator_settings: {}               # docs/reference/coordinator-settings.md
 
+# apply_file: cluster.yaml               # topics, users, ACLs and quotas; see docs/operations/apply.md
+# apply_passwords:
+#   shop: !vault …
+
 # backup_url: s3://my-bucket/naru?region=ap-northeast-2
-# naru_uid: 990                          # the same ids on all hosts, for a backup on NFS
-# naru_gid: 990
+# naru_uid: 10001                        # the same ids on all hosts, for a backup on NFS
+# naru_gid: 10001
 # alert_webhook_url: https://alerts.example.com/naru
 
 # For aws-up.yml; see docs/operations/aws.md.

@@ -7,10 +7,14 @@ const page = read('docs/operations/ansible.md');
 export const oldestSeries = found(/ansible-core (\d+\.\d+) or later/.exec(page)?.[1], 'the oldest ansible-core');
 
 /** The inventory of the manual. */
-export const inventoryOfManual = inventoryWith('[coordinators]');
+export const inventoryOfManual = blockWith('[coordinators]');
 
 /** The manual's example of an inventory for Kafka, which has no variables. */
-export const kafkaInventoryOfManual = inventoryWith('[zkhosts]');
+export const kafkaInventoryOfManual = blockWith('[zkhosts]');
+
+/** The example for `naru apply`, and the variables with which the playbooks apply it. */
+export const clusterFileOfManual = blockWith('topics:', read('docs/operations/apply.md'));
+export const applyVariablesOfManual = blockWith('apply_file:');
 
 /** Returns the inventory with further variables for all hosts. A variable whose value is undefined is removed. */
 export function withVariables(inventory: string, variables: Readonly<Record<string, string | undefined>>): string {
@@ -19,12 +23,11 @@ export function withVariables(inventory: string, variables: Readonly<Record<stri
   return [...kept, '[all:vars]', ...added, ''].join('\n');
 }
 
-function inventoryWith(group: string): string {
-  const block = codeBlocks(page).find(({ language, code }) => language === 'ini' && code.includes(group));
-  return found(block?.code, `an inventory with ${group}`);
+function blockWith(text: string, source = page): string {
+  return found(codeBlocks(source).find(({ code }) => code.includes(text))?.code, `an example with ${text}`);
 }
 
 function found(text: string | undefined, what: string): string {
-  if (text === undefined) throw new Error(`docs/operations/ansible.md does not give ${what}`);
+  if (text === undefined) throw new Error(`the manual does not give ${what}`);
   return text;
 }

@@ -1,6 +1,6 @@
 /**
- * Checks the playbooks with the oldest and the newest ansible-core, without hosts. Only tasks that change nothing are
- * run, on this machine and on the files of a temporary folder.
+ * Checks the playbooks with the oldest and the newest ansible-core, without hosts. The tasks run on this machine,
+ * and change only a temporary folder and a server of the test.
  */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -21,6 +21,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { run } from '../../harness/processes.ts';
 import { read } from '../../manual/pages.ts';
 import type { Part, Results } from '../part.ts';
+import { checkApply } from './apply.ts';
 import { diskCases, writeDisks } from './disks.ts';
 import { inventoryOfManual, kafkaInventoryOfManual, withVariables } from './manual.ts';
 import { ansibleEnvironment, type Played, playbookFolder, resultOf } from './output.ts';
@@ -58,6 +59,9 @@ export const part: Part = {
         await checkRules(ansible, results);
         await checkHostsWithData(ansible, folder, results);
         await checkCases(ansible, folder, results);
+        await checkApply(play.bind(undefined, ansible, folder), folder, form, (what, ...result) =>
+          results.check(`${ansible.version}: ${what}`, ...result),
+        );
         if (form === 'whole') await checkDownloads(ansible, folder, results);
       } finally {
         rmSync(folder, { recursive: true });
@@ -156,12 +160,19 @@ async function checkDownloads(ansible: Ansible, folder: string, results: Results
   );
 }
 
-async function play(ansible: Ansible, folder: string, inventory: string, argv: readonly string[]): Promise<Played> {
+async function play(
+  ansible: Ansible,
+  folder: string,
+  inventory: string,
+  argv: readonly string[],
+  variables: Readonly<Record<string, string>> = {},
+): Promise<Played> {
   const file = join(folder, 'inventory');
   const local = { ansible_connection: 'local', ansible_become: 'false', ansible_python_interpreter: ansible.python };
   writeFileSync(file, withVariables(inventory, local));
   const env = {
     ...ansibleEnvironment,
+    ...variables,
     ANSIBLE_GATHERING: 'explicit',
     ANSIBLE_PIPELINING: 'True',
     ANSIBLE_REMOTE_TMP: join(folder, 'remote'),

@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Form, Results } from '../part.ts';
 import { refuseBadInput } from './bad-input.ts';
 import type { Access, Cluster } from './cluster.ts';
@@ -16,6 +18,7 @@ export async function deploy(cluster: Cluster, form: Form, results: Results): Pr
   // Together, the two playbooks with Kafka's names must leave nothing for site.yml to do.
   await setUp(cluster, form === 'whole' ? ['zookeeper', 'kafka'] : ['site'], results);
   await checkSecurityFolder(cluster, results);
+  await applyFile(cluster, form, results);
   if (form === 'whole') await cluster.expectNoChange();
   if (form === 'whole') await checkDryRuns(cluster, results);
   const [first, second, third] = cluster.hosts as [Host, Host, Host];
@@ -77,6 +80,13 @@ async function setUp(cluster: Cluster, playbooks: readonly string[], results: Re
     );
     results.check(`systemd accepts the units on ${host.name}`, `${stdout}${stderr}` === '', stdout + stderr);
   }
+}
+
+async function applyFile(cluster: Cluster, form: Form, results: Results): Promise<void> {
+  writeFileSync(join(cluster.site.world.folder, 'cluster.yaml'), 'users: [name: declared]');
+  const variables = JSON.stringify({ apply_file: 'cluster.yaml', apply_passwords: { declared: 'secret' } });
+  const { output } = await cluster.play(form === 'whole' ? 'site' : 'apply', '-e', variables);
+  results.check('the user of apply_file is created', output.includes('+ user declared'), output.slice(-400));
 }
 
 /** Writes and reads while `operate` runs. No write may fail or be lost. */

@@ -14,3 +14,10 @@ broker_memory_max: "{{ 80 // brokers_per_host | int }}%"
 replication_factor: "{{ [3, groups.brokers | length] | min }}"
 # Throttle per broker while partitions are reassigned.
 move_bytes_per_second: 50000000
+
+# A file for `naru apply` on the control machine, relative to the inventory. See docs/operations/apply.md.
+apply_file: ""
+# The passwords of its users, by name.
+apply_passwords: {}
+# Flags for risky changes, such as --allow-data-loss. Set them with -e for one run.
+apply_options: ""

@@ -44,3 +44,9 @@ service_files:
 
 spread_dir: /var/cache/naru/moves
 spread_brokers: "{{ groups.brokers | map('extract', hostvars, 'broker_ids') | flatten | sort }}"
+
+apply_program: /usr/local/naru/bin/naru
+apply_path: "{{ [ansible_inventory_sources | first | dirname, apply_file | expanduser] | path_join }}"
+apply_client_file: "{{ security_dir }}/client.properties"
+# A run with --check has not started, upgraded or secured the brokers.
+apply_is_early: "{{ ansible_check_mode and ('brokers_to_start' in groups or 'brokers_to_restart' in groups) }}"
