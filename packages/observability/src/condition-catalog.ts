@@ -248,7 +248,7 @@ const catalog = {
     of: ['broker'],
     severity: 'warning',
     over: 'the latest restore point names no object that is known to be unusable',
-    why: 'An object of the latest restore point is missing, archived or damaged, and no replica could upload it again. A restore fails there, and consumers of remote records wait.',
+    why: 'The latest restore point or one of its objects is missing, archived or damaged, and is not replaced yet. A restore fails there, and consumers wait for records that only this object has.',
     remedy:
       'Put back an intact version of the object, or retrieve it from the archive, and correct the lifecycle rules of the bucket. See docs/operations/tiered-storage.md.',
     alerts: ['NaruBackupDamaged'],
@@ -257,9 +257,9 @@ const catalog = {
     of: ['broker'],
     severity: 'warning',
     over: 'the latest round of the backup has found no fault on this broker',
-    why: 'The broker cannot use the store, or its records differ from those of another replica. Other brokers step in while they can.',
+    why: 'The broker cannot use the store, its records differ from those of another replica, or expiry needs a lost point. Other brokers step in while they can.',
     remedy:
-      'Correct the credentials, permissions or mount of the store on this broker. If replicas differ, see docs/operations/scrubbing.md.',
+      'Follow the message, or correct the credentials, permissions or mount of the store on this broker. If replicas differ, see docs/operations/scrubbing.md.',
   },
   'clock-wrong': {
     of: ['broker'],

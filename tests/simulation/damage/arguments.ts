@@ -1,6 +1,6 @@
 import { parseOptions, UsageError, wholeNumber } from '../../harness/command-line.ts';
 import { limitMsOf } from '../sweep/task-queue.ts';
-import { type Case, machineFaults, orders, outages, roles, volumeFaults } from './cases.ts';
+import { type Case, machineFaults, orders, outages, roles, storeOutages, volumeFaults } from './cases.ts';
 import { damageKinds } from './file-damage.ts';
 
 export const usage = `npm run sim:damage -- [options]    damage each file of one node in each way, and check that nothing is lost
@@ -46,7 +46,7 @@ export function parseArguments(argv: readonly string[]) {
           .map((count) => ({ role, outage, directories: Number(count) }))
           .filter(({ directories }) => role !== 'coordinator' || directories === 1)
           .filter(({ directories }) => outage !== 'working' || (role === 'broker' && directories === 1))
-          .filter(({ directories }) => role !== 'store' || (outage === 'stopped' && directories === 1))
+          .filter(({ directories }) => role !== 'store' || (storeOutages.includes(outage) && directories === 1))
           .filter(() => role !== 'host' || outage === 'stopped' || outage === 'killed'),
       ),
     ),

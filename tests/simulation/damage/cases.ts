@@ -13,6 +13,11 @@ export const roles = ['broker', 'coordinator', 'host', 'store'] as const;
  * `working`: like `lagging`, with scheduled records, and a share group whose workers have crashed among their jobs.
  */
 export const outages = ['alone', 'stopped', 'killed', 'lagging', 'powerless', 'working'] as const;
+/**
+ * The store loses objects `alone` under a running cluster, or while the cluster is `stopped`. With `killed`, it also
+ * refuses writes for a while after the restart, so that the damage lasts.
+ */
+export const storeOutages: readonly (typeof outages)[number][] = ['alone', 'stopped', 'killed'];
 /** Whether the victim restarts before or after the other nodes. */
 export const orders = ['first', 'last'] as const;
 

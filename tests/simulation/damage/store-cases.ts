@@ -8,7 +8,8 @@ import { damagedBytes } from './file-damage.ts';
 import type { Ledger } from './ledger.ts';
 import { hosts, type Machines } from './machines.ts';
 import { resume, startAndWrite, startFromCoordinator1, storeDisasters } from './store-disasters.ts';
-import { backupSettings, operatorOf, type StorePast, savePoint, tiered } from './store-history.ts';
+import { expireEarlierPoints, operatorOf, type StorePast, tiered } from './store-history.ts';
+import { isLoss, lossCases, playLoss } from './store-losses.ts';
 import { verify } from './verify.ts';
 
 const objectDamages = [
@@ -25,7 +26,9 @@ const putBackMs = 5_000;
 
 /** With the order `first`, a restore is the first to meet a damaged object. With `last`, the running cluster is. */
 export function storeCases(situation: Situation, { keys }: StorePast): Case[] {
+  if (situation.outage !== 'stopped') return lossCases(situation);
   return [
+    ...lossCases(situation),
     ...Object.keys(storeDisasters).map((path): Case => ({ ...situation, order: 'last', damage: 'disaster', path })),
     ...[...keys.keys()].flatMap((path) =>
       objectDamages.flatMap((damage) => orders.map((order) => ({ ...situation, order, damage, path }))),
@@ -39,6 +42,7 @@ export async function playStoreCase(machines: Machines, past: StorePast, chosen:
   if (chosen.order === 'first') await restoreDamaged(machines, past, chosen);
   else {
     if (chosen.damage === 'disaster') await storeDisasters[chosen.path]?.(machines, ledger, past);
+    else if (isLoss(chosen)) await playLoss(machines, ledger, chosen);
     else await continueDamaged(machines, ledger, past, chosen);
     await expireEarlierPoints(machines);
     loseAllDisks(machines);
@@ -78,7 +82,7 @@ async function continueDamaged(machines: Machines, ledger: Ledger, past: StorePa
   await startAndWrite(machines, ledger);
   await machines.complete('a point is requested', operatorOf(machines).requestPoint());
   await machines.sim.runFor(500);
-  const isIrreplaceable = ['point', 'marker', tiered.topic].some((name) => chosen.path.startsWith(name));
+  const isIrreplaceable = chosen.path.startsWith(tiered.topic) && chosen.path.endsWith('/data');
   if (isIrreplaceable) machines.sim.at(putBackMs, putBack);
   await resume(machines);
   if (isIrreplaceable) await machines.sim.runFor(putBackMs);
@@ -98,17 +102,6 @@ function damageObject({ sim }: Machines, { keys }: StorePast, { path, damage }: 
     objects.set(key, similar?.[1] as Buffer);
   } else objects.set(key, Buffer.from(damagedBytes(intact, kind)));
   return () => void objects.set(key, intact);
-}
-
-async function expireEarlierPoints(machines: Machines): Promise<void> {
-  const point = await savePoint(machines);
-  const bucket = machines.sim.bucket(storeUrl);
-  bucket.heal();
-  machines.misdirected.clear();
-  const changed = operatorOf(machines).enable({ ...backupSettings, intervalMs: 1_000, retainedPoints: 1 });
-  const { backupId } = await machines.complete('the retention of points is shortened', changed);
-  await machines.until('earlier points expire (B4)', () => !bucket.objects.has(`${backupId}/points/${point}`));
-  await machines.sim.runFor(500);
 }
 
 function loseAllDisks(machines: Machines): void {

@@ -31,6 +31,17 @@ export function savePoint(machines: Machines): Promise<string> {
   return machines.complete('a point is complete (B4)', operatorOf(machines).savePoint());
 }
 
+export async function expireEarlierPoints(machines: Machines): Promise<void> {
+  const point = await savePoint(machines);
+  const bucket = machines.sim.bucket(storeUrl);
+  bucket.heal();
+  machines.misdirected.clear();
+  const changed = operatorOf(machines).enable({ ...backupSettings, intervalMs: 1_000, retainedPoints: 1 });
+  const { backupId } = await machines.complete('the retention of points is shortened', changed);
+  await machines.until('earlier points expire (B4)', () => !bucket.objects.has(`${backupId}/points/${point}`));
+  await machines.sim.runFor(500);
+}
+
 /** Continues the usual history with a backup, a tiered topic and a share group. */
 export async function prepareStore(): Promise<StorePast> {
   const machines = new Machines('store', new RunLog());
@@ -48,6 +59,8 @@ export async function prepareStore(): Promise<StorePast> {
   await writes.createTopic(tiered.topic, [[1, 2, 3]], { 'remote.storage.enable': 'true', 'local.retention.ms': '500' });
   const producer = transactionalProducer(machines);
   await run(writes.send({ archived: 'first'.repeat(100) }));
+  // Enough objects for pages.
+  for (let i = 0; i < 5; i++) await run(writes.send({ paged: `${i}`.repeat(500) }, tiered.topic));
   await run((await run(writes.begin(producer, 'archived'))).transaction.abort());
   ledger.queue = await createQueue(machines);
   await offload(0);
@@ -56,7 +69,7 @@ export async function prepareStore(): Promise<StorePast> {
   await machines.sim.runFor(1_500);
   await workAndCrash(machines, ledger.queue, 'naru');
   await writeLastChanges(machines, ledger);
-  const point = await offload(3);
+  const point = await offload(8);
   await machines.stopAll();
   return {
     saved: machines.save(),

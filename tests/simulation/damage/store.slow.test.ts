@@ -11,6 +11,8 @@ test.each([
   { order: 'last', damage: 'deleted', path: 'point' },
   { order: 'first', damage: 'flipped-start', path: 'archive/first/data' },
   { order: 'last', damage: 'deleted', path: 'events/index' },
+  { order: 'last', damage: 'deleted', path: 'all:point,all:manifest' },
+  { order: 'last', damage: 'older', path: 'tiered:all:data' },
   { order: 'first', damage: 'cut', path: 'events/page' },
 ] as const)('the restore has every record after $damage $path', { timeout: 300_000 }, async (chosen) => {
   expect((await cases.play({ role: 'store', outage: 'stopped', ...chosen })).failure).toBeUndefined();

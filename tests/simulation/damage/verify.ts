@@ -81,7 +81,7 @@ async function checkCoordinators(machines: Machines): Promise<void> {
 }
 
 /** Checks the records that a `read_committed` SDK consumer reads from the beginning, and the offsets of the groups. */
-async function checkReads(machines: Machines, ledger: Ledger): Promise<void> {
+export async function checkReads(machines: Machines, ledger: Ledger): Promise<void> {
   const found = await machines.complete('a consumer reads all records', readAll(machines, ledger));
   for (const [index, partition] of ledger.partitions.entries()) {
     checkRecords(partition, found[index] ?? [], partition.openFrom ?? Number.POSITIVE_INFINITY, 'consumer');

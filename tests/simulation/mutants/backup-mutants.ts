@@ -33,9 +33,9 @@ export const backupMutants: readonly Mutant[] = [
   },
   {
     name: 'resume-from-an-earlier-point',
-    file: `${broker}backup/administration.ts`,
-    line: 'if (maySkip) continue;',
-    wrong: 'continue;',
+    file: `${broker}backup/core/rebuilt-point.ts`,
+    line: 'if (saved !== undefined) partitions.set(partitionKey(id), saved);',
+    wrong: 'void saved;',
     guard: 'row 105: B1',
     test: storeTest,
   },

@@ -181,7 +181,8 @@ test('the last point from before a lost object stays until that object is back',
 });
 
 test('the pass over an idle, untiered topic continues after restarts, and repairs within transactions', async () => {
-  const world = await tieredWorld({ 'remote.storage.enable': 'false' }, { brokers: 1 });
+  const brokerConfig = { 'backup.scrub.interval.ms': 1_000 };
+  const world = await tieredWorld({ 'remote.storage.enable': 'false' }, { brokers: 1, brokerConfig });
   const { cluster, run, client, bucket, offload } = world;
   const producer = client.producer({ transactionalId: 'one' });
   await run(

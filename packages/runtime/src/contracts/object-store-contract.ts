@@ -54,7 +54,7 @@ const cases: Record<string, (store: ObjectStore) => Promise<void>> = {
     for (const prefix of ['', 'a', 'a/', 'a/1', 'a/1/', 'a/2', 'c/']) {
       const expected = keys
         .filter((key) => key.startsWith(prefix))
-        .map((key) => ({ key, size: key.length, isArchived: false }));
+        .map((key) => ({ key, size: key.length, isArchived: false, version: expect.any(String) }));
       expect(await listAll(store, prefix)).toEqual(expected);
       for (const afterKey of ['a/1/', 'a/10/x', 'z'])
         expect(await listAll(store, prefix, afterKey)).toEqual(expected.filter(({ key }) => key > afterKey));

@@ -53,6 +53,8 @@ export interface ListedObject {
   readonly size: number;
   /** Its storage class is an archive. Only a read shows the archive tiers of S3's Intelligent-Tiering. */
   readonly isArchived: boolean;
+  /** Changes when the object is overwritten with other content. */
+  readonly version?: string | undefined;
 }
 
 export type ObjectStoreErrorCode =

@@ -11,7 +11,7 @@ test('a lost or archived object is readable again after a write', async () => {
   sim.bucket('s3://bucket').archive('a');
   sim.bucket('s3://bucket').lose('b');
   expect(await check()).toEqual(['archived', 'not-found']);
-  expect(await sim.complete(Array.fromAsync(store.list('')))).toEqual([{ key: 'a', size: 1, isArchived: true }]);
+  expect(await sim.complete(Array.fromAsync(store.list('')))).toMatchObject([{ key: 'a', size: 1, isArchived: true }]);
   await put();
   expect(await check()).toEqual(['readable', 'readable']);
 });

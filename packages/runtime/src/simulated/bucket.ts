@@ -33,6 +33,8 @@ export class SimulatedBucket {
   readonly faultsOf = new Map<string, BucketFaults>();
   /** The keys of the objects that cannot be read. A write replaces such an object with a readable one. */
   readonly archived = new Set<string>();
+  readonly #versions = new WeakMap<Buffer, string>();
+  #versionsCount = 0;
   readonly #loop: EventLoop;
   readonly #random: SeededRandom;
 
@@ -92,9 +94,11 @@ export class SimulatedBucket {
 
   #page(prefix: string, afterKey: string): ListingPage {
     const keys = [...this.objects.keys()].filter((key) => key.startsWith(prefix) && key > afterKey).sort();
-    const objects = keys
-      .slice(0, pageSize)
-      .map((key) => ({ key, size: this.objects.get(key)?.length ?? 0, isArchived: this.archived.has(key) }));
+    const objects = keys.slice(0, pageSize).map((key) => {
+      const bytes = this.objects.get(key) as Buffer;
+      if (!this.#versions.has(bytes)) this.#versions.set(bytes, String(++this.#versionsCount));
+      return { key, size: bytes.length, isArchived: this.archived.has(key), version: this.#versions.get(bytes) };
+    });
     return { objects, next: keys[pageSize - 1] };
   }
 

@@ -15,6 +15,7 @@ import { Move, type MovePlan, MoveUnderWay } from './move.ts';
 import { probeEverywhere, withStore } from './probe.ts';
 import { BackupRefusal, changedMeanwhile, checkNotTiered, checkUrlLength, settingsAfter } from './settings.ts';
 import { activityOf, statusOf } from './status.ts';
+import type { StoreScrubber } from './store-scrubber.ts';
 
 /** Below the usual timeout of a client, so that the operator sees the cause. */
 const requestMsMax = 25_000;
@@ -25,10 +26,12 @@ const dependence =
 /** The changes that an operator makes. The methods throw `BackupRefusal`, `CoordinatorError` and `ObjectStoreError`. */
 export class BackupAdministration {
   readonly #context: BackupContext;
+  readonly #scrubber: StoreScrubber;
   /** The move that this broker runs, until a request has received its outcome. */
   #move: { readonly key: string; readonly work: Move } | undefined;
 
-  constructor(context: BackupContext) {
+  constructor(context: BackupContext, scrubber: StoreScrubber) {
+    this.#scrubber = scrubber;
     this.#context = context;
   }
 
@@ -48,7 +51,8 @@ export class BackupAdministration {
   }
 
   /** Without the coordinators, the last known state is the best answer. */
-  describe(): Promise<BackupState | undefined> {
+  async describe(): Promise<BackupState | undefined> {
+    await this.#scrubber.checkPoint();
     return this.#context.znode.read().catch(() => this.#context.publisher.image.backup);
   }
 
@@ -140,8 +144,7 @@ export class BackupAdministration {
     const before = { ...((await znode.read()) ?? located), point: located.point };
     // After a recovery of the metadata, the store may have later points of this cluster than `/backup` knows.
     const isRecovered = before.clusterId === owner.clusterId && before.generation !== owner.generation;
-    const maySkip = force || !this.#isTiered();
-    const parent = await parentFor(store, points, before, { isRecovered, maySkip });
+    const parent = await parentFor(store, points, before, { isRecovered, force, isTiered: this.#isTiered() });
     const foreign = before.clusterId === owner.clusterId ? foreignPointOf(points, before) : points.at(-1);
     if (!force && foreign !== undefined && !(isRecovered && foreign === parent))
       checkSilence(foreign, before, this.#context, `use --force if it is certainly gone. ${besideOriginal}`);
@@ -259,23 +262,25 @@ function isSamePlace(...urls: readonly [string, string]): boolean {
   return first === second;
 }
 
-/** The latest readable point whose records are those of this cluster. */
+/** The latest usable point whose records are those of this cluster. */
 async function parentFor(
   store: BackupStore,
   points: readonly ListedPoint[],
   state: BackupState,
-  { isRecovered, maySkip }: { readonly isRecovered: boolean; readonly maySkip: boolean },
+  { isRecovered, isTiered, force }: Readonly<Record<'isRecovered' | 'isTiered' | 'force', boolean>>,
 ): Promise<ListedPoint | undefined> {
   const committed = parsePointName(state.point ?? '');
   const own = committed === undefined ? [] : ancestryOf([...points, committed], committed.name);
   const later = isRecovered ? points.filter(({ round }) => round > (committed?.round ?? 0)).reverse() : [];
   for (const point of [...later, ...own]) {
+    // A round rebuilds a lost point, whereas an earlier one may lack remote records.
+    if (isTiered && point === own[0]) return point;
     try {
       const { clusterId } = await store.loadPoint(point.name);
       if (own.includes(point) || clusterId === state.clusterId) return point;
     } catch (error) {
       if (!(error instanceof BackupObjectError)) throw error;
-      if (maySkip) continue;
+      if (force || !isTiered) continue;
       const fix = 'Put the object back, or use --force to give up the remote records that no earlier point has.';
       throw new BackupRefusal('INVALID_REQUEST', `Tiered topics depend on a point, but ${error.message}. ${fix}`);
     }

@@ -6,6 +6,7 @@ import type { PeerChannels } from '../replication/peer-channels.ts';
 import type { BackupZnode } from './backup-znode.ts';
 import type { BackupStore } from './core/backup-store.ts';
 import type { Owner } from './core/ownership.ts';
+import type { PointCache } from './point-cache.ts';
 import type { Spool } from './spool.ts';
 
 /** What all parts of the backup share on one broker. */
@@ -19,6 +20,7 @@ export interface BackupContext {
   readonly znode: BackupZnode;
   readonly storeOf: (state: Pick<BackupState, 'url' | 'id'>) => BackupStore;
   readonly newSpool: (user: 'round' | 'move') => Spool;
+  readonly points: PointCache;
   /** Aborts when the broker stops. */
   readonly signal: AbortSignal;
 }

@@ -7,15 +7,17 @@ import {
   type ListedPoint,
   objectKey,
   parseObjectKey,
+  parsePointName,
   partitionsFolder,
   pointsFolder,
   roundPrefix,
 } from './core/keys.ts';
-import { foreignPointOf, planExpiry } from './core/lineage.ts';
+import { foreignPointOf, orphanOf, planExpiry } from './core/lineage.ts';
 import { type Entry, isPage, levelOf, type PartitionId, partitionKey } from './core/manifest.ts';
 import { NamedObjects } from './core/named-objects.ts';
 import { holding, walk } from './core/pages.ts';
 import type { SavedPartition } from './core/point.ts';
+import { asLoss, loadPartitions, type Partitions, type PointPartitions } from './core/point-partitions.ts';
 
 const deletionsPerStep = 256;
 /** A round adds about two objects to a partition, so a sweep takes a quarter of the time for which they are kept. */
@@ -24,10 +26,9 @@ const sweptKeysMin = 32;
 /** Each step of the sweep must find its place in the pages again, so it does the work of several runs. */
 const runsPerSweepStep = 8;
 /** All points are listed again when that costs this many names for each run since the last time. */
-const relistedPerRun = 32;
-
-/** By `partitionKey`. */
-type Partitions = ReadonlyMap<string, SavedPartition>;
+const relistedPerRun = 8;
+/** The pause after a sweep that has found nothing doubles up to this many runs. */
+const restRunsMax = 256;
 
 /**
  * Deletes expired points and the objects that only they name. It can run beside later rounds and on two brokers at
@@ -36,6 +37,8 @@ type Partitions = ReadonlyMap<string, SavedPartition>;
 export class Expiry {
   /** Where the sweep continues. */
   sweptKey: string | undefined;
+  /** Why the latest run has kept expired objects. */
+  problem: string | undefined;
   readonly #store: BackupStore;
   readonly #ownState: () => Promise<BackupState>;
   readonly #unneeded: string[] = [];
@@ -44,19 +47,24 @@ export class Expiry {
   #sweep: AsyncGenerator<string> | undefined;
   /** The keys that the sweep has examined in advance. */
   #sweptAhead = 0;
+  #restRuns = 0;
+  readonly #restRunsMax: number;
   /** The points that the latest step has used, by name. */
-  #loaded = new Map<string, Partitions>();
+  #loaded = new Map<string, PointPartitions>();
+  /** A held point that is lost may name any object up to its round. */
+  #sparedRound = -1;
   #deletedCount = 0;
 
   /** `ownState` throws if the backup is no longer this cluster's to change. */
-  constructor(store: BackupStore, ownState: () => Promise<BackupState>) {
+  constructor(store: BackupStore, ownState: () => Promise<BackupState>, hasTinyLimits = false) {
+    this.#restRunsMax = hasTinyLimits ? 1 : restRunsMax;
     this.#store = store;
     this.#ownState = ownState;
   }
 
   /** Follows a round, whose point has nothing new of the `unsaved` partitions. Returns the number of deletions. */
   async run(ended: BackupState, unsaved: readonly PartitionId[] = []): Promise<number> {
-    this.#deletedCount = 0;
+    [this.#deletedCount, this.#sparedRound, this.problem] = [0, -1, undefined];
     await this.#listPoints(ended);
     // The state is read after the listing, so it accounts for every listed point of this cluster.
     const state = { ...(await this.#ownState()), point: ended.point, round: ended.round };
@@ -64,13 +72,27 @@ export class Expiry {
     await forEachConcurrently(unsaved, async (partition) => {
       for await (const key of this.#store.list(roundPrefix(partition, ended.round))) await this.#discard(key);
     });
+    await this.#flush();
     const spared = [...(state.held ?? []), ...(await this.#lastRestorable(state))];
-    const { horizon, held, strays, expired } = planExpiry(this.#points, { ...state, held: spared });
+    const { horizon, strays, expired } = planExpiry(this.#points, { ...state, held: spared });
+    const orphan = horizon === undefined && orphanOf(this.#points, { ...state, held: spared });
+    if (orphan) {
+      const remedy = "put it back, or accept the loss with 'naru backup resume'";
+      this.problem = `the point before point ${orphan.round} is missing, which postpones expiry; ${remedy}`;
+    }
+    const held = await this.#readable(spared);
     // No point is given up for one that cannot be read.
-    const kept = await this.#load(horizon === undefined ? [] : [horizon, ...held], this.#loaded);
+    const checked = horizon && (await this.#check(horizon.name));
+    if (checked instanceof Error) {
+      const remedy = "put it back, or let it expire with the next points or a lower 'naru backup enable --keep'";
+      this.problem = `expiry waits for the oldest retained point, because ${checked.message}; ${remedy}`;
+      return 0;
+    }
+    const kept = await this.#load(horizon === undefined ? held : [horizon, ...held], expired[0]?.point);
     await this.#deletePoints(strays);
     for (const { point, neighbours } of expired) {
-      const [own, ...others] = (await this.#load([point, ...neighbours, ...held]).catch(unlessUnusable)) ?? [];
+      const [own, ...others] =
+        (await this.#load([point, ...neighbours, ...held]).catch((error) => void asLoss(error))) ?? [];
       // The point goes first, so that every listed point can be restored.
       await this.#deletePoints([point]);
       await forEachConcurrently(own?.values() ?? [], (saved) => this.#discardOwn(saved, others).catch(unlessUnusable));
@@ -86,7 +108,7 @@ export class Expiry {
     const point = this.#points.findLast(
       ({ round, kind, name }) => round < damagedRound && kind !== 'partial' && !held.includes(name),
     );
-    return point && (await this.#load([point], this.#loaded).catch(unlessUnusable)) ? [point.name] : [];
+    return point && !((await this.#check(point.name)) instanceof Error) ? [point.name] : [];
   }
 
   async #listPoints({ listedRound }: BackupState): Promise<void> {
@@ -96,14 +118,37 @@ export class Expiry {
     this.#points = [...known, ...(await this.#store.listPoints(known.at(-1)?.round))];
   }
 
-  async #load(points: readonly ListedPoint[], loaded = new Map<string, Partitions>()): Promise<Partitions[]> {
-    for (const { name } of points) {
-      const read = async (): Promise<Partitions> =>
-        new Map((await this.#store.loadPoint(name)).partitions.map((saved) => [partitionKey(saved), saved]));
-      loaded.set(name, this.#loaded.get(name) ?? (await read()));
+  async #readable(held: readonly string[]): Promise<ListedPoint[]> {
+    const readable: ListedPoint[] = [];
+    for (const point of held.flatMap((name) => parsePointName(name) ?? [])) {
+      const loss = await this.#check(point.name);
+      if (loss instanceof Error) {
+        this.#sparedRound = Math.max(this.#sparedRound, point.round);
+        const remedy = `put it back, or run 'naru backup give-up --point ${point.round}'`;
+        this.problem = `a held point cannot be restored, because ${loss.message}; ${remedy}`;
+      } else readable.push(point);
     }
-    this.#loaded = loaded;
-    return points.map(({ name }) => loaded.get(name) as Partitions);
+    return readable;
+  }
+
+  /** Asks the store even if the point is loaded. */
+  async #check(name: string): Promise<PointPartitions | Error> {
+    const loaded = await loadPartitions(this.#store, name, [...this.#loaded.values()]).catch(asLoss);
+    if (!(loaded instanceof Error)) this.#loaded.set(name, loaded);
+    return loaded;
+  }
+
+  /** Forgets all other points, except the one that is needed `next`. */
+  async #load(points: readonly ListedPoint[], next?: ListedPoint): Promise<Partitions[]> {
+    const used = new Set([...points, next].map((point) => point?.name));
+    for (const name of this.#loaded.keys()) if (!used.has(name)) this.#loaded.delete(name);
+    const all: Partitions[] = [];
+    for (const { name } of points) {
+      const loaded = this.#loaded.get(name) ?? (await this.#check(name));
+      if (loaded instanceof Error) throw loaded;
+      all.push(loaded.partitions);
+    }
+    return all;
   }
 
   async #deletePoints(points: readonly ListedPoint[]): Promise<void> {
@@ -144,15 +189,21 @@ export class Expiry {
       this.sweptKey = done ? '' : key;
       if (done) {
         this.#sweep = undefined;
+        this.#sweptAhead += this.#restRuns * share;
+        this.#restRuns = Math.min(this.#restRunsMax, Math.max(1, 2 * this.#restRuns));
         return;
       }
       const { partition = '', round = horizonRound } = parseObjectKey(key) ?? {};
       if (current?.partition !== partition) current = { partition, named: this.#namedBy(kept, partition) };
       const isNeeded =
         round >= horizonRound ||
+        round <= this.#sparedRound ||
         (await current.named.has(key, (page) => page.firstRound <= round && round <= page.round));
       if (isNeeded) this.#sweptAhead++;
-      else await this.#discard(key);
+      else {
+        this.#restRuns = 0;
+        await this.#discard(key);
+      }
     }
   }
 
@@ -162,6 +213,7 @@ export class Expiry {
   }
 
   async #discard(key: string): Promise<void> {
+    if ((parseObjectKey(key)?.round ?? Number.POSITIVE_INFINITY) <= this.#sparedRound) return;
     if (this.#unneeded.push(key) >= deletionsPerStep) await this.#flush();
   }
 

@@ -172,7 +172,7 @@ export class Move {
     const cause = `The new store lacks ${count} of the objects of point ${point.round} (${firstKeys.join(', ')})`;
     const alternative =
       lacks === undefined
-        ? 'If the point is gone, restore the cluster from another one, which discards the records that it lacks.'
+        ? "If the point is gone and 'naru backup now' cannot replace it, restore the cluster from another one, which discards the records that it lacks."
         : "'naru backup move --skip-damaged' switches without them, and gives up the records that only they have.";
     const fix = `The backup has not moved. Put intact copies into the new store, and try again. ${alternative}`;
     throw new BackupRefusal('INVALID_CONFIG', `${cause}, and ${this.#sourceProblem}. ${fix}`);

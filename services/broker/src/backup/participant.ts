@@ -13,6 +13,7 @@ import type { BackupContext } from './backup-context.ts';
 import { haveSameValues } from './compacted-digest.ts';
 import { longStepBytes } from './core/backup-store.ts';
 import { BackupObjectError } from './core/document.ts';
+import { isPointLost } from './core/keys.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
 import { holding, objectsOf } from './core/pages.ts';
 import { jobBytes, Pace } from './pace.ts';
@@ -209,7 +210,8 @@ export class Participant {
       const job = this.#jobOf(round, request);
       this.#checkLog(round, job);
       // In a wrong or outdated store, objects would look missing, and whole logs would be uploaded there.
-      if (!round.hasCurrentStore) await job.store.checkIsCurrent(round.state.point);
+      const point = isPointLost(this.#options.publisher.image.backup) ? undefined : round.state.point;
+      if (!round.hasCurrentStore) await job.store.checkIsCurrent(point);
       round.hasCurrentStore = true;
       const result = request.upload
         ? await witness(job, request.upload, (own, stored, comparison) =>

@@ -3,6 +3,7 @@ import { type ObjectStore, ObjectStoreError, objectStoreOf, within } from '@naru
 import type { BackupState } from '../metadata/backup-state.ts';
 import { type BackupContext, problemOf } from './backup-context.ts';
 import { BackupStore } from './core/backup-store.ts';
+import { kindOf, pointsFolder } from './core/keys.ts';
 import type { Cut } from './cut.ts';
 import { BackupRefusal } from './settings.ts';
 import { probeTimeoutMs } from './timing.ts';
@@ -58,7 +59,9 @@ export async function probe(
   request: backupRound.ProbeBackupRequest,
 ): Promise<backupRound.ProbeBackupResponse> {
   if (request.key !== '') {
-    await context.storeOf({ url: request.url, id: request.backupId }).verifyDocument(request.key, request.hash);
+    const store = context.storeOf({ url: request.url, id: request.backupId });
+    if (kindOf(request.key) === 'point') await context.points.load(store, request.key.slice(pointsFolder.length));
+    else await store.verifyDocument(request.key, request.hash);
     return {};
   }
   await withStore(context, request.url, async (opened) => {

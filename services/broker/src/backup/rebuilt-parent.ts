@@ -1,31 +1,49 @@
 // Derives what a lost manifest or page has listed from the data objects in the store, which describe themselves.
 import { forEachConcurrently } from '../log/concurrently.ts';
+import type { LostDocuments } from '../replication/tiering/saved-logs.ts';
 import { BackupObjectError, hashOf, type ObjectId, unlessUnusable } from './core/document.ts';
 import { decodeFooter, type OpenTransaction } from './core/footer.ts';
-import { entryKey, objectKey, parseObjectKey, partitionsFolder, roundPrefix } from './core/keys.ts';
+import {
+  entryKey,
+  objectKey,
+  padded,
+  parseObjectKey,
+  partitionFolder,
+  pointsFolder,
+  roundPrefix,
+} from './core/keys.ts';
 import {
   type DataObject,
   type EpochStart,
   type Manifest,
   type Page,
   type PageContent,
-  partitionKey,
+  type PartitionId,
   totalsOf,
 } from './core/manifest.ts';
 import { describeObject, replay } from './core/manifest-builder.ts';
 import { leadingTo } from './core/object-check.ts';
 import { unpack } from './core/pages.ts';
-import type { PartitionJob } from './partition-job.ts';
+import type { SavedPartition } from './core/point.ts';
+import type { ParentCare, PartitionJob } from './partition-job.ts';
+import { isUnknown } from './rebuilt-point.ts';
 
 /** A batch begins with its base offset, its length and its leader epoch. */
 const headBytes = 16;
 const footerBytesGuess = 4_096;
 
+/** The part of a job that a reader can also supply. */
+interface Rebuild extends Pick<PartitionJob, 'store' | 'log' | 'step'> {
+  readonly cut: PartitionId & { readonly startOffset: number };
+  readonly terms: { readonly timeMs: number };
+  readonly care?: Pick<ParentCare, 'loadSaved' | 'hasOneHistory'>;
+}
+
 type Span = Pick<Page, 'baseOffset' | 'endOffset' | 'firstRound' | 'round'>;
 type Found = DataObject & { readonly firstEpoch: number };
 
 /** Loads the parent without the documents that have these keys. A page that cannot be rebuilt stays listed. */
-export async function parentWithout(job: PartitionJob, id: ObjectId, lostKeys: readonly string[]): Promise<Manifest> {
+export async function parentWithout(job: Rebuild, id: ObjectId, lostKeys: readonly string[]): Promise<Manifest> {
   const { store, cut } = job;
   if (lostKeys.includes(objectKey(cut, id, 'manifest'))) return rebuildManifest(job, id);
   const parent = await store.loadManifest(cut, id);
@@ -36,44 +54,68 @@ export async function parentWithout(job: PartitionJob, id: ObjectId, lostKeys: r
   return { ...unpacked, epochs: distinct(unpacked.epochs) };
 }
 
-async function rebuildPage(job: PartitionJob, page: Page): Promise<PageContent | undefined> {
-  const objects = await findObjects(job, page, page.savedMs);
+/** Like `parentWithout`, for readers. If data objects are lost too, each run of intact ones gets a manifest. */
+export async function partsWithout(
+  access: Pick<Rebuild, 'store' | 'step' | 'terms'>,
+  lost: LostDocuments,
+): Promise<Manifest[]> {
+  const { log, saved, keys, hasOneHistory, mayHaveDiverged } = lost;
+  if (saved.manifest === undefined) return [];
+  const job = { ...access, log, cut: saved, care: { loadSaved: async () => saved, hasOneHistory } };
+  const rebuilding = parentWithout(job, saved.manifest, keys);
+  if (!hasOneHistory || mayHaveDiverged) return [await rebuilding];
+  const whole = await rebuilding.catch(unlessUnusable);
+  if (whole?.entries.every((entry) => !keys.includes(entryKey(log, entry)))) return [whole];
+  const span = spanOf(saved.manifest, saved.startOffset, saved);
+  const parts: Manifest[] = [];
+  for (const run of await findRuns(job, span, job.terms.timeMs)) parts.push(await manifestOf(job, run));
+  return parts;
+}
+
+function spanOf(id: ObjectId, baseOffset: number, saved: SavedPartition | undefined): Span {
+  const endOffset = isUnknown(id) ? Number.POSITIVE_INFINITY : (saved?.endOffset ?? 0);
+  return { baseOffset, endOffset, firstRound: 0, round: id.round };
+}
+
+async function manifestOf(job: Rebuild, objects: readonly Found[]): Promise<Manifest> {
+  const [{ topicId, partition }, { baseOffset, endOffset }] = [job.cut, totalsOf(objects)];
+  return { topicId, partition, startOffset: baseOffset, endOffset, ...(await contentOf(job, objects)) };
+}
+
+async function rebuildPage(job: Rebuild, page: Page): Promise<PageContent | undefined> {
+  const [objects = []] = await findRuns(job, page, page.savedMs);
   const { sizeBytes, endOffset } = totalsOf(objects);
   return sizeBytes === page.sizeBytes && endOffset === page.endOffset ? contentOf(job, objects) : undefined;
 }
 
-async function rebuildManifest(job: PartitionJob, id: ObjectId): Promise<Manifest> {
+async function rebuildManifest(job: Rebuild, id: ObjectId): Promise<Manifest> {
   const { cut, log, terms } = job;
   const saved = await job.care?.loadSaved();
-  const { startOffset = 0, endOffset: savedEnd = 0 } = saved ?? {};
-  const span = { baseOffset: startOffset, endOffset: savedEnd, firstRound: 0, round: id.round };
-  const objects = await findObjects(job, span, terms.timeMs);
-  const { sizeBytes, endOffset } = totalsOf(objects);
-  const isWhole = endOffset === savedEnd && sizeBytes === saved?.sizeBytes;
+  // The size proves the objects only together with the deleted ones. In a single history, those may be lost.
+  const hasOneHistory = job.care?.hasOneHistory ?? false;
+  const startOffset = hasOneHistory ? cut.startOffset : (saved?.startOffset ?? 0);
+  const span = spanOf(id, startOffset, saved);
+  const runs = await findRuns(job, span, terms.timeMs);
+  const objects = runs.find((run) => totalsOf(run).endOffset >= Math.min(log.logStartOffset, span.endOffset)) ?? [];
+  const { sizeBytes, baseOffset, endOffset } = totalsOf(objects);
+  const isWhole = endOffset === span.endOffset && sizeBytes === saved?.sizeBytes;
   // The log can replace the last objects. The size then proves nothing, so the store must have only one history.
-  const isContinued = log.logStartOffset <= endOffset && endOffset < savedEnd && job.care?.hasOneHistory;
-  if (isWhole || isContinued)
-    return {
-      topicId: cut.topicId,
-      partition: cut.partition,
-      startOffset,
-      endOffset,
-      ...(await contentOf(job, objects)),
-    };
-  const remedy = `put them back, or give up the records below offset ${log.logStartOffset} with kafka-delete-records.sh`;
-  throw new BackupObjectError(
-    'missing',
-    objectKey(cut, id, 'manifest'),
-    `objects that it names are lost too; ${remedy}`,
-  );
+  const isPart = endOffset < span.endOffset || startOffset !== saved?.startOffset || baseOffset > startOffset;
+  const isContinued = hasOneHistory && isPart && objects.length > 0 && log.logStartOffset <= endOffset;
+  if (baseOffset === startOffset && (isWhole || isContinued)) return manifestOf(job, objects);
+  const intactFrom = isContinued ? Math.min(baseOffset, log.logStartOffset) : log.logStartOffset;
+  const remedy = `put the objects back, or give up the records below offset ${intactFrom} with kafka-delete-records.sh`;
+  const [key, cause] = isUnknown(id)
+    ? [`${pointsFolder}${padded(id.round)}-*`, 'the other objects cannot replace it']
+    : [objectKey(cut, id, 'manifest'), 'objects that it names are lost too'];
+  throw new BackupObjectError('missing', key, `${cause}; ${remedy}`);
 }
 
-/** The adjacent objects from the start of the span on. A round replaces only the end of a log, so the latest counts. */
-async function findObjects(job: PartitionJob, span: Span, savedMs: number): Promise<Found[]> {
+/** The runs of adjacent objects in a span, in order. A round replaces only the end of a log, so the latest counts. */
+async function findRuns(job: Rebuild, span: Span, savedMs: number): Promise<Found[][]> {
   const { store, cut } = job;
   const listed: { key: string; size: number; round: number }[] = [];
-  const folder = `${partitionsFolder}${partitionKey(cut)}/`;
-  for await (const { key, size } of store.listSizes(folder, roundPrefix(cut, span.firstRound))) {
+  for await (const { key, size } of store.listSizes(partitionFolder(cut), roundPrefix(cut, span.firstRound))) {
     const round = parseObjectKey(key)?.round ?? -1;
     if (round > span.round) break;
     if (round >= 0 && key.endsWith('.data') && size > headBytes) listed.push({ key, size, round });
@@ -84,21 +126,21 @@ async function findObjects(job: PartitionJob, span: Span, savedMs: number): Prom
     if (found !== undefined && found.endOffset > span.baseOffset) objects.push(found);
   });
   const latestFirst = (a: Found, b: Found): number => b.round - a.round || b.endOffset - a.endOffset;
-  let chain: Found[] = [];
+  const runs: Found[][] = [];
   for (const [index, object] of objects.sort(latestFirst).entries()) {
-    const [neededEnd, next] = [chain.at(-1)?.baseOffset ?? span.endOffset, objects[index + 1]];
+    const [neededEnd, next] = [runs.at(-1)?.at(-1)?.baseOffset ?? span.endOffset, objects[index + 1]];
     if (object.endOffset > neededEnd) continue;
     // Of two uploads of the same offsets in one round, a witness has rejected one.
     if (next !== undefined && latestFirst(object, next) === 0) break;
-    if (object.endOffset < neededEnd) chain = [];
-    chain.push({ ...object, baseOffset: Math.max(object.baseOffset, span.baseOffset) });
-    if (object.baseOffset <= span.baseOffset) return chain.reverse();
+    if (object.endOffset < neededEnd || runs.length === 0) runs.push([]);
+    runs.at(-1)?.push({ ...object, baseOffset: Math.max(object.baseOffset, span.baseOffset) });
+    if (object.baseOffset <= span.baseOffset) break;
   }
-  return [];
+  return runs.reverse().map((run) => run.reverse());
 }
 
 async function inspect(
-  { store, step }: PartitionJob,
+  { store, step }: Rebuild,
   key: string,
   size: number,
   origin: Pick<DataObject, 'round' | 'savedMs'>,
@@ -119,7 +161,7 @@ async function inspect(
 }
 
 /** Downloads only the objects in which a leader epoch may begin. The last one also has the open transactions. */
-async function contentOf(job: PartitionJob, entries: readonly Found[]): Promise<PageContent & Pick<Manifest, 'open'>> {
+async function contentOf(job: Rebuild, entries: readonly Found[]): Promise<PageContent & Pick<Manifest, 'open'>> {
   const epochs: EpochStart[] = [];
   let open: readonly OpenTransaction[] = [];
   for (const [index, object] of entries.entries()) {

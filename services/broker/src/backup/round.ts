@@ -1,14 +1,16 @@
 import { type BackupState, isRoundRunning } from '../metadata/backup-state.ts';
 import { type BackupContext, problemOf, thisCluster } from './backup-context.ts';
-import { BackupObjectError } from './core/document.ts';
-import { type ListedPoint, parsePointName, pointName, pointsFolder } from './core/keys.ts';
+import { committedPoint } from './committed-point.ts';
+import { type ListedPoint, pointName, pointsFolder } from './core/keys.ts';
 import { foreignPointOf } from './core/lineage.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
 import { mayWrite } from './core/ownership.ts';
 import type { Point, SavedPartition } from './core/point.ts';
+import { asLoss } from './core/point-partitions.ts';
 import { announcePoint, completeRound, failRound, suspend, type Transition } from './core/transitions.ts';
 import { type Cut, takeCut } from './cut.ts';
 import { confirmElsewhere } from './probe.ts';
+import { type Parent, withReturned } from './rebuilt-point.ts';
 import { runnerOf } from './status.ts';
 import { Transfers } from './transfers.ts';
 
@@ -50,24 +52,25 @@ export class Round {
     const foreign = foreignPointOf(points, state);
     if (foreign !== undefined)
       return (current) => suspend(current, `another cluster has written the point ${foreign.name}`);
-    const parent = await this.#loadParent();
+    const { parent, rival } = await this.#loadParent();
+    if (rival !== undefined) return (current) => suspend(current, `the cluster ${rival} has taken over the store`);
     const cut = await takeCut(this.#context, state);
     return this.#saveCut(cut, parent, points).finally(() => cut.tree.close());
   }
 
-  async #saveCut(cut: Cut, parent: Point | undefined, points: readonly ListedPoint[]): Promise<Change> {
+  async #saveCut(cut: Cut, parent: Parent, points: readonly ListedPoint[]): Promise<Change> {
     const state = this.#state;
-    const { partitions, problem } = await new Transfers(this.#context, state, cut, parent).run();
+    const { partitions, problem } = await new Transfers(this.#context, state, cut, parent.partitions).run();
     const tried = new Set(cut.partitions.filter(({ range }) => range !== undefined).map(partitionKey));
     this.unsaved = partitions.filter(
       (saved) => saved.isBehind && saved.manifest?.round !== state.round && tried.has(partitionKey(saved)),
     );
-    const replaces = problem !== undefined && parent?.kind === 'partial' && this.#mayReplace(parent, partitions);
+    const replaces = problem !== undefined && this.#mayReplace(parent, partitions);
     const point: Point = {
       round: state.round,
       timeMs: cut.timeMs,
       kind: problem === undefined ? this.#kind : 'partial',
-      parentHash: replaces ? parent.parentHash : parsePointName(state.point ?? '')?.hash,
+      parentHash: replaces ? parent.header?.parentHash : parent.header?.hash,
       clusterId: state.clusterId,
       partitions,
     };
@@ -84,22 +87,31 @@ export class Round {
   }
 
   /** A partial point takes the place of the previous one if they have the same records, or if enough have piled up. */
-  #mayReplace(parent: Point, partitions: readonly SavedPartition[]): boolean {
+  #mayReplace(parent: Parent, partitions: readonly SavedPartition[]): boolean {
+    if (parent.header?.kind !== 'partial') return false;
     const recordsOf = (all: readonly SavedPartition[]): string =>
       all.flatMap(({ manifest }) => manifest?.hash ?? []).join();
-    return this.#state.failures >= this.#state.retainedPoints || recordsOf(parent.partitions) === recordsOf(partitions);
+    return (
+      this.#state.failures >= this.#state.retainedPoints ||
+      recordsOf([...parent.partitions.values()]) === recordsOf(partitions)
+    );
   }
 
-  async #loadParent(): Promise<Point | undefined> {
-    const store = this.#context.storeOf(this.#state);
-    try {
-      if (this.#state.point !== undefined) return await store.loadPoint(this.#state.point);
-      await store.readMarker();
-      return undefined;
-    } catch (error) {
-      if (!(error instanceof BackupObjectError)) throw error;
-      throw new Error(`${error.message}; check the store, and put the object back or run 'naru backup resume'`);
+  /** Also writes a lost marker again. If the points of a rival are lost too, only the marker shows its takeover. */
+  async #loadParent(): Promise<{ readonly parent: Parent; readonly rival: string | undefined }> {
+    const { storeOf, publisher, logger } = this.#context;
+    const [state, store] = [this.#state, storeOf(this.#state)];
+    const { header, partitions, isLost } = await committedPoint(this.#context, state);
+    const marked = await store.readMarker().catch(asLoss);
+    if (marked instanceof Error) {
+      // Before the first point, nothing else shows that this is the right store.
+      if (state.point === undefined)
+        throw new Error(`${marked.message}; check the store, and run 'naru backup resume'`);
+      await store.writeMarker(state.clusterId);
+      logger.error({ cause: marked.message }, 'wrote the marker of the backup again');
     }
+    const parent = { header, partitions: await withReturned({ store, state, image: publisher.image }, partitions) };
+    return { parent, rival: isLost && typeof marked === 'string' && marked !== state.clusterId ? marked : undefined };
   }
 
   /** The cause may be this broker, so the next one tries. */

@@ -21,7 +21,7 @@ const fullPageEntries = 16;
  * this do no harm, because a round can commit only until the next one begins. Without a backup, it does nothing.
  */
 export class Runner {
-  /** Why the latest expiry on this broker has failed. */
+  /** Why the latest expiry on this broker has left objects behind. */
   expiryProblem: string | undefined;
   readonly #context: BackupContext;
   readonly #scrubber: StoreScrubber;
@@ -102,7 +102,7 @@ export class Runner {
         const ended = await round.run();
         await publisher.waitUntil(({ backup }) => (backup?.endedRound ?? 0) >= ended.round, callTimeoutMs);
         // Also after a failure, because the store may be full.
-        if (ended.suspension === undefined) void this.#expire(ended, round.unsaved);
+        if (ended.suspension === undefined) void this.#expire(seen, ended, round.unsaved);
       }
       this.#checkedEpoch = epoch;
     } catch (error) {
@@ -138,10 +138,10 @@ export class Runner {
     return changed;
   }
 
-  async #expire(committed: BackupState, unsaved: readonly PartitionId[]): Promise<void> {
+  async #expire(before: BackupState, committed: BackupState, unsaved: readonly PartitionId[]): Promise<void> {
     if (this.#isExpiring) return;
     this.#isExpiring = true;
-    const { logger, znode, signal } = this.#context;
+    const { logger, znode, signal, runtime } = this.#context;
     const ownState = async (): Promise<BackupState> => {
       const state = await znode.read();
       if (state && !signal.aborted && mayWrite(state, await thisCluster(this.#context), committed)) return state;
@@ -149,13 +149,17 @@ export class Runner {
     };
     try {
       // What the scrubber finds decides which point must stay.
-      await within(this.#context, roundMsMin, this.#scrubber.step());
+      await within(this.#context, roundMsMin, this.#scrubber.step(before.point));
       const { enabledMs } = committed;
       if (this.#expiry?.enabledMs !== enabledMs)
-        this.#expiry = { enabledMs, work: new Expiry(this.#context.storeOf(committed), ownState) };
-      const deleted = await this.#expiry.work.run(committed, unsaved);
+        this.#expiry = {
+          enabledMs,
+          work: new Expiry(this.#context.storeOf(committed), ownState, runtime.hasTinyLimits),
+        };
+      const { work } = this.#expiry;
+      const deleted = await work.run(committed, unsaved);
       if (deleted > 0) logger.info({ deleted }, 'deleted the expired objects of the backup');
-      this.expiryProblem = undefined;
+      this.expiryProblem = work.problem;
     } catch (error) {
       this.#expiry = undefined;
       if (error instanceof ObjectStoreError || error instanceof BackupObjectError)

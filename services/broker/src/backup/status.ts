@@ -4,8 +4,9 @@ import type { BackupState } from '../metadata/backup-state.ts';
 import { upgradeFor } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { slowBrokers } from '../metadata/slow-brokers.ts';
-import { parsePointName } from './core/keys.ts';
+import { kindOf, parseObjectKey, parsePointName } from './core/keys.ts';
 import { suspensionOf } from './core/ownership.ts';
+import { isUnknown } from './rebuilt-point.ts';
 import { retryMsMin } from './timing.ts';
 
 /** With a very short interval, a single election would otherwise make the backup overdue. */
@@ -92,6 +93,14 @@ export function damageText(state: BackupState | undefined): string | undefined {
   const { topic, partition, fromOffset, endOffset, key, code } = first;
   const more = others.length > 0 ? `, and at least ${others.length} more cannot be used` : '';
   const remedy = code === 'archived' ? 'retrieve it from the archive' : 'put back an intact version';
+  if (kindOf(key) === 'point') {
+    const cure = `'naru backup now' replaces it or names the obstacle, or you can ${remedy}`;
+    return `the latest restore point, ${state.id}/${key}, is ${code}${more}; ${cure}`;
+  }
+  if (isUnknown(parseObjectKey(key))) {
+    const cause = 'its manifest was lost together with a restore point';
+    return `partition ${topic}-${partition} is not saved: ${cause}; 'naru backup now' rebuilds it or names the obstacle`;
+  }
   return (
     `partition ${topic}-${partition} is not saved at offsets ${fromOffset} to ${endOffset - 1}: ` +
     `the object ${state.id}/${key} is ${code}${more}; unless the next round replaces it, ${remedy}, ` +

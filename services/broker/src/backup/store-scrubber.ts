@@ -1,15 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 import { peerMethods } from '@naru/rpc';
-import { groupBy, type RateLimit, sleep } from '@naru/runtime';
+import { groupBy, type RateLimit, sleep, within } from '@naru/runtime';
 import type { BackupState, Damage, ScrubPosition } from '../metadata/backup-state.ts';
 import { supports } from '../metadata/features.ts';
 import { topicById } from '../metadata/metadata-image.ts';
 import type { BackupContext } from './backup-context.ts';
-import { entryKey, parseObjectKey, relativeKey } from './core/keys.ts';
-import { type Entry, isPage, partitionKey } from './core/manifest.ts';
+import { committedPoint } from './committed-point.ts';
+import { entryKey, kindOf, parseObjectKey, parsePointName, relativeKey } from './core/keys.ts';
+import { type Entry, isPage } from './core/manifest.ts';
 import { type Check, damageOf, leadingTo } from './core/object-check.ts';
 import type { SavedPartition } from './core/point.ts';
+import type { Partitions } from './core/point-partitions.ts';
 import { listedDamageMax, recordFindings, type Transition } from './core/transitions.ts';
+import { IdleListing } from './idle-listing.ts';
 import { activityOf, runnerOf } from './status.ts';
 import { probeTimeoutMs } from './timing.ts';
 
@@ -17,6 +20,8 @@ import { probeTimeoutMs } from './timing.ts';
 const objectsMin = 64;
 const bytesMin = 16 * 1_048_576;
 const bytesPerPartition = 256 * 1024;
+/** A request for the status waits this long for the store, and the next such check pauses for as long. */
+const pointCheckMs = 1_000;
 const suspectPauseMs = 1_000;
 /** Between rounds, each listed object adds this much to the pause before all are read again. */
 const recheckMs = 5_000;
@@ -24,11 +29,13 @@ const recheckMs = 5_000;
 /** One look at the committed point. */
 interface Visit {
   readonly state: BackupState;
-  /** By `partitionKey`. */
-  readonly partitions: ReadonlyMap<string, SavedPartition>;
+  readonly partitions: Partitions;
   readonly mayRepair: boolean;
   readonly found: Map<string, Damage>;
+  repairedCount: number;
 }
+
+type Positions = Pick<BackupState, 'contentPass' | 'presencePass'>;
 
 /**
  * Finds the unusable objects of the committed point, and asks the replicas to upload them again. What stays unusable is
@@ -38,9 +45,14 @@ export class StoreScrubber {
   readonly #context: BackupContext;
   readonly #rate: RateLimit;
   readonly #suspects = new Set<string>();
+  readonly #intervalMs: () => number;
   #step: Promise<void> | undefined;
+  #isCheckingPoint = false;
+  readonly #listings = new WeakMap<Partitions, IdleListing>();
 
-  constructor(context: BackupContext, rate: RateLimit) {
+  /** `intervalMs` is the duration of a pass over the content. */
+  constructor(context: BackupContext, rate: RateLimit, intervalMs: () => number) {
+    this.#intervalMs = intervalMs;
     this.#context = context;
     this.#rate = rate;
   }
@@ -66,9 +78,24 @@ export class StoreScrubber {
     if (suspects.add(key).size === 1) void this.#examineSuspects();
   }
 
-  /** Continues the passes after a round. Never rejects. */
-  step(): Promise<void> {
-    this.#step ??= this.#visit(this.#listed, 'scrub').then(() => {
+  /** Looks for the committed point, so that a status shows its loss before the next round does. Never rejects. */
+  async checkPoint(): Promise<void> {
+    const state = this.#context.publisher.image.backup;
+    if (this.#isCheckingPoint || !state?.isEnabled) return;
+    this.#isCheckingPoint = true;
+    const check = committedPoint(this.#context, state).catch((err: unknown) =>
+      this.#context.logger.debug({ err }, 'could not check the latest restore point'),
+    );
+    void check.then(async () => {
+      await this.#pause(pointCheckMs);
+      this.#isCheckingPoint = false;
+    });
+    await within(this.#context, pointCheckMs, check);
+  }
+
+  /** Continues the passes after a round, before which `previous` was the committed point. Never rejects. */
+  step(previous: string | undefined): Promise<void> {
+    this.#step ??= this.#visit(this.#listed, 'repair', (visit) => this.#scrub(visit, previous)).then(() => {
       this.#step = undefined;
     });
     return this.#step;
@@ -87,54 +114,95 @@ export class StoreScrubber {
     }
   }
 
-  async #visit(keys: readonly string[], task: 'read' | 'repair' | 'scrub'): Promise<void> {
+  async #visit(
+    keys: readonly string[],
+    task: 'read' | 'repair',
+    scrub?: (visit: Visit) => Promise<Positions>,
+  ): Promise<void> {
     const { publisher, storeOf, znode, logger, signal } = this.#context;
     const state = publisher.image.backup;
     if (state?.point === undefined) return;
     try {
-      const point = await storeOf(state).loadPoint(state.point);
-      const partitions = new Map(point.partitions.map((saved) => [partitionKey(saved), saved]));
+      const { partitions, isLost } = await committedPoint(this.#context, state);
       const isActive = activityOf(publisher.image, state).state === 'active';
-      const visit: Visit = { state, partitions, mayRepair: isActive && task !== 'read', found: new Map() };
-      for (const [partition, own] of groupBy(keys, (key) => parseObjectKey(key)?.partition ?? '')) {
-        const saved = partitions.get(partition);
-        if (saved !== undefined) await this.#check(visit, saved, { isWanted: leadingTo(saved, own) });
-      }
-      const positions = task === 'scrub' ? await this.#scrub(visit) : undefined;
+      const visit: Visit = {
+        state,
+        partitions,
+        mayRepair: isActive && task !== 'read',
+        found: new Map(),
+        repairedCount: 0,
+      };
+      await this.#examine(visit, keys);
+      const positions = await scrub?.(visit);
       // Objects are also missing if their point has expired in the meantime.
-      if (visit.found.size > 0) await storeOf(state).checkIsCurrent(state.point);
-      const change = (current = state): Transition => recordFindings(current, { ...visit, examined: keys, positions });
+      if (isLost && publisher.image.backup?.point !== state.point) return;
+      if (!isLost && visit.found.size > 0) await storeOf(state).checkIsCurrent(state.point);
+      const examined = keys.filter((key) => !isLost || kindOf(key) !== 'point');
+      const change = (current = state): Transition => recordFindings(current, { ...visit, examined, positions });
       if (!isDeepStrictEqual(change(publisher.image.backup).next, publisher.image.backup)) await znode.update(change);
     } catch (err) {
       if (!signal.aborted) logger.warn({ err }, 'could not check the objects of the backup');
     }
   }
 
-  /** Large objects make the pass over the content slow, so a second one looks only for missing and archived objects. */
-  async #scrub(visit: Visit): Promise<Partial<BackupState>> {
-    const { contentPass, presencePass } = visit.state;
-    const next = await this.#advance(visit, contentPass, true);
-    const hasReadAll = contentPass === undefined && next === undefined;
-    return {
-      contentPass: next,
-      presencePass: hasReadAll ? undefined : await this.#advance(visit, presencePass, false),
-    };
+  async #examine(visit: Visit, keys: readonly string[]): Promise<void> {
+    for (const [partition, own] of groupBy(keys, (key) => parseObjectKey(key)?.partition ?? '')) {
+      const saved = visit.partitions.get(partition);
+      if (saved !== undefined) await this.#check(visit, saved, { isWanted: leadingTo(saved, own) });
+    }
+  }
+
+  /** The pass over the content is slow, so a second one looks only for missing and archived objects. */
+  async #scrub(visit: Visit, previous: string | undefined): Promise<Positions> {
+    const { state, partitions, found } = visit;
+    let { contentPass, presencePass } = state;
+    if (this.#isContentDue(visit, previous)) contentPass = await this.#advance(visit, contentPass, true);
+    const listing = this.#listings.get(partitions) ?? new IdleListing(partitions.size);
+    this.#listings.set(partitions, listing);
+    const isRequested = parsePointName(state.point ?? '')?.kind === 'requested';
+    await listing.compare(this.#context.storeOf(state), isRequested, (changed) => this.#examine(visit, changed));
+    let isDue = listing.isPassDue;
+    // Objects are rarely lost alone, so the pass goes on for as long as it finds more. It starts over at most once.
+    for (let endsCount = 0; isDue; ) {
+      const [isFirst, before] = [presencePass === undefined, found.size + visit.repairedCount];
+      presencePass = await this.#advance(visit, presencePass, false);
+      const isLast = presencePass === undefined;
+      listing.passed({ isFirst, isLast, isIntact: found.size + visit.repairedCount === 0 });
+      if (isLast) endsCount++;
+      isDue = found.size + visit.repairedCount > before && found.size < listedDamageMax && endsCount < 2;
+    }
+    return { contentPass, presencePass };
+  }
+
+  /** The steps of a pass have fixed times, so a restart or another runner neither adds nor delays any. */
+  #isContentDue(visit: Visit, previous: string | undefined): boolean {
+    let savedBytes = 0;
+    for (const { sizeBytes } of visit.partitions.values()) savedBytes += sizeBytes;
+    const stepMs = this.#intervalMs() / Math.ceil(savedBytes / this.#stepOf(visit).bytes);
+    const [last, current] = [previous, visit.state.point].map((name) =>
+      Math.floor((parsePointName(name ?? '')?.timeMs ?? 0) / stepMs),
+    );
+    return last !== current;
+  }
+
+  #stepOf({ partitions, state }: Visit): Record<'objects' | 'bytes', number> {
+    const objects = Math.max(this.#context.runtime.hasTinyLimits ? 8 : objectsMin, partitions.size);
+    const bytes = Math.max(bytesMin, bytesPerPartition * partitions.size);
+    return { objects, bytes: Math.min(bytes, objects * state.objectBytes) };
   }
 
   /** Returns where the pass continues, or undefined at its end. */
   async #advance(visit: Visit, from: ScrubPosition | undefined, readsContent: boolean): Promise<typeof from> {
     const { partitions } = visit;
-    let leftObjects = Math.max(this.#context.runtime.hasTinyLimits ? 8 : objectsMin, partitions.size);
-    let leftBytes = Math.max(bytesMin, bytesPerPartition * partitions.size);
+    let left = this.#stepOf(visit)[readsContent ? 'bytes' : 'objects'];
     let next: ScrubPosition | undefined;
     for (const partition of [...partitions.keys()].filter((key) => key >= (from?.partition ?? '')).sort()) {
       const isWanted = (entry: Entry): boolean => {
         if (partition === from?.partition && entry.endOffset <= from.offset) return false;
         // A witness has just found the objects of the latest round.
         if (!isPage(entry) && entry.round === visit.state.endedRound) return false;
-        if (leftObjects <= 0 || leftBytes <= 0) next ??= { partition, offset: entry.baseOffset };
-        if (!isPage(entry)) leftObjects--;
-        if (!isPage(entry) && readsContent) leftBytes -= entry.sizeBytes;
+        if (left <= 0) next ??= { partition, offset: entry.baseOffset };
+        if (!isPage(entry)) left -= readsContent ? entry.sizeBytes : 1;
         return next === undefined;
       };
       const saved = partitions.get(partition) as SavedPartition;
@@ -155,6 +223,7 @@ export class StoreScrubber {
       // A replica may have written to a wrong store, so only this broker's own read counts.
       for await (const left of damageOf(saved, { ...reading, isWanted: leadingTo(saved, [key]) }))
         if (left.key === key) return false;
+      visit.repairedCount++;
       return true;
     };
     for await (const damage of damageOf(saved, { ...reading, ...scope, repair })) visit.found.set(damage.key, damage);

@@ -10,11 +10,13 @@ import { type BackupContext, partitionProblem, problemOf } from './backup-contex
 import { objectKey } from './core/keys.ts';
 import { partitionKey } from './core/manifest.ts';
 import { type Pair, pairsOf } from './core/pairs.ts';
-import type { Point, SavedPartition } from './core/point.ts';
+import type { SavedPartition } from './core/point.ts';
+import type { Partitions } from './core/point-partitions.ts';
 import { askEach, type Cut, type CutPartition } from './cut.ts';
 import { spreadMsOf } from './pace.ts';
 import { stalledOffset } from './participant.ts';
 import { confirmElsewhere } from './probe.ts';
+import { isUnknown } from './rebuilt-point.ts';
 import { callTimeoutMs, partitionsPerStep, renewalMs, roundMsMin, stallMs } from './timing.ts';
 
 /** A broker gets no more jobs in a round after this many in a row have not reached it, or its store. */
@@ -44,7 +46,7 @@ export class Transfers {
   #jobs = 0;
   #problem: string | undefined;
 
-  constructor(context: BackupContext, state: BackupState, cut: Cut, parent: Point | undefined) {
+  constructor(context: BackupContext, state: BackupState, cut: Cut, parent: Partitions) {
     this.#context = context;
     this.#state = state;
     this.#cut = cut;
@@ -52,7 +54,7 @@ export class Transfers {
     const budgetMs = Math.max(state.intervalMs, roundMsMin) + overrunMax * spreadMsOf(state, cut.timeMs);
     this.#lateMs = context.runtime.clock.monotonicMs() + budgetMs;
     // The absence of a topic is no evidence of its deletion.
-    this.#inherited = parent?.partitions.filter(({ topicId }) => !cut.image.deletedTopicIds.has(topicId)) ?? [];
+    this.#inherited = [...parent.values()].filter(({ topicId }) => !cut.image.deletedTopicIds.has(topicId));
     this.#problem = cut.flaw;
   }
 
@@ -89,7 +91,7 @@ export class Transfers {
       return;
     }
     const isDue = isOutdated(this.#state, before.manifest) || keysToReplace(this.#state, partition).length > 0;
-    const isSaved = range !== undefined && !isDue && isUnchanged(before, range);
+    const isSaved = range !== undefined && !isDue && !isUnknown(before.manifest) && isUnchanged(before, range);
     this.#saved.set(key, { ...before, isBehind: !isSaved });
     if (range !== undefined && (!isSaved || before.witnessedEnd !== undefined)) this.#pending.set(partition, range);
   }

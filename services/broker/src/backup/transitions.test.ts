@@ -32,6 +32,7 @@ const steps: Record<Name, (state: BackupState, n: number) => to.Transition | fal
   completeRound: (state, n) => mayCommit(state) && to.completeRound(state, pointOf(state.round), n),
   failRound: (state, n) => mayCommit(state) && to.failRound(state, 'why', n, n > 4 ? pointOf(state.round) : undefined),
   suspend: (state) => to.suspend(state),
+  recordLostPoint: (state) => to.recordLostPoint(state, 'missing'),
   recordFindings: (state) => to.recordFindings(state, { state, examined: [], found: new Map(), mayRepair: true }),
 };
 

@@ -56,6 +56,7 @@ const names = [
   'log.scrub.enable',
   'log.scrub.interval.ms',
   'log.scrub.io.max.bytes.per.second',
+  'backup.scrub.interval.ms',
   'remote.log.manager.copy.max.bytes.per.second',
   'remote.log.manager.fetch.max.bytes.per.second',
   // These apply to the next dead letter.

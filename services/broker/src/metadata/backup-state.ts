@@ -68,7 +68,7 @@ export interface BackupState {
   readonly presencePass?: ScrubPosition | undefined;
 }
 
-/** An unusable manifest, page or data object, with the retained offsets that depend on it. */
+/** An unusable manifest, page or data object, with the retained offsets that depend on it. A point has none. */
 export interface Damage {
   /** Below the id of the backup. */
   readonly key: string;

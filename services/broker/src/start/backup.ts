@@ -4,10 +4,14 @@ import { longWorkOf, type ObjectStore, ObjectStoreError, objectStoreOf, RateLimi
 import { BackupAdministration } from '../backup/administration.ts';
 import { type BackupContext, problemOf } from '../backup/backup-context.ts';
 import { BackupZnode } from '../backup/backup-znode.ts';
+import { committedPoint } from '../backup/committed-point.ts';
 import { BackupStore } from '../backup/core/backup-store.ts';
+import { isPointLost } from '../backup/core/keys.ts';
 import { ObjectRepair } from '../backup/object-repair.ts';
 import { Participant } from '../backup/participant.ts';
+import { PointCache } from '../backup/point-cache.ts';
 import { probe } from '../backup/probe.ts';
+import { partsWithout } from '../backup/rebuilt-parent.ts';
 import { Runner } from '../backup/runner.ts';
 import { Spool } from '../backup/spool.ts';
 import { ageOf, damageText, overdueText, suspendedText } from '../backup/status.ts';
@@ -53,6 +57,7 @@ export function prepareBackup(
     publisher,
     peers: replication.peers,
     znode: new BackupZnode(() => membership.session),
+    points: new PointCache(runtime.clock),
     storeOf: ({ url, id }) => {
       if (signal.aborted) throw new ObjectStoreError('unavailable', 'the broker is stopping');
       const store = stores.get(url) ?? objectStoreOf(runtime, url);
@@ -69,8 +74,7 @@ export function prepareBackup(
   };
   const { replicas, gate, saved } = replication;
   const participant = new Participant({ ...context, replicas, saved, delay: gate.start.delay, rates });
-  const repairs = new ObjectRepair(context, rates);
-  const scrubber = new StoreScrubber(context, rates.fetch);
+  const scrubber = new StoreScrubber(context, rates.fetch, () => dynamic.get('backup.scrub.interval.ms'));
   const runner = new Runner(context, scrubber);
   broker.parts.started('backup', () => {
     stopping.abort();
@@ -79,9 +83,9 @@ export function prepareBackup(
   });
   observe(broker, context, participant, runner);
   const backup: Backup = {
-    admin: new BackupAdministration(context),
+    admin: new BackupAdministration(context, scrubber),
     runner,
-    upkeep: { repair: (...what) => repairs.repair(...what), suspect: (key) => scrubber.suspect(key) },
+    upkeep: upkeepOf(context, scrubber, rates),
     store: () => publisher.image.backup && context.storeOf(publisher.image.backup),
     table: (authorizer) => [
       entryOf(authorizer, peerMethods.probeBackup, (request) => probe(context, request)),
@@ -94,6 +98,26 @@ export function prepareBackup(
   };
   broker.late.backup = backup;
   return backup;
+}
+
+function upkeepOf(
+  context: BackupContext,
+  scrubber: StoreScrubber,
+  rates: Readonly<Record<'copy' | 'fetch', RateLimit>>,
+): StoreUpkeep {
+  const { runtime, signal } = context;
+  const repairs = new ObjectRepair(context, rates);
+  const step = (_?: string, bytes = 0): Promise<void> => rates.fetch.take(bytes, signal).catch(() => {});
+  return {
+    repair: (...what) => repairs.repair(...what),
+    suspect: (key) => scrubber.suspect(key),
+    // A reader waits neither for other brokers nor for the coordinators.
+    committedPoint: (state) =>
+      committedPoint(context, state, async () => {
+        if (!isPointLost(state)) void scrubber.checkPoint();
+      }),
+    partsWithout: (store, lost) => partsWithout({ store, step, terms: { timeMs: runtime.clock.wallMs() } }, lost),
+  };
 }
 
 function entryOf<Request, Response>(

@@ -20,20 +20,21 @@ export function openRemoteReader(
   const stopping = new AbortController();
   setMaxListeners(0, stopping.signal);
   parts.started('remote reads', () => stopping.abort());
+  const noBackup = (): never => {
+    throw new ObjectStoreError('no-store', 'the metadata names no backup');
+  };
   const reader = new RemoteReader({
     signal: stopping.signal,
     bytesPerSecond: () => dynamic.get('remote.log.manager.fetch.max.bytes.per.second'),
     runtime,
     logger,
     image: () => publisher.image,
-    store: () => {
-      const store = late.backup?.store();
-      if (store === undefined) throw new ObjectStoreError('no-store', 'the metadata names no backup');
-      return store;
-    },
+    store: () => late.backup?.store() ?? noBackup(),
     upkeep: {
       repair: async (...what) => (await late.backup?.upkeep.repair(...what)) ?? false,
       suspect: (key) => late.backup?.upkeep.suspect(key),
+      committedPoint: (state) => late.backup?.upkeep.committedPoint(state) ?? noBackup(),
+      partsWithout: (...what) => late.backup?.upkeep.partsWithout(...what) ?? noBackup(),
     },
   });
   const { saved } = reader;

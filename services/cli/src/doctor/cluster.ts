@@ -62,9 +62,12 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
       tls,
       unreported.map((broker) => [`broker ${broker.id}`, broker]),
     );
+    const hasBackupCondition = brokers
+      .flatMap((broker) => broker.reports.flatMap(({ conditions }) => conditions))
+      .some(({ name }) => name === 'backup-damaged' || name === 'backup-overdue');
     return {
       seen: [summaryOf(view), ...backup.seen],
-      findings: [...findings, ...presented, ...findingsOf(view)],
+      findings: [...findings, ...presented, ...findingsOf(view), ...(hasBackupCondition ? [] : backup.findings)],
       notChecked: [...missingIn(view), ...backup.notChecked],
       reports: [...reports, ...brokers.flatMap((broker) => broker.reports)],
       hostIds: brokers.flatMap(({ hostId }) => hostId ?? []),

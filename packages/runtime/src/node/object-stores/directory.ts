@@ -118,7 +118,7 @@ export class DirectoryBackend implements StoreBackend {
         if (key > afterKey || afterKey.startsWith(key)) yield* this.#walk(key, afterKey);
       } else if (key > afterKey) {
         const found = await stat(join(this.#root, key)).catch(ignoreMissing);
-        if (found) yield { key, size: found.size, isArchived: false };
+        if (found) yield { key, size: found.size, isArchived: false, version: String(found.ctimeMs) };
       }
     }
   }

@@ -85,10 +85,11 @@ export class S3Backend implements StoreBackend {
       throw new ObjectStoreError('misconfigured', 'the response is not a listing of S3; check the endpoint');
     }
     return {
-      objects: Contents.map(({ Key = '', Size = 0, StorageClass = '' }) => ({
+      objects: Contents.map(({ Key = '', Size = 0, StorageClass = '', ETag = '' }) => ({
         key: Key.slice(this.#prefix.length),
         size: Size,
         isArchived: archiveClasses.includes(StorageClass),
+        version: ETag,
       })),
       next: IsTruncated ? NextContinuationToken : undefined,
     };

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
 import {
+  assert,
   type ByteRange,
   isObjectStoreError,
   type ListedObject,
@@ -11,7 +12,9 @@ import { BackupObjectError, decodeDocument, encodeDocument, hashOf, hashOfChunks
 import { type Block, decodeFooter, type Footer } from './footer.ts';
 import {
   entryKey,
+  kindOf,
   type ListedPoint,
+  markersFolder,
   objectKey,
   padded,
   parsePointName,
@@ -32,9 +35,7 @@ import {
 import { decodeSlice, outlineOf } from './outline.ts';
 import { type Point, PointDecoder, type SavedZnode } from './point.ts';
 
-/** Has one marker for each backup, so that the backups of a store are found without listing their objects. */
-const markersFolder = 'backups/';
-
+const searchedFoldersMax = 100;
 /** Work on this many bytes gets a turn of the event loop to itself. */
 export const longStepBytes = 65_536;
 /** A point is downloaded in ranges, and each range is processed in chunks. */
@@ -51,6 +52,21 @@ export interface LoadedObject {
 export async function listBackups(store: ObjectStore): Promise<string[]> {
   const ids: string[] = [];
   for await (const { key } of store.list(markersFolder)) ids.push(key.slice(markersFolder.length));
+  return ids.length > 0 ? ids : unmarkedBackups(store);
+}
+
+/** Reads the first key of each folder, because a lost marker must not hide a backup from a restore. */
+async function unmarkedBackups(store: ObjectStore): Promise<string[]> {
+  const ids: string[] = [];
+  let afterKey: string | undefined;
+  for (let count = 0; count < searchedFoldersMax; count++) {
+    const first = await store.list('', afterKey)[Symbol.asyncIterator]().next();
+    if (first.done) break;
+    const [folder = ''] = first.value.key.split('/');
+    if (/^[\da-f]{16}$/.test(folder)) ids.push(folder);
+    // This digit follows the slash.
+    afterKey = `${folder}0`;
+  }
   return ids;
 }
 
@@ -165,6 +181,7 @@ export class BackupStore {
   }
 
   put(key: string, body: Uint8Array | ObjectBody): Promise<void> {
+    assert(kindOf(key) !== undefined, 'every kind of object is in the table of keys');
     return this.#store.put(this.#keyOf(key), body);
   }
 

@@ -55,6 +55,16 @@ export function planExpiry(listed: readonly ListedPoint[], state: BackupState): 
   return { horizon, held, strays, expired };
 }
 
+/** The retained point whose parent is lost. Expiry is not the cause while an earlier point of this term is listed. */
+export function orphanOf(points: readonly ListedPoint[], state: BackupState): ListedPoint | undefined {
+  const { held = [], checkRound = state.round } = state;
+  const first = ancestryOf(points, state.point).at(-1);
+  if (first?.parentHash === undefined) return undefined;
+  const isEarlier = ({ round, name }: ListedPoint): boolean =>
+    checkRound < round && round < first.round && !held.includes(name);
+  return points.some(isEarlier) ? first : undefined;
+}
+
 /** The latest new point that this cluster has not written. */
 export function foreignPointOf(points: readonly ListedPoint[], state: BackupState): ListedPoint | undefined {
   return points.findLast(({ round, hash }) => round > state.listedRound && !state.written.includes(hash));

@@ -1,7 +1,7 @@
 // Every change of `/backup`. The callers decide whether a change applies, and `assertTransition` checks its result.
 import { assert } from '@naru/runtime';
 import { type BackupState, type Damage, isRoundRunning } from '../../metadata/backup-state.ts';
-import { type ListedPoint, parseObjectKey, parsePointName } from './keys.ts';
+import { isPointLost, kindOf, type ListedPoint, parseObjectKey, parsePointName, pointsFolder } from './keys.ts';
 import { mayWrite, type Owner, restoredCluster } from './ownership.ts';
 
 /** Enough for the points whose writes are still under way in the store. */
@@ -164,13 +164,14 @@ export function recordFindings(current: BackupState, findings: Findings): Transi
   if (current.enabledMs !== state.enabledMs) return { name: 'recordFindings', next: current };
   const kept = current.damage?.filter(({ key }) => found.has(key) || !examined.includes(key)) ?? [];
   const added = [...found.values()].filter(({ key }) => !kept.some((each) => each.key === key));
-  const damage = [...kept, ...added.map((each) => ({ ...each, foundRound: current.round }))].slice(-listedDamageMax);
+  const all = [...kept, ...added.map((each) => ({ ...each, foundRound: current.round }))];
+  const damage = all.filter(({ key }, index) => kindOf(key) === 'point' || index >= all.length - listedDamageMax);
   const rounds = damage.flatMap(({ key }) => parseObjectKey(key)?.round ?? []);
   // The list may have dropped findings, and the complete points may have some that a partial one has replaced.
   const isOver = damage.length === 0 && state.point === state.complete?.name;
   if (!isOver && current.damagedRound !== undefined) rounds.push(current.damagedRound);
-  // A round can replace what no replica can write again. Only the first finding requests one, because each leads here.
-  const needsRound = mayRepair && current.damage === undefined && added.length > 0;
+  // A round can replace what no replica can write again. Lasting damage requests none, because each leads here.
+  const needsRound = mayRepair && kept.length === 0 && added.length > 0;
   const next = {
     ...(needsRound ? requestRound(current).next : current),
     ...positions,
@@ -178,6 +179,17 @@ export function recordFindings(current: BackupState, findings: Findings): Transi
     damagedRound: rounds.length > 0 ? Math.min(...rounds) : undefined,
   };
   return { name: 'recordFindings', next };
+}
+
+/** The entry has the fields of any other, so that release 0.6.0 can read it. */
+export function recordLostPoint(state: BackupState, code: string): Transition {
+  if (isPointLost(state)) return { name: 'recordFindings', next: state };
+  const place = { topic: '', partition: 0, fromOffset: 0, endOffset: 0 };
+  const damage = [
+    { key: pointsFolder + state.point, code, ...place, foundRound: state.round },
+    ...(state.damage ?? []),
+  ];
+  return { name: 'recordFindings', next: { ...(mayWrite(state, state) ? requestRound(state).next : state), damage } };
 }
 
 /** Prepares a new term in a store with points of other histories: they are held, and the rounds continue after them. */
@@ -188,7 +200,8 @@ export function besideOthers(state: BackupState, foreign: readonly string[], las
 }
 
 function endedWith(state: BackupState, point: string | undefined): BackupState {
-  return { ...state, point, endedRound: state.round };
+  const damage = state.damage?.filter(({ key }) => kindOf(key) !== 'point' || key === pointsFolder + point);
+  return { ...state, point, endedRound: state.round, damage: damage?.length ? damage : undefined };
 }
 
 type History = 'id' | 'runnerId' | 'point' | 'complete' | 'suspension' | 'listedRound' | 'written';

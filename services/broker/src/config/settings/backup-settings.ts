@@ -2,6 +2,12 @@ import type { Settings } from '@naru/config';
 
 /** How this broker uses the object store. Its location is part of the cluster's metadata. */
 export const backupSettings = {
+  'backup.scrub.interval.ms': {
+    type: 'long',
+    default: 14 * 86_400_000,
+    min: 1,
+    doc: 'Time over which the background check spreads one download of all records in the backup, in milliseconds.',
+  },
   'remote.log.manager.copy.max.bytes.per.second': {
     type: 'long',
     default: Number.MAX_SAFE_INTEGER,

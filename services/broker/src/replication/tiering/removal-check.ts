@@ -1,6 +1,6 @@
 import type { Runtime } from '@naru/runtime';
 import type { BackupStore } from '../../backup/core/backup-store.ts';
-import { entryKey } from '../../backup/core/keys.ts';
+import { entryKey, isPointLost } from '../../backup/core/keys.ts';
 import { type Check, damageOf } from '../../backup/core/object-check.ts';
 import { between } from '../../backup/core/pages.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
@@ -48,7 +48,7 @@ export class RemovalCheck {
     if (wanted <= from) return wanted;
     const summary = await saved.summaryOf(log);
     const to = Math.min(wanted, summary?.witnessedEnd ?? summary?.endOffset ?? 0);
-    if (summary?.manifest === undefined || to <= from) return from;
+    if (summary?.manifest === undefined || to <= from || isPointLost(image().backup)) return from;
     const contentFrom = Math.max(from, this.#nowMs < this.#verified.untilMs ? this.#verified.end : 0);
     const check: Omit<Check, 'store'> = {
       isWanted: between(from, to),

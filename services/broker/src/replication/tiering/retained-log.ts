@@ -74,7 +74,7 @@ export class RetainedLog {
   }
 
   async #findRemote(timestampMs: number, from: number, to: number): Promise<TimestampOffset | undefined> {
-    const loading = this.#manifestWith(to - 1);
+    const loading = this.#manifestWith(to - 1, from);
     const search = loading.then((manifest) => this.#reader.findTimestamp(manifest, timestampMs, from, to));
     const indexed = await this.#saved.within(searchTimeoutMs, search);
     const earlier = this.#reader.understated.find(await loading, timestampMs, from, indexed?.offset ?? to);
@@ -131,13 +131,15 @@ export class RetainedLog {
   }
 
   async #unpackedAt(offset: number, other = offset): Promise<Manifest> {
-    return unpack(this.#saved, await this.#manifestWith(offset), holding(offset, other));
+    return unpack(this.#saved, await this.#manifestWith(offset, other), holding(offset, other));
   }
 
   /** A retained record that the point lacks is never skipped, because a later point or a repair may bring it back. */
-  async #manifestWith(offset: number): Promise<Manifest> {
-    const manifest = await this.#saved.manifestOf(this.#log);
-    if (manifest !== undefined && manifest.startOffset <= offset && offset < manifest.endOffset) return manifest;
+  async #manifestWith(offset: number, from = offset): Promise<Manifest> {
+    const parts = await this.#saved.readablePartsOf(this.#log);
+    // A search needs all records from its start on, apart from those that were deleted in the meantime.
+    const first = Math.min(offset, Math.max(from, (await this.#saved.summaryOf(this.#log))?.startOffset ?? 0));
+    for (const manifest of parts) if (manifest.startOffset <= first && offset < manifest.endOffset) return manifest;
     throw new StorageError('remote', `the current restore point lacks offset ${offset}; see 'naru backup status'`);
   }
 }

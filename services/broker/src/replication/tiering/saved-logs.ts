@@ -3,7 +3,7 @@ import { ObjectStoreError, RateLimit, type Runtime, Slots, within } from '@naru/
 import type { BackupStore } from '../../backup/core/backup-store.ts';
 import { BackupObjectError } from '../../backup/core/document.ts';
 import type { Footer } from '../../backup/core/footer.ts';
-import { entryKey, parsePointName } from '../../backup/core/keys.ts';
+import { entryKey, kindOf, parsePointName, partitionFolder } from '../../backup/core/keys.ts';
 import {
   type DataObject,
   type Manifest,
@@ -14,13 +14,15 @@ import {
 } from '../../backup/core/manifest.ts';
 import { holding, type PageSource, unpack } from '../../backup/core/pages.ts';
 import type { SavedPartition } from '../../backup/core/point.ts';
+import type { Partitions } from '../../backup/core/point-partitions.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { isExcluded } from '../../metadata/backup-state.ts';
+import { type BackupState, isExcluded } from '../../metadata/backup-state.ts';
 import { type LogStart, logStartOf } from '../../metadata/log-start.ts';
 import { type MetadataImage, topicById } from '../../metadata/metadata-image.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
 import { DownloadCache, failureMs } from './download-cache.ts';
+import { lossyEpochOf } from './tiering-rules.ts';
 
 export interface SavedLogsOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'hasTinyLimits'>;
@@ -37,6 +39,18 @@ export interface SavedLogsOptions {
 export interface StoreUpkeep {
   repair(log: PartitionLog, manifest: Manifest, object: DataObject, mayQuarantine?: boolean): Promise<boolean>;
   suspect(key: string): void;
+  /** The partitions of the committed point, which are rebuilt if it is lost. */
+  committedPoint(state: BackupState): Promise<{ readonly partitions: Partitions; readonly isLost: boolean }>;
+  partsWithout(store: BackupStore, lost: LostDocuments): Promise<Manifest[]>;
+}
+
+export interface LostDocuments {
+  readonly log: PartitionLog;
+  readonly saved: SavedPartition;
+  readonly keys: readonly string[];
+  readonly hasOneHistory: boolean;
+  /** In place of a lost object, the store may have records that an unclean election has replaced. */
+  readonly mayHaveDiverged: boolean;
 }
 
 interface Loaded<Content> {
@@ -46,6 +60,8 @@ interface Loaded<Content> {
 }
 
 const warningIntervalMs = 10_000;
+/** A rebuild makes many requests. */
+const rebuildRetryMs = 30_000;
 const downloadsMax = 24;
 /** Points and manifests have their own slots, so that a full disk does not wait for consumers. */
 const documentLoadsMax = 16;
@@ -68,7 +84,8 @@ export class SavedLogs implements PageSource {
   readonly #indexes: DownloadCache;
   readonly #options: SavedLogsOptions;
   readonly #manifests = new WeakMap<PartitionLog, Loaded<Manifest>>();
-  #point: Loaded<ReadonlyMap<string, SavedPartition>> | undefined;
+  readonly #rebuiltManifests = new WeakMap<PartitionLog, Loaded<Manifest[]>>();
+  #point: Loaded<Partitions> | undefined;
   #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: SavedLogsOptions) {
@@ -90,11 +107,15 @@ export class SavedLogs implements PageSource {
   }
 
   async summaryOf(log: PartitionLog): Promise<SavedPartition | undefined> {
-    const name = this.#options.image().backup?.point;
-    if (name === undefined) return undefined;
-    this.#point = this.#loaded(this.#point, name, async (store) => {
-      const { partitions } = await store.loadPoint(name);
-      return new Map(partitions.map((saved) => [partitionKey(saved), saved]));
+    const { image, runtime } = this.#options;
+    const state = image().backup;
+    const name = state?.point;
+    if (state === undefined || name === undefined) return undefined;
+    this.#point = this.#loaded(this.#point, name, async () => {
+      const { partitions, isLost } = await this.upkeep.committedPoint(state);
+      // The point may come back.
+      if (isLost && this.#point?.key === name) this.#point.validUntilMs = runtime.clock.monotonicMs() + failureMs;
+      return partitions;
     });
     return (await this.#point.content).get(partitionKey(log));
   }
@@ -103,12 +124,37 @@ export class SavedLogs implements PageSource {
   async manifestOf(log: PartitionLog): Promise<Manifest | undefined> {
     const id = (await this.summaryOf(log))?.manifest;
     if (id === undefined) return undefined;
-    const loaded = this.#loaded(this.#manifests.get(log), id.hash, async (store) => {
-      const manifest = await store.loadOutline(log, id);
-      // `decidedEnd` needs the leader epochs of the open transactions.
-      return unpack(store, manifest, holding(...manifest.open.map(({ firstOffset }) => firstOffset)));
-    });
+    const loaded = this.#loaded(this.#manifests.get(log), id.hash, async (store) =>
+      withOpenEpochs(store, await store.loadOutline(log, id)),
+    );
     this.#manifests.set(log, loaded);
+    return loaded.content;
+  }
+
+  /**
+   * Like `manifestOf`, but does without the documents that `/backup` lists as lost. The result then has several parts
+   * if data objects are lost too. It is no basis for a removal.
+   */
+  async readablePartsOf(log: PartitionLog): Promise<readonly Manifest[]> {
+    const { image } = this.#options;
+    const saved = await this.summaryOf(log);
+    const { damage = [], held = [] } = image().backup ?? {};
+    const lost = damage.flatMap(({ key }) =>
+      key.startsWith(partitionFolder(log)) && kindOf(key) !== 'data' ? key : [],
+    );
+    const id = saved?.manifest;
+    if (saved === undefined || id === undefined || lost.length === 0) {
+      this.#rebuiltManifests.delete(log);
+      const manifest = await this.manifestOf(log);
+      return manifest === undefined ? [] : [manifest];
+    }
+    const rebuild = async (store: BackupStore): Promise<Manifest[]> => {
+      const history = { hasOneHistory: held.length === 0, mayHaveDiverged: lossyEpochOf(this.stateOf(log)) >= 0 };
+      const parts = await this.upkeep.partsWithout(store, { log, saved, keys: lost, ...history });
+      return Promise.all(parts.map((part) => withOpenEpochs(store, part)));
+    };
+    const loaded = this.#loaded(this.#rebuiltManifests.get(log), [id.hash, ...lost].join(), rebuild, rebuildRetryMs);
+    this.#rebuiltManifests.set(log, loaded);
     return loaded.content;
   }
 
@@ -176,16 +222,22 @@ export class SavedLogs implements PageSource {
     known: Loaded<Content> | undefined,
     key: string,
     read: (store: BackupStore) => Promise<Content>,
+    retryMs = failureMs,
   ): Loaded<Content> {
     const { clock } = this.#options.runtime;
     if (known?.key === key && clock.monotonicMs() < known.validUntilMs) return known;
     const content = this.#documentLoads.run(() => this.request(read));
     const loaded = { key, content, validUntilMs: Number.POSITIVE_INFINITY };
     loaded.content.catch(() => {
-      loaded.validUntilMs = clock.monotonicMs() + failureMs;
+      loaded.validUntilMs = clock.monotonicMs() + retryMs;
     });
     return loaded;
   }
+}
+
+/** `decidedEnd` needs the leader epochs of the open transactions. */
+function withOpenEpochs(store: BackupStore, manifest: Manifest): Promise<Manifest> {
+  return unpack(store, manifest, holding(...manifest.open.map(({ firstOffset }) => firstOffset)));
 }
 
 /** For callers that can do without the store. */
