@@ -112,7 +112,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/broker/src/backup': {
     packages: ['runtime', 'rpc', 'record', 'coordinator-client', 'observability', 'kafka-protocol'],
     within: ['backup/core', 'replication', 'metadata', 'log'],
-    node: ['node:crypto'],
+    node: ['node:crypto', 'node:zlib'],
   },
   'services/broker/src/controller/core': {
     packages: ['runtime', 'coordinator-client', 'config', 'kafka-protocol'],

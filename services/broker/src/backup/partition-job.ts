@@ -29,8 +29,8 @@ export interface PartitionJob {
   readonly care?: ParentCare;
   readonly logger: Logger;
   /**
-   * Counts progress, and applies the rate limit of a direction. All bytes but those of `copy`, which are only collected,
-   * also wait for the `Pace`. Throws if the round has ended.
+   * Counts progress, and applies the rate limit of a direction. All bytes but those of `copy`, which are only
+   * collected, also wait for the `Pace`. Throws if the round has ended.
    */
   readonly step: (direction?: 'copy' | 'fetch', bytes?: number) => Promise<void>;
 }

@@ -1,6 +1,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { Logger } from '@naru/observability';
 import { type DiskFile, isDiskError, longWorkOf, type ObjectBody, type Runtime } from '@naru/runtime';
+import { openTemporary } from '../log/files/temporary-file.ts';
 
 /** Most clusters stay below this, so that their rounds need no disk. */
 const keptBytesMax = 2 * 1024 * 1024;
@@ -8,7 +9,7 @@ const keptBytesMax = 2 * 1024 * 1024;
 export interface SpoolOptions {
   readonly runtime: Pick<Runtime, 'disk' | 'clock' | 'timers'>;
   readonly logger: Logger;
-  /** The file loses this name as soon as it is created, so a crash needs no cleanup. */
+  /** See `openTemporary`. */
   readonly path: string;
 }
 
@@ -58,10 +59,7 @@ export class Spool implements ObjectBody {
   #write(bytes: Uint8Array): FilePart | undefined {
     const { runtime, logger, path } = this.#options;
     try {
-      if (this.#file === undefined) {
-        this.#file = runtime.disk.openNow(path, { create: true });
-        runtime.disk.remove(path).catch((err: unknown) => logger.warn({ err }, 'could not remove a temporary file'));
-      }
+      this.#file ??= openTemporary(runtime.disk, path, logger);
       const part = { file: this.#file, position: this.#file.size, length: bytes.length };
       this.#file.append([bytes]);
       return part;

@@ -65,7 +65,7 @@ export function prepareBackup(
       return new BackupStore(store, id, () => longWorkOf(runtime).next());
     },
     newSpool: (user) =>
-      new Spool({ runtime, logger, path: `${directories.online[0]?.path ?? directories.paths[0]}/backup-${user}.tmp` }),
+      new Spool({ runtime, logger, path: `${directories.online[0]?.path ?? directories.paths[0]}/backup-${user}` }),
     signal,
   };
   const rates = {

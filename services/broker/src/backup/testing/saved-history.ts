@@ -1,4 +1,4 @@
-import { type ObjectStore, ObjectStoreError } from '@naru/runtime';
+import { type ObjectStore, ObjectStoreError, wholeBody } from '@naru/runtime';
 import { BackupStore } from '../core/backup-store.ts';
 import { hashOf, type ObjectId } from '../core/document.ts';
 import { commonEnd, extensionOf, wholeCopy } from '../core/extension.ts';
@@ -28,7 +28,7 @@ export class SavedHistory {
       return Buffer.from(bytes);
     };
     const store: Pick<ObjectStore, 'put' | 'get' | 'delete' | 'list'> = {
-      put: async (key, bytes) => void objects.set(key, count(bytes)),
+      put: async (key, body) => void objects.set(key, count('read' in body ? await wholeBody(body) : body)),
       get: async (key, range) => {
         const bytes = objects.get(key);
         if (bytes === undefined) throw new ObjectStoreError('not-found', key);
