@@ -59,9 +59,11 @@ export const part: Part = {
         await checkRules(ansible, results);
         await checkHostsWithData(ansible, folder, results);
         await checkCases(ansible, folder, results);
-        await checkApply(play.bind(undefined, ansible, folder), folder, form, (what, ...result) =>
-          results.check(`${ansible.version}: ${what}`, ...result),
-        );
+        if (process.platform !== 'linux') results.skip('apply.yml', 'its host must run Linux');
+        else
+          await checkApply(play.bind(undefined, ansible, folder), folder, form, (what, ...result) =>
+            results.check(`${ansible.version}: ${what}`, ...result),
+          );
         if (form === 'whole') await checkDownloads(ansible, folder, results);
       } finally {
         rmSync(folder, { recursive: true });

@@ -27,7 +27,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 def problems_of(passwords):
     if not isinstance(passwords, dict):
-        yield "apply_passwords must map the names of users to their passwords."
+        yield "apply_passwords must map the names of users to passwords that are defined."
         return
     for user, password in passwords.items():
         if user == "admin":

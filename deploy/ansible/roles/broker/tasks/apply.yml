@@ -41,7 +41,8 @@
         program: "{{ apply_program }}"
         name: "{{ apply_file | basename }}"
         content: "{{ broker_apply_file.content }}"
-        passwords: "{{ apply_passwords }}"
+        # Ansible's own error for an undefined value quotes the lines before it, which may have passwords.
+        passwords: "{{ apply_passwords if (apply_passwords | to_json) is defined else 'undefined' }}"
         options: >-
           {{ apply_options }} --bootstrap-server
           {{ advertised_host }}:{{ broker_secure_client_port if security_stage | int > 0 else broker_client_port }}
