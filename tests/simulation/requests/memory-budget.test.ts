@@ -144,6 +144,83 @@ test('a member keeps its subscription when a larger one does not fit', async () 
   expect(errors).toEqual(['NONE', 'COORDINATOR_LOAD_IN_PROGRESS', 'NONE']);
 });
 
+test('a full broker serves only those commits of a large client that add nothing', async () => {
+  const { call, newGroup, fill } = await start();
+  await fill(newGroup);
+  const commitOf = (i: number, length: number) =>
+    call('__consumer_offsets', groupMethods.offsetCommit, {
+      ...{ groupId: idOf(i), generationId: -1, memberId: '', groupInstanceId: '' },
+      offsets: [{ topic, partition: 0, offset: 1, leaderEpoch: -1, metadata: '-'.repeat(length) }],
+    });
+  const grown = await fill((i) => commitOf(i, 4_090));
+  expect(grown).toBeLessThan(100);
+  expect([await commitOf(grown, 4_000), await commitOf(grown, 3_999)]).toEqual(['NONE', 'NONE']);
+});
+
+test('job queues that were admitted continue after a failover, and a refused one starts when they end', async () => {
+  const { cluster, client, admin, run } = await start();
+  await run(admin.createTopics([{ name: 'jobs', partitions: 12, replicationFactor: 3 }]).orThrow());
+  const done = new Map<number, number>();
+  const workers = [];
+  for (let i = 0; i < 32; i++) {
+    workers.push(client.worker({ groupId: idOf(i), topics: ['jobs'] }, () => void done.set(i, (done.get(i) ?? 0) + 1)));
+    await cluster.sim.runFor(1_000);
+  }
+  const producer = client.producer({ enableIdempotence: false });
+  /** The queues that receive a job from every partition. */
+  const complete = async (): Promise<number[]> => {
+    await cluster.sim.runFor(10_000);
+    done.clear();
+    for (let partition = 0; partition < 12; partition++)
+      await run(producer.send({ topic: 'jobs', partition, value: 'x' }));
+    await cluster.sim.runFor(3_000);
+    return [...done].flatMap(([i, count]) => (count >= 12 ? i : []));
+  };
+  const admitted = await complete();
+  expect([admitted.length > 10, admitted.includes(31)]).toEqual([true, false]);
+  cluster.crashBroker(((await cluster.untilLed('__consumer_offsets', 0)) % 3) + 1);
+  expect(await complete()).toEqual(expect.arrayContaining(admitted));
+  await run(Promise.all(workers.slice(0, 31).map((worker) => worker.close())));
+  await cluster.sim.runFor(35_000);
+  expect(await complete()).toEqual([31]);
+});
+
+test('a full broker still moves the partitions of a member that has left', async () => {
+  const { cluster, admin, run, call, newGroup, fill } = await start();
+  await run(admin.createTopics([{ name: 'wide', partitions: 40, replicationFactor: 1 }]).orThrow());
+  const method = groupMethods.consumerGroupHeartbeat;
+  const fields = { groupId: idOf(1_000), subscribedTopics: ['wide'], rebalanceTimeoutMs: 600_000 };
+  const heartbeat = (memberId: string, memberEpoch: number) =>
+    call('__consumer_offsets', method, {
+      ...method.request.decode(new Uint8Array()),
+      ...fields,
+      memberId,
+      memberEpoch,
+    });
+  for (const memberId of ['a', 'b']) await heartbeat(memberId, 0);
+  const count = await fill(newGroup);
+  await heartbeat('a', -1);
+  await cluster.sim.runFor(6_000);
+  await fill((i) => newGroup(count + i));
+  expect(await heartbeat('b', 0)).toBe('NONE');
+});
+
+test('replicas do not move to a broker without room for them, and can move away from it', async () => {
+  const { cluster, admin, run, newGroup, fill } = await start();
+  const full = await cluster.untilLed('__consumer_offsets', 0);
+  await run(admin.createTopics([{ name: 'wide', partitions: 30, replicationFactor: 1 }]).orThrow());
+  const move = (length: number, replicas: number[]) =>
+    run(
+      admin
+        .alterPartitionReassignments(Array.from({ length }, (_, partition) => ({ topic: 'wide', partition, replicas })))
+        .orThrow(),
+    );
+  await fill(newGroup);
+  await cluster.sim.runFor(1_000);
+  await expect(move(30, [full])).rejects.toThrow(/no room for more partitions/);
+  await move(3, [(full % 3) + 1]);
+});
+
 test('partitions that do not fit are refused, and a smaller topic is created', async () => {
   const { admin, run } = await start();
   const create = (partitions: number) => run(admin.createTopics([{ name: 'wide', partitions }]).orThrow());

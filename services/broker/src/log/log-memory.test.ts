@@ -7,6 +7,7 @@ import { LogTail, TailBudget } from './log-tail.ts';
 import { ProducerState } from './producers/producer-state.ts';
 import { expiredProducersMax, producersMax } from './producers/producer-table.ts';
 import { LogWorld, smallConfig } from './testing/log-world.ts';
+import { marker, readBoth, transactionalBatch } from './testing/transactional-log.ts';
 
 const [minute, day] = [60_000, 86_400_000];
 const nowMs = 10 * day;
@@ -122,6 +123,25 @@ test('a power cut at any step of rewriting a snapshot keeps the times of its pro
     world.node.losePower();
     expect((await world.open()).producers.table.get(0)?.lastActiveMs).toBe(writtenMs);
   }
+});
+
+test('a log moves its aborted transactions to the disk while the memory is filling', async () => {
+  const { budget, memory } = roomFor(1_000);
+  const { world, log } = await openLog(1, memory);
+  const abort = (sequence: number): void => {
+    log.appendAsLeader(transactionalBatch({ producerId: 1, sequence, keys: ['k'], isTransactional: true }), 0, 0);
+    log.appendAsLeader(marker(1, 'abort'), 0, 0);
+  };
+  for (let i = 0; i < 300; i++) abort(i);
+  expect(log.segmentsCount).toBe(1);
+  memory.producersCount += 600;
+  budget.update();
+  for (let i = 300; i < 600; i++) abort(i);
+  await world.complete(log.flush());
+  expect(log.segmentsCount).toBe(3);
+  expect(log.committed.readNow(0, 1_000, log.committed.lastStableOffset(log.logEndOffset))).toBeUndefined();
+  const { all, committed } = await readBoth(world, log, { from: 0, maxBytes: 1_000 });
+  expect([all.length > 0, committed]).toEqual([true, []]);
 });
 
 test('a log stops rolling small segments while memory is tight, and a closed log releases its producers', async () => {

@@ -7,6 +7,8 @@ import type { ProducerAccount } from './producers/producer-table.ts';
 
 /** The bytes of a cached batch are outside the heap, but the entries of small batches can take 30 MiB. */
 const fewCachedBatches = 8_192;
+/** So many aborted transactions take five times the memory of a segment. */
+const fewAborts = 256;
 /** While memory is tight, a log with more segments than this no longer rolls small ones. */
 const segmentsMax = 16;
 const largeSegments = {
@@ -46,6 +48,11 @@ export class LogMemory implements ProducerAccount {
 
   get cachedBatchesMax(): number {
     return this.#budget.demands('shrink-caches') ? fewCachedBatches : Number.POSITIVE_INFINITY;
+  }
+
+  /** The aborted transactions of the active segment are only in memory. */
+  get activeAbortsMax(): number {
+    return this.#budget.demands('roll-aborts') ? fewAborts : Number.POSITIVE_INFINITY;
   }
 
   replayedIdleMsMax(): number {

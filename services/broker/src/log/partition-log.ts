@@ -507,7 +507,9 @@ export class PartitionLog {
       this.#journal.epochMarked(this.leaderEpochs.beforeAppend());
       const nowMs = (): number => this.#options.clock.wallMs();
       const config = this.#options.memory?.rollingOf(this.#config, this.#segments.count) ?? this.#config;
-      if (mustRoll(this.#segments.active, records, nextOffset, config, nowMs)) this.lifecycle.roll(baseOffset);
+      const spills = this.#aborted.spillFrom(this.#options.memory?.activeAbortsMax);
+      if (spills || mustRoll(this.#segments.active, records, nextOffset, config, nowMs))
+        this.lifecycle.roll(baseOffset);
       const mayDefer = awaitsCommit && config['flush.before.ack'] && this.#journal.isBypassedBy(records.length);
       this.#segments.active.write(records, mayDefer ? this.#options.deferrals : undefined);
       if (this.#segments.active.isEmpty) this.#proveStart(records);

@@ -153,8 +153,19 @@ test('the partitions of any number of clients leave room to use them', () => {
 test('a full coordinator stops only metadata, also beside a client with much other state', () => {
   const { budget, admits } = restart({ settings: 0.14 }, 1_024 * mebibyte);
   budget.neighbours = { failoverBytes: 0, brokers: [], fullCoordinator: 'the coordinator' };
-  expect(usageKinds.filter((kind) => !admits('shop', kind, 0.1))).toEqual([]);
+  expect(usageKinds.filter((kind) => !admits('shop', kind, 0.5 / usageKinds.length))).toEqual([]);
   expect(metadataKinds.filter((kind) => admits('script', kind, 0.01))).toEqual([]);
+});
+
+test('running applications keep their transactions and fetches at every level, up to a small share', () => {
+  const { admits } = restart({ groups: 0.91 });
+  for (const kind of ['transactions', 'fetch-sessions'] as const)
+    expect([admits('shop', kind, 0.02), admits('shop', kind, 0.02)]).toEqual([true, false]);
+});
+
+test('a client whose state grows and shrinks does not become large', () => {
+  const { admits } = restart({ groups: 0.8 });
+  for (let i = 0; i < 100; i++) expect(admits('shop', 'groups', i % 2 === 0 ? 0.005 : -0.005)).toBe(true);
 });
 
 test('the only client since a restart is not named as the cause of earlier state', () => {

@@ -2,15 +2,18 @@ import { type Clock, type Heap, heapShares } from '@naru/runtime';
 import { largeBytes, minimumBytes, type Pressure, refusedBytes, usageShare } from './allowance.ts';
 import { levelAt, type MemoryAction, type MemoryLevel } from './levels.ts';
 import { type Client, type Owner, Owners } from './owners.ts';
-import { isMetadata, type StateKind, stateKinds } from './sizes.ts';
+import { isMetadata, isTransient, type StateKind, stateKinds, sumOf } from './sizes.ts';
 
 /** The state that a request would create. */
 export interface Growth {
   /** The topic, group or transactional id. */
   readonly resource: string;
+  /** A negative size is state of the client that the request frees. */
   readonly bytes: Partial<Record<StateKind, number>>;
   /** Only the replicas of this partition can come to hold the state. Without it, any broker can. */
   readonly partition?: { readonly topic: string; readonly index: number };
+  /** Another broker had this state until it failed, so the state may use the reserve. */
+  readonly isTakenOver?: boolean;
 }
 
 export interface Neighbour extends Pressure {
@@ -33,6 +36,8 @@ const thisBroker = 'this broker';
 const failoverShare = 0.1;
 /** The measured heap varies by less than this share, so a warning does not end and begin with each collection. */
 const noiseShare = 0.05;
+/** Up to this share, a transient kind is admitted at every level, so that running applications continue. */
+const transientShare = 0.03;
 const fullMsMin = 45_000;
 const kinds = Object.keys(stateKinds) as StateKind[];
 
@@ -43,6 +48,9 @@ const kinds = Object.keys(stateKinds) as StateKind[];
 export class MemoryBudget {
   readonly limitBytes: number;
   readonly owners = new Owners();
+  /** The sums of all `Holding`s. */
+  readonly heldBytes = Object.fromEntries(kinds.map((kind) => [kind, 0])) as Record<StateKind, number>;
+  readonly caches = new Set<{ removeIdle(): void }>();
   neighbours: Neighbours = { failoverBytes: 0, brokers: [] };
   refusalsCount = 0;
   isFilling = false;
@@ -62,6 +70,7 @@ export class MemoryBudget {
     this.limitBytes = limitBytes;
     this.#clock = clock;
     this.#heap = heap;
+    for (const kind of kinds) this.count(kind, () => this.heldBytes[kind]);
     heap?.onCollected(() => this.reconcile());
   }
 
@@ -126,6 +135,7 @@ export class MemoryBudget {
     this.measure();
     this.isFilling = levelAt(this.share + (this.isFilling ? noiseShare : 0)).actions.has('warn');
     if (this.demands('refuse-large-clients')) this.#tightMs = this.#clock.monotonicMs();
+    if (this.demands('shrink-caches')) for (const cache of this.caches) cache.removeIdle();
     for (const kind of kinds) this.owners.fit(kind, this.bytesOf(kind));
   }
 
@@ -136,22 +146,47 @@ export class MemoryBudget {
 
   /** Charges the client, or returns the reason why the state must not be created now. */
   admit(client: Client, growth: Growth): string | undefined {
+    const { bytes } = growth;
+    const sizeOf = (kind: StateKind): number => bytes[kind] ?? 0;
+    const named = Object.keys(bytes) as StateKind[];
+    const addedBytes = sumOf(named, sizeOf);
+    const changed = named.filter(
+      (kind) => sizeOf(kind) !== 0 && !(isTransient(kind) && this.isMinor(kind, Math.max(0, sizeOf(kind)))),
+    );
+    const reason = changed.length === 0 ? undefined : this.#charge(client, growth, changed, addedBytes);
+    if (reason === undefined) this.#usedBytes += addedBytes;
+    return reason;
+  }
+
+  #charge(client: Client, growth: Growth, changed: readonly StateKind[], addedBytes: number): string | undefined {
     const { resource, bytes } = growth;
-    const grown = kinds.filter((kind) => (bytes[kind] ?? 0) > 0);
-    if (grown.length === 0) return undefined;
-    const addedBytes = grown.reduce((sum, kind) => sum + (bytes[kind] as number), 0);
+    const sizeOf = (kind: StateKind): number => bytes[kind] ?? 0;
     const owner = this.owners.find(client, this.#clock.monotonicMs(), resource);
-    if (bytes.partitions && this.#freeBytes - addedBytes < usageShare * this.limitBytes)
-      return this.#refuse('partitions', thisBroker);
+    const leavesRoom = this.#freeBytes - addedBytes >= usageShare * this.limitBytes;
+    if (bytes.partitions && !leavesRoom) return this.#refuse('partitions', thisBroker);
     const bytesMin = minimumBytes(this.#freeBytes);
-    const kind = grown.find((each) => (owner.held[each] ?? 0) + (bytes[each] as number) > bytesMin);
-    if (kind !== undefined) {
+    const kind = changed.find((each) => sizeOf(each) > 0 && (owner.held[each] ?? 0) + sizeOf(each) > bytesMin);
+    if (kind !== undefined && !(growth.isTakenOver && leavesRoom)) {
       const node = this.#nodeWithoutRoom(owner, growth, addedBytes, isMetadata(kind));
       if (node !== undefined) return this.#refuse(kind, node);
     }
-    for (const kind of grown) this.owners.charge(owner, kind, bytes[kind] as number);
-    this.#usedBytes += addedBytes;
+    for (const kind of changed) this.owners.charge(owner, kind, sizeOf(kind));
     return undefined;
+  }
+
+  /** Whether a kind would still be too small to endanger the broker. */
+  isMinor(kind: StateKind, addedBytes: number): boolean {
+    return this.bytesOf(kind) + addedBytes <= transientShare * this.limitBytes;
+  }
+
+  /**
+   * Replicas that move have no new owner, and need room only on their target. `broker` is the name of a neighbour, and
+   * undefined for this broker. A neighbour that is not filling has not reported its room.
+   */
+  admitReplicas(broker: string | undefined, bytes: number): string | undefined {
+    const node = broker === undefined ? this : this.neighbours.brokers.find(({ name }) => name === broker);
+    if (node === undefined || node.roomBytes - bytes >= usageShare * node.limitBytes) return undefined;
+    return this.#refuse('partitions', broker ?? thisBroker);
   }
 
   /** Names a node that would hold the state, and for which its owner is too large. */

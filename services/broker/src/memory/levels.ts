@@ -4,7 +4,7 @@ import { heapShares } from '@naru/runtime';
 const levels = [
   { name: 'normal', share: Number.NEGATIVE_INFINITY, actions: [] },
   { name: 'spare', share: heapShares.spare, actions: ['shrink-caches', 'drop-expired-producers'] },
-  { name: 'filling', share: heapShares.filling, actions: ['warn', 'tell-neighbours'] },
+  { name: 'filling', share: heapShares.filling, actions: ['warn', 'tell-neighbours', 'roll-aborts'] },
   // Eviction begins before the refusals, so that new producers are not refused while idle ones could go.
   { name: 'evicting', share: heapShares.tight - 0.02, actions: ['evict-idle-producers'] },
   { name: 'tight', share: heapShares.tight, actions: ['refuse-large-clients', 'roll-large-segments', 'trim-replays'] },

@@ -6,6 +6,9 @@ export interface Client {
   readonly host: string;
 }
 
+/** The owner of state that a broker creates for a client that it has not served yet. */
+export const unknownClient: Client = { principal: '(unknown)', host: '(unknown)' };
+
 /** The most children of an owner at each level: users, client id patterns, resource patterns, hosts and client ids. */
 const childrenMax = [1_000, 256, 16, 4, 4];
 const ownersMax = 10_000;
@@ -38,6 +41,7 @@ export class Owners {
   readonly #root = new Owner();
   readonly #all = new Set([this.#root]);
   readonly #charged: Partial<Record<StateKind, number>> = {};
+  #isLargestOutdated = false;
 
   /** `resource` is a topic, a group or a transactional id. Without it, only the client's place is kept. */
   find({ principal, clientId = '', host }: Client, nowMs: number, resource?: string): Owner {
@@ -64,8 +68,11 @@ export class Owners {
     return child;
   }
 
-  charge(owner: Owner, kind: StateKind, bytes: number): void {
+  /** A negative amount is a credit, of at most what the owner was charged. */
+  charge(owner: Owner, kind: StateKind, amount: number): void {
+    const bytes = Math.max(amount, -(owner.held[kind] ?? 0));
     owner.held[kind] = (owner.held[kind] ?? 0) + bytes;
+    if (bytes < 0 && owner.bytes === this.largestBytes) this.#isLargestOutdated = true;
     owner.bytes += bytes;
     if (isMetadata(kind)) owner.metadataBytes += bytes;
     this.#charged[kind] = (this.#charged[kind] ?? 0) + bytes;
@@ -76,10 +83,12 @@ export class Owners {
   /** Lowers the charges of a kind if they clearly exceed the state that exists. */
   fit(kind: StateKind, existingBytes: number): void {
     const charged = this.#charged[kind] ?? 0;
-    if (charged <= 1.1 * existingBytes + 1) return;
+    const factor = charged <= 1.1 * existingBytes + 1 ? 1 : existingBytes / charged;
+    if (factor === 1 && !this.#isLargestOutdated) return;
     this.largestBytes = 0;
     this.largestMetadataBytes = 0;
-    for (const owner of this.#all) this.charge(owner, kind, (owner.held[kind] ?? 0) * (existingBytes / charged - 1));
+    for (const owner of this.#all) this.charge(owner, kind, (owner.held[kind] ?? 0) * (factor - 1));
+    this.#isLargestOutdated = false;
   }
 
   removeSilent(nowMs: number, parent = this.#root): void {

@@ -2,8 +2,11 @@
 export const stateKinds = {
   producers: 'producers',
   'transactional-ids': 'transactional ids',
+  transactions: 'open transactions',
   groups: 'groups and their offsets',
   members: 'members of groups',
+  'share-partitions': 'partitions of share groups',
+  'fetch-sessions': 'fetch sessions',
   'scheduled-records': 'scheduled records',
   partitions: 'partitions and their segments',
   settings: 'ACLs, users, quotas and settings',
@@ -16,6 +19,11 @@ export function isMetadata(kind: StateKind): boolean {
   return kind === 'partitions' || kind === 'settings';
 }
 
+/** Running applications create and end these kinds all the time, and cannot work without them. */
+export function isTransient(kind: StateKind): boolean {
+  return kind === 'transactions' || kind === 'fetch-sessions';
+}
+
 /** The heap that each item occupies, without the names and texts that clients choose. */
 export const itemBytes = {
   /** In one replica. */
@@ -25,15 +33,31 @@ export const itemBytes = {
   /** A consumer, share or streams group, for which the coordinator assigns the partitions. */
   assigningGroup: 4_500,
   offset: 150,
+  /** What an offset takes in addition until its transaction ends. */
+  pendingOffset: 200,
   /** The offsets of a group have one table, and one more for each topic. */
   offsetTable: 250,
   /** The count of the records that a group has missed in one partition. */
   loss: 40,
   member: 1_000,
-  /** A partition in the assignment of a group, or in the progress of a share group. */
-  assignment: 600,
+  /** The id of a member that has not joined yet, or has left. */
+  memberId: 300,
+  /** A topic in the subscriptions of a share group. */
+  topic: 200,
+  /** A partition or a task in the assignment of a group. */
+  assignment: 800,
+  /** A partition of a share group on its coordinator. */
+  shareProgress: 1_400,
   /** A partition of a share group on its leader. */
   sharePartition: 6_000,
+  /** Consecutive unfinished jobs with the same history, on their leader. */
+  jobRange: 150,
+  /** Outside the heap. */
+  deadJob: 4,
+  /** A partition in a share session, or in a fetch that is waiting. */
+  sessionPartition: 450,
+  /** A partition that a fetch session of Kafka's protocol remembers between its requests. */
+  cachedPartition: 200,
   /** On its coordinator, outside the heap. */
   scheduledRecord: 110,
   scheduleRule: 200,
@@ -45,14 +69,26 @@ export const itemBytes = {
   partition: 1_000,
   replica: 11_000,
   segment: 3_400,
-  setting: 1_000,
+  setting: 200,
 } as const;
+
+export function sumOf<Item>(items: Iterable<Item>, bytesOfItem: (item: Item) => number): number {
+  let bytes = 0;
+  for (const item of items) bytes += bytesOfItem(item);
+  return bytes;
+}
+
+/** A single character beyond Latin-1 doubles the size of a string. */
+export function textBytes(text: string): number {
+  return /[\u0100-\uffff]/.test(text) ? 2 * text.length : text.length;
+}
 
 /** Estimates the memory of plain data, such as a decoded record or request. */
 export function bytesOf(value: unknown): number {
-  if (typeof value === 'string') return value === '' ? 0 : 24 + value.length;
+  if (typeof value === 'string') return value === '' ? 0 : 24 + textBytes(value);
   if (typeof value !== 'object' || value === null) return 0;
   if (value instanceof Uint8Array) return 100 + value.length;
+  if (value instanceof Map) return 150 + sumOf(value, bytesOf);
   let bytes = 32;
   for (const field of Array.isArray(value) ? value : Object.values(value)) bytes += 8 + bytesOf(field);
   return bytes;

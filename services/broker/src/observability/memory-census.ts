@@ -1,7 +1,8 @@
 import type { Steps } from '@naru/runtime';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
+import type { GroupShard } from '../groups/coordinator/group-shard.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
-import { bytesOf, itemBytes } from '../memory/sizes.ts';
+import { bytesOf, itemBytes, sumOf } from '../memory/sizes.ts';
 import { emptyImage, type MetadataImage, type TopicImage } from '../metadata/metadata-image.ts';
 import { SharedMap } from '../metadata/shared-map.ts';
 import type { ScheduleCoordinator } from '../schedules/schedule-coordinator.ts';
@@ -23,40 +24,45 @@ export class MemoryCensus {
   readonly #parts: CountedParts;
   #counted = emptyImage;
   #topicsBytes = 0;
-  #aclsBytes = 0;
+  #settingsBytes = 0;
 
   constructor(budget: MemoryBudget, parts: CountedParts) {
     const { groups, transactions, shares, schedules } = parts;
     this.#budget = budget;
     this.#parts = parts;
-    budget.count('transactional-ids', () => sum(transactions.allShards, (shard) => shard.transactions.bytes));
-    budget.count('groups', () => sum(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
-    budget.count('members', () => sum(groups.allShards, ({ committed }) => committed.footprint.membersBytes));
-    budget.count('members', () => shares.partitionsCount * itemBytes.sharePartition);
-    budget.count('scheduled-records', () => sum(schedules.shards.all, ({ bytes }) => bytes));
+    budget.count('transactional-ids', () =>
+      sumOf(transactions.allShards, ({ transactions: { bytes, openBytes } }) => bytes - openBytes),
+    );
+    budget.count('transactions', () => sumOf(transactions.allShards, (shard) => shard.transactions.openBytes));
+    budget.count('transactions', () => sumOf(groups.allShards, ({ committed }) => committed.undecided.bytes));
+    budget.count('groups', () => sumOf(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
+    budget.count('members', () => sumOf(groups.allShards, membersBytes));
+    budget.count('share-partitions', () => shares.bytes);
+    budget.count('scheduled-records', () => sumOf(schedules.shards.all, ({ bytes }) => bytes));
     budget.count('partitions', () => this.#topicsBytes);
-    budget.count('settings', () => {
-      const { users, clientQuotas, resourceConfigs } = this.#counted;
-      return this.#aclsBytes + (users.size + clientQuotas.size + resourceConfigs.size) * itemBytes.setting;
-    });
+    budget.count('settings', () => this.#settingsBytes);
   }
 
-  /** Counts the topics and ACLs that have changed. */
+  /** Counts the metadata that has changed. */
   *countMetadata(): Steps {
     const [before, after] = [this.#counted, this.#parts.image()];
-    let [topicsBytes, aclsBytes] = [0, 0];
+    let [topicsBytes, settingsBytes] = [0, 0];
     for (const name of SharedMap.differences(before.topics, after.topics)) {
       topicsBytes += this.#bytesOfTopic(after.topics.get(name)) - this.#bytesOfTopic(before.topics.get(name));
+      settingsBytes += bytesOf(after.topics.get(name)?.config) - bytesOf(before.topics.get(name)?.config);
       yield;
     }
     for (const key of SharedMap.differences(before.acls, after.acls)) {
       // The index of the authorizer is about as large as the metadata.
-      aclsBytes += 2 * (bytesOf(after.acls.get(key)) - bytesOf(before.acls.get(key)));
+      settingsBytes += 2 * (bytesOf(after.acls.get(key)) - bytesOf(before.acls.get(key)));
       yield;
     }
+    for (const part of ['users', 'clientQuotas', 'resourceConfigs', 'brokerConfigs'] as const)
+      settingsBytes +=
+        (yield* bytesOnlyIn(after[part], before[part])) - (yield* bytesOnlyIn(before[part], after[part]));
     this.#counted = after;
     this.#topicsBytes += topicsBytes;
-    this.#aclsBytes += aclsBytes;
+    this.#settingsBytes += settingsBytes;
     // A broker opens its logs before it has the metadata, so the measurement has already charged them as `other`.
     if (before === emptyImage) this.#budget.reconcile();
   }
@@ -64,7 +70,7 @@ export class MemoryCensus {
   #bytesOfTopic(topic: TopicImage | undefined): number {
     const { partition, replica, segment } = itemBytes;
     const { brokerId } = this.#parts;
-    return sum(
+    return sumOf(
       topic?.partitions ?? [],
       ({ replicas }) => partition + (replicas.includes(brokerId) ? replica + segment : 0),
     );
@@ -72,7 +78,7 @@ export class MemoryCensus {
 
   /** Counts what does not report its own changes. */
   *countRest(): Steps {
-    for (const shard of this.#parts.groups.shards) yield* shard.committed.footprint.settleJoins(shard.classicGroups);
+    for (const shard of this.#parts.groups.shards) yield* shard.memory.recount();
   }
 
   /**
@@ -80,14 +86,15 @@ export class MemoryCensus {
    * because every restart would otherwise cause refusals.
    */
   failoverBytes(): ReadonlyMap<number, number> {
-    const { groups, transactions, schedules, image, brokerId } = this.#parts;
-    const ofGroups = groups.shards.map(({ partition, committed: { footprint } }) => ({
-      partition,
-      bytes: footprint.groupsBytes + footprint.membersBytes,
+    const { groups, transactions, shares, schedules, image, brokerId } = this.#parts;
+    const ofGroups = groups.shards.map((shard) => ({
+      partition: shard.partition,
+      bytes: shard.committed.footprint.groupsBytes + shard.committed.undecided.bytes + membersBytes(shard),
     }));
+    const ofShares = Array.from(shares.bytesByPartition, ([partition, bytes]) => ({ partition, bytes }));
     const ofIds = transactions.shards.map(({ partition, transactions: { bytes } }) => ({ partition, bytes }));
     const bySuccessor = new Map<number, number>();
-    for (const { partition, bytes } of [...ofGroups, ...ofIds, ...schedules.shards.active]) {
+    for (const { partition, bytes } of [...ofGroups, ...ofIds, ...ofShares, ...schedules.shards.active]) {
       const { replicas = [], state } = image().topics.get(partition.topic)?.partitions[partition.index] ?? {};
       const successor = replicas.find((id) => id !== brokerId);
       if (successor === undefined || state?.isr.length !== replicas.length) continue;
@@ -97,8 +104,16 @@ export class MemoryCensus {
   }
 }
 
-function sum<Item>(items: Iterable<Item>, bytesOfItem: (item: Item) => number): number {
-  let bytes = 0;
-  for (const item of items) bytes += bytesOfItem(item);
+function membersBytes({ committed, memory }: GroupShard): number {
+  return committed.footprint.membersBytes + memory.unstoredBytes;
+}
+
+/** The size of the entries that `other` does not share. */
+function* bytesOnlyIn(one: ReadonlyMap<string, object>, other: ReadonlyMap<string, object>): Steps<number> {
+  let [bytes, count] = [0, 0];
+  for (const [key, value] of one === other ? [] : one) {
+    if (other.get(key) !== value) bytes += itemBytes.setting + bytesOf(key) + bytesOf(value);
+    if (++count % 64 === 0) yield;
+  }
   return bytes;
 }

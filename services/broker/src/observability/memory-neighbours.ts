@@ -56,9 +56,9 @@ export class MemoryNeighbours {
       roomBytes: report.limitBytes > 0 ? report.roomBytes : (heapShares.full - share) * limitBytes,
       failoverBytes,
       atMs: clock.monotonicMs(),
-      mayHold: ({ partition }) =>
+      mayHold: ({ partition, bytes }) =>
         (partition && image().topics.get(partition.topic)?.partitions[partition.index]?.replicas.includes(brokerId)) ??
-        true,
+        !('fetch-sessions' in bytes),
     });
     return {};
   }

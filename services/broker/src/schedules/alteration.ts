@@ -136,22 +136,24 @@ export class Alteration {
     if (text === ruleText(value.recurrence)) change.value = { ...value, ...timing };
   }
 
-  /** Charges the quota and the budget of memory. Changes of waiting records are never refused. */
+  /** Charges the quota and the budget of memory. A change of a waiting record is refused only a new rule. */
   #admit(changes: readonly Change[]): readonly Change[] {
     const { memory, quotas } = this.#shard.context;
-    const { receipts, topic } = this.#table;
+    const { receipts, rules, topic } = this.#table;
     const sum = (bytesOf: (change: Change) => number): number => changes.reduce((all, one) => all + bytesOf(one), 0);
     quotas.produce.use(
       this.#owner,
       sum(({ id, value }) => (value ? storedBytes(this.#target, id, value) : id.length)),
     );
-    const added = sum(({ id, value, isFound }) => (value && !isFound ? entryBytes(id, !!value.recurrence) : 0));
+    const addedBy = ({ id, value, isFound }: Change): number =>
+      value ? Math.max(0, entryBytes(id, !!value.recurrence) - (isFound ? entryBytes(id, rules.has(id)) : 0)) : 0;
     const bytes = {
-      'scheduled-records': added + (receipts.has(this.#request.sender) ? 0 : receiptBytes(changes.length)),
+      'scheduled-records': sum(addedBy) + (receipts.has(this.#request.sender) ? 0 : receiptBytes(changes.length)),
     };
     const reason = memory.admit(this.#owner, { resource: topic, partition: this.#shard.partition, bytes });
     if (reason === undefined) return changes;
-    for (const change of changes) if (!change.isFound) change.refusal = refuse('THROTTLING_QUOTA_EXCEEDED', reason);
+    for (const change of changes)
+      if (!change.isFound || addedBy(change) > 0) change.refusal = refuse('THROTTLING_QUOTA_EXCEEDED', reason);
     return changes.filter(({ refusal }) => refusal === undefined);
   }
 

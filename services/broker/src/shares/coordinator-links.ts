@@ -1,6 +1,6 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { peerMethods, RpcError, type shareState, type UnaryMethod } from '@naru/rpc';
-import { groupBy } from '@naru/runtime';
+import { groupBy, Slots } from '@naru/runtime';
 import { offsetsTopic } from '../groups/coordinator/offsets-topic.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { noLeader } from '../metadata/partition-state.ts';
@@ -30,11 +30,16 @@ interface PendingWrite {
 }
 
 const callTimeoutMs = 6_000;
+/** Each load is a write at the coordinator, and thousands of share partitions can open in one turn. */
+const loadsPerShardMax = 64;
+const warningIntervalMs = 10_000;
 
 /** Sends single attempts to group coordinators on behalf of the share partitions that this broker leads. */
 export class CoordinatorLinks {
   readonly #options: CoordinatorLinksOptions;
   readonly #pending: PendingWrite[] = [];
+  readonly #loads: Slots[] = [];
+  #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: CoordinatorLinksOptions) {
     this.#options = options;
@@ -42,9 +47,18 @@ export class CoordinatorLinks {
 
   /** Resolves with undefined if the coordinator cannot be reached. */
   load(request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse | undefined> {
-    return this.#call(this.#shardOf(request.key), peerMethods.loadShareState, request, () =>
-      this.#options.local.load(request),
+    const shard = this.#shardOf(request.key);
+    this.#loads[shard] ??= new Slots(loadsPerShardMax);
+    return this.#loads[shard].run(() =>
+      this.#call(shard, peerMethods.loadShareState, request, () => this.#options.local.load(request)),
     );
+  }
+
+  /** All share partitions of a coordinator fail together, and one of them tells the log. */
+  mayWarn(nowMs: number): boolean {
+    if (nowMs - this.#warnedMs < warningIntervalMs) return false;
+    this.#warnedMs = nowMs;
+    return true;
   }
 
   /** Simultaneous writes to one partition of the coordinator share a call. */

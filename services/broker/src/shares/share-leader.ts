@@ -1,6 +1,8 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { shareState } from '@naru/rpc';
 import type { Deadlines } from '@naru/runtime';
+import { type Client, unknownClient } from '../memory/owners.ts';
+import { itemBytes } from '../memory/sizes.ts';
 import { topicById } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -12,9 +14,12 @@ import type { OffsetReset } from './log-position.ts';
 import { SharePartition, type SharePartitionOptions } from './share-partition.ts';
 import { notLeader } from './state-store.ts';
 
-export interface ShareLeaderOptions extends Omit<SharePartitionOptions, 'counters' | 'budget' | 'onClosed'> {
+export interface ShareLeaderOptions
+  extends Omit<SharePartitionOptions, 'counters' | 'budget' | 'onClosed' | 'onResized'> {
   readonly publisher: MetadataPublisher;
   readonly replicas: ReplicaManager;
+  /** Whether the coordinators on this broker are loading state, which the budget has not counted yet. */
+  readonly isLoading: () => boolean;
   /** See `SlowHostMonitor.addedWaitMs`. */
   readonly addedWaitMs?: () => number;
   readonly deadlines: Deadlines;
@@ -35,13 +40,31 @@ export class ShareLeader {
   readonly options: ShareLeaderOptions;
   readonly counters = new ShareCounters();
   sessionsCount = 0;
-  partitionsCount = 0;
-  readonly #budget = new CacheBudget();
+  /** The estimated memory of the share partitions. */
+  bytes = 0;
+  /** What the next leader of each partition would need, including the sessions. */
+  readonly bytesByPartition = new Map<Partition, number>();
+  readonly #partitionOptions: SharePartitionOptions;
   readonly #byGroup = new Map<string, Map<Partition, SharePartition>>();
   #isClosed = false;
 
   constructor(options: ShareLeaderOptions) {
     this.options = options;
+    this.#partitionOptions = {
+      ...options,
+      counters: this.counters,
+      budget: new CacheBudget(),
+      onResized: (partition, ownBytes, sessionBytes) => {
+        const bytes = (this.bytesByPartition.get(partition) ?? 0) + ownBytes + sessionBytes;
+        this.bytes += ownBytes;
+        if (bytes === 0) this.bytesByPartition.delete(partition);
+        else this.bytesByPartition.set(partition, bytes);
+      },
+      onClosed: ({ groupId, partition }) => {
+        const ofGroup = this.#byGroup.get(groupId);
+        if (ofGroup?.delete(partition) && ofGroup.size === 0) this.#byGroup.delete(groupId);
+      },
+    };
   }
 
   /** Includes the share partitions that are still loading their state. */
@@ -73,19 +96,26 @@ export class ShareLeader {
     return undefined;
   }
 
-  /** `reset` positions new state. Without it, only existing state is loaded. */
+  /** Whether this broker leads the partition in place of the preferred leader. */
+  isTakenOver({ topic, index }: Partition): boolean {
+    const { replicas, state } = this.options.publisher.image.topics.get(topic)?.partitions[index] ?? {};
+    return replicas?.[0] !== state?.leader;
+  }
+
+  /** Charges the client for a share partition that is not open, or returns the reason why it must stay closed. */
+  admit(client: Client, groupId: string, partition: Partition): string | undefined {
+    const bytes = { 'share-partitions': this.get(groupId, partition) ? 0 : itemBytes.sharePartition };
+    const isTakenOver = this.isTakenOver(partition);
+    return this.options.memory.admit(client, { resource: groupId, partition, bytes, isTakenOver });
+  }
+
+  /** The caller has admitted the share partition. `reset` positions new state. Without it, only stored state is loaded. */
   open(groupId: string, partition: Partition, reset?: OffsetReset): SharePartition {
     const existing = this.get(groupId, partition);
     if (existing !== undefined) return existing;
     const ofGroup = this.#byGroup.get(groupId) ?? new Map<Partition, SharePartition>();
-    const onClosed = (): void => {
-      if (ofGroup.delete(partition)) this.partitionsCount--;
-      if (ofGroup.size === 0) this.#byGroup.delete(groupId);
-    };
-    const options = { ...this.options, counters: this.counters, budget: this.#budget, onClosed };
-    const opened = new SharePartition(options, groupId, partition, reset);
+    const opened = new SharePartition(this.#partitionOptions, groupId, partition, reset);
     this.#byGroup.set(groupId, ofGroup.set(partition, opened));
-    this.partitionsCount++;
     return opened;
   }
 
@@ -94,7 +124,8 @@ export class ShareLeader {
       const found = this.find(key);
       const unknown = { logStartOffset: -1, endOffset: -1, stateEpoch: -1, progress: undefined };
       if ('error' in found) return { ...unknown, errorCode: errorCodes[found.error] };
-      const shared = loads ? this.open(key.groupId, found) : this.get(key.groupId, found);
+      const opens = loads && this.admit(unknownClient, key.groupId, found) === undefined;
+      const shared = opens ? this.open(key.groupId, found) : this.get(key.groupId, found);
       return {
         errorCode: errorCodes.NONE,
         logStartOffset: found.logStartOffset,

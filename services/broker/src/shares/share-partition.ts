@@ -2,6 +2,9 @@ import type { Logger } from '@naru/observability';
 import type { shares } from '@naru/rpc';
 import { Alarm, backoffMs, type Clock, releaseAll, type Timers, type TurnEnd } from '@naru/runtime';
 import { readsCommitted, type ShareSettings } from '../groups/share/share-settings.ts';
+import type { MemoryBudget } from '../memory/budget.ts';
+import type { Client } from '../memory/owners.ts';
+import { itemBytes } from '../memory/sizes.ts';
 import type { Isolation, Partition } from '../replication/partition.ts';
 import type { Watcher } from '../replication/watchers.ts';
 import { Acquisition, type Room } from './acquisition.ts';
@@ -24,6 +27,9 @@ export interface SharePartitionOptions {
   readonly counters: ShareCounters;
   readonly budget: CacheBudget;
   readonly settingsOf: (groupId: string) => ShareSettings;
+  readonly memory: MemoryBudget;
+  /** Reports a change of the estimated memory, and of that which sessions have for this share partition. */
+  readonly onResized: (partition: Partition, ownBytes: number, sessionBytes: number) => void;
   readonly onClosed: (closed: SharePartition) => void;
 }
 
@@ -40,6 +46,8 @@ const idleMsMax = 30_000;
 /** How long a member that was told about a record can fetch it before the next member is told. */
 const turnMs = 20;
 const lettersPerWriteMax = 100;
+/** The jobs that a healthy queue has in progress take less than this, and need no admission. */
+const jobBytesMin = 2_000;
 
 /** Runs the state machine of one group in one partition, for one leader epoch and one state epoch. */
 export class SharePartition implements Watcher {
@@ -65,6 +73,8 @@ export class SharePartition implements Watcher {
   #letterProblem: string | undefined;
   #lettersDueMs = 0;
   #letterFailures = 0;
+  #countedBytes = 0;
+  #admittedBytes = itemBytes.sharePartition + jobBytesMin;
 
   /** Without `reset`, only existing state is loaded. */
   constructor(options: SharePartitionOptions, groupId: string, partition: Partition, reset: OffsetReset | undefined) {
@@ -90,11 +100,13 @@ export class SharePartition implements Watcher {
       onLoaded: (stored) => {
         this.state = new ShareState(stored, this.#settings, counters, this.#now());
         reconcileWithLog(this.state, partition);
+        this.#admittedBytes = this.#count() + jobBytesMin;
       },
       onSettled: this.wake,
       onFenced: (error) => this.close(error),
     });
     partition.highWatermarkWatchers.add(this);
+    this.#count();
     this.wake();
   }
 
@@ -125,11 +137,12 @@ export class SharePartition implements Watcher {
 
   subscribe(subscriber: Subscriber): void {
     this.#subscribers.add(subscriber);
+    this.#options.onResized(this.partition, 0, itemBytes.sessionPartition);
     if (subscriber.wantsCommitted) this.#committedReaders.add(subscriber);
   }
 
   unsubscribe(subscriber: Subscriber): void {
-    this.#subscribers.delete(subscriber);
+    if (this.#subscribers.delete(subscriber)) this.#options.onResized(this.partition, 0, -itemBytes.sessionPartition);
     this.#committedReaders.delete(subscriber);
     this.waiting.delete(subscriber);
   }
@@ -146,10 +159,15 @@ export class SharePartition implements Watcher {
   }
 
   /** Nothing is delivered while the state cannot be stored, because every job might have to be repeated. */
-  acquire(holder: Holder, room: Room, held: ReadonlySet<number> | undefined): [Acquisition, hasMore: boolean] | [] {
+  acquire(
+    holder: Holder & { readonly caller: Client },
+    room: Room,
+    held: ReadonlySet<number> | undefined,
+  ): [Acquisition, hasMore: boolean] | [] {
     const now = this.#now();
     const state = this.#advance(now);
     if (state === undefined || this.store.isFailing) return [];
+    this.#admitJobs(state, holder.caller);
     const acquisition = new Acquisition(state, this.#cache, holder, room);
     const hasMore = acquisition.run(now, held);
     if (state.hasChanges && !this.store.isBusy && this.store.dueMs === undefined) this.wake();
@@ -183,9 +201,30 @@ export class SharePartition implements Watcher {
     this.#alarm.close();
     this.#cache.close();
     this.partition.highWatermarkWatchers.delete(this);
+    this.#count();
     this.#options.onClosed(this);
     this.store.close(error ?? { ...notAcquired, message: "The group's offsets have been reset or deleted." });
     this.#options.turnEnd.schedule(this.#wakeSubscribers);
+  }
+
+  #count(): number {
+    const { ranges = [], deadJobs } = this.state ?? {};
+    const jobBytes = ranges.length * itemBytes.jobRange + (deadJobs?.retryableCount ?? 0) * itemBytes.deadJob;
+    const bytes = this.closed ? 0 : itemBytes.sharePartition + jobBytes;
+    if (bytes !== this.#countedBytes) this.#options.onResized(this.partition, bytes - this.#countedBytes, 0);
+    this.#countedBytes = bytes;
+    return bytes;
+  }
+
+  /** An acknowledgement cannot be refused, so the jobs that it leaves behind are admitted before further ones start. */
+  #admitJobs(state: ShareState, client: Client): void {
+    const addedBytes = this.#count() - this.#admittedBytes;
+    if (addedBytes <= 0) state.withholdsNew = false;
+    if (addedBytes <= 0 || state.withholdsNew) return;
+    // The coordinator stores the same jobs.
+    const bytes = { 'share-partitions': addedBytes, groups: addedBytes };
+    state.withholdsNew = this.#options.memory.admit(client, { resource: this.groupId, bytes }) !== undefined;
+    if (!state.withholdsNew) this.#admittedBytes += addedBytes;
   }
 
   #now(): Now {
@@ -259,6 +298,9 @@ export class SharePartition implements Watcher {
     const { state } = this;
     this.#sweptMs = nowMs;
     this.#cache.sweep();
+    // The room of a backlog that has ended is given up slowly, because the number of running jobs varies.
+    this.#admittedBytes -= Math.max(0, this.#admittedBytes - this.#count() - jobBytesMin) / 64;
+    if (state !== undefined) state.withholdsNew = false;
     const hasWork = state !== undefined && (state.hasChanges || this.store.isBusy || this.progress()?.locked !== 0);
     if (this.#subscribers.size > 0 || hasWork || state?.awaitingLetter.length) this.#usedMs = nowMs;
     else if (nowMs - this.#usedMs >= idleMsMax) this.close(undefined);

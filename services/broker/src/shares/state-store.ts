@@ -177,7 +177,7 @@ export class StateStore {
     const phase = this.#phase;
     if (phase.name === 'closed') return;
     assert(phase.name === 'in-flight' && phase.call === call, 'Q2: a response confirms only the call in flight');
-    const { clock, logger, key, onSettled, onFenced } = this.#options;
+    const { clock, logger, links, key, onSettled, onFenced } = this.#options;
     onSettled();
     const { name } = kafkaError(errorCode);
     switch (name) {
@@ -203,7 +203,8 @@ export class StateStore {
         this.#phase = { ...phase, name: 'backing-off' };
         this.dueMs = clock.monotonicMs() + backoffMs(this.#failures++, 20, 500);
         if (this.#failures >= quietFailuresMax) this.problem = name;
-        if (this.#failures === quietFailuresMax) logger.warn({ ...key, error: name }, 'could not store share state');
+        if (this.#failures === quietFailuresMax && links.mayWarn(clock.monotonicMs()))
+          logger.warn({ ...key, error: name }, 'could not store share state');
     }
   }
 }

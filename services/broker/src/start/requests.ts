@@ -80,9 +80,10 @@ export interface ServingParts {
   readonly logThreshold: LogThreshold | undefined;
 }
 
-function fetchHandlerOf({ runtime, config, late }: BrokerContext, serving: ServingParts): FetchHandler {
+function fetchHandlerOf({ runtime, config, late, memory }: BrokerContext, serving: ServingParts): FetchHandler {
   const { replicas, leaders, deadlines, turnEnd } = serving.replication;
   return new FetchHandler({
+    budget: memory,
     authorizer: serving.rules.authorizer,
     replicas,
     leaders,

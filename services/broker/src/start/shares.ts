@@ -24,6 +24,8 @@ export function leadShares(context: BrokerContext, parts: Omit<TransactionParts,
     logger,
     publisher,
     replicas,
+    memory: context.memory,
+    isLoading: () => [...parts.groups.coordinator.allShards].some(({ isLoading }) => isLoading),
     settingsOf: settings.share,
     links: new CoordinatorLinks({ brokerId: config['broker.id'], publisher, peers, local: shareProgress }),
     letters: deadLetterWriter(context, parts, (groupId) => {

@@ -1,4 +1,4 @@
-import { type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
+import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import { BatchBuilder, recordBytesMax } from '@naru/record';
 import type { Deadlines, Expiring } from '@naru/runtime';
 import type { VerificationGuard } from '../log/transactions/verifications.ts';
@@ -98,6 +98,8 @@ export class WriteQueue<StateRecord> {
       // The coordinator waits for the previous transaction to complete, and that transaction's marker invalidates the
       // guard.
       const refusal = await join(partition.log.producers.coordinatorEpochOf(producer.id));
+      if (refusal && !kafkaError(errorCodes[refusal]).retriable)
+        partition.log.producers.verificationRefused(producer, guard);
       if (refusal !== undefined) return refusal;
       joined = guard;
     }

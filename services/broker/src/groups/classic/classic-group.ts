@@ -100,9 +100,13 @@ export class ClassicGroup {
     return this.#members.size;
   }
 
-  /** Whether the group may have members that its record lacks. */
-  get hasJoiningMembers(): boolean {
-    return this.#pendingIds.size > 0 || !(this.isEmpty || this.state === 'Stable');
+  get pendingIds(): ReadonlyMap<string, number> {
+    return this.#pendingIds;
+  }
+
+  /** A static member is also found by its instance id. */
+  memberOf(memberId: string, instanceId = ''): Readonly<Member> | undefined {
+    return this.#members.find(this.#members.idOfInstance(instanceId) ?? memberId);
   }
 
   /** The group has no members, no pending member ids and no generation to remember. */

@@ -1,6 +1,4 @@
-import type { Steps } from '@naru/runtime';
-import { bytesOf, itemBytes } from '../../memory/sizes.ts';
-import type { ClassicGroup } from '../classic/classic-group.ts';
+import { bytesOf, itemBytes, sumOf, textBytes } from '../../memory/sizes.ts';
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 
@@ -9,7 +7,20 @@ export function groupBytes(groupId: string): number {
 }
 
 export function offsetBytes(offset: { readonly metadata: string } | null | undefined): number {
-  return offset ? itemBytes.offset + offset.metadata.length : 0;
+  return offset ? itemBytes.offset + textBytes(offset.metadata) : 0;
+}
+
+/** A group has its state twice, as appended and as replicated. Both share most of a record's value. */
+export function storedBytes(valueBytes: number): number {
+  return Math.trunc(1.25 * valueBytes);
+}
+
+export function assignmentBytes(record: GroupRecord): number {
+  const sizeOf = (lists: readonly { readonly partitions: readonly number[] }[] = []): number =>
+    sumOf(lists, ({ partitions }) => partitions.length * itemBytes.assignment);
+  if (record.kind === 'target-assignment') return sizeOf(record.value?.topicPartitions);
+  if (record.kind === 'streams-target') return sizeOf(record.value?.activeTasks) + sizeOf(record.value?.standbyTasks);
+  return record.kind === 'group' ? sumOf(record.value?.members ?? [], ({ assignment }) => assignment.length) : 0;
 }
 
 /** Estimates the memory of the groups of one shard as their records take effect. */
@@ -18,8 +29,6 @@ export class Footprint {
   membersBytes = 0;
   /** The sizes of the records that a group merges into its state, by their keys. */
   readonly #merged = new Map<string, number>();
-  /** The members of each classic group that have joined since it was last stored. */
-  readonly #joining = new Map<string, number>();
 
   /** `sign` is -1 for a value that is replaced or deleted. */
   countClassic(groupId: string, value: GroupMetadataValue | null | undefined, sign: 1 | -1): void {
@@ -31,32 +40,12 @@ export class Footprint {
   countMerged(record: GroupRecord): void {
     const { value, ...fields } = record;
     const key = Object.entries(fields).sort().join();
-    let bytes = value === null ? 0 : 2 * (bytesOf(key) + bytesOf(value));
+    let bytes = value === null ? 0 : storedBytes(bytesOf(key) + bytesOf(value)) + assignmentBytes(record);
     if (value !== null && record.kind.endsWith('-group')) bytes += itemBytes.assigningGroup;
-    if (value !== null && record.kind === 'share-head') bytes += itemBytes.assignment;
-    if (record.kind === 'target-assignment') {
-      for (const { partitions } of record.value?.topicPartitions ?? [])
-        bytes += partitions.length * itemBytes.assignment;
-    }
+    if (value !== null && record.kind === 'share-head') bytes = itemBytes.shareProgress + bytesOf(key);
+    if (record.kind === 'share-member') bytes += (record.value?.subscribedTopicNames.length ?? 0) * itemBytes.topic;
     this['member' in record ? 'membersBytes' : 'groupsBytes'] += bytes - (this.#merged.get(key) ?? 0);
     if (value === null) this.#merged.delete(key);
     else this.#merged.set(key, bytes);
-  }
-
-  joining(groupId: string, bytes: number): void {
-    this.#joining.set(groupId, (this.#joining.get(groupId) ?? 0) + bytes);
-    this.membersBytes += bytes;
-  }
-
-  /** Stops counting the joining members that have been stored or have left. */
-  *settleJoins(groups: ReadonlyMap<string, ClassicGroup>): Steps {
-    for (const [groupId, bytes] of this.#joining) {
-      const group = groups.get(groupId);
-      if (group === undefined || !group.hasJoiningMembers) {
-        this.#joining.delete(groupId);
-        this.membersBytes -= bytes;
-      }
-      yield;
-    }
   }
 }

@@ -196,6 +196,7 @@ export class GroupCoordinator {
       catalog: this.catalog,
       commitTimeoutMs: settings.offsetsCommitTimeoutMs,
       logger,
+      memory: this.#options.memory,
       run: (of, group, effects) => this.#run(of, group, effects),
       onActive: (active) => this.#onActive(active),
       onClosed: (closed) => {

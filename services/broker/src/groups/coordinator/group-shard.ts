@@ -1,6 +1,7 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import { Alarm, type Clock, type Deadlines, longWorkOf, type Steps, type Timers, type TurnEnd } from '@naru/runtime';
+import type { MemoryBudget } from '../../memory/budget.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type Replay, StateLog } from '../../state-topics/state-log.ts';
 import type { Marker, TransactionOfWrite } from '../../state-topics/transactional-writes.ts';
@@ -19,6 +20,7 @@ import type { ShareSettings } from '../share/share-settings.ts';
 import type { StreamsGroupSettings } from '../streams/group-types.ts';
 import { StreamsGroup } from '../streams/streams-group.ts';
 import { CommittedState } from './committed-state.ts';
+import { MemberMemory } from './member-memory.ts';
 import type { OffsetRecord } from './pending-transactional-offsets.ts';
 
 /** The error that a member receives if its records were not replicated. */
@@ -41,6 +43,7 @@ export interface GroupShardOptions {
   readonly catalog: TopicCatalog;
   readonly commitTimeoutMs: number;
   readonly logger: Logger;
+  readonly memory: MemoryBudget;
   /** Executes effects that result from loading or closing the group rather than from a request. */
   readonly run: (shard: GroupShard, group: ClassicGroup, effects: readonly GroupEffect[]) => void;
   readonly onActive: (shard: GroupShard) => Steps;
@@ -56,6 +59,7 @@ export class GroupShard {
   readonly leaderEpoch: number;
   /** The contents of the log up to the high watermark. */
   readonly committed = new CommittedState();
+  readonly memory: MemberMemory;
   /** Classic groups. A group id is in at most one of these three maps. */
   readonly classicGroups = new Map<string, ClassicGroup>();
   /** Server-assigned groups. */
@@ -79,6 +83,7 @@ export class GroupShard {
     this.#options = options;
     this.partition = partition;
     this.leaderEpoch = partition.leaderEpoch;
+    this.memory = new MemberMemory(options.memory, this);
     this.#log = new StateLog({
       partition,
       clock,
@@ -230,7 +235,7 @@ export class GroupShard {
   #applyShare(group: ShareGroup, records: readonly ShareGroupRecord[]): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const record of records) group.apply(record, nowMs);
-    if (group.state.isBlank) this.shareGroups.delete(group.id);
+    if (group.state.isBlank) this.#remove(this.shareGroups, group.id);
     else this.shareGroups.set(group.id, group);
   }
 
@@ -257,24 +262,33 @@ export class GroupShard {
 
   /** Removes a group that has no state to remember. */
   forgetIfBlank(group: ClassicGroup): void {
-    if (group.isBlank && this.classicGroups.get(group.id) === group) this.classicGroups.delete(group.id);
+    if (group.isBlank && this.classicGroups.get(group.id) === group) this.#remove(this.classicGroups, group.id);
+  }
+
+  /** The alarm would keep the group in memory until the sessions of its former members had expired. */
+  #remove(groups: Map<string, object>, id: string): void {
+    const group = groups.get(id);
+    if (group === undefined) return;
+    this.#alarms.get(group)?.close();
+    this.#alarms.delete(group);
+    groups.delete(id);
   }
 
   /** Removes the group. Later requests create a new group. */
   endGroup(id: string): void {
-    this.serverAssignedGroups.delete(id);
-    this.streamsGroups.delete(id);
+    this.#remove(this.serverAssignedGroups, id);
+    this.#remove(this.streamsGroups, id);
     this.endClassicGroup(id, 'UNKNOWN_MEMBER_ID');
   }
 
   endClassicGroup(id: string, error: 'UNKNOWN_MEMBER_ID' | 'REBALANCE_IN_PROGRESS'): void {
     const group = this.classicGroups.get(id);
     if (group === undefined) return;
-    this.classicGroups.delete(id);
+    this.#remove(this.classicGroups, id);
     this.#options.run(this, group, group.end(error));
   }
 
-  /** See `StateLog.write`. */
+  /** See `StateLog.write`. A group keeps its assignment while a larger one does not fit into the memory. */
   write(
     records: readonly GroupRecord[],
     done: (outcome: WriteOutcome) => void,
@@ -286,7 +300,8 @@ export class GroupShard {
       if (outcome === 'too-large' && !isAtomic && records[0]!.kind !== 'offset') this.#tooLarge(records[0]!.group);
       done(outcome);
     };
-    this.#log.write(records, onDone, onAppended, isAtomic);
+    if (this.memory.admitsAssignment(records)) this.#log.write(records, onDone, onAppended, isAtomic);
+    else done('not-available');
   }
 
   #tooLarge(group: string): void {

@@ -27,6 +27,10 @@ export class MemberDeadlines {
     return this.#nextMs;
   }
 
+  get sessionsCount(): number {
+    return this.#deadlines.session.size;
+  }
+
   has(reason: Reason, memberId: string): boolean {
     return this.#deadlines[reason].has(memberId);
   }

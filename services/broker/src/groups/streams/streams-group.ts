@@ -124,6 +124,10 @@ export class StreamsGroup {
     return Math.min(this.#deadlines.nextMs, this.#endpointsDueMs, this.#delayEndMs ?? Number.POSITIVE_INFINITY);
   }
 
+  get sessions(): ReadonlyMap<string, object> {
+    return this.#sessions;
+  }
+
   taskOffsetsOf(memberId: string): readonly TaskOffset[] {
     return this.#sessions.get(memberId)?.taskOffsets ?? [];
   }

@@ -52,8 +52,10 @@ export class ShareStream implements StreamEvents<shares.ShareFetchRequest> {
     if ('error' in session || this.#isClosed) return;
     for (const { topicId, partitions } of request.forgotten)
       for (const partition of partitions) session.forget({ topicId, partition });
-    for (const { topicId, partitions } of request.added)
-      for (const partition of partitions) session.add({ topicId, partition });
+    session.add(
+      request.added.flatMap(({ topicId, partitions }) => partitions.map((partition) => ({ topicId, partition }))),
+    );
+    if (this.#isClosed) return;
     if (acknowledgements.length > 0) this.#acknowledge(session, request);
     if (demand !== undefined) {
       const maxBytes = quotas?.isActive

@@ -162,6 +162,11 @@ export class ProducerState {
     return this.#verifications.ask({ id, epoch }, sequence, nowMs);
   }
 
+  /** A verification that cannot succeed would otherwise stay in memory until `producer.id.expiration.ms`. */
+  verificationRefused(producer: { readonly id: number; readonly epoch: number }, guard: VerificationGuard): void {
+    this.#verifications.refused(producer, guard);
+  }
+
   /** Whether a producer has an open transaction and has written nothing since this time. */
   hasOpenTransactionBefore(timeMs: number): boolean {
     for (const producer of this.#open) {

@@ -30,6 +30,8 @@ interface SegmentAborts {
   /** The lowest first offset of all entries. */
   reach: number;
   wasUsed: boolean;
+  /** The entries are freed as soon as they are in the file. */
+  isSpilled?: boolean;
 }
 
 export type AbortedSearch =
@@ -88,6 +90,14 @@ export class AbortedTransactions {
     }
   }
 
+  /** Returns true if the caller must roll the active segment, so that its entries can leave the memory. */
+  spillFrom(countMax = Number.POSITIVE_INFINITY): boolean {
+    const known = this.#bySegment.get(this.#options.segments.active);
+    if (known?.entries === undefined || known.entries.length < countMax) return false;
+    known.isSpilled = true;
+    return true;
+  }
+
   /** Called before the active segment is closed. */
   sealActive(): void {
     const { active } = this.#options.segments;
@@ -118,6 +128,8 @@ export class AbortedTransactions {
         const content = encodeTransactionIndex(entries, segment.nextOffset);
         await this.#options.proofs.write(nameOf(segment.baseOffset), segment.nextOffset, content);
         this.#files.add(segment.baseOffset);
+        const known = this.#bySegment.get(segment);
+        if (known?.isSpilled && segment !== this.#options.segments.active) known.entries = undefined;
       }
       this.#unwritten.delete(segment);
     }

@@ -86,6 +86,13 @@ export class Verifications {
     if (epochs.size === 0) this.#asked.delete(producerId);
   }
 
+  /** The coordinator has refused for good, so no retry can be overtaken. */
+  refused({ id, epoch }: ProducerIdentity, guard: VerificationGuard): void {
+    const epochs = this.#asked.get(id);
+    if (epochs?.get(epoch)?.guard === guard) epochs.delete(epoch);
+    if (epochs?.size === 0) this.#asked.delete(id);
+  }
+
   clear(): void {
     this.#asked.clear();
   }

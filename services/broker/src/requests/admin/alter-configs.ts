@@ -29,7 +29,7 @@ import { defineApi } from '../define-api.ts';
 import type { KafkaCaller } from '../kafka/kafka-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { orNull } from '../kafka/wire-values.ts';
-import { admitSettings } from '../limits/growth.ts';
+import { admitConfigs } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
@@ -89,7 +89,7 @@ const onResource: Rule<broker.AlterConfigsRequest, broker.AlterConfigsResponse> 
 export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
   cost: largeCost,
   rule: { ...onResource, needs: [...onResource.needs, writeLetters] },
-  admit: admitSettings(({ resources }) => resources.filter(mayAddResource)),
+  admit: admitConfigs(overridesOf),
   handle: ({ admin, describe, authorizer }, request, caller, isKafka?: boolean) =>
     alterConfigs(admin, isKafka ? request : withoutListEdits(request), {
       ...describe,
@@ -112,11 +112,6 @@ export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
   .withKafka(apis.alterConfigs, [0, 2], (request, { deps, caller }) =>
     alterPlanned(deps, request, caller, (resource) => replacement(deps, resource)),
   );
-
-/** The settings of brokers and topics are never refused, because an operator needs them to free memory. */
-function mayAddResource({ resource, set }: broker.AlterConfigsRequest['resources'][number]): boolean {
-  return !/^(broker|topic)/.test(resource?.type ?? '') && Object.keys(set).length > 0;
-}
 
 /** The limits and permissions are checked on `set`, so a client must not supply edits that have another result. */
 function withoutListEdits(request: broker.AlterConfigsRequest): broker.AlterConfigsRequest {

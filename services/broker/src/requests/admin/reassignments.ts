@@ -12,6 +12,7 @@ import { errorFields, permissionDenied, wholeRequest } from '../authorization/ac
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { byTopic, outcomeOf } from '../kafka/wire-values.ts';
+import { admitReassignments } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import {
   type AdminDependencies,
@@ -36,6 +37,7 @@ export const alterPartitionReassignmentsApi = defineApi(brokerMethods.alterParti
     () => theCluster,
     (refusal, { partitions }) => ({ partitions: partitions.map((each) => partitionResult(each, refusal)) }),
   ),
+  admit: admitReassignments,
   handle: ({ admin }, request) => alterPartitionReassignments(admin, request),
   atController: alterCall,
   audit: ({ partitions }, response) =>

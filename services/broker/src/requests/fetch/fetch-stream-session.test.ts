@@ -6,6 +6,9 @@ import { describe, expect, test } from 'vitest';
 import { batch } from '../../log/testing/log-world.ts';
 import { permit } from '../../log/testing/permit.ts';
 import { transactionalBatch } from '../../log/testing/transactional-log.ts';
+import { MemoryBudget } from '../../memory/budget.ts';
+import { Holding } from '../../memory/holding.ts';
+import { unknownClient } from '../../memory/owners.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { ReplicaWorld } from '../../replication/testing/replica-world.ts';
@@ -44,6 +47,7 @@ class Leader {
     this.session = new FetchStreamSession({
       authorizer: this.authorizer,
       caller: new ClientSession('127.0.0.1', 'PLAINTEXT', anonymous),
+      memory: new Holding(new MemoryBudget(1e9, { monotonicMs: () => 0 }), 'fetch-sessions', unknownClient, ''),
       replicas,
       leaders: { confirm: async () => true },
       selector: { isNear: () => false, selectFollower: () => undefined } as unknown as ReplicaSelector,

@@ -2,6 +2,8 @@ import { errorCodes } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { type Deadlines, type Expiring, releaseAll, type TurnEnd } from '@naru/runtime';
 import type { AbortedTransaction, FetchedBatches } from '../../log/log-types.ts';
+import type { Holding } from '../../memory/holding.ts';
+import { itemBytes } from '../../memory/sizes.ts';
 import { codeOf, type Outcome } from '../../replication/error-codes.ts';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { Isolation, Partition } from '../../replication/partition.ts';
@@ -25,6 +27,8 @@ export const fetchNeeds = [need('read', 'topic')];
 export interface FetchStreamSessionOptions {
   readonly authorizer: Authorizer;
   readonly caller: Caller;
+  /** Partitions leave and return with each response, so the session holds the memory for the most that it has had. */
+  readonly memory: Holding;
   readonly replicas: ReplicaManager;
   readonly leaders: Pick<LeaderConfirmation, 'confirm'>;
   readonly selector: ReplicaSelector;
@@ -49,6 +53,7 @@ const nothingRead = { records: [], sizeBytes: 0, nextOffset: 0 };
 const diskReadBytesMin = 1_048_576;
 /** The reads for one response count as at most this many bytes, unless `fetch.max.bytes` is larger. */
 const readBytesMax = 64 * diskReadBytesMin;
+const memoryStepBytes = 8 * itemBytes.sessionPartition;
 const followerCheckIntervalMs = 250;
 /** As in Kafka, a fetch waits this long for remote records, whatever its `max_wait_ms`. Local records do not wait. */
 const remoteWaitMs = 500;
@@ -141,6 +146,7 @@ export class FetchStreamSession implements Expiring {
 
   close(): void {
     this.#isClosed = true;
+    this.#options.memory.resize(0);
     this.#want = undefined;
     this.#stopWaiting();
     for (const entry of this.#partitions.values()) entry.release();
@@ -217,6 +223,12 @@ export class FetchStreamSession implements Expiring {
   }
 
   #serve(partition: Partition, requested: broker.PartitionFetch): void {
+    const { memory } = this.#options;
+    const hasRoom = this.#partitions.size * itemBytes.sessionPartition < memory.bytes;
+    if (!hasRoom && memory.resize(memory.bytes + memoryStepBytes) !== undefined) {
+      this.#failed.push({ ...emptyResult(requested, partition), errorCode: errorCodes.REPLICA_NOT_AVAILABLE });
+      return;
+    }
     const entry = new StreamPartition(partition, requested, this.#options.selector, this.#onWake);
     this.#partitions.set(partition, entry);
     this.#ready.add(entry);

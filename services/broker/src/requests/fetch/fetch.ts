@@ -1,7 +1,11 @@
 import type { Deadlines } from '@naru/runtime';
+import type { MemoryBudget } from '../../memory/budget.ts';
+import { Holding } from '../../memory/holding.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
 import { FetchStreamSession, type FetchStreamSessionOptions } from './fetch-stream-session.ts';
+
+type Options = Omit<FetchStreamSessionOptions, 'caller' | 'send' | 'memory'> & { readonly budget: MemoryBudget };
 
 /**
  * Fetch: returns complete batches from the requested offset up to the high watermark (C9). `FetchStreamSession`
@@ -12,9 +16,9 @@ import { FetchStreamSession, type FetchStreamSessionOptions } from './fetch-stre
  *   among them.
  */
 export class FetchHandler {
-  readonly #options: Omit<FetchStreamSessionOptions, 'caller' | 'send'>;
+  readonly #options: Options;
 
-  constructor(options: Omit<FetchStreamSessionOptions, 'caller' | 'send'>) {
+  constructor(options: Options) {
     this.#options = options;
   }
 
@@ -23,6 +27,10 @@ export class FetchHandler {
   }
 
   open(caller: Caller, send: FetchStreamSessionOptions['send'], share?: ResponseShare): FetchStreamSession {
-    return new FetchStreamSession({ ...this.#options, caller, send, share });
+    return new FetchStreamSession({ ...this.#options, caller, send, share, memory: this.memoryFor(caller) });
+  }
+
+  memoryFor(caller: Caller): Holding {
+    return new Holding(this.#options.budget, 'fetch-sessions', caller, '');
   }
 }

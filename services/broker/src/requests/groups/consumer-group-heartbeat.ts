@@ -12,7 +12,7 @@ import { Access } from '../authorization/access.ts';
 import { errorFields } from '../authorization/acl-rule.ts';
 import { type Need, type Needs, need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
-import { admitMember } from '../limits/growth.ts';
+import { admitMember } from '../limits/group-growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { heartbeatWaitMsMax } from './heartbeat.ts';
@@ -61,7 +61,7 @@ export const consumerGroupHeartbeatApi = defineApi(groupMethods.consumerGroupHea
       return { ...errorFields(refusal), memberId, memberEpoch, ...intervals, hasAssignment: false, assignment: [] };
     },
   },
-  admit: admitMember,
+  admit: admitMember('consumer'),
   handle: ({ authorizer, groups }, request, caller) =>
     consumerGroupHeartbeat(groups, request, memberOf(caller, authorizer)),
   audit: 'none',
@@ -69,7 +69,7 @@ export const consumerGroupHeartbeatApi = defineApi(groupMethods.consumerGroupHea
   const access = new Access(deps.authorizer, caller);
   const refusal =
     heartbeatRefusal(access, request.groupId, request.subscribedTopicNames ?? undefined) ??
-    admitMember(deps, request, caller);
+    admitMember('consumer')(deps, request, caller);
   if (refusal !== undefined) return { ...errorFields(refusal), memberEpoch: 0, heartbeatIntervalMs: 0 };
   const { memberEpoch, rebalanceTimeoutMs, topicPartitions: owned } = request;
   if (request.groupId === '')

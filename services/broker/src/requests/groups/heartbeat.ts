@@ -3,6 +3,7 @@ import { groupMethods, type groups } from '@naru/rpc';
 import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
+import { withAdmittedHints } from '../limits/group-growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
 import { mayBeReplaced } from './replaced-coordinator.ts';
@@ -22,7 +23,8 @@ export const heartbeatApi = defineApi(groupMethods.heartbeat, {
     ({ groupId }) => ({ group: groupId }),
     ({ error, message }) => wireError(error, message),
   ),
-  handle: ({ groups }, request) => heartbeat(groups, request),
+  handle: (deps, request, caller) =>
+    heartbeat(deps.groups, withAdmittedHints(deps, request.groupId, { ...request, report: reportIn(request) }, caller)),
   audit: 'none',
 }).withKafka(apis.heartbeat, [0, 4], async (request, { call }) => {
   const { errorCode } = await call({
@@ -39,7 +41,7 @@ export const heartbeatApi = defineApi(groupMethods.heartbeat, {
  */
 async function heartbeat(deps: GroupDependencies, request: groups.HeartbeatRequest): Promise<groups.HeartbeatResponse> {
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation, maxWaitMs } = request;
-  const claim = { memberId, instanceId, generation, report: reportIn(request) };
+  const claim = { memberId, instanceId, generation, report: request.report };
   const error = await deps.coordinator.heartbeat(groupId, claim, Math.min(maxWaitMs, heartbeatWaitMsMax));
   const keepsMembership = error === undefined || error === 'REBALANCE_IN_PROGRESS';
   return wireError(keepsMembership && (await mayBeReplaced(deps, groupId)) ? 'NOT_COORDINATOR' : error);

@@ -5,7 +5,7 @@ import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
-import { admitJoin } from '../limits/growth.ts';
+import { admitJoin } from '../limits/group-growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 

@@ -5,7 +5,7 @@ import { eachItem, errorFields, inGroup } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
-import { admitOffsets } from '../limits/growth.ts';
+import { admitOffsets } from '../limits/group-growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 

@@ -6,7 +6,7 @@ import type { Caller } from '../../security/caller.ts';
 import { mapAwaitable } from '../authorization/acl-rule.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
-import { admitMember } from '../limits/growth.ts';
+import { admitMember } from '../limits/group-growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import { heartbeatNeeds, heartbeatRefusal, topicsMax } from './consumer-group-heartbeat.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
@@ -31,7 +31,7 @@ export const shareGroupHeartbeatApi = defineApi(shareMethods.shareGroupHeartbeat
       }));
     },
   },
-  admit: admitMember,
+  admit: admitMember('share'),
   handle: ({ groups }, request, caller, ofKafka?: OfKafka) => shareGroupHeartbeat(groups, request, caller, ofKafka),
   audit: 'none',
 }).withKafka(apis.shareGroupHeartbeat, [1, 1], async ({ subscribedTopicNames: topics, ...sent }, { call, caller }) => {

@@ -9,7 +9,7 @@ import { eachItem, inGroup } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
-import { admitShareOffsets } from '../limits/growth.ts';
+import { admitShareOffsets } from '../limits/group-growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { type GroupDependencies, noError, type WireError, wireError } from './group-dependencies.ts';
 import { notCoordinator } from './replaced-coordinator.ts';

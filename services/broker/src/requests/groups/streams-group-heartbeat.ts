@@ -13,7 +13,7 @@ import { errorFields } from '../authorization/acl-rule.ts';
 import { type Need, need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import type { KafkaCaller } from '../kafka/kafka-api.ts';
-import { admitMember } from '../limits/growth.ts';
+import { admitMember, withAdmittedHints } from '../limits/group-growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import type { RequestDependencies } from '../request-dependencies.ts';
 import { noError, type WireError, wireError } from './group-dependencies.ts';
@@ -63,14 +63,14 @@ export const streamsGroupHeartbeatApi = defineApi(groupMethods.streamsGroupHeart
       return refusal === undefined ? handle(request) : failed(request, errorFields(refusal));
     },
   },
-  admit: admitMember,
+  admit: admitMember('streams'),
   handle: streamsGroupHeartbeat,
   audit: 'none',
 }).withKafka(apis.streamsGroupHeartbeat, [0, 1], async (request, { deps, caller }): Promise<KafkaResponse> => {
   const { groupId, memberId } = request;
   const refusal =
     streamsRefusal(new Access(deps.authorizer, caller), groupId, request.topology ?? undefined) ??
-    admitMember(deps, request, caller);
+    admitMember('streams')(deps, request, caller);
   if (refusal !== undefined) return failedInKafka(errorFields(refusal));
   const problem = requestProblem(request);
   if (problem !== undefined) return failedInKafka(wireError('INVALID_REQUEST', problem));
@@ -128,9 +128,10 @@ async function serveStreamsHeartbeat(
   caller: Caller,
 ): Promise<StreamsResult> {
   const { coordinator } = deps.groups;
-  const result =
-    invalidHeartbeat(heartbeat) ??
-    (await coordinator.streamsGroups.heartbeat(groupId, heartbeat, maxWaitMs, creatingAs(deps, caller)));
+  const invalid = invalidHeartbeat(heartbeat);
+  if (invalid !== undefined) return invalid;
+  const admitted = withAdmittedHints(deps, groupId, heartbeat, caller);
+  const result = await coordinator.streamsGroups.heartbeat(groupId, admitted, maxWaitMs, creatingAs(deps, caller));
   if (!result.ok) return result;
   if (await mayBeReplaced(deps.groups, groupId)) return notCoordinator;
   if (result.status.length === 0 && !result.endpoints?.length) return result;

@@ -1,9 +1,8 @@
-import type { broker, groups } from '@naru/rpc';
+import type { broker } from '@naru/rpc';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import { partitionsPerTopicMax } from '../../controller/core/topic-replicas.ts';
-import { groupBytes, offsetBytes } from '../../groups/coordinator/footprint.ts';
-import type { GroupShard } from '../../groups/coordinator/group-shard.ts';
-import { bytesOf, itemBytes } from '../../memory/sizes.ts';
+import { bytesOf, itemBytes, sumOf, textBytes } from '../../memory/sizes.ts';
+import type { ConfigOverrides, MetadataImage } from '../../metadata/metadata-image.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { RequestDependencies } from '../request-dependencies.ts';
 
@@ -11,7 +10,7 @@ import type { RequestDependencies } from '../request-dependencies.ts';
 export type Admission<Request> = (deps: RequestDependencies, request: Request, caller: Caller) => Refusal | undefined;
 
 /** Every client retries this error at the same coordinator. */
-function whileLoading(reason: string | undefined): Refusal | undefined {
+export function whileLoading(reason: string | undefined): Refusal | undefined {
   return reason === undefined ? undefined : refuse('COORDINATOR_LOAD_IN_PROGRESS', reason);
 }
 
@@ -24,90 +23,36 @@ export const admitTransactionalId: Admission<{ readonly transactionalId: string 
   if (resource === '') return undefined;
   const found = deps.transactions.coordinator.describe(resource);
   if (!('error' in found) || found.error !== 'TRANSACTIONAL_ID_NOT_FOUND') return undefined;
-  const bytes = { 'transactional-ids': itemBytes.transactionalId + resource.length };
+  const bytes = { 'transactional-ids': itemBytes.transactionalId + textBytes(resource) };
   return whileLoading(deps.memory.admit(caller, { resource, bytes }));
 };
 
-/** Offsets that replace others of their size cost nothing, and are never refused. */
-export const admitOffsets: Admission<groups.OffsetCommitRequest> = (deps, { groupId, offsets }, caller) => {
-  const found = deps.groups.coordinator.shardFor(groupId);
-  if (!found.ok) return undefined;
-  let bytes = newGroupBytes(found.shard, groupId);
-  for (const offset of offsets) {
-    const added =
-      offsetBytes(offset) - offsetBytes(found.shard.committed.offset(groupId, offset.topic, offset.partition));
-    // The metadata of Kafka Streams, for example, changes its length slightly.
-    if (added >= itemBytes.offset) bytes += added;
-  }
-  const { partition } = found.shard;
-  return whileLoading(deps.memory.admit(caller, { resource: groupId, partition, bytes: { groups: bytes } }));
-};
-
-export const admitShareOffsets: Admission<{ readonly groupId: string; readonly offsets: readonly unknown[] }> = (
-  deps,
-  { groupId, offsets },
-  caller,
-) => {
-  const found = deps.groups.coordinator.shardFor(groupId);
-  if (!found.ok || found.shard.shareGroups.has(groupId)) return undefined;
-  const bytes = { groups: groupBytes(groupId) + offsets.length * itemBytes.assignment };
-  return whileLoading(deps.memory.admit(caller, { resource: groupId, bytes }));
-};
-
-/** A classic member is stored only at the end of its rebalance, and is counted separately until then. */
-export const admitJoin: Admission<groups.JoinGroupRequest> = (deps, request, caller) => {
-  const found = deps.groups.coordinator.shardFor(request.groupId);
-  if (!found.ok || request.memberId !== '') return undefined;
-  const refusal = admitMember(deps, { ...request, memberEpoch: 0 }, caller);
-  if (refusal === undefined) found.shard.committed.footprint.joining(request.groupId, memberBytes(request));
-  return refusal;
-};
-
-interface Heartbeat {
-  readonly groupId: string;
-  readonly memberId: string;
-  readonly memberEpoch: number;
-  readonly subscribedTopics?: readonly string[] | undefined;
-  /** The same field in Kafka's protocol. */
-  readonly subscribedTopicNames?: readonly string[] | null;
+interface MarkedPartition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly producer?: { readonly id: number } | undefined;
 }
 
-/** An existing member is refused only a larger subscription. */
-export const admitMember: Admission<Heartbeat> = (deps, request, caller) => {
-  const { groupId, memberEpoch, subscribedTopics = request.subscribedTopicNames } = request;
-  const found = memberEpoch === 0 || subscribedTopics?.length ? deps.groups.coordinator.shardFor(groupId) : undefined;
-  if (!found?.ok) return undefined;
-  if (memberEpoch !== 0) {
-    const { serverAssignedGroups, shareGroups } = found.shard;
-    const known =
-      serverAssignedGroups.get(groupId)?.state.members.get(request.memberId)?.metadata ??
-      shareGroups.get(groupId)?.state.members.get(request.memberId);
-    // The group stores a subscription without its repeated names.
-    const members =
-      known && memberEpoch > 0 ? bytesOf([...new Set(subscribedTopics)]) - bytesOf(known.subscribedTopicNames) : 0;
-    return whileLoading(deps.memory.admit(caller, { resource: groupId, bytes: { members } }));
-  }
-  const bytes = { groups: newGroupBytes(found.shard, groupId), members: memberBytes(request) };
-  for (const topic of (bytes.groups > 0 && subscribedTopics) || []) {
-    bytes.members += (deps.admin.publisher.image.topics.get(topic)?.partitions.length ?? 0) * itemBytes.assignment;
-  }
-  return whileLoading(deps.memory.admit(caller, { resource: groupId, bytes }));
+/**
+ * A marker leaves a producer in its partition even if the transaction has no records there, and the markers of a
+ * coordinator cannot be refused. The replicas on this broker stand for those on all brokers.
+ */
+export const admitMarkers: Admission<{ readonly markers: readonly MarkedPartition[] }> = (deps, request, caller) => {
+  const { markers } = request;
+  const added = markers.filter(({ topic, partition, producer }) => {
+    const found = deps.logs.replicas.find(topic, '', partition);
+    return found.kind === 'partition' && !found.partition.log.producers.knows(producer?.id ?? -1);
+  });
+  const bytes = { producers: added.length * itemBytes.producer, transactions: markers.length * itemBytes.producer };
+  return whileLoading(deps.memory.admit(caller, { resource: markers[0]?.topic ?? '', bytes }));
 };
-
-function memberBytes(request: object): number {
-  return itemBytes.member + bytesOf(request);
-}
-
-function newGroupBytes(shard: GroupShard, groupId: string): number {
-  const exists = shard.find(groupId) !== undefined || shard.shareGroups.has(groupId) || shard.committed.has(groupId);
-  return exists ? 0 : groupBytes(groupId);
-}
 
 export const admitTopics: Admission<broker.CreateTopicsRequest> = (deps, request, caller) => {
   const { publisher, creationLimits } = deps.admin;
   const missing = request.topics.filter(({ name }) => !publisher.image.topics.has(name));
-  const topics = missing.map(({ name, numPartitions, assignments, replicationFactor }) => ({
+  const topics = missing.map(({ name, numPartitions, assignments, replicationFactor, configs }) => ({
     name,
+    configs,
     count: assignments.length || (numPartitions > 0 ? numPartitions : (creationLimits?.defaultPartitions ?? 1)),
     replicationFactor,
   }));
@@ -116,7 +61,12 @@ export const admitTopics: Admission<broker.CreateTopicsRequest> = (deps, request
 
 interface NewPartitions {
   /** `count` includes the partitions that the topic already has. */
-  readonly topics: readonly { readonly name: string; readonly count: number; readonly replicationFactor?: number }[];
+  readonly topics: readonly {
+    readonly name: string;
+    readonly count: number;
+    readonly replicationFactor?: number;
+    readonly configs?: object;
+  }[];
   readonly validateOnly: boolean;
 }
 
@@ -126,23 +76,62 @@ const usualReplicationFactor = 3;
 export const admitPartitions: Admission<NewPartitions> = ({ admin, memory }, { topics, validateOnly }, caller) => {
   const { image } = admin.publisher;
   let [total, bytes] = [0, 0];
-  for (const { name, count, replicationFactor = -1 } of topics) {
+  for (const { name, count, replicationFactor = -1, configs } of topics) {
     const existing = image.topics.get(name)?.partitions ?? [];
     const added = count > partitionsPerTopicMax ? 0 : Math.max(0, count - existing.length);
     const factor = existing[0]?.replicas.length ?? (replicationFactor > 0 ? replicationFactor : usualReplicationFactor);
     const hostedShare = Math.min(1, factor / image.brokers.size);
     total += added;
-    bytes += added * (itemBytes.partition + hostedShare * (itemBytes.replica + itemBytes.segment));
+    bytes += bytesOf(configs) + added * (itemBytes.partition + hostedShare * (itemBytes.replica + itemBytes.segment));
   }
   // A request that can never succeed receives its own error from the handler.
   if (validateOnly || total > (admin.creationLimits?.partitionsMax ?? total)) return undefined;
   return whileThrottled(memory.admit(caller, { resource: topics[0]?.name ?? '', bytes: { partitions: bytes } }));
 };
 
-/** For the ACLs, users, quotas or settings that `addedBy` finds in a request. */
+/** Only the targets need room, because a reassignment is also how an operator relieves a full broker. */
+export const admitReassignments: Admission<broker.AlterPartitionReassignmentsRequest> = (deps, { partitions }) => {
+  const counts = new Map<number, number>();
+  for (const { topic, partition, target } of partitions) {
+    const replicas = deps.admin.publisher.image.topics.get(topic)?.partitions[partition]?.replicas;
+    for (const id of target) if (replicas?.includes(id) === false) counts.set(id, (counts.get(id) ?? 0) + 1);
+  }
+  for (const [id, count] of counts) {
+    const name = id === deps.describe.brokerId ? undefined : `broker ${id}`;
+    const reason = deps.memory.admitReplicas(name, count * (itemBytes.replica + itemBytes.segment));
+    if (reason !== undefined) return whileThrottled(reason);
+  }
+  return undefined;
+};
+
+/** Numbers and names are at most this long. Lists can be longer. */
+const shortValueLengthMax = 32;
+
+/** An operator needs the short settings of topics and of known brokers to free memory, so those are never refused. */
+export function admitConfigs(
+  overridesOf: (image: MetadataImage, resource: broker.ConfigResource | undefined) => ConfigOverrides | undefined,
+): Admission<broker.AlterConfigsRequest> {
+  return ({ admin, memory }, { resources, validateOnly }, caller) => {
+    const { image } = admin.publisher;
+    const settings = sumOf(validateOnly ? [] : resources, ({ resource, set }) => {
+      const { type, name = '' } = resource ?? {};
+      const isKnownBroker = type === 'broker' && (name === '' || image.directories.has(Number(name)));
+      const lengthMin = type === 'topic' || type === 'broker-logger' || isKnownBroker ? shortValueLengthMax + 1 : 0;
+      const known = overridesOf(image, resource);
+      const charged = Object.entries(set).filter(([, value]) => value.length >= lengthMin);
+      const bytes = sumOf(charged, ([key, value]) =>
+        known?.has(key) ? Math.max(0, bytesOf(value) - bytesOf(known.get(key))) : bytesOf([key, value]),
+      );
+      return bytes > 0 && !known?.size ? bytes + itemBytes.setting + bytesOf(name) : bytes;
+    });
+    return whileThrottled(memory.admit(caller, { resource: '', bytes: { settings } }));
+  };
+}
+
+/** For the ACLs, users or quotas that `addedBy` finds in a request. */
 export function admitSettings<Request>(addedBy: (request: Request) => readonly unknown[]): Admission<Request> {
   return ({ memory }, request, caller) => {
-    const settings = addedBy(request).reduce((sum: number, item) => sum + itemBytes.setting + bytesOf(item), 0);
+    const settings = sumOf(addedBy(request), (item) => itemBytes.setting + bytesOf(item));
     return whileThrottled(memory.admit(caller, { resource: '', bytes: { settings } }));
   };
 }

@@ -1,4 +1,4 @@
-import type { KafkaErrorName } from '@naru/kafka-protocol';
+import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import { batchLayout, readInt16, readInt64 } from '@naru/record';
 import type { VerificationGuard } from '../../log/transactions/verifications.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -36,7 +36,7 @@ export class TransactionVerifier {
   add(partition: Partition, append: TransactionalAppend, guard: VerificationGuard): void {
     let verification = this.#inFlight.get(guard);
     if (verification === undefined) {
-      verification = this.#verify(partition, append).finally(() => this.#inFlight.delete(guard));
+      verification = this.#verify(partition, append, guard).finally(() => this.#inFlight.delete(guard));
       this.#inFlight.set(guard, verification);
     }
     void verification.then((error) => {
@@ -49,13 +49,17 @@ export class TransactionVerifier {
     });
   }
 
-  #verify(
+  async #verify(
     { topic, topicId, index, log }: Partition,
     { records, transaction }: TransactionalAppend,
+    guard: VerificationGuard,
   ): Promise<KafkaErrorName | undefined> {
     const producerId = readInt64(records, batchLayout.producerId);
     const producerEpoch = readInt16(records, batchLayout.producerEpoch);
     const request = { ...transaction, producerId, producerEpoch, topics: [{ topic, topicId, partitions: [index] }] };
-    return this.#links.join(request, log.producers.coordinatorEpochOf(producerId));
+    const error = await this.#links.join(request, log.producers.coordinatorEpochOf(producerId));
+    if (error && !kafkaError(errorCodes[error]).retriable)
+      log.producers.verificationRefused({ id: producerId, epoch: producerEpoch }, guard);
+    return error;
   }
 }

@@ -1,5 +1,6 @@
 import { shareMethods, type shares } from '@naru/rpc';
 import { isCount } from '../../groups/records/share-group-records.ts';
+import type { Caller } from '../../security/caller.ts';
 import { invalidRequest, type ShareError } from '../../shares/core/share-rules.ts';
 import { listDeadJobs, retryDeadJobs } from '../../shares/dead-job-calls.ts';
 import type { ShareLeader } from '../../shares/share-leader.ts';
@@ -9,6 +10,7 @@ import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { noError, type WireError, wireError } from '../groups/group-dependencies.ts';
+import { whileLoading } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { invalidGroupId } from './share-sessions.ts';
 
@@ -21,11 +23,11 @@ export const listDeadJobsApi = defineApi(shareMethods.listDeadJobs, {
     resourcesOf<shares.ListDeadJobsRequest>,
     notListed,
   ),
-  handle: async ({ shares: { leader } }, request) => {
+  handle: async ({ shares: { leader } }, request, caller) => {
     if (request.maxJobs < 1 || request.maxJobs > jobsPerRequestMax) {
       return notListed(invalidRequest(`The number of jobs must be between 1 and ${jobsPerRequestMax}.`));
     }
-    const shared = open(leader, request);
+    const shared = open(leader, request, caller);
     const listed = 'error' in shared ? shared : await listDeadJobs(shared, request);
     return 'error' in listed ? notListed(listed) : { ...noError, ...listed };
   },
@@ -36,8 +38,8 @@ export const listDeadJobsApi = defineApi(shareMethods.listDeadJobs, {
 export const retryDeadJobsApi = defineApi(shareMethods.retryDeadJobs, {
   cost: largeCost,
   rule: wholeRequest([need('read', 'group'), need('read', 'topic')], resourcesOf, errorFields),
-  handle: async ({ shares: { leader } }, request) => {
-    const shared = open(leader, request);
+  handle: async ({ shares: { leader } }, request, caller) => {
+    const shared = open(leader, request, caller);
     const error = 'error' in shared ? shared : await retryDeadJobs(shared, request.offsets);
     return error === undefined ? noError : errorFields(error);
   },
@@ -50,7 +52,7 @@ function resourcesOf<Request extends shares.RetryDeadJobsRequest>({ groupId, top
   return { group: groupId, topic };
 }
 
-function open(leader: ShareLeader, request: shares.RetryDeadJobsRequest): SharePartition | ShareError {
+function open(leader: ShareLeader, request: shares.RetryDeadJobsRequest, caller: Caller): SharePartition | ShareError {
   const { groupId, topic, partition, offsets } = request;
   if (offsets.length > jobsPerRequestMax || !offsets.every(isCount)) {
     return invalidRequest(`A request can name up to ${jobsPerRequestMax} offsets, which must not be negative.`);
@@ -58,7 +60,8 @@ function open(leader: ShareLeader, request: shares.RetryDeadJobsRequest): ShareP
   const topicId = leader.options.publisher.image.topics.get(topic)?.id;
   if (topicId === undefined) return { error: 'UNKNOWN_TOPIC_OR_PARTITION', message: 'The topic does not exist.' };
   const found = invalidGroupId(groupId) ?? leader.find({ topicId, partition });
-  return 'error' in found ? found : leader.open(groupId, found);
+  if ('error' in found) return found;
+  return whileLoading(leader.admit(caller, groupId, found)) ?? leader.open(groupId, found);
 }
 
 function notListed(error: ShareError): shares.ListDeadJobsResponse {

@@ -35,11 +35,11 @@ export function shareFetchApis(deps: KafkaDependencies): KafkaApi[] {
   });
   const fetch = kafkaApi(apis.shareFetch, options, (call) => {
     const session = sessionOf(deps, call, problemOf(call.request));
-    if (!('error' in session)) return serveFetch(deps, call, session);
-    if (session.error !== 'SHARE_SESSION_LIMIT_REACHED') return refuse(call, session);
+    const error = 'error' in session ? session : serveFetch(deps, call, session);
+    if (error?.error !== 'SHARE_SESSION_LIMIT_REACHED') return error && refuse(call, error);
     // Kafka's clients repeat this request without a pause.
     const timer = deps.shares.leader.options.timers.after(Math.max(0, call.request.maxWaitMs), () =>
-      refuse(call, session),
+      refuse(call, error),
     );
     return () => timer.cancel();
   });
@@ -90,11 +90,12 @@ function serveFetch(
   deps: KafkaDependencies,
   { request, caller, share, respond }: FetchCall,
   session: ShareSession,
-): undefined {
+): ShareError | undefined {
   const { quotas } = deps;
   const named = acknowledgementsOf(request);
   const isClosing = request.shareSessionEpoch === closingEpoch;
-  if (!isClosing) for (const partition of named) session.add(partition);
+  if (!isClosing) session.add(named);
+  if (session.failure?.error === 'SHARE_SESSION_LIMIT_REACHED') return session.failure;
   for (const { topicId, partitions } of request.forgottenTopics)
     for (const partition of partitions) session.forget({ topicId, partition });
   const acks = named.filter(({ ranges, error }) => ranges.length > 0 || error !== undefined);
@@ -122,6 +123,7 @@ function serveFetch(
     });
   });
   if (isClosing) session.close(false);
+  return undefined;
 }
 
 function fetchResponseOf(

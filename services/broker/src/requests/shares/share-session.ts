@@ -3,6 +3,8 @@ import { clipped } from '@naru/observability';
 import type { shares } from '@naru/rpc';
 import { type Expiring, type LazySet, releaseAll } from '@naru/runtime';
 import { readsCommitted } from '../../groups/share/share-settings.ts';
+import { Holding } from '../../memory/holding.ts';
+import { itemBytes, sumOf } from '../../memory/sizes.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
@@ -50,6 +52,8 @@ interface Entry extends PartitionId, Subscriber {
   /** The call to the coordinator after which the state is known not to predate a reset. */
   checkCall: StateCall | undefined;
   hasAwaitedElection: boolean;
+  /** The memory that the session holds for a share partition that it will open. */
+  reservedBytes: number;
 }
 
 export const emptyDelivery: Delivery = { partitions: [], sizeBytes: 0, hasMore: false };
@@ -75,11 +79,14 @@ export class ShareSession implements Holder, Expiring {
   /** The epoch that the next request in Kafka's protocol must have. */
   epoch = 0;
   isClosed = false;
+  /** Why the broker has ended the session. */
+  failure: ShareError | undefined;
   /** Called once, with an error if the broker has ended the session. */
   readonly closeListeners = new Set<(error: ShareError | undefined) => void>();
   readonly #leader: ShareLeader;
   readonly #authorizer: Authorizer;
   readonly #wantsCommitted: boolean;
+  readonly #memory: Holding;
   readonly #entries = new Map<string, Entry>();
   readonly #unknown = new Set<Entry>();
   readonly #ready = new Set<Entry>();
@@ -102,6 +109,7 @@ export class ShareSession implements Holder, Expiring {
     this.deadLetterTopic = member.deadLetterTopic && clipped(member.deadLetterTopic).slice(0, topicNameLengthMax);
     this.#wantsCommitted = member.readCommitted ?? false;
     this.caller = caller;
+    this.#memory = new Holding(leader.options.memory, 'share-partitions', caller, member.groupId);
   }
 
   get lockDurationMs(): number {
@@ -125,9 +133,35 @@ export class ShareSession implements Holder, Expiring {
     closeListeners?.add(this.#onDisconnect);
   }
 
-  add({ topicId, partition }: PartitionId): void {
-    const key = keyOf({ topicId, partition });
-    if (this.#entries.has(key) || this.isClosed) return;
+  /** Ends the session if the partitions do not fit into the memory, so that no member misses some of them unawares. */
+  add(ids: readonly PartitionId[]): void {
+    const leader = this.#leader;
+    const added = new Map<string, PartitionId & Pick<Entry, 'reservedBytes'>>();
+    let isTakenOver = false;
+    for (const id of ids) {
+      if (this.#entries.has(keyOf(id)) || this.isClosed) continue;
+      const found = leader.find(id);
+      const opens = !('error' in found) && leader.get(this.groupId, found) === undefined;
+      isTakenOver ||= !('error' in found) && leader.isTakenOver(found);
+      added.set(keyOf(id), { ...id, reservedBytes: opens ? itemBytes.sharePartition : 0 });
+    }
+    if (added.size === 0) return;
+    const bytes = sumOf(added.values(), ({ reservedBytes }) => itemBytes.sessionPartition + reservedBytes);
+    // The members that return after a restart must not take the room of the groups that they need.
+    const isEarly = this.isEmpty && !isTakenOver && !leader.options.memory.isMinor('share-partitions', bytes);
+    const reason =
+      isEarly && leader.options.isLoading()
+        ? 'The broker is loading its groups, and accepts further share sessions afterwards.'
+        : this.#memory.resize(this.#memory.bytes + bytes, isTakenOver);
+    if (reason !== undefined) this.#refuse(reason);
+    for (const [key, id] of added) if (!this.isClosed) this.#add(key, id, id.reservedBytes);
+  }
+
+  #refuse(message: string): void {
+    this.close(false, { error: 'SHARE_SESSION_LIMIT_REACHED', message });
+  }
+
+  #add(key: string, { topicId, partition }: PartitionId, reservedBytes: number): void {
     const takeTurn = (): boolean => {
       if (this.#entries.get(key) === entry) this.#ready.add(entry);
       const demand = this.#demand;
@@ -144,6 +178,7 @@ export class ShareSession implements Holder, Expiring {
       shared: undefined,
       checkCall: undefined,
       hasAwaitedElection: false,
+      reservedBytes,
     };
     this.#entries.set(key, entry);
     this.#ready.add(entry);
@@ -163,6 +198,7 @@ export class ShareSession implements Holder, Expiring {
     const entry = this.#entries.get(keyOf(id));
     if (entry === undefined) return;
     this.#detach(entry);
+    if (!this.isClosed) this.#memory.resize(this.#memory.bytes - itemBytes.sessionPartition - entry.reservedBytes);
     this.#entries.delete(entry.key);
     this.#unknown.delete(entry);
     this.#ready.delete(entry);
@@ -226,6 +262,8 @@ export class ShareSession implements Holder, Expiring {
   close(hasCrashed: boolean, error?: ShareError): void {
     if (this.isClosed) return;
     this.isClosed = true;
+    this.failure = error;
+    this.#memory.resize(0);
     this.forgetAll();
     for (const shared of this.#leader.ofGroup(this.groupId)) {
       shared.state?.release(this, hasCrashed);
@@ -332,6 +370,13 @@ export class ShareSession implements Holder, Expiring {
       return undefined;
     }
     if (error !== undefined) return error;
+    const reason = entry.reservedBytes > 0 ? undefined : this.#leader.admit(this.caller, this.groupId, found);
+    if (reason !== undefined) {
+      this.#leader.options.turnEnd.schedule(() => this.#refuse(reason));
+      return undefined;
+    }
+    this.#memory.handOver(entry.reservedBytes);
+    entry.reservedBytes = 0;
     const reset = settingsOf(this.groupId).reset ?? { kind: this.isWorker ? 'earliest' : 'latest' };
     entry.shared = this.#leader.open(this.groupId, found, reset);
     entry.shared.subscribe(entry);

@@ -3,13 +3,14 @@ import { offsetsTopic } from '../../groups/coordinator/offsets-topic.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { partitionOf } from '../../state-topics/key-partition.ts';
 import type { Sender } from '../../transactions/coordinator/connection-fence.ts';
+import type { AddPartitions } from '../../transactions/core/add-partitions.ts';
 import type { TransactionTopic } from '../../transactions/core/transaction.ts';
 import { Access, theCluster } from '../authorization/access.ts';
 import { type Needs, need } from '../authorization/required-acls.ts';
 import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka/kafka-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
+import { type Admission, admitMarkers } from '../limits/growth.ts';
 import { closing, fencedCode, fencedVersion } from './kafka-errors.ts';
-import type { TransactionDependencies } from './transaction-dependencies.ts';
 import { joinTransaction } from './transaction-peer.ts';
 
 export interface NamedPartitions {
@@ -24,15 +25,26 @@ function knownTopic(image: MetadataImage, { name, partitions }: NamedPartitions)
   return isKnown ? { name, id: topic.id, partitions } : undefined;
 }
 
+const admitAddition: Admission<Omit<AddPartitions, 'protocol'>> = (deps, { producer, topics }, caller) => {
+  const markers = topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map((partition) => ({ topic, partition, producer })),
+  );
+  return admitMarkers(deps, { markers }, caller);
+};
+
 /** Registers partitions, as clients do in Kafka's first transaction protocol. */
 async function addPartitions(
-  { coordinator }: TransactionDependencies,
-  transactionalId: string,
-  sender: Sender,
+  deps: KafkaDependencies,
+  request: Omit<Addition, 'topics'>,
+  caller: KafkaCaller,
   topics: readonly TransactionTopic[],
 ): Promise<KafkaErrorName> {
-  const { producer } = sender;
-  const result = await coordinator.addPartitions(transactionalId, { producer, topics, protocol: 1 }, sender);
+  const { coordinator } = deps.transactions;
+  const sender = senderOf(request, caller);
+  const addition = { producer: sender.producer, topics, protocol: 1 } as const;
+  const result =
+    admitAddition(deps, addition, caller) ??
+    (await coordinator.addPartitions(request.transactionalId, addition, sender));
   return result === true ? 'NONE' : result.error;
 }
 
@@ -76,7 +88,7 @@ export function addPartitionsApi(deps: KafkaDependencies): KafkaApi {
     const refused = refusalOf(deps, caller, [clusterAction], theCluster);
     if (refused !== undefined) return { errorCode: errorCodes[refused] };
     const transactions = request.transactions.map(async (one) => {
-      return { transactionalId: one.transactionalId, topics: await addForBroker(deps, one, one.verifyOnly) };
+      return { transactionalId: one.transactionalId, topics: await addForBroker(deps, one, one.verifyOnly, caller) };
     });
     return { transactions: await Promise.all(transactions) };
   });
@@ -90,18 +102,25 @@ async function addForProducer(deps: KafkaDependencies, request: Addition, versio
     topics,
     (topic) => refused ?? refusalOf(deps, caller, [writeTopic], { topic }),
     async (known) => {
-      const added = await addPartitions(deps.transactions, transactionalId, senderOf(request, caller), known);
+      const added = await addPartitions(deps, request, caller, known);
       return fencedCode(errorCodes[added], version >= fencedVersion);
     },
   );
 }
 
-function addForBroker(deps: KafkaDependencies, { topics, ...producer }: Addition, isRegistered: boolean) {
+function addForBroker(
+  deps: KafkaDependencies,
+  { topics, ...producer }: Addition,
+  isRegistered: boolean,
+  caller: KafkaCaller,
+) {
   return addAllOrNone(
     deps,
     topics,
     () => undefined,
     async (known) => {
+      const refusal = admitAddition(deps, { ...senderOf(producer, caller), topics: isRegistered ? [] : known }, caller);
+      if (refusal !== undefined) return errorCodes[refusal.error];
       const joined = known.map(({ name, id, partitions }) => ({
         topic: name,
         topicId: id,
@@ -140,7 +159,6 @@ export function addOffsetsApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 4], needs, onError: closing(deps) } as const;
   return simpleApi(apis.addOffsetsToTxn, options, async (request, version, caller) => {
     const { transactionalId, groupId } = request;
-    const sender = senderOf(request, caller);
     const refused = refusalOf(deps, caller, needs, { 'transactional-id': transactionalId, group: groupId });
     if (refused !== undefined) return { errorCode: errorCodes[refused] };
     // Creates the topic if this is the first group of the cluster.
@@ -149,7 +167,7 @@ export function addOffsetsApi(deps: KafkaDependencies): KafkaApi {
     const partitions = image.topics.get(offsetsTopic)?.partitions.length;
     if (partitions === undefined) return { errorCode: errorCodes.COORDINATOR_NOT_AVAILABLE };
     const topic = knownTopic(image, { name: offsetsTopic, partitions: [partitionOf(groupId, partitions)] });
-    const added = await addPartitions(deps.transactions, transactionalId, sender, topic ? [topic] : []);
+    const added = await addPartitions(deps, request, caller, topic ? [topic] : []);
     return { errorCode: fencedCode(errorCodes[added], version >= fencedVersion) };
   });
 }

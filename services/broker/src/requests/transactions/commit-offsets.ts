@@ -9,7 +9,7 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { type GroupDependencies, noError, wireError } from '../groups/group-dependencies.ts';
 import { offsetCommitApi } from '../groups/offset-commit.ts';
-import { admitOffsets } from '../limits/growth.ts';
+import { admitOffsets } from '../limits/group-growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 
 type Request = transactions.CommitTransactionOffsetsRequest;
@@ -40,7 +40,7 @@ export const commitTransactionOffsetsApi = defineApi(transactionMethods.commitTr
       return { ...error, offsets: commit.offsets.map(({ topic, partition }) => ({ topic, partition, ...error })) };
     },
   },
-  admit: (deps, { commit }, caller) => commit && admitOffsets(deps, commit, caller),
+  admit: (deps, { commit }, caller) => commit && admitOffsets(deps, { ...commit, isOfTransaction: true }, caller),
   handle: ({ groups, transactions }, request, _, variant?: CommitVariant) =>
     commitTransactionOffsets({ groups, links: transactions.links }, request, variant),
   audit: 'none',

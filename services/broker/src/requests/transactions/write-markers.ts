@@ -8,6 +8,7 @@ import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { wireError } from '../groups/group-dependencies.ts';
+import { admitMarkers } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 
 export interface WriteMarkersDependencies {
@@ -29,6 +30,7 @@ export const writeMarkersApi = defineApi(transactionMethods.writeMarkers, {
     () => theCluster,
     (refusal, { markers }) => ({ results: markers.map(() => errorFields(refusal)) }),
   ),
+  admit: admitMarkers,
   handle: ({ groups, transactions }, request) =>
     writeMarkers({ markers: transactions.markers, publisher: groups.coordinator.publisher }, request),
   audit: ({ markers }, { results }) =>

@@ -29,6 +29,8 @@ export interface LedgerOptions {
 export const accountsMax = 10_000;
 /** Longer names also use the shared account. No quota can name them. */
 const nameLengthMax = 1_024;
+/** The names of all accounts together. */
+const namesLengthMax = 100 * accountsMax;
 /** The minimum interval at which a full ledger searches for idle accounts to remove. */
 const sweepIntervalMs = 1_000;
 
@@ -53,6 +55,7 @@ export class QuotaLedger {
   #source: ReadonlyMap<string, ClientQuota> | undefined;
   #rules = new QuotaRules([], '');
   #sweptMs = 0;
+  #namesLength = 0;
 
   constructor(options: LedgerOptions) {
     this.#options = options;
@@ -76,7 +79,7 @@ export class QuotaLedger {
     if (quotas !== this.#source) {
       this.#source = quotas;
       this.#rules = new QuotaRules(quotas.values(), this.#options.kind);
-      if (this.#rules.isEmpty) this.#entries.clear();
+      if (this.#rules.isEmpty) for (const key of this.#entries.keys()) this.#remove(key);
     }
     return !this.#rules.isEmpty;
   }
@@ -144,7 +147,7 @@ export class QuotaLedger {
   #open({ user, clientId }: FoundQuota, perSecond: number): LedgerEntry {
     const nowMs = this.#options.nowMs();
     this.#forgetUnused(nowMs);
-    const isRoom = this.#entries.size < accountsMax && user.length + clientId.length <= nameLengthMax;
+    const isRoom = !this.#isFull && user.length + clientId.length <= nameLengthMax;
     const key = isRoom ? keyOf({ user, clientId }) : others;
     const shared = isRoom ? undefined : this.#entries.get(key);
     if (shared !== undefined) return shared;
@@ -159,15 +162,25 @@ export class QuotaLedger {
       waits: new FadingSum(),
     };
     this.#entries.set(key, entry);
+    this.#namesLength += key.length;
     return entry;
   }
 
+  get #isFull(): boolean {
+    return this.#entries.size >= accountsMax || this.#namesLength >= namesLengthMax;
+  }
+
+  #remove(key: string): void {
+    this.#entries.delete(key);
+    this.#namesLength -= key.length;
+  }
+
   #forgetUnused(nowMs: number): void {
-    const isDue = this.#entries.size >= accountsMax || nowMs - this.#sweptMs >= this.#options.windowMs;
+    const isDue = this.#isFull || nowMs - this.#sweptMs >= this.#options.windowMs;
     if (!isDue || nowMs - this.#sweptMs < sweepIntervalMs) return;
     this.#sweptMs = nowMs;
     for (const [key, { account, allowance }] of this.#entries) {
-      if (account.isFull(allowance, nowMs)) this.#entries.delete(key);
+      if (account.isFull(allowance, nowMs)) this.#remove(key);
     }
   }
 }

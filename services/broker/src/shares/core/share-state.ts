@@ -70,6 +70,8 @@ export class ShareState {
   /** See `ShareHead`. */
   lastBatchEpoch: number;
   readonly deadJobs = new DeadJobs();
+  /** While the memory has no room for more unfinished or dead jobs, only the unfinished jobs are delivered. */
+  withholdsNew = false;
   #nextOffset: number;
   #rules: ShareRules;
   /** The time of the last `advance`, which dates the deaths of jobs. */
@@ -134,6 +136,7 @@ export class ShareState {
 
   /** Requeued jobs come first, which bounds the number of dead and requeued jobs together. */
   get #offersNew(): boolean {
+    if (this.withholdsNew) return false;
     return this.limit === undefined && this.deadJobs.counts.requeued === 0 && !this.deadJobs.isBehind;
   }
 

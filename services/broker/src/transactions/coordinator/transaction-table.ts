@@ -1,4 +1,4 @@
-import { bytesOf, itemBytes } from '../../memory/sizes.ts';
+import { bytesOf, itemBytes, sumOf, textBytes } from '../../memory/sizes.ts';
 import { isPrepared, type Transaction } from '../core/transaction.ts';
 import { decodeValue, encodeValue } from '../records/transaction-record.ts';
 
@@ -11,6 +11,8 @@ export class TransactionTable implements Iterable<[string, Transaction]> {
   readonly open = new Set<string>();
   /** The estimated memory. */
   bytes = 0;
+  /** The part of `bytes` for the partitions of open transactions, in each of which a marker leaves a producer. */
+  openBytes = 0;
   readonly #states = new Map<string, Transaction | string>();
 
   get size(): number {
@@ -27,23 +29,28 @@ export class TransactionTable implements Iterable<[string, Transaction]> {
   }
 
   set(id: string, transaction: Transaction | null): void {
-    this.bytes -= this.#bytesOf(id);
+    this.#count(id, -1);
     this.#states.delete(id);
     this.open.delete(id);
     if (transaction === null) return;
     const isOpen = transaction.status === 'ongoing' || isPrepared(transaction);
     if (isOpen) this.open.add(id);
     this.#states.set(id, isOpen ? transaction : Buffer.from(encodeValue(transaction)).toString('latin1'));
-    this.bytes += this.#bytesOf(id);
+    this.#count(id, 1);
   }
 
   *[Symbol.iterator](): Iterator<[string, Transaction]> {
     for (const id of this.keys()) yield [id, this.get(id) as Transaction];
   }
 
-  #bytesOf(id: string): number {
+  #count(id: string, sign: 1 | -1): void {
     const state = this.#states.get(id);
-    if (state === undefined) return 0;
-    return itemBytes.transactionalId + id.length + (typeof state === 'string' ? 0 : bytesOf(state));
+    if (state === undefined) return;
+    const openBytes =
+      typeof state === 'string'
+        ? 0
+        : bytesOf(state) + sumOf(state.topics, ({ partitions }) => partitions.length * itemBytes.producer);
+    this.openBytes += sign * openBytes;
+    this.bytes += sign * (itemBytes.transactionalId + textBytes(id) + openBytes);
   }
 }

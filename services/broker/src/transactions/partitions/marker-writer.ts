@@ -81,7 +81,8 @@ export class MarkerWriter {
       const verdict = outcome.verdicts[i] ?? 'written';
       if (verdict !== 'written') refused.set(marker, codeOf[verdict]);
       else if (marker.number !== unnumbered) {
-        ends.set(marker.producerId, { ...marker, endOffset: outcome.endOffset });
+        const { producerId, coordinatorEpoch, number } = marker;
+        ends.set(producerId, { coordinatorEpoch, number, endOffset: outcome.endOffset });
       }
     }
     const written = requests.filter((_, i) => outcome.verdicts[i] === 'written');

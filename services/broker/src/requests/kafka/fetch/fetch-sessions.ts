@@ -1,5 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { topicNameLengthMax } from '../../../controller/core/topic-name.ts';
+import type { Holding } from '../../../memory/holding.ts';
+import { itemBytes, sumOf } from '../../../memory/sizes.ts';
 
 /** Kafka's max.incremental.fetch.session.cache.slots and min.incremental.fetch.session.eviction.ms. */
 const sessionsMax = 1_000;
@@ -74,6 +76,7 @@ export class KafkaFetchSession {
   epoch = 1;
   lastUsedMs: number;
   readonly partitions = new Map<string, SessionPartition>();
+  memory: Holding | undefined;
 
   constructor(id: number, usesTopicIds: boolean, nowMs: number) {
     this.id = id;
@@ -146,10 +149,11 @@ export class KafkaFetchSessions {
     }
   }
 
-  /** Returns the partitions to fetch, or the error code with which the request is rejected. */
+  /** Returns the partitions to fetch, or the error code that rejects the request. A new session takes `memory`. */
   plan(
     request: SessionRequest,
     usesTopicIds: boolean,
+    memory?: Holding,
   ): FetchPlan | { readonly kind: 'refused'; readonly errorCode: number } {
     const { sessionId, sessionEpoch } = request;
     // No topic has such a name, and a session would keep a copy of it for each partition.
@@ -158,7 +162,8 @@ export class KafkaFetchSessions {
     if (sessionEpoch === finalEpoch || sessionEpoch === initialEpoch) {
       this.#remove(sessionId);
       const partitions = partitionsOf(request.topics);
-      const session = sessionEpoch === initialEpoch && mayKeep ? this.#open(partitions, usesTopicIds) : undefined;
+      const session =
+        sessionEpoch === initialEpoch && mayKeep ? this.#open(partitions, usesTopicIds, memory) : undefined;
       return { kind: 'fetch', partitions, changed: [], forgotten: [], session, isIncremental: false };
     }
     const session = this.#sessions.get(sessionId);
@@ -175,13 +180,19 @@ export class KafkaFetchSessions {
     return { kind: 'fetch', partitions, changed, forgotten, session, isIncremental: true };
   }
 
-  #open(partitions: readonly SessionPartition[], usesTopicIds: boolean): KafkaFetchSession | undefined {
+  #open(
+    partitions: readonly SessionPartition[],
+    usesTopicIds: boolean,
+    memory?: Holding,
+  ): KafkaFetchSession | undefined {
     // A session without partitions would save the client nothing.
     if (partitions.length === 0 || !this.#makeRoom(partitions.length)) return undefined;
+    if (memory?.resize(sumOf(partitions, bytesOfPartition)) !== undefined) return undefined;
     let id: number;
     do id = 1 + this.#randomInt(idMax);
     while (this.#sessions.has(id));
     const session = new KafkaFetchSession(id, usesTopicIds, this.#nowMs());
+    session.memory = memory;
     for (const partition of partitions) session.partitions.set(partition.key, partition);
     this.#partitionsCount += session.partitions.size;
     this.#sessions.set(id, session);
@@ -204,13 +215,16 @@ export class KafkaFetchSessions {
     { topics, forgottenTopics }: SessionRequest,
   ): Pick<FetchPlan, 'changed' | 'forgotten'> {
     const before = session.partitions.size;
+    let bytes = session.memory?.bytes ?? 0;
     const changed: SessionPartition[] = [];
     const forgotten: SessionPartition[] = [];
     for (const requested of partitionsOf(topics)) {
       const known = session.partitions.get(requested.key);
       changed.push(known ?? requested);
-      if (known === undefined) session.partitions.set(requested.key, requested);
-      else {
+      if (known === undefined) {
+        session.partitions.set(requested.key, requested);
+        bytes += bytesOfPartition(requested);
+      } else {
         const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, partitionMaxBytes } = requested;
         Object.assign(known, { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, partitionMaxBytes });
       }
@@ -228,9 +242,9 @@ export class KafkaFetchSessions {
     session.lastUsedMs = this.#nowMs();
     this.#sessions.delete(session.id);
     this.#sessions.set(session.id, session);
-    // The session has exceeded the limit for all sessions. This request is still served, but the next request fails
-    // with FETCH_SESSION_ID_NOT_FOUND.
-    if (this.#partitionsCount > partitionsMax) this.#remove(session.id);
+    const isRefused = session.memory?.resize(bytes - sumOf(forgotten, bytesOfPartition)) !== undefined;
+    // This request is still served, but the next request fails with FETCH_SESSION_ID_NOT_FOUND.
+    if (isRefused || this.#partitionsCount > partitionsMax) this.#remove(session.id);
     return { changed, forgotten };
   }
 
@@ -238,6 +252,7 @@ export class KafkaFetchSessions {
     const session = this.#sessions.get(id);
     if (session === undefined) return;
     this.#sessions.delete(id);
+    session.memory?.resize(0);
     this.#partitionsCount -= session.partitions.size;
   }
 }
@@ -247,6 +262,10 @@ export class KafkaFetchSessions {
  * codes, because only Kafka clients can receive it.
  */
 const fetchSessionTopicIdError = 106;
+
+function bytesOfPartition({ key }: SessionPartition): number {
+  return itemBytes.cachedPartition + key.length;
+}
 
 function keyOf({ topic, topicId, partition }: Pick<SessionPartition, 'topic' | 'topicId' | 'partition'>): string {
   return `${topic}\n${topicId}\n${partition}`;

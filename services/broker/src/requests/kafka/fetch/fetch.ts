@@ -43,8 +43,8 @@ export function fetchApi(deps: KafkaDependencies): KafkaApi {
       call.respond({ kind: 'response', response: { throttleTimeMs, errorCode: errorCodes.NONE, topics: [] } });
       return undefined;
     }
-    if (deps.memory.demands('shrink-caches')) sessions.removeIdle();
-    const plan = sessions.plan(call.request, call.version >= topicIdVersion);
+    deps.memory.caches.add(sessions);
+    const plan = sessions.plan(call.request, call.version >= topicIdVersion, deps.fetch.memoryFor(call.caller));
     if (plan.kind === 'fetch' && throttleTimeMs > 0) {
       const sessionId = plan.session?.id ?? noSession;
       call.respond({
