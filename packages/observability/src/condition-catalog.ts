@@ -111,9 +111,9 @@ const catalog = {
     of: ['broker', 'coordinator'],
     severity: 'warning',
     over: 'the memory has room again',
-    why: '60 % of the heap is in use or reserved for a failover. From 75 %, new state is refused.',
+    why: '60 % of the heap, or of the container or host, is in use or reserved for a failover. From 75 %, new state is refused.',
     remedy:
-      'Delete unused state of the named kind, or enlarge the heap. If one client has created most of it, correct that client. See docs/operations/memory.md.',
+      'Delete unused state of the named kind, or enlarge the heap, or the container or host if the message names it. If one client has created most of it, correct that client. See docs/operations/memory.md.',
     alerts: ['NaruMemoryFillsUp'],
   },
   'memory-full': {
@@ -123,7 +123,7 @@ const catalog = {
     over: 'new state is accepted again',
     why: 'A full broker refuses the new producers, groups, transactional ids and partitions of large clients. A full coordinator stops only new metadata.',
     remedy:
-      'Delete unused state of the named kind, or enlarge the heap. If one client has created most of it, stop that client first. See docs/operations/memory.md.',
+      'Delete unused state of the named kind, or enlarge the heap, or the container or host if the message names it. If one client has created most of it, stop that client first. See docs/operations/memory.md.',
     alerts: ['NaruMemoryFull'],
   },
   'disk-low': {

@@ -1,4 +1,11 @@
-import type { Address, Connection, NetworkListenOptions, PeerCertificate, TlsSource } from '@naru/runtime';
+import type {
+  Address,
+  Connection,
+  FrameProgress,
+  NetworkListenOptions,
+  PeerCertificate,
+  TlsSource,
+} from '@naru/runtime';
 import type { StreamMethod, UnaryMethod } from './method.ts';
 import type { RpcError } from './status.ts';
 
@@ -41,6 +48,11 @@ export const connectTimeoutMsDefault = 3_000;
 export interface RpcLimits {
   /** Maximum size of a message. A larger message ends its stream with `resource-exhausted` before it is buffered. */
   readonly messageBytesMax: number;
+  /**
+   * The built-in transport calls this for each part of an incomplete message. If it returns a reason, the
+   * stream ends with `unavailable`.
+   */
+  readonly refuseMessage?: (partBytes: number, message: FrameProgress) => string | undefined;
   /** Maximum open streams and calls on one connection. */
   readonly concurrentStreamsMax: number;
   /**

@@ -1,8 +1,12 @@
+import type { ResidentMemory } from './resident-memory.ts';
+
 /** The part of a process's heap that holds long-lived objects. The process ends when it is exhausted. */
 export interface Heap {
   readonly limitBytes: number;
   /** What the last full garbage collection has left. */
   readonly liveBytes: number;
+  /** The whole process, of which the heap is a part. */
+  readonly resident?: ResidentMemory;
   onCollected(callback: () => void): void;
   /** Collects the garbage if the heap appears to be this full by a measurement that is too old to rely on. */
   refresh(share: number): void;

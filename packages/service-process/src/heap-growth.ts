@@ -1,5 +1,5 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { limitFreeBytes, type Timer, type Timers } from '@naru/runtime';
+import { bufferBytes, type Heap, limitFreeBytes, type Timer, type Timers } from '@naru/runtime';
 
 const intervalMs = 5_000;
 const smallHeapBytesMax = 80 * 1_048_576;
@@ -9,8 +9,8 @@ const freeBufferBytesMax = 96 * 1_048_576;
  * Lets the pool of buffers follow the memory of the node. The bytes in flight on a busy broker vary by tens of MiB. A
  * smaller pool drops and allocates them every second, and V8 responds to those allocations with full collections.
  */
-export function sizeBufferPool(): void {
-  limitFreeBytes(Math.min(freeBufferBytesMax, getHeapStatistics().heap_size_limit / 8));
+export function sizeBufferPool(heap: Heap | undefined): void {
+  limitFreeBytes(Math.min(bufferBytes(heap, 'pool', freeBufferBytesMax), getHeapStatistics().heap_size_limit / 8));
 }
 
 /**

@@ -1,7 +1,9 @@
 import process from 'node:process';
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { type Clock, type Heap, heapShares } from '@naru/runtime';
+import { collectGarbage } from '@naru/runtime/node';
+import { memoryLimit, readSystemFile } from './memory-limit.ts';
+import { type MemoryUse, ProcessResident } from './process-resident.ts';
 
 const mebibyte = 1_048_576;
 /** An idle process may never collect its garbage, and would then keep warning or refusing without a reason. */
@@ -9,6 +11,7 @@ const ageMsMax = { filling: 300_000, tight: 30_000 };
 
 export class ProcessHeap implements Heap {
   readonly limitBytes = oldGenerationLimit();
+  readonly resident: ProcessResident;
   liveBytes = 0;
   readonly #clock: Clock;
   readonly #callbacks: (() => void)[] = [];
@@ -16,6 +19,7 @@ export class ProcessHeap implements Heap {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.resident = new ProcessResident(memoryLimit(), { measure, collect: () => this.#collect() }, clock);
   }
 
   onCollected(callback: () => void): void {
@@ -24,8 +28,8 @@ export class ProcessHeap implements Heap {
 
   /** Called after each full garbage collection. */
   collected(): void {
-    const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('new_'));
-    this.liveBytes = spaces.reduce((sum, { space_used_size }) => sum + space_used_size, 0);
+    this.liveBytes = oldGenerationBytes();
+    this.resident.collected();
     this.#collectedMs = this.#clock.monotonicMs();
     for (const callback of this.#callbacks) callback();
   }
@@ -33,10 +37,26 @@ export class ProcessHeap implements Heap {
   refresh(share: number): void {
     const ageMs = this.#clock.monotonicMs() - this.#collectedMs;
     if (share < heapShares.filling || ageMs < ageMsMax[share < heapShares.tight ? 'filling' : 'tight']) return;
-    setFlagsFromString('--expose-gc');
-    runInNewContext('gc()');
+    this.#collect();
+  }
+
+  #collect(): void {
+    collectGarbage();
     this.collected();
   }
+}
+
+function oldGenerationBytes(): number {
+  const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('new_'));
+  return spaces.reduce((sum, { space_used_size }) => sum + space_used_size, 0);
+}
+
+/** Uses V8's own count on other systems than Linux, and while the process has no free file descriptor. */
+function measure(): MemoryUse {
+  const { external_memory: bufferBytes, total_physical_size: pagesBytes } = getHeapStatistics();
+  const kibibytes = /^RssAnon:\s+(\d+)/m.exec(readSystemFile('/proc/self/status'))?.[1];
+  const anonymousBytes = kibibytes === undefined ? pagesBytes + bufferBytes : 1_024 * Number(kibibytes);
+  return { anonymousBytes, heapBytes: oldGenerationBytes(), bufferBytes };
 }
 
 /** V8 reports only the sum of both generations. The young one has three semi-spaces, by default of at most 64 MiB. */

@@ -16,10 +16,12 @@ export interface ProcessLoad {
   /** The CPU time that the process has used, in milliseconds. */
   readonly cpuMs?: (() => number) | undefined;
   readonly heap?: Heap;
+  /** Tells a coordinator that it shares the process with a broker, whose budget of memory includes both. */
+  readonly hasBroker?: boolean;
 }
 
 /** Repeats an action until the process exits. */
-type Repeat = (intervalMs: number, action: () => void) => void;
+type Repeat = (intervalMs: number | (() => number), action: () => void) => void;
 
 /**
  * Registers the metrics of this process under the names that Prometheus client libraries use, and periodically updates
@@ -28,7 +30,7 @@ type Repeat = (intervalMs: number, action: () => void) => void;
 export function measureProcess(metrics: Metrics, runtime: Runtime): ProcessLoad & { stop(): void } {
   const timers = new Set<{ cancel(): void }>();
   const repeat: Repeat = (intervalMs, action) => {
-    const timer = runtime.timers.after(intervalMs, () => {
+    const timer = runtime.timers.after(typeof intervalMs === 'number' ? intervalMs : intervalMs(), () => {
       timers.delete(timer);
       action();
       repeat(intervalMs, action);
@@ -36,6 +38,10 @@ export function measureProcess(metrics: Metrics, runtime: Runtime): ProcessLoad 
     timers.add(timer);
   };
   const heap = new ProcessHeap(runtime.clock);
+  repeat(
+    () => heap.resident.checkIntervalMs,
+    () => heap.resident.check(),
+  );
   registerMemory(metrics, heap);
   registerCpu(metrics, runtime);
   registerSystemCounts(metrics, runtime);

@@ -14,8 +14,16 @@ import {
   withLines,
 } from '@naru/config';
 import { createLogger, type Logger, type LogLevel, type LogThreshold, Metrics, type Notice } from '@naru/observability';
-import { type Address, formatAddress, NetworkError, type Runtime, type Timer, within } from '@naru/runtime';
-import { createNodeRuntime, ignoreNodeDirectory, sharedPortWarning } from '@naru/runtime/node';
+import {
+  type Address,
+  bufferBytes,
+  formatAddress,
+  NetworkError,
+  type Runtime,
+  type Timer,
+  within,
+} from '@naru/runtime';
+import { createNodeRuntime, ignoreNodeDirectory, limitThreadMemory, sharedPortWarning } from '@naru/runtime/node';
 import { parseArguments, type ServiceArguments } from './arguments.ts';
 import { watchForFreeze } from './freeze-watch.ts';
 import { limitHeapGrowth, sizeBufferPool } from './heap-growth.ts';
@@ -115,10 +123,11 @@ export async function runService<Config>(
       ...(service.remarksOn?.(config) ?? []),
       ...remarksOnJava(process.env, { readsJaas: options.readsEnvironment && 'parseWithEnvironment' in service }),
     ];
-    sizeBufferPool();
     const heapGrowth = limitHeapGrowth(runtime.timers);
     const metrics = new Metrics();
     const load = measureProcess(metrics, runtime);
+    sizeBufferPool(load.heap);
+    limitThreadMemory(bufferBytes(load.heap, 'threads', Number.POSITIVE_INFINITY));
     try {
       return await runProcess(service, runtime, config, { remarks, isSupervised, streams, metrics, load });
     } finally {

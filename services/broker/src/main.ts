@@ -5,6 +5,7 @@ import { formatAddress, type Runtime } from '@naru/runtime';
 import { type NodeEdges, type RunningNode, runService, type Service } from '@naru/service-process';
 import { createBroker } from './broker.ts';
 import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './config/broker-config.ts';
+import { withFittingBuffers } from './config/buffer-defaults.ts';
 import { readBrokerConfig } from './config/process-config.ts';
 import { addConsole } from './console/add-console.ts';
 import { consoleModeOf } from './console/console-mode.ts';
@@ -31,7 +32,7 @@ export const service: Service<BrokerConfig> = {
   start: async (runtime, config, edges) => {
     // Wrong settings of the console must fail before the broker joins the cluster.
     consoleModeOf(config);
-    const broker = await createBroker(runtime, config, edges);
+    const broker = await createBroker(runtime, withFittingBuffers(config, edges.load.heap), edges);
     const console = addConsole(runtime, config, broker);
     return {
       clientAddress: (broker.endpoints[0] as Endpoint).address,
@@ -62,9 +63,7 @@ export async function startRoles(
     if (error instanceof StorageError && error.code === 'foreign-directory') throw error;
   });
   const host = config['host.id'] === undefined ? {} : { 'host.id': config['host.id'] };
-  const load = config.ownCoordinator.isAlone
-    ? edges.load
-    : { idleShare: edges.load.idleShare, cpuMs: edges.load.cpuMs };
+  const load = { ...edges.load, hasBroker: !config.ownCoordinator.isAlone };
   const coordinator = await startCoordinator(
     runtime,
     { ...config.ownCoordinator.settings, ...host },

@@ -4,10 +4,10 @@ import {
   type ConditionsOptions,
   conditionTableOf,
   Distribution,
-  type ReportedCondition,
   slowSyncs,
 } from '@naru/observability';
 import { recoveryQuorum } from '@naru/raft';
+import type { coordinator as wire } from '@naru/rpc';
 import { type Clock, type Disk, type Heap, heapShares, type StoreFactory } from '@naru/runtime';
 import type { ReplicatedLog, UnreachablePeer } from './quorum/state-machine.ts';
 import type { VoterCheck } from './voter-check.ts';
@@ -25,6 +25,7 @@ export class CoordinatorHealth {
   readonly syncMs = new Distribution();
   /** Start times of unfinished synced batches, by the monotonic clock, oldest first. */
   readonly #syncs = new Set<number>();
+  #memory: (() => Partial<wire.NodeHealth>) | undefined;
 
   constructor(options: ConditionsOptions & { readonly clock: Clock }) {
     this.conditions = new Conditions(conditionTableOf('coordinator'), options);
@@ -32,9 +33,10 @@ export class CoordinatorHealth {
     this.#clock = options.clock;
   }
 
-  readonly describe = (): { conditions: ReportedCondition[]; timeMs: number } => ({
+  readonly describe = (): wire.NodeHealth => ({
     conditions: this.conditions.report(),
     timeMs: Math.round(this.#clock.wallMs()),
+    ...this.#memory?.(),
   });
 
   /** Returns the function that explains why there is no leader. `waitMsMax` is `recovery.wait.max.ms`. */
@@ -82,13 +84,31 @@ export class CoordinatorHealth {
   }
 
   /** The tree must be the same on all nodes, so the brokers refuse new metadata when they see `memory-full`. */
-  watchHeap(heap: Heap): void {
+  watchMemory(heap: Heap, snapshotBytes: () => number): void {
+    const { resident } = heap;
+    // A node holds a whole snapshot beside its tree when it starts, and when it sends or receives one. Half as much
+    // again is for the messages and the garbage of a transfer.
+    let reservedBytes = 0;
+    heap.onCollected(() => {
+      reservedBytes = 1.5 * snapshotBytes();
+    });
+    this.#memory =
+      resident &&
+      (() => ({
+        memoryNeededBytes: Math.ceil(resident.neededBytes + reservedBytes),
+        memoryLimitBytes: resident.limitBytes,
+      }));
+    const ofHeap = (): number => heap.liveBytes / heap.limitBytes;
+    const ofProcess = (): number => (resident ? (resident.neededBytes + reservedBytes) / resident.limitBytes : 0);
     const trouble = (shareMin: number, shareMax: number) => (): string | undefined => {
-      heap.refresh(heap.liveBytes / heap.limitBytes);
-      const share = heap.liveBytes / heap.limitBytes;
+      heap.refresh(Math.max(ofHeap(), ofProcess()));
+      const share = Math.max(ofHeap(), ofProcess());
       if (share < shareMin || share >= shareMax) return undefined;
-      const size = `${Math.round(100 * share)} % of a heap of ${Math.round(heap.limitBytes / 1_048_576)} MiB`;
-      return `the metadata of partitions, ACLs, users and settings fills ${size}`;
+      const whole =
+        share === ofHeap()
+          ? `a heap of ${Math.round(heap.limitBytes / 1_048_576)} MiB`
+          : `the memory: ${resident?.describe()}, and ${Math.ceil(reservedBytes / 1_048_576)} MiB for a snapshot`;
+      return `the metadata of partitions, ACLs, users and settings fills ${Math.round(100 * share)} % of ${whole}`;
     };
     this.conditions.watch('memory-filling', { trouble: trouble(heapShares.filling, heapShares.tight) });
     this.conditions.watch('memory-full', { trouble: trouble(heapShares.tight, Number.POSITIVE_INFINITY) });

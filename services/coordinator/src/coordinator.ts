@@ -10,7 +10,7 @@ import {
 } from '@naru/observability';
 import { version } from '@naru/observability/version';
 import { createRpcWith, type RpcServer, type coordinator as wire, withReflection } from '@naru/rpc';
-import { type Address, formatAddress, hostIdOf, type Runtime } from '@naru/runtime';
+import { type Address, bufferBytes, formatAddress, hostIdOf, type Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
 import { CoordinatorHealth } from './coordinator-conditions.ts';
 import { type CoordinatorConfig, initialMembers, recoveryWaitMsDefault } from './coordinator-config.ts';
@@ -25,11 +25,12 @@ import { SessionExpiry } from './listeners/session-expiry.ts';
 import { SessionRelays } from './listeners/session-relay.ts';
 import type { SessionServices } from './listeners/session-stream.ts';
 import { type NodeSecurity, openSecurity } from './node-security.ts';
-import { Quorum } from './quorum/quorum.ts';
+import { defaultSnapshotPolicy, Quorum } from './quorum/quorum.ts';
 import type { QuorumStatus, RaftState, ReplicatedLog } from './quorum/state-machine.ts';
 import { checkRestart } from './restart-check.ts';
 import { promoteWhenCaughtUp } from './self-promotion.ts';
 import { generationOf, treeIdOf } from './tree/identity.ts';
+import { snapshotBytesOf } from './tree/snapshot.ts';
 import type { Tree } from './tree/tree.ts';
 import { TreeMachine } from './tree/tree-machine.ts';
 import { VoterCheck } from './voter-check.ts';
@@ -69,7 +70,6 @@ export interface CoordinatorOptions {
   /** The level of the logger, if it can be changed at run time. */
   readonly logThreshold?: LogThreshold;
   readonly metrics?: Metrics;
-  /** Has no heap in a process that the coordinator shares with a broker, whose budget includes both. */
   readonly load?: ProcessLoad;
   /** Called with problems that an operator should see immediately. */
   readonly onNotice?: (notice: Notice) => void;
@@ -97,7 +97,6 @@ export async function createCoordinator(
   try {
     // Started first, so that the conditions show what a slow start is waiting for.
     opened.push(await openHttpPort(security.runtime, config, { logger, logThreshold, metrics, health, late }));
-    if (load?.heap !== undefined) health.watchHeap(load.heap);
     health.watchDisk(runtime.disk, config['data.dir']);
     health.conditions.watch('descriptors-exhausted', { trouble: () => runtime.descriptors?.trouble });
     watchCertificates(health.conditions, () => [
@@ -105,10 +104,9 @@ export async function createCoordinator(
       security.certificate?.replacedAuthority(),
     ]);
     registerDiskMetrics(metrics, health.syncMs);
-    const tree = new TreeMachine({
-      entriesMax: config['watch.history.entries'],
-      bytesMax: config['watch.history.bytes'],
-    });
+    const history = { entriesMax: config['watch.history.entries'], bytesMax: config['watch.history.bytes'] };
+    const tree = new TreeMachine(history, load?.heap?.resident);
+    if (load?.heap !== undefined && !load.hasBroker) health.watchMemory(load.heap, () => snapshotBytesOf(tree.tree));
     const quorum = await openQuorum(runtime, { config, security, load }, tree, logger, late);
     late.quorum = quorum;
     const voters = checkVoters({ config, security }, quorum, tree, logger);
@@ -230,6 +228,8 @@ function openQuorum(
   logger: Logger,
   late: LateParts,
 ): Promise<Quorum> {
+  // The entries since the last snapshot stay in memory.
+  const thresholdBytes = bufferBytes(load?.heap, 'raftLog', defaultSnapshotPolicy.thresholdBytes);
   return Quorum.open(
     runtime,
     {
@@ -242,7 +242,11 @@ function openQuorum(
       heartbeatMs: config['heartbeat.interval.ms'],
       fastFailover: config['fast.failover.enable'],
       cpuMs: load?.cpuMs,
-      snapshots: { thresholdEntries: config['snapshot.threshold.entries'] },
+      snapshots: {
+        thresholdEntries: config['snapshot.threshold.entries'],
+        thresholdBytes,
+        tailBytes: thresholdBytes / 4,
+      },
       rpc: createRpcWith(config['coordinator.transport'], security.runtime),
       listening: security.listening,
       refusePeer: security.refusePeer,

@@ -1,3 +1,4 @@
+import { BinaryReader } from '@bufbuild/protobuf/wire';
 import type { Codec } from '../method.ts';
 
 /** A message that is already encoded. The codecs of `codecOf` send it unchanged. */
@@ -41,4 +42,14 @@ export function* encodeInSteps<Message extends object>(
     yield;
   }
   return new EncodedMessage([...chunks, ...step]);
+}
+
+/** Splits an encoded message between its fields into messages of about 64 KiB. Throws if a field is incomplete. */
+export function* splitMessage(bytes: Uint8Array): Generator<Uint8Array> {
+  const reader = new BinaryReader(bytes);
+  while (reader.pos < reader.len) {
+    const start = reader.pos;
+    while (reader.pos < Math.min(reader.len, start + stepBytes)) reader.skip(reader.tag()[1]);
+    yield bytes.subarray(start, reader.pos);
+  }
 }

@@ -1,4 +1,4 @@
-import { FrameBuffer } from '@naru/runtime';
+import { FrameBuffer, type FrameProgress } from '@naru/runtime';
 import { RpcError, type StatusCode } from '../status.ts';
 import { messageTooLarge } from '../stream/message-stream.ts';
 
@@ -34,6 +34,10 @@ export class MessageUnframer {
     this.#onMessage = onMessage;
   }
 
+  get incomplete(): FrameProgress | undefined {
+    return this.#message;
+  }
+
   /** True between messages, where the stream may end. */
   get idle(): boolean {
     return this.#prefixFilled === 0 && this.#message === undefined;
@@ -58,6 +62,11 @@ export class MessageUnframer {
       this.#message = undefined;
       this.#onMessage(message.bytes);
     }
+  }
+
+  /** Frees the incomplete message of a stream that has failed. */
+  discard(): void {
+    this.#message = undefined;
   }
 
   #checkedLength(): number {

@@ -72,8 +72,12 @@ export abstract class WireStream<Out, In> extends MessageStream<Out, In> {
     if (this.closed) return;
     try {
       this.#unframer.push(bytes, this.lendsMessages);
+      const { incomplete } = this.#unframer;
+      const refusal = incomplete && this.connection.limits.refuseMessage?.(bytes.length, incomplete);
+      if (refusal !== undefined) throw new RpcError('unavailable', refusal);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
+      this.#unframer.discard();
       this.fail(error);
     }
   }

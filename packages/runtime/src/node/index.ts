@@ -11,12 +11,14 @@ import { nodeWorkers } from './workers.ts';
 
 export { bind, sharedPortWarning, unbind } from './bind.ts';
 export { createClientRuntime } from './client-runtime.ts';
+export { collectGarbage } from './collect-garbage.ts';
 export { NodeConnection } from './connection.ts';
 export { type HttpRequest, type HttpResponse, httpRequest } from './http-request.ts';
 export { importPeer } from './import-peer.ts';
 export { toNetworkError } from './network-error.ts';
 export { openFilesLimit } from './open-files-limit.ts';
 export { readBytes } from './read-bytes.ts';
+export { limitThreadMemory } from './workers.ts';
 
 /** The runtime of a node in production. */
 export function createNodeRuntime(): Runtime {

@@ -8,6 +8,8 @@ export interface ThreadLimits {
   readonly idleMs: number;
   /** A task that needs a larger heap ends its thread, but not the process. */
   readonly heapMiB: number;
+  /** A thread collects its dead buffers above this size. V8 alone lets them reach more than 100 MiB. */
+  readonly garbageBytesMax?: number;
 }
 
 /** Tasks create only short-lived objects, and V8's default would let them fill tens of megabytes. */
@@ -29,10 +31,10 @@ export class TaskThread {
   #load = 0;
   #hasEnded = false;
 
-  constructor(program: URL, { idleMs, heapMiB }: ThreadLimits) {
+  constructor(program: URL, { idleMs, heapMiB, garbageBytesMax }: ThreadLimits) {
     const resourceLimits = { maxOldGenerationSizeMb: heapMiB, maxYoungGenerationSizeMb: youngGenerationMiB };
     // The options of a process that hosts a broker, such as --import or --input-type, are not meant for this thread.
-    this.#worker = new Worker(program, { resourceLimits, execArgv: [] });
+    this.#worker = new Worker(program, { resourceLimits, execArgv: [], workerData: { garbageBytesMax } });
     this.#idle = setTimeout(() => this.#endIfIdle(), idleMs).unref();
     this.#ready = new Promise((resolve, reject) => {
       const ended = (cause: Error): void => {

@@ -60,13 +60,25 @@ class ThreadPool {
 /** A request waits for the start of a thread, so its lane keeps threads longer. */
 const idleMsOf: Readonly<Record<Lane, number>> = { request: 60_000, background: 5_000 };
 
+/** A thread with its largest batch and its garbage. */
+const threadBytes = 48 * 1_048_576;
+/** The event loop cannot supply more threads with work. */
+const ampleThreads = 4;
+let affordableThreads = ampleThreads;
+
+/** Fits the pools that are created from now on into this memory. */
+export function limitThreadMemory(bytes: number): void {
+  affordableThreads = Math.min(ampleThreads, Math.floor(bytes / threadBytes));
+}
+
 /** Creates workers whose threads start on first use and exit when they are idle. */
 export function createNodeWorkers(options: Partial<PoolOptions> = {}): Workers {
   const pools: Record<Lane, Map<() => URL, ThreadPool>> = { request: new Map(), background: new Map() };
   const createPool = (lane: Lane): ThreadPool =>
     new ThreadPool({
-      // One core is left to the event loop, which cannot supply more than a few threads with work.
-      threadsMax: Math.max(1, Math.min(4, availableParallelism() - 1)),
+      // One core is left to the event loop.
+      threadsMax: Math.max(1, Math.min(affordableThreads, availableParallelism() - 1)),
+      ...(affordableThreads < ampleThreads && { garbageBytesMax: threadBytes / 4 }),
       idleMs: idleMsOf[lane],
       heapMiB: 1_024,
       onStartFailure: ({ message }) =>

@@ -1,5 +1,6 @@
-import { type Clock, type Heap, heapShares } from '@naru/runtime';
+import { type Clock, type Heap, heapShares, type ResidentMemory } from '@naru/runtime';
 import { largeBytes, minimumBytes, type Pressure, refusedBytes, usageShare } from './allowance.ts';
+import { CoordinatorRoom } from './coordinator-room.ts';
 import { levelAt, type MemoryAction, type MemoryLevel } from './levels.ts';
 import { type Client, type Owner, Owners } from './owners.ts';
 import { isMetadata, isTransient, type StateKind, stateKinds, sumOf } from './sizes.ts';
@@ -47,6 +48,9 @@ const kinds = Object.keys(stateKinds) as StateKind[];
  */
 export class MemoryBudget {
   readonly limitBytes: number;
+  /** Undefined if the budget is turned off. */
+  readonly resident: ResidentMemory | undefined;
+  readonly coordinators = new CoordinatorRoom();
   readonly owners = new Owners();
   /** The sums of all `Holding`s. */
   readonly heldBytes = Object.fromEntries(kinds.map((kind) => [kind, 0])) as Record<StateKind, number>;
@@ -64,6 +68,11 @@ export class MemoryBudget {
   #otherBytes = 0;
   /** The last measurement, and the state that was admitted since. */
   #usedBytes = 0;
+  /**
+   * By how much the container or host is fuller than the budget. It counts as a reserve, so it stops large clients, but
+   * neither small ones nor the load of existing state.
+   */
+  #unbackedBytes = 0;
 
   /** Without a heap, as in a process that the broker shares with an application, only the estimates count. */
   constructor(limitBytes: number, clock: Pick<Clock, 'monotonicMs'>, heap?: Heap) {
@@ -71,6 +80,7 @@ export class MemoryBudget {
     this.#clock = clock;
     this.#heap = heap;
     for (const kind of kinds) this.count(kind, () => this.heldBytes[kind]);
+    this.resident = Number.isFinite(limitBytes) ? heap?.resident : undefined;
     heap?.onCollected(() => this.reconcile());
   }
 
@@ -112,6 +122,10 @@ export class MemoryBudget {
   }
 
   get #reservedBytes(): number {
+    return this.#failoverReserveBytes + this.#unbackedBytes;
+  }
+
+  get #failoverReserveBytes(): number {
     return Math.max(0, this.neighbours.failoverBytes - failoverShare * this.limitBytes);
   }
 
@@ -121,7 +135,7 @@ export class MemoryBudget {
 
   /** What would remain free after a failover. */
   get roomBytes(): number {
-    return this.#freeBytes - this.neighbours.failoverBytes;
+    return this.#freeBytes - this.neighbours.failoverBytes - this.#unbackedBytes;
   }
 
   /** The use hovers around its limit while a client keeps asking, and an alert must not end with each dip. */
@@ -132,6 +146,9 @@ export class MemoryBudget {
   update(): void {
     this.#heap?.refresh(this.share);
     this.#usedBytes = this.#stateBytes + this.#otherBytes;
+    const { resident, limitBytes } = this;
+    if (resident !== undefined)
+      this.#unbackedBytes = Math.max(0, (resident.neededBytes / resident.limitBytes) * limitBytes - this.#usedBytes);
     this.measure();
     this.isFilling = levelAt(this.share + (this.isFilling ? noiseShare : 0)).actions.has('warn');
     if (this.demands('refuse-large-clients')) this.#tightMs = this.#clock.monotonicMs();
@@ -164,6 +181,9 @@ export class MemoryBudget {
     const owner = this.owners.find(client, this.#clock.monotonicMs(), resource);
     const leavesRoom = this.#freeBytes - addedBytes >= usageShare * this.limitBytes;
     if (bytes.partitions && !leavesRoom) return this.#refuse('partitions', thisBroker);
+    const metadata = changed.find((each) => isMetadata(each) && sizeOf(each) > 0);
+    if (metadata !== undefined && this.coordinators.fullest.share >= heapShares.full)
+      return this.#refuse(metadata, this.coordinators.fullest.name as string);
     const bytesMin = minimumBytes(this.#freeBytes);
     const kind = changed.find((each) => sizeOf(each) > 0 && (owner.held[each] ?? 0) + sizeOf(each) > bytesMin);
     if (kind !== undefined && !(growth.isTakenOver && leavesRoom)) {
@@ -171,6 +191,7 @@ export class MemoryBudget {
       if (node !== undefined) return this.#refuse(kind, node);
     }
     for (const kind of changed) this.owners.charge(owner, kind, sizeOf(kind));
+    this.coordinators.add(bytes);
     return undefined;
   }
 
@@ -201,6 +222,8 @@ export class MemoryBudget {
       return thisBroker;
     const broker = neighbours.brokers.find((each) => refuses(each) && each.mayHold(growth));
     if (broker !== undefined || !addsMetadata) return broker?.name;
+    const { name, share } = this.coordinators.fullest;
+    if (heldBytes >= refusedBytes(share, owners.largestMetadataBytes)) return name;
     return heldBytes >= refusedBytes(heapShares.tight, owners.largestMetadataBytes)
       ? neighbours.fullCoordinator
       : undefined;
@@ -210,7 +233,7 @@ export class MemoryBudget {
     if (node === thisBroker) this.#tightMs = this.#clock.monotonicMs();
     this.refusalsCount++;
     const cause = `The memory of ${node} has no room for more ${stateKinds[kind]} of this client.`;
-    return `${cause} 'naru doctor' shows what fills it. Retry when that state is deleted or has expired, or the heap is larger.`;
+    return `${cause} 'naru doctor' shows what fills it. Retry when that state is deleted or has expired, or the node has more memory.`;
   }
 
   /** A client that is known for little of a kind may be a bystander, and must not appear to be the cause. */
@@ -224,10 +247,11 @@ export class MemoryBudget {
   /** Names the largest kind of state and its owner, for an operator. */
   describe(): string {
     const [kind = 'producers'] = kinds.toSorted((a, b) => this.bytesOf(b) - this.bytesOf(a));
-    const reservedBytes = this.#reservedBytes;
+    const reservedBytes = this.#failoverReserveBytes;
     const reserved = reservedBytes > 0 ? `, and ${mebibytes(reservedBytes)} are reserved for a failover` : '';
     const origin = this.#originOf(kind);
-    const use = `${mebibytes(this.#usedBytes)} of ${mebibytes(this.limitBytes)} are in use${reserved}`;
+    const ofHeap = `${mebibytes(this.#usedBytes)} of ${mebibytes(this.limitBytes)} are in use`;
+    const use = `${this.#unbackedBytes > 0 ? this.resident?.describe() : ofHeap}${reserved}`;
     return `${use}; the largest state is ${stateKinds[kind]} with ${mebibytes(this.bytesOf(kind))}, created ${origin}`;
   }
 }

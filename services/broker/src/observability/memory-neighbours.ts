@@ -37,6 +37,7 @@ export class MemoryNeighbours {
   readonly #options: MemoryNeighboursOptions;
   readonly #received = new Map<number, Report & Neighbour>();
   readonly #sent = new Map<number, Report>();
+  #isAsking = false;
   #survey: { metadataBytes: number; atMs: number; full?: string | undefined } = { metadataBytes: 0, atMs: 0 };
 
   constructor(options: MemoryNeighboursOptions) {
@@ -100,10 +101,19 @@ export class MemoryNeighbours {
     const { budget, clock, coordinators } = this.#options;
     const metadataBytes = budget.bytesOf('partitions') + budget.bytesOf('settings');
     const { full, atMs } = this.#survey;
-    const hasChanged = Math.abs(metadataBytes - this.#survey.metadataBytes) >= surveyBytes;
-    if (!hasChanged && (full === undefined || clock.monotonicMs() - atMs < renewalMs)) return;
+    const { unreportedBytes, fullest } = budget.coordinators;
+    const hasChanged = Math.max(Math.abs(metadataBytes - this.#survey.metadataBytes), unreportedBytes) >= surveyBytes;
+    const refuses = full !== undefined || fullest.share >= heapShares.tight;
+    if (this.#isAsking || (!hasChanged && (!refuses || clock.monotonicMs() - atMs < renewalMs))) return;
     this.#survey = { metadataBytes, atMs: clock.monotonicMs(), full };
+    this.#isAsking = true;
     const asked = await coordinators.ask();
+    this.#isAsking = false;
+    const reports = asked.flatMap(({ address, status }) => {
+      const { memoryNeededBytes: neededBytes = 0, memoryLimitBytes: limitBytes } = status?.health ?? {};
+      return limitBytes ? { name: `the coordinator at ${address}`, neededBytes, limitBytes } : [];
+    });
+    budget.coordinators.update(reports, unreportedBytes);
     this.#survey.full = asked.find(({ status }) =>
       status?.health?.conditions.some(({ name }) => name === 'memory-full'),
     )?.address;

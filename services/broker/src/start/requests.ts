@@ -174,7 +174,7 @@ export function serve(
   listeners: ListenerSet,
 ): ClientResources {
   const { runtime, config, dynamic, requests, parts } = context;
-  const budget = new RequestBudget(config['queued.max.request.bytes']);
+  const budget = new RequestBudget(config['queued.max.request.bytes'], context.memory.resident);
   const clientLimits = clientLimitsOf(context, handlers);
   const shared = { budget, requests, clientLimits, quotas: new QuotaEnforcer(handlers.quotas, runtime) };
   const kafka = kafkaFront(context, serving, handlers, shared);
@@ -301,6 +301,7 @@ function grpcHosts(
     const services = [...clientServices(table, shared), ...(isForBrokers ? forBrokers : [])];
     return rpc.host(withReflection(services), {
       messageBytesMax: config['socket.request.max.bytes'],
+      refuseMessage: (partBytes, message) => shared.budget.receive(partBytes, message),
       idleMsMax: config['connections.max.idle.ms'],
       // `ListenerSet` limits the connections.
       connectionsMax: Number.POSITIVE_INFINITY,

@@ -75,7 +75,7 @@ export interface QuorumOptions {
   readonly peerServices?: readonly ServiceBinding[];
 }
 
-const defaultSnapshotPolicy: SnapshotPolicy = {
+export const defaultSnapshotPolicy: SnapshotPolicy = {
   thresholdEntries: 20_000,
   thresholdBytes: 64 * 1024 * 1024,
   tailEntries: 5_000,

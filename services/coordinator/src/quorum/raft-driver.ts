@@ -132,6 +132,8 @@ export class RaftDriver {
     try {
       while (!this.#stopped && this.#raft.hasReady()) this.#perform(this.#raft.ready());
       this.#options.pending.serveReads(this.#applied);
+      // This includes the snapshots that Raft has ignored, because the node already had their entries.
+      for (const index of this.#received.keys()) if (index <= this.#applied) this.#received.delete(index);
       this.#snapshotWhenDue();
       this.#options.onTurn();
     } catch (error) {
@@ -194,7 +196,6 @@ export class RaftDriver {
     assert(state !== undefined, 'Raft installs only snapshots that were received');
     await snapshots.save(meta, [state]);
     await storage.replace(meta, ready.entries, ready.hardState as NonNullable<Ready['hardState']>);
-    for (const index of this.#received.keys()) if (index <= meta.index) this.#received.delete(index);
     machine.restore(state, meta.index);
     this.#applied = meta.index;
     this.#snapshotIndex = meta.index;

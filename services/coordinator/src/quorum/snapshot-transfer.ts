@@ -39,7 +39,8 @@ export interface ReceivedSnapshot {
  */
 export class SnapshotReceiver {
   #name = '';
-  #parts: Uint8Array[] = [];
+  /** Its pages become resident only as the parts arrive. */
+  #state = Buffer.alloc(0);
   #bytes = 0;
 
   /**
@@ -52,21 +53,20 @@ export class SnapshotReceiver {
       return 'malformed';
     }
     const name = `${wire.from} ${wire.term} ${wire.index} ${wire.logTerm} ${part.totalBytes}`;
-    if (part.offset === 0) this.#restart(name);
+    if (part.offset === 0) this.#restart(name, part.totalBytes);
     if (name !== this.#name || part.offset !== this.#bytes) return undefined;
-    // Copied, because the part is a view into the bytes of a whole message.
-    this.#parts.push(Uint8Array.from(part.data));
+    this.#state.set(part.data, part.offset);
     this.#bytes += part.data.length;
     if (!part.done) return undefined;
     if (this.#bytes !== part.totalBytes) return 'malformed';
-    const state = Buffer.concat(this.#parts);
-    this.#restart('');
+    const state = this.#state;
+    this.#restart('', 0);
     return finish(wire, part, state);
   }
 
-  #restart(name: string): void {
+  #restart(name: string, totalBytes: number): void {
     this.#name = name;
-    this.#parts = [];
+    this.#state = Buffer.allocUnsafe(totalBytes);
     this.#bytes = 0;
   }
 }

@@ -1,3 +1,4 @@
+import { Fifo } from '@naru/runtime';
 import type { Change, Zxid } from './command.ts';
 
 /** All changes of one zxid. */
@@ -19,9 +20,7 @@ export const defaultHistoryBounds: HistoryBounds = { entriesMax: 65_536, bytesMa
  */
 export class History {
   readonly #bounds: HistoryBounds;
-  /** A queue; entries before `#first` are dropped. */
-  #entries: (HistoryEntry & { readonly bytes: number })[] = [];
-  #first = 0;
+  readonly #entries = new Fifo<HistoryEntry & { readonly bytes: number }>();
   #bytes = 0;
   /** The history holds every change after this zxid. */
   #floor: Zxid = 0;
@@ -35,38 +34,31 @@ export class History {
     const bytes = changes.reduce((sum, change) => sum + costOf(change), 0);
     this.#entries.push({ zxid, changes, bytes });
     this.#bytes += bytes;
-    while (this.#entries.length - this.#first > this.#bounds.entriesMax || this.#bytes > this.#bounds.bytesMax)
-      this.#drop();
-    if (this.#first > 1024 && this.#first * 2 > this.#entries.length) {
-      this.#entries = this.#entries.slice(this.#first);
-      this.#first = 0;
-    }
+    while (this.#entries.length > this.#bounds.entriesMax || this.#bytes > this.#bounds.bytesMax) this.#drop();
   }
 
   /** All changes after `zxid`, in order, or undefined if some of them were dropped. */
   since(zxid: Zxid): readonly HistoryEntry[] | undefined {
     if (zxid < this.#floor) return undefined;
-    let low = this.#first;
+    let low = 0;
     let high = this.#entries.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#entries[middle] as HistoryEntry).zxid <= zxid) low = middle + 1;
+      if (this.#entries.at(middle).zxid <= zxid) low = middle + 1;
       else high = middle;
     }
-    return this.#entries.slice(low);
+    return Array.from({ length: this.#entries.length - low }, (_, i) => this.#entries.at(low + i));
   }
 
   /** The state was replaced by a snapshot at `zxid`. Earlier changes are unknown. */
   restartAt(zxid: Zxid): void {
-    this.#entries = [];
-    this.#first = 0;
+    this.#entries.clear();
     this.#bytes = 0;
     this.#floor = zxid;
   }
 
   #drop(): void {
-    const oldest = this.#entries[this.#first] as HistoryEntry & { readonly bytes: number };
-    this.#first += 1;
+    const oldest = this.#entries.shift() as HistoryEntry & { readonly bytes: number };
     this.#bytes -= oldest.bytes;
     this.#floor = oldest.zxid;
   }

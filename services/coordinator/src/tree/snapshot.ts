@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto';
+import { splitMessage } from '@naru/rpc';
 import { TreeSnapshot, type ZnodeRecord } from '@naru/rpc/generated/naru/coordinator/v1/command';
 import { nameOf, parentOf } from './path.ts';
 import { ephemeralCost, newSession } from './session-state.ts';
 import { headOf, recordOf, snapshotFormat } from './snapshot-pass.ts';
 import { Tree } from './tree.ts';
-import type { Znode } from './znode.ts';
+import { newZnode, type Znode } from './znode.ts';
 
 /** A snapshot that cannot be read: unknown format, or incomplete. */
 export class SnapshotError extends Error {
@@ -22,14 +23,25 @@ function encodeState(tree: Tree, commandChain: number): Uint8Array {
 
 /** Decodes the pieces of a `SnapshotPass`. Throws `SnapshotError`. */
 export function decodeSnapshot(bytes: Uint8Array): { readonly tree: Tree; readonly commandChain: number } {
-  const snapshot = readSnapshot(bytes);
+  // The scalar fields come first, and the sessions precede the znodes.
+  const [head = TreeSnapshot.decode(bytes)] = partsOf(bytes);
+  if (head.format !== snapshotFormat)
+    throw new SnapshotError(`a snapshot has format ${head.format}, this version reads ${snapshotFormat}`);
   const tree = new Tree();
-  if (snapshot.zxid > 0) tree.advanceTo(snapshot.zxid);
-  for (const { sessionId, password, timeoutMs, touches } of snapshot.sessions) {
-    tree.sessions.set(sessionId, newSession(sessionId, new Uint8Array(password), timeoutMs, touches));
+  if (head.zxid > 0) tree.advanceTo(head.zxid);
+  for (const { sessions, znodes } of partsOf(bytes)) {
+    for (const { sessionId, password, timeoutMs, touches } of sessions)
+      tree.sessions.set(sessionId, newSession(sessionId, new Uint8Array(password), timeoutMs, touches));
+    for (const record of znodes) insert(tree, record);
   }
-  for (const record of snapshot.znodes) insert(tree, record);
-  return { tree, commandChain: snapshot.commandChain };
+  return { tree, commandChain: head.commandChain };
+}
+
+/** Estimates the size of a snapshot. It visits every znode. */
+export function snapshotBytesOf(tree: Tree): number {
+  let bytes = 0;
+  for (const { path, data } of tree.znodes.values()) bytes += 40 + path.length + data.length;
+  return bytes;
 }
 
 /** Hash of the whole state, for comparing nodes at the same index (Z7). As expensive as a snapshot. */
@@ -37,21 +49,21 @@ export function stateHash(tree: Tree, commandChain: number): string {
   return createHash('sha256').update(encodeState(tree, commandChain)).digest('hex');
 }
 
-function readSnapshot(bytes: Uint8Array): TreeSnapshot {
-  let snapshot: TreeSnapshot;
+/** The decoded records of a whole snapshot would take as much memory as the tree. */
+function* partsOf(bytes: Uint8Array): Generator<TreeSnapshot> {
   try {
-    snapshot = TreeSnapshot.decode(bytes);
+    for (const part of splitMessage(bytes)) yield TreeSnapshot.decode(part);
   } catch (error) {
     throw new SnapshotError('a snapshot is incomplete or damaged', { cause: error });
   }
-  if (snapshot.format !== snapshotFormat)
-    throw new SnapshotError(`a snapshot has format ${snapshot.format}, this version reads ${snapshotFormat}`);
-  return snapshot;
 }
 
 /** Parents precede their children. */
 function insert(tree: Tree, record: ZnodeRecord): void {
-  const node: Znode = { ...record, data: new Uint8Array(record.data), children: undefined };
+  const data = new Uint8Array(record.data);
+  // A copy of the record would have another shape than the other znodes, which takes more memory.
+  const node = newZnode(record.path, data, record.czxid, record.ctimeMs, record.ephemeralOwner);
+  Object.assign(node, record, { data });
   tree.znodes.set(node.path, node);
   if (node.path === '/') return;
   const parent = tree.znodes.get(parentOf(node.path));

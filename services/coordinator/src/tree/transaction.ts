@@ -85,7 +85,8 @@ export class Transaction {
     if (parent === undefined) return failure('no-node', `no parent ${parentPath}`);
     if (parent.ephemeralOwner !== '') return failure('no-children-for-ephemerals', `${parentPath} is ephemeral`);
     const name = step.sequential ? nameOf(step.path) + sequenceSuffix(parent) : nameOf(step.path);
-    const path = childPath(parentPath, name);
+    // The name is a slice of `step.path`, so a joined path would keep the same text twice.
+    const path = step.sequential ? childPath(parentPath, name) : step.path;
     if (this.#znodes.has(path)) return failure('node-exists', `${path} exists`);
     const limit = this.#createLimit(step, session, parent, path);
     if (limit !== undefined) return failure('limit-exceeded', limit);

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { assert } from '@naru/runtime';
+import { assert, type ResidentMemory } from '@naru/runtime';
 import type { Outcome, Zxid } from './command.ts';
 import { decodeCommand } from './command-codec.ts';
 import { History, type HistoryBounds } from './history.ts';
@@ -23,11 +23,13 @@ interface CommittedCommand {
 export class TreeMachine {
   readonly watches = new WatchIndex();
   readonly history: History;
+  readonly #resident: ResidentMemory | undefined;
   #tree = new Tree();
   /** CRC-32 over all commands (Z4): two nodes with the same index and chain have applied the same log. */
   #commandChain = 0;
 
-  constructor(bounds?: HistoryBounds) {
+  constructor(bounds?: HistoryBounds, resident?: ResidentMemory) {
+    this.#resident = resident;
     this.history = new History(bounds);
   }
 
@@ -55,6 +57,10 @@ export class TreeMachine {
   }
 
   restore(bytes: Uint8Array, index: number): void {
+    // The memory may have no room for two trees. A node that cannot decode the snapshot does not use the old one again.
+    this.#tree = new Tree();
+    this.history.restartAt(0);
+    if (this.#resident?.isShort) this.#resident.collect();
     const { tree, commandChain } = decodeSnapshot(bytes);
     assert(tree.zxid <= index, `a snapshot of index ${index} holds zxid ${tree.zxid}`);
     this.#tree = tree;

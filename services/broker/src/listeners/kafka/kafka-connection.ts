@@ -192,6 +192,10 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     this.#frames.push(bytes);
     this.#read();
     this.#frames.keepUnread();
+    const { incomplete } = this.#frames;
+    if (incomplete === undefined || this.#isClosed || this.#holds.size > 0) return;
+    const refusal = this.#options.budget.receive(bytes.length, incomplete, this);
+    if (refusal !== undefined) this.close(refusal);
   }
 
   onDrain(): void {

@@ -1,5 +1,5 @@
 import { frameLengthOf } from '@naru/kafka-protocol';
-import { Fifo, FrameBuffer } from '@naru/runtime';
+import { Fifo, FrameBuffer, type FrameProgress } from '@naru/runtime';
 
 const lengthBytes = 4;
 
@@ -21,6 +21,10 @@ export class RequestFrames {
   /** Size of the current frame including its length prefix; 0 until `next` has read the prefix. */
   get announcedBytes(): number {
     return this.#frame === undefined ? 0 : lengthBytes + this.#frame.length;
+  }
+
+  get incomplete(): FrameProgress | undefined {
+    return this.#frame;
   }
 
   /** If the bytes are borrowed, `keepUnread` must be called before they become invalid. */

@@ -423,6 +423,12 @@ export interface NodeHealth {
   conditions: NodeCondition[];
   /** The clock of the node, in milliseconds since the epoch. */
   timeMs: number;
+  /**
+   * The memory that the process needs, including its reserve for a snapshot, and the limit of its container or host.
+   * Absent before release 0.7.0, and if the process also runs a broker.
+   */
+  memoryNeededBytes?: number | undefined;
+  memoryLimitBytes?: number | undefined;
 }
 
 export interface NodeCondition {
@@ -3260,7 +3266,7 @@ export const StatusResponse: MessageFns<StatusResponse> = {
 };
 
 function createBaseNodeHealth(): NodeHealth {
-  return { conditions: [], timeMs: 0 };
+  return { conditions: [], timeMs: 0, memoryNeededBytes: undefined, memoryLimitBytes: undefined };
 }
 
 export const NodeHealth: MessageFns<NodeHealth> = {
@@ -3270,6 +3276,12 @@ export const NodeHealth: MessageFns<NodeHealth> = {
     }
     if (message.timeMs !== 0) {
       writer.uint32(16).int64(message.timeMs);
+    }
+    if (message.memoryNeededBytes !== undefined) {
+      writer.uint32(24).int64(message.memoryNeededBytes);
+    }
+    if (message.memoryLimitBytes !== undefined) {
+      writer.uint32(32).int64(message.memoryLimitBytes);
     }
     return writer;
   },
@@ -3301,6 +3313,22 @@ export const NodeHealth: MessageFns<NodeHealth> = {
             }
 
             message.timeMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.memoryNeededBytes = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.memoryLimitBytes = longToNumber(reader.int64());
             continue;
           }
         }

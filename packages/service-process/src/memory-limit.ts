@@ -1,0 +1,28 @@
+import { readFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
+
+/** Returns an empty text if the system has no such file. */
+export function readSystemFile(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch {
+    return '';
+  }
+}
+
+/**
+ * The memory at which the kernel ends this process: the lowest hard limit of its control group, the groups above it and
+ * the host. `process.constrainedMemory` ignores the groups above, and may return a soft limit.
+ */
+export function memoryLimit(read = readSystemFile, hostBytes = totalmem()): number {
+  const groups = read('/proc/self/cgroup');
+  const version1 = /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m.exec(groups)?.[1];
+  const names = (version1 ?? /^0::(.*)$/m.exec(groups)?.[1] ?? '').split('/');
+  // A container may see its own group at the root, although the path is that of the host.
+  const limits = names.map((_, i) => {
+    const path = names.slice(0, i + 1).join('/');
+    if (version1 === undefined) return read(`/sys/fs/cgroup${path}/memory.max`);
+    return /^hierarchical_memory_limit (\d+)/m.exec(read(`/sys/fs/cgroup/memory${path}/memory.stat`))?.[1];
+  });
+  return Math.min(hostBytes, ...limits.map(Number).filter((bytes) => bytes > 0));
+}

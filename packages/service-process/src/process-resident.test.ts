@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest';
+import { memoryLimit } from './memory-limit.ts';
+import { ProcessResident } from './process-resident.ts';
+
+const mebibyte = 1_048_576;
+
+/** A process whose allocator never returns memory. Sizes are in MiB. */
+function start(limit: number) {
+  const state = { heap: 30, buffers: 0, garbage: 0, peak: 0, collections: 0, nowMs: 0, pauseMs: 0 };
+  const measure = () => {
+    state.peak = Math.max(state.peak, 50 + state.heap + state.buffers + state.garbage);
+    const bufferBytes = (state.buffers + state.garbage) * mebibyte;
+    return { anonymousBytes: state.peak * mebibyte, heapBytes: state.heap * mebibyte, bufferBytes };
+  };
+  const collect = (): void => {
+    Object.assign(state, { garbage: 0, collections: state.collections + 1, nowMs: state.nowMs + state.pauseMs });
+  };
+  const resident = new ProcessResident(limit * mebibyte, { measure, collect }, { monotonicMs: () => state.nowMs });
+  return { state, resident };
+}
+
+test.each([256, 1_024, 16_384])('garbage stays within %i MiB, and is left to V8 if there is room', (limit) => {
+  const { state, resident } = start(limit);
+  for (let i = 0; i < 2_000; i++) {
+    state.garbage++;
+    resident.count(mebibyte);
+  }
+  expect(state.peak).toBeLessThan(0.85 * limit);
+  expect(state.collections > 0).toBe(limit < 2_000);
+});
+
+test('a lack of room ends with its cause, although the memory stays resident', () => {
+  const { state, resident } = start(1_024);
+  state.buffers = 850;
+  resident.check();
+  expect(resident.makeRoom(50 * mebibyte, false)).toBe(false);
+  expect(resident.describe()).toContain('930 MiB of the 1024 MiB');
+  Object.assign(state, { buffers: 0, garbage: 850 });
+  expect(resident.makeRoom(50 * mebibyte, false)).toBe(true);
+  expect(resident.neededBytes).toBeLessThan(128 * mebibyte);
+});
+
+test('collections that do not help take at most a quarter of the time', () => {
+  const { state, resident } = start(1_024);
+  Object.assign(state, { heap: 900, pauseMs: 100 });
+  for (resident.check(); state.nowMs < 10_000; state.nowMs++) resident.makeRoom(50 * mebibyte, false);
+  expect(state.collections).toBe(25);
+});
+
+test.each<[string, string, Record<string, string>, number]>([
+  ['no control groups', '', {}, 8_000],
+  ['no limit', '0::/a\n', { 'a/memory.max': 'max\n' }, 8_000],
+  ['a container', '0::/\n', { 'memory.max': '1000\n', 'memory.high': '500\n' }, 1_000],
+  ['a task', '0::/a/b\n', { 'a/memory.max': '2000\n', 'a/b/memory.max': 'max\n' }, 2_000],
+  ['a limit above the host', '0::/\n', { 'memory.max': '9000\n' }, 8_000],
+  ['version 1', '4:memory:/docker/a\n0::/\n', { 'memory/memory.stat': 'hierarchical_memory_limit 3000\n' }, 3_000],
+])('the limit with %s', (_, groups, files, expected) => {
+  const read = (path: string) =>
+    path === '/proc/self/cgroup' ? groups : (files[path.replace('/sys/fs/cgroup/', '')] ?? '');
+  expect(memoryLimit(read, 8_000)).toBe(expected);
+});

@@ -1,0 +1,17 @@
+import { bufferBytes, type Heap } from '@naru/runtime';
+import type { BrokerConfig } from './broker-config.ts';
+
+const buffers = [
+  ['queued.max.request.bytes', 'requests'],
+  ['queued.max.response.bytes', 'responses'],
+  ['log.memory.bytes', 'recentBatches'],
+  ['log.cleaner.dedupe.buffer.size', 'cleaner'],
+] as const;
+
+/** Lowers the defaults of the buffers to what the container or host has room for. */
+export function withFittingBuffers(config: BrokerConfig, heap: Heap | undefined): BrokerConfig {
+  const fitted = buffers
+    .filter(([name]) => !config.givenSettings.has(name))
+    .map(([name, buffer]) => [name, bufferBytes(heap, buffer, config[name])]);
+  return { ...config, ...Object.fromEntries(fitted) };
+}
