@@ -88,7 +88,6 @@ export class AuditLog {
   close(): void {
     this.#isClosed = true;
     this.#minuteTimer?.cancel();
-    this.#writeTimer?.cancel();
     this.#addCounts();
     this.#write();
   }
@@ -125,6 +124,8 @@ export class AuditLog {
 
   #add(fields: Fields): void {
     const line = lineOf({ time: new Date(this.#options.clock.wallMs()).toISOString(), ...fields });
+    // One request can make more changes than the buffer holds.
+    if (this.#waitingCharacters > waitingCharactersMax / 2 && !this.#hasFailed) this.#write();
     if (this.#waitingCharacters + line.length > waitingCharactersMax) this.#lostLines++;
     else {
       this.#lines.push(line);
@@ -134,6 +135,7 @@ export class AuditLog {
   }
 
   #write(): void {
+    this.#writeTimer?.cancel();
     this.#writeTimer = undefined;
     if (this.#lines.length === 0) return;
     const lost = this.#lostLines === 0 ? '' : lineOf({ event: 'lines-lost', times: this.#lostLines });

@@ -47,7 +47,26 @@ function known(): readonly (readonly string[])[] {
 
 const ok = { errorCode: 0, errorMessage: '' };
 
+const many = (length: number, user: string): broker.Acl[] => Array.from({ length }, (_, i) => acl(user, `t${i}`));
+
 describe('a change of ACLs', () => {
+  test('that takes several writes keeps what another broker adds meanwhile, and reports each deletion', async () => {
+    const [old, added] = [many(1_200, 'alice'), many(1_200, 'bob').reverse()];
+    await cluster.sim.complete(create(1, ...old));
+    const deletion = call(1, brokerMethods.deleteAcls, { filters: old, timeoutMs: 0 });
+    const [{ results }] = await cluster.sim.complete(Promise.all([deletion, create(2, ...added)]));
+    expect(results).toEqual(old.map((one) => ({ ...ok, acls: [one] })));
+    expect(known()[2]).toEqual(added.map(({ principal }) => principal));
+  });
+
+  test('is refused if its response would repeat millions of ACLs', async () => {
+    await cluster.sim.complete(create(1, ...many(900, 'alice')));
+    const request = { filters: new Array(5_000).fill({}), timeoutMs: 0 };
+    const { results } = await cluster.sim.complete(call(1, brokerMethods.deleteAcls, request));
+    expect(results[0]?.errorCode).toBe(errorCodes.POLICY_VIOLATION);
+    expect((await cluster.sim.complete(remove(1, {})))?.acls.length).toBe(900);
+  });
+
   test('is known to all brokers when it is acknowledged, and the last deletion removes the znode', async () => {
     const { sim } = cluster;
     const images = create(1, acl('alice')).then((results) => ({ results, principals: known() }));

@@ -1,7 +1,9 @@
 // Row 44, KAFKA-19446: the end of a transaction is sent twice, and the first copy arrives during the next transaction.
+
 import { errorCodes } from '@naru/kafka-protocol';
 import { BatchBuilder } from '@naru/record';
 import type { replication } from '@naru/rpc';
+import { TurnScheduler } from '@naru/runtime';
 import { expect, test } from 'vitest';
 import type { Partition } from '../../../services/broker/src/replication/partition.ts';
 import { MarkerWriter } from '../../../services/broker/src/transactions/partitions/marker-writer.ts';
@@ -26,7 +28,11 @@ async function start() {
   const found = replicas.find('orders', '', 0);
   if (found.kind !== 'partition') throw new Error(found.kind);
   const { partition } = found;
-  const writer = new MarkerWriter(replicas, { accepts: () => true, appended: () => {} });
+  const writer = new MarkerWriter(
+    replicas,
+    { accepts: () => true, appended: () => {} },
+    new TurnScheduler(cluster.client.runtime),
+  );
   const endTogether = async (...all: Partial<replication.TransactionMarker>[]) => {
     const markers = all.map((changes) => ({
       topic: 'orders',

@@ -3,6 +3,8 @@ import { Alarm } from './alarm.ts';
 
 /** The width of a slot. A waiter may expire up to this many milliseconds late. */
 const slotMs = 10;
+/** Each partition of a large request can have a deadline. Those above this number expire in later turns. */
+const expiriesPerTurn = 1_000;
 
 /** A waiter with a deadline. */
 export interface Expiring {
@@ -52,12 +54,13 @@ export class Deadlines {
   #expire(nowMs: number): void {
     const due: Expiring[] = [];
     for (const [slot, waiters] of this.#slots) {
-      if (slot * slotMs > nowMs) {
-        this.#alarm.by(slot * slotMs);
-        continue;
+      for (const waiter of slot * slotMs > nowMs ? [] : waiters) {
+        if (due.length === expiriesPerTurn) break;
+        waiters.delete(waiter);
+        due.push(waiter);
       }
-      this.#slots.delete(slot);
-      due.push(...waiters);
+      if (waiters.size === 0) this.#slots.delete(slot);
+      else this.#alarm.by(slot * slotMs);
     }
     for (const waiter of due) waiter.expired();
   }

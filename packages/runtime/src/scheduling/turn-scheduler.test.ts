@@ -26,6 +26,37 @@ test('the turn after a long step is left to other work', () => {
   expect(steps).toBe(1);
 });
 
+test.each([
+  { items: 1_000, itemMs: 0, atOnce: 1_000 },
+  { items: 1_500, itemMs: 0, atOnce: 1_000 },
+  { items: 20, itemMs: 4, atOnce: 3 },
+])('of $items items that take $itemMs ms, $atOnce are collected at once', async ({ items, itemMs, atOnce }) => {
+  const { scheduler, clock, due, turn } = setUp();
+  const list = Array.from({ length: items }, (_, i) => i);
+  let count = 0;
+  const results = scheduler.collect(list, (item, i) => {
+    count++;
+    clock.nowMs += itemMs;
+    return item + i;
+  });
+  expect([count, Array.isArray(results)]).toEqual([atOnce, atOnce === items]);
+  while (due.length > 0) turn();
+  expect(await results).toEqual(list.map((item) => 2 * item));
+});
+
+test('slow items start in several turns, and an early failure reaches the caller', async () => {
+  const { scheduler, clock, turn } = setUp();
+  const results = scheduler.map([0, 1, 2, 3], async (item) => {
+    clock.nowMs += 6;
+    if (item === 0) throw new Error('failed');
+  });
+  await new Promise(setImmediate);
+  expect(clock.nowMs).toBe(12);
+  turn();
+  await expect(results).rejects.toThrow('failed');
+  expect(clock.nowMs).toBe(24);
+});
+
 test('waiting steps progress although every turn contains a long step', () => {
   const { scheduler, turn } = setUp();
   let steps = 0;

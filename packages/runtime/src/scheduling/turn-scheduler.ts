@@ -14,7 +14,9 @@ const longWorkTurnMs = 1;
 /** In a busy process, work gets this share of a turn if that is more. Otherwise a scrape would time out under load. */
 const busyShare = 0.2;
 /** The number of list entries that take a few milliseconds to process. */
-const sliceItems = 1_000;
+export const sliceItems = 1_000;
+/** The same for entries whose work continues after a promise, where it cannot be measured. */
+const startsPerTurn = 200;
 
 const longWork = new WeakMap<Time['timers'], TurnScheduler>();
 
@@ -135,12 +137,40 @@ export class TurnScheduler {
     return this.run(visits(items, visit));
   }
 
+  /**
+   * Like `items.map`. A short and cheap list is converted within this call, so that an ordinary request never waits.
+   * The rest of any other list follows in later turns.
+   */
+  collect<Item, Result>(
+    items: readonly Item[],
+    convert: (item: Item, i: number) => Result,
+  ): Result[] | Promise<Result[]> {
+    const results: Result[] = [];
+    const add = (item: Item): void => void results.push(convert(item, results.length));
+    const untilMs = this.#clock.monotonicMs() + this.#turnMsMin;
+    for (const item of items) {
+      if (results.length === sliceItems || (results.length > 0 && this.#clock.monotonicMs() > untilMs)) {
+        this.spend(this.#turnMs);
+        return this.each(items.slice(results.length), add).then(() => results);
+      }
+      add(item);
+    }
+    return results;
+  }
+
   /** Like `Promise.all` over `items.map`, but starts only a slice of a long list in each turn. */
   async map<Item, Result>(items: readonly Item[], start: (item: Item) => Promise<Result>): Promise<Result[]> {
     const slices: Promise<Result[]>[] = [];
-    for (let from = 0; from < items.length; from += sliceItems) {
-      const slice = (): Promise<Result[]> => Promise.all(items.slice(from, from + sliceItems).map(start));
-      slices.push(from === 0 ? slice() : this.next().then(slice));
+    for (let next = 0; next < items.length; ) {
+      if (next > 0) await this.next();
+      const untilMs = this.#clock.monotonicMs() + this.#turnMsMin;
+      const started: Promise<Result>[] = [];
+      do started.push(start(items[next++] as Item));
+      while (next < items.length && started.length < startsPerTurn && this.#clock.monotonicMs() <= untilMs);
+      const slice = Promise.all(started);
+      // The caller receives a failure only after the last slice has started.
+      slice.catch(() => {});
+      slices.push(slice);
     }
     return (await Promise.all(slices)).flat();
   }

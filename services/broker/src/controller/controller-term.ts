@@ -57,6 +57,8 @@ export interface TermOptions {
 const commandsMax = 10_000;
 /** Commands that write nothing complete without waiting, so the loop yields to the event loop after this number. */
 const commandsPerTurn = 50;
+/** It yields earlier if their decisions have taken this long, because a decision can examine all topics. */
+const decisionsMsPerTurn = 10;
 /** The maximum number of attempts to write a change. An attempt fails if the cluster changes concurrently. */
 const attemptsMax = 10;
 
@@ -98,6 +100,7 @@ export class ControllerTerm {
   /** Topics with reassignments that may be complete. */
   readonly #movesDue = new Set<string>();
   #isWorking = false;
+  #decisionsMs = 0;
   #ended: Error | undefined;
 
   constructor(options: TermOptions) {
@@ -355,7 +358,8 @@ export class ControllerTerm {
 
   async #work(): Promise<void> {
     for (let steps = 1; this.#ended === undefined; steps++) {
-      if (steps % commandsPerTurn === 0) {
+      if (steps % commandsPerTurn === 0 || this.#decisionsMs > decisionsMsPerTurn) {
+        this.#decisionsMs = 0;
         await longWorkOf(this.#options).next();
         continue;
       }
@@ -495,7 +499,9 @@ export class ControllerTerm {
   async #change<Change extends TreeChange>(decide: (isRepeat: boolean) => Change | Refusal): Promise<Change | Refusal> {
     let isRepeat = false;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const startedMs = this.#options.clock.monotonicMs();
       const change = decide(isRepeat);
+      this.#decisionsMs += this.#options.clock.monotonicMs() - startedMs;
       if (!change.ok) return change;
       const refused = await this.#writeAll(change.multis);
       if (refused === undefined) return change;

@@ -1,5 +1,5 @@
 import type { CoordinatorSession, WriteOperation, Zxid } from '@naru/coordinator-client';
-import { type Clock, type Timers, within } from '@naru/runtime';
+import { type Clock, longWorkOf, type Timers, within } from '@naru/runtime';
 import { type AclEntry, patternKey, type ResourceAcls, type ResourcePattern } from './acl.ts';
 import { encodeAcls } from './acl-codec.ts';
 import { isCoordinatorError } from './coordinator-errors.ts';
@@ -9,7 +9,8 @@ import { paths } from './znode-paths.ts';
 
 /** The maximum number of patterns in one write, which keeps the write within the limits of the coordinators. */
 const patternsPerWriteMax = 1_000;
-const bytesPerWriteMax = 4_000_000;
+/** Counts the ACLs before and after a write, because each broker handles them in one turn of its event loop. */
+const bytesPerWriteMax = 1_000_000;
 const entryOverheadBytes = 100;
 const conflictWaitMs = 200;
 
@@ -20,8 +21,12 @@ export interface AclChange {
   readonly entries: readonly AclEntry[];
 }
 
-/** Returns the changes that remain to be written. */
-export type AclPlan = (acls: SharedMap<ResourceAcls>) => readonly AclChange[];
+export interface AclPlan {
+  /** The keys of the patterns that may need a change. */
+  keysIn(acls: SharedMap<ResourceAcls>): Iterable<string>;
+  /** Undefined if the pattern needs no change. */
+  changeOf(key: string, before: ResourceAcls | undefined): AclChange | undefined;
+}
 
 export interface WrittenAcls {
   /** The zxid of the last change that the request depends on, even if the request changed nothing. */
@@ -53,10 +58,18 @@ export class AclWriter {
     const { publisher, session } = this.#options;
     const changes: AclChange[] = [];
     let isCurrent = false;
+    const pending: string[] = [];
     for (;;) {
-      const { acls, zxid } = publisher.image;
-      const batch = firstOf(plan(acls));
-      if (batch.length === 0 && isCurrent) return { zxid, changes };
+      if (pending.length === 0) {
+        const { acls, zxid } = publisher.image;
+        await longWorkOf(this.#options).each(plan.keysIn(acls), (key) => {
+          if (plan.changeOf(key, acls.get(key)) !== undefined) pending.push(key);
+        });
+        if (pending.length === 0 && isCurrent) return { zxid, changes };
+      }
+      // The ACLs may have changed since the search. The next search finds the patterns of a failed write again.
+      const { acls } = publisher.image;
+      const batch = takeBatch(pending, plan, acls);
       try {
         const operations = batch.length === 0 ? [touch] : batch.flatMap(operationsOf);
         const written = await this.#within(deadlineMs, async () => session()?.write(operations));
@@ -108,13 +121,21 @@ function lateError(): MetadataTimeoutError {
  */
 const touch: WriteOperation = { kind: 'set-data', path: paths.acls, version: -1, data: new Uint8Array() };
 
-function firstOf(changes: readonly AclChange[]): readonly AclChange[] {
-  let bytes = 0;
-  const end = changes.findIndex(({ entries }, count) => {
-    for (const { principal } of entries) bytes += entryOverheadBytes + 3 * principal.length;
-    return count > 0 && (count >= patternsPerWriteMax || bytes > bytesPerWriteMax);
-  });
-  return end < 0 ? changes : changes.slice(0, end);
+/** Removes the keys for one write from `pending`, and returns their changes. */
+function takeBatch(pending: string[], plan: AclPlan, acls: SharedMap<ResourceAcls>): readonly AclChange[] {
+  const batch: AclChange[] = [];
+  let [taken, bytes] = [0, 0];
+  for (const key of pending.slice(0, patternsPerWriteMax)) {
+    const before = acls.get(key);
+    const change = plan.changeOf(key, before);
+    for (const entries of [before?.entries, change?.entries])
+      for (const { principal } of entries ?? []) bytes += entryOverheadBytes + 3 * principal.length;
+    if (taken > 0 && bytes > bytesPerWriteMax) break;
+    taken++;
+    if (change !== undefined) batch.push(change);
+  }
+  pending.splice(0, taken);
+  return batch;
 }
 
 function operationsOf({ pattern, before, entries }: AclChange): readonly WriteOperation[] {

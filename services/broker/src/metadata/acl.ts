@@ -69,8 +69,7 @@ export function parsePatternKey(key: string): ResourcePattern | undefined {
     : { type: known, patternType: patternType as PatternType, name: name as string };
 }
 
-export function sameEntry(a: AclEntry, b: AclEntry): boolean {
-  return (
-    a.principal === b.principal && a.host === b.host && a.operation === b.operation && a.permission === b.permission
-  );
+/** Identifies an entry within its pattern. Only the principal can contain a space. */
+export function entryKey({ principal, host, operation, permission }: AclEntry): string {
+  return `${permission} ${operation} ${host} ${principal}`;
 }

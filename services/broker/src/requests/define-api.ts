@@ -1,5 +1,6 @@
 import { type Api, type Decoded, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
 import type { UnaryMethod } from '@naru/rpc';
+import { sliceItems } from '@naru/runtime';
 import type { ControllerCall } from '../controller/forwarder.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { Caller } from '../security/caller.ts';
@@ -38,7 +39,7 @@ interface Declaration<Request, Response, Variant> {
   /** The call that the handler forwards to the controller. */
   readonly atController?: ControllerCall<Request, Response>;
   /** The changes that affect other clients. Reads and the normal operation of clients have 'none'. */
-  readonly audit: 'none' | ((request: Request, response: Response) => readonly Change[]);
+  readonly audit: 'none' | ((request: Request, response: Response) => Iterable<Change>);
 }
 
 interface TranslationContext<Request, Response, Variant> {
@@ -86,8 +87,9 @@ export function defineApi<Request, Response, Variant = never>(
   const { needs } = rule;
   const name = method.path.slice(method.path.lastIndexOf('/') + 1);
   const call: Handler<Request, Response, Variant> = (deps, request, caller, variant) => {
-    const access = new Access(deps.authorizer, caller);
-    const serve = (admitted: Request): Awaitable<Response> => handle(deps, admitted, caller, variant);
+    const access = new Access(deps.authorizer, caller, deps.scheduler);
+    const serve = (admitted: Request): Awaitable<Response> =>
+      mapAwaitable(handle(deps, admitted, caller, variant), (response) => inOwnTurn(deps, response));
     const result = rule.apply(access, request, (allowed) => {
       const refusal = admit?.(deps, allowed, caller);
       return refusal ? rule.apply(new RefusedAccess(deps.authorizer, caller, refusal), allowed, serve) : serve(allowed);
@@ -96,7 +98,11 @@ export function defineApi<Request, Response, Variant = never>(
     if (audit === 'none' || log === undefined) return result;
     return mapAwaitable(result, (response) => {
       const { validateOnly } = request as { readonly validateOnly?: boolean };
-      if (!validateOnly) writeChanges(log, caller, name, audit(request, response));
+      const changes = validateOnly ? [] : audit(request, response);
+      const write = (change: Change): void => writeChange(log, caller, name, change);
+      if (!Array.isArray(changes) || changes.length > sliceItems)
+        return deps.scheduler.each(changes, write).then(() => response);
+      for (const change of changes) write(change);
       return response;
     });
   };
@@ -124,11 +130,15 @@ export function defineApi<Request, Response, Variant = never>(
 }
 
 /** Denied changes are omitted, because the authorizer logs them as missing permissions. */
-function writeChanges(log: AuditLog, caller: Caller, api: string, changes: readonly Change[]): void {
+function writeChange(log: AuditLog, caller: Caller, api: string, { errorCode, ...change }: Change): void {
   const action = api.charAt(0).toLowerCase() + api.slice(1);
-  for (const { errorCode, ...change } of changes) {
-    if (errorCode === errorCodes.NONE) log.changed(caller, action, change);
-    // After a timeout, the change may have been made.
-    else if (errorCode === errorCodes.REQUEST_TIMED_OUT) log.changed(caller, action, { ...change, isUncertain: true });
-  }
+  if (errorCode === errorCodes.NONE) log.changed(caller, action, change);
+  // After a timeout, the change may have been made.
+  else if (errorCode === errorCodes.REQUEST_TIMED_OUT) log.changed(caller, action, { ...change, isUncertain: true });
+}
+
+/** A long response is built in one turn of the event loop, and filtered or translated in another. */
+function inOwnTurn<Response>({ scheduler }: RequestDependencies, response: Response): Awaitable<Response> {
+  const isLong = Object.values(response as object).some((part) => Array.isArray(part) && part.length > sliceItems);
+  return isLong ? scheduler.next().then(() => response) : response;
 }

@@ -1,22 +1,17 @@
 import { apis, type KafkaErrorName } from '@naru/kafka-protocol';
 import { groupMethods, type groups } from '@naru/rpc';
 import { isTooLong } from '../groups/coordinator/coordinator-settings.ts';
-import type { CoordinatorLookup } from '../state-topics/coordinator-lookup.ts';
 import { eachItem } from './authorization/acl-rule.ts';
 import { needOnNamed } from './authorization/required-acls.ts';
 import { defineApi } from './define-api.ts';
 import { noError, wireError } from './groups/group-dependencies.ts';
 import { orNull } from './kafka/wire-values.ts';
 import { smallCost } from './limits/request-costs.ts';
+import type { RequestDependencies } from './request-dependencies.ts';
 
 const groupKeyType = 0;
 const transactionKeyType = 1;
 const shareKeyType = 2;
-
-export interface CoordinatorLookups {
-  readonly groups: CoordinatorLookup;
-  readonly transactions: CoordinatorLookup;
-}
 
 const findsManyVersion = 4;
 
@@ -28,8 +23,8 @@ export const findCoordinatorApi = defineApi(groupMethods.findCoordinator, {
     resources: (key, { keyType }) => (keyType === transactionKeyType ? { 'transactional-id': key } : { group: key }),
     refused: (key, { error, message }) => refused(key, error, message),
   }),
-  handle: ({ groups, transactions }, request, { listener }, allowsEmptyKey?: boolean) =>
-    findCoordinator({ groups: groups.lookup, transactions: transactions.lookup }, request, listener, allowsEmptyKey),
+  handle: (deps, request, { listener }, allowsEmptyKey?: boolean) =>
+    findCoordinator(deps, request, listener, allowsEmptyKey),
   audit: 'none',
 }).withKafka(apis.findCoordinator, [0, 6], async (request, { call, version }) => {
   const { keyType } = request;
@@ -48,7 +43,7 @@ export const findCoordinatorApi = defineApi(groupMethods.findCoordinator, {
  * `allowsEmptyKey` is set for Kafka's protocol, whose old clients use the group ''. Over gRPC, that key is an error.
  */
 async function findCoordinator(
-  lookups: CoordinatorLookups,
+  deps: RequestDependencies,
   { keyType, keys }: groups.FindCoordinatorRequest,
   listener: string,
   allowsEmptyKey = false,
@@ -61,11 +56,11 @@ async function findCoordinator(
     }
     const isNameless = key === '' && !allowsEmptyKey;
     if (isNameless || isTooLong(key)) return refused(key, isOfTransaction ? 'INVALID_REQUEST' : 'INVALID_GROUP_ID');
-    const found = await lookups[isOfTransaction ? 'transactions' : 'groups'].find(key, listener);
+    const found = await deps[isOfTransaction ? 'transactions' : 'groups'].lookup.find(key, listener);
     if (!found.ok) return refused(key, found.error, found.message);
     return { key, ...noError, nodeId: found.nodeId, host: found.host, port: found.port };
   };
-  return { coordinators: await Promise.all(keys.map(find)) };
+  return { coordinators: await deps.scheduler.map(keys, find) };
 }
 
 function refused(key: string, error: KafkaErrorName, message?: string): groups.Coordinator {

@@ -7,7 +7,7 @@ import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
 import { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { ClusterModel, topicIdOf } from '../metadata/testing/cluster-model.ts';
-import { describeConfigs } from './admin/describe-configs.ts';
+import { configDescriber } from './admin/describe-configs.ts';
 import { metadata } from './metadata.ts';
 
 async function setUp() {
@@ -136,7 +136,7 @@ describe('describe configs', () => {
       { type: 'user', name: 'x' },
       { type: 'broker', name: '' },
     ];
-    const [topic, own, foreign, missing, unknown, shared] = describeConfigs(deps, { resources }).results;
+    const [topic, own, foreign, missing, unknown, shared] = resources.map(configDescriber(deps));
     const value = (entries: typeof topic, name: string) => entries?.entries.find((entry) => entry.name === name);
     expect(value(topic, 'retention.ms')).toMatchObject({ value: '7', source: 1, readOnly: false });
     // The console and the mirror read the second synonym as the inherited value, in the unit of the topic.

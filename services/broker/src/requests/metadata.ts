@@ -176,7 +176,7 @@ async function translate(
     clusterId: found.clusterId,
     controllerId: controllerOf(found),
     topics: [
-      ...found.topics.map((topic) => {
+      ...(await deps.scheduler.collect(found.topics, (topic) => {
         const { name } = topic;
         const errorCode = refused?.has(name) ? errorCodes.TOPIC_AUTHORIZATION_FAILED : topic.errorCode;
         // A client that knows only the id does not learn the name of a topic that it may not describe.
@@ -185,7 +185,7 @@ async function translate(
         const result = { ...wireTopic(topic, version), errorCode };
         if (!request.includeTopicAuthorizedOperations) return result;
         return { ...result, topicAuthorizedOperations: topicOperations(access, name, errorCode) };
-      }),
+      })),
       ...Array.from(new Set(unknown.map(({ topicId }) => topicId)), (topicId) => unknownTopicId(topicId, version)),
     ],
     ...(request.includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: clusterOperations(access) } : {}),

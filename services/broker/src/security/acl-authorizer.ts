@@ -65,6 +65,11 @@ export class AclAuthorizer implements Authorizer {
     return this.#index(type)?.allowsAny(caller, operation, this.#allowsWithoutAcls) ?? false;
   }
 
+  /** Indexes a change now, so that changes do not add up for one request. Super users alone never need the index. */
+  refresh(): void {
+    if (this.#indexed.size > 0) this.#update(this.#source.image.acls);
+  }
+
   /** Undefined while the ACLs are not known. */
   #index(type: ResourceType): AclIndex | undefined {
     const { ready, image } = this.#source;

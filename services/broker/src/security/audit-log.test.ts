@@ -61,6 +61,13 @@ test('client-supplied text stays within its line, and does not control a termina
   expect(lines()).toMatchObject([{ event: 'changed', principal: user }]);
 });
 
+test('no change of a large request is lost', () => {
+  const { audit, lines } = setUp();
+  for (let i = 0; i < 10_000; i++) audit.changed(alice, 'createTopics', { topic: `t${i}` });
+  audit.close();
+  expect(lines().filter(({ event }) => event === 'changed').length).toBe(10_000);
+});
+
 test('a full disk delays lines, and later loses and counts them', async () => {
   const { audit, file, lines, pass } = setUp();
   file.isFull = true;

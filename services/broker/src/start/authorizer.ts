@@ -41,7 +41,9 @@ function authorizerOf(
 ): Authorizer {
   if (access === undefined) return everythingAllowed;
   const onDenied = audit && ((caller: Caller, needs: string, hint?: string) => audit.denied(caller, needs, hint));
-  return withBrokers(new AclAuthorizer({ ...access, source }), gate, {
+  const authorizer = new AclAuthorizer({ ...access, source });
+  source.subscribe(() => authorizer.refresh());
+  return withBrokers(authorizer, gate, {
     onDenied,
     createsDespiteDeny: access.createsDespiteDeny,
   });

@@ -1,4 +1,4 @@
-import { workersOf } from '@naru/runtime';
+import { TurnScheduler, workersOf } from '@naru/runtime';
 import { CostlyPatterns } from '../groups/coordinator/costly-patterns.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
@@ -42,7 +42,7 @@ export function coordinateTransactions(
   const { replicas, peers, deadlines, turnEnd, witnesses } = replication;
   const { publisher } = cluster;
   const brokerId = config['broker.id'];
-  const markers = new MarkerWriter(replicas, groups.coordinator.offsetMarkers);
+  const markers = new MarkerWriter(replicas, groups.coordinator.offsetMarkers, new TurnScheduler(runtime));
   const shared = { brokerId, publisher, peers, timers, turnEnd, clock, logger };
   const sender = new MarkerSender({ ...shared, writeHere: markers.write });
   const coordinator = new TransactionCoordinator({

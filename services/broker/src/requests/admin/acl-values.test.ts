@@ -1,4 +1,6 @@
 import type { broker } from '@naru/rpc';
+import { TurnScheduler } from '@naru/runtime';
+import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { parseAcl } from './acl-values.ts';
 import { createAcls } from './acls.ts';
@@ -52,6 +54,7 @@ test.each<[string, Partial<Acl>, RegExp]>([
 
 test('a range is rejected while a broker would ignore it', async () => {
   const deps = { publisher: { image: { brokers: new Map([[2, { features: {} }]]) } } } as unknown as AclDependencies;
-  const { results } = await createAcls(deps, { acls: [{ ...acl, host: '10.0.0.0/8' }], timeoutMs: 0 });
+  const scheduler = new TurnScheduler(createSimulation({ seed: 1 }).addNode('b1').runtime);
+  const { results } = await createAcls(deps, { acls: [{ ...acl, host: '10.0.0.0/8' }], timeoutMs: 0 }, scheduler);
   expect(results).toMatchObject([{ errorMessage: 'An ACL for a range of addresses needs an upgrade of broker 2.' }]);
 });

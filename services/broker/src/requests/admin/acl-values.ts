@@ -6,7 +6,6 @@ import {
   operations,
   type Permission,
   patternKey,
-  type ResourceAcls,
   type ResourcePattern,
   resourceTypes,
 } from '../../metadata/acl.ts';
@@ -82,47 +81,21 @@ function shortened(text: string): string {
   return text.length > 100 ? `${text.slice(0, 100)}…` : text;
 }
 
-/** Selects ACLs. Undefined fields match everything. */
-export class AclFilter {
-  readonly #filter: broker.AclFilter;
+const filterChoices = [
+  ['resource type', 'resourceType', [...resourceTypes, ...unusedTypes]],
+  ['pattern type', 'patternType', ['literal', 'prefixed', 'match']],
+  ['operation', 'operation', [...operationNames, ...unusedOperations]],
+  ['permission', 'permission', ['allow', 'deny']],
+] as const;
 
-  constructor(filter: broker.AclFilter) {
-    this.#filter = filter;
+/** Undefined if the filter is valid. A typing error must not appear as an empty result. */
+export function filterRefusal(filter: broker.AclFilter): Refusal | undefined {
+  for (const [what, field, choices] of filterChoices) {
+    const value = filter[field];
+    if (value !== undefined && !choices.some((one) => one === value))
+      return refuse('INVALID_REQUEST', notOneOf(what, value, choices));
   }
-
-  /** Undefined if the filter is valid. A typing error must not appear as an empty result. */
-  get problem(): string | undefined {
-    const { resourceType, patternType, operation, permission } = this.#filter;
-    const fields = [
-      ['resource type', resourceType, [...resourceTypes, ...unusedTypes]],
-      ['pattern type', patternType, ['literal', 'prefixed', 'match']],
-      ['operation', operation, [...operationNames, ...unusedOperations]],
-      ['permission', permission, ['allow', 'deny']],
-    ] as const;
-    const wrong = fields.find(([, value, choices]) => value !== undefined && !choices.some((one) => one === value));
-    return wrong && notOneOf(wrong[0], wrong[1] as string, wrong[2]);
-  }
-
-  /** Returns the matching entries if the resource pattern matches. */
-  entriesOf({ pattern, entries = [] }: ResourceAcls): readonly AclEntry[] {
-    const { principal, host, operation, permission } = this.#filter;
-    if (!this.#matchesPattern(pattern)) return [];
-    return entries.filter(
-      (entry) =>
-        (principal ?? entry.principal) === entry.principal &&
-        (host ?? entry.host) === entry.host &&
-        (operation ?? entry.operation) === entry.operation &&
-        (permission ?? entry.permission) === entry.permission,
-    );
-  }
-
-  #matchesPattern({ type, patternType, name }: ResourcePattern): boolean {
-    const { resourceType, resourceName, patternType: wanted } = this.#filter;
-    if ((resourceType ?? type) !== type) return false;
-    if (wanted !== 'match') return (wanted ?? patternType) === patternType && (resourceName ?? name) === name;
-    if (resourceName === undefined || resourceName === name) return true;
-    return patternType === 'prefixed' ? resourceName.startsWith(name) : name === '*';
-  }
+  return undefined;
 }
 
 export function toWire({ type, name, patternType }: ResourcePattern, entry: AclEntry): broker.Acl {

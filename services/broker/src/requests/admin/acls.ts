@@ -1,9 +1,9 @@
 import { CoordinatorError } from '@naru/coordinator-client';
 import { aclFromKafka, aclToKafka, apis, errorCodes, filterFromKafka, type ResponseOf } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
-import { groupBy } from '@naru/runtime';
+import type { Steps, TurnScheduler } from '@naru/runtime';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
-import { type AclEntry, patternKey, type ResourceAcls, sameEntry } from '../../metadata/acl.ts';
+import { entryKey, patternKey, type ResourceAcls } from '../../metadata/acl.ts';
 import type { AclChange, AclPlan, WrittenAcls } from '../../metadata/acl-writer.ts';
 import { upgradeFor } from '../../metadata/features.ts';
 import { MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
@@ -15,11 +15,15 @@ import { defineApi } from '../define-api.ts';
 import { defaultTimeout, orNull, outcomeOf } from '../kafka/wire-values.ts';
 import { admitSettings } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
-import { type AclBinding, AclFilter, parseAcl, toWire } from './acl-values.ts';
+import { AclFilters, type FilterNode } from './acl-filters.ts';
+import { type AclBinding, filterRefusal, parseAcl, toWire } from './acl-values.ts';
 import { type AclDependencies, deadlineOf } from './admin-dependencies.ts';
 
 /** Shorter than the request timeout of clients, so that the response can name the brokers that are lagging. */
 const timeoutMaxMs = 20_000;
+
+/** About as many as fit into the largest response that clients accept. */
+const repeatedAclsMax = 4_000_000;
 
 /** Tools interpret this error as "there are no ACLs to show". */
 const securityDisabled = {
@@ -36,11 +40,11 @@ export const describeAclsApi = defineApi(brokerMethods.describeAcls, {
     () => theCluster,
     (refusal) => ({ ...errorFields(refusal), acls: [] }),
   ),
-  handle: ({ acls }, request) => describeAcls(acls, request),
+  handle: ({ acls, scheduler }, request) => describeAcls(acls, request, scheduler),
   audit: 'none',
-}).withKafka(apis.describeAcls, [0, 3], async (filter, { call }) => {
+}).withKafka(apis.describeAcls, [0, 3], async (filter, { call, deps }) => {
   const { errorCode, errorMessage, acls } = await call({ filter: filterFromKafka(filter) });
-  return { errorCode, errorMessage: orNull(errorMessage), resources: byResource(acls) };
+  return { errorCode, errorMessage: orNull(errorMessage), resources: await deps.scheduler.run(byResource(acls)) };
 });
 
 export const createAclsApi = defineApi(brokerMethods.createAcls, {
@@ -51,10 +55,12 @@ export const createAclsApi = defineApi(brokerMethods.createAcls, {
     (refusal, { acls }) => ({ results: acls.map(() => errorFields(refusal)) }),
   ),
   admit: admitSettings(({ acls }) => acls),
-  handle: ({ acls }, request) => createAcls(acls, request),
+  handle: ({ acls, scheduler }, request) => createAcls(acls, request, scheduler),
   audit: ({ acls }, { results }) => acls.map((acl, i) => ({ acl, errorCode: results[i]?.errorCode })),
-}).withKafka(apis.createAcls, [0, 3], async ({ creations }, { call }) => {
-  const acls = creations.map((one) => aclFromKafka({ ...one, patternType: one.resourcePatternType }));
+}).withKafka(apis.createAcls, [0, 3], async ({ creations }, { call, deps }) => {
+  const acls = await deps.scheduler.collect(creations, (one) =>
+    aclFromKafka({ ...one, patternType: one.resourcePatternType }),
+  );
   const { results } = await call({ acls, timeoutMs: defaultTimeout });
   return { results: results.map(outcomeOf) };
 });
@@ -66,40 +72,49 @@ export const deleteAclsApi = defineApi(brokerMethods.deleteAcls, {
     () => theCluster,
     (refusal, { filters }) => ({ results: filters.map(() => ({ ...errorFields(refusal), acls: [] })) }),
   ),
-  handle: ({ acls }, request) => deleteAcls(acls, request),
-  audit: (_, { results }) => results.flatMap(({ acls, errorCode }) => acls.map((acl) => ({ acl, errorCode }))),
-}).withKafka(apis.deleteAcls, [0, 3], async (request, { call }) => {
-  const filters = request.filters.map(filterFromKafka);
+  handle: ({ acls, scheduler }, request) => deleteAcls(acls, request, scheduler),
+  *audit(_, { results }) {
+    for (const { acls, errorCode } of results) for (const acl of acls) yield { acl, errorCode };
+  },
+}).withKafka(apis.deleteAcls, [0, 3], async (request, { call, deps }) => {
+  const filters = await deps.scheduler.collect(request.filters, filterFromKafka);
   const { results } = await call({ filters, timeoutMs: defaultTimeout });
-  return {
-    filterResults: results.map((result) => ({
-      ...outcomeOf(result),
-      matchingAcls: result.acls.map((acl) => ({ errorCode: 0, errorMessage: null, ...aclToKafka(acl) })),
-    })),
-  };
+  return { filterResults: await deps.scheduler.run(kafkaResults(results)) };
 });
 
 /** `deps` is undefined if there is no authorizer, here and in the other ACL requests. */
-function describeAcls(
+async function describeAcls(
   deps: AclDependencies | undefined,
-  { filter }: broker.DescribeAclsRequest,
-): broker.DescribeAclsResponse {
+  { filter = {} }: broker.DescribeAclsRequest,
+  scheduler: TurnScheduler,
+): Promise<broker.DescribeAclsResponse> {
   if (deps === undefined) return { ...securityDisabled, acls: [] };
-  const wanted = new AclFilter(filter ?? {});
-  if (wanted.problem !== undefined) return { ...errorFields(refuse('INVALID_REQUEST', wanted.problem)), acls: [] };
-  const found = [...deps.publisher.image.acls.values()].flatMap((acls) =>
-    wanted.entriesOf(acls).map((entry) => toWire(acls.pattern, entry)),
-  );
+  const refusal = filterRefusal(filter);
+  if (refusal !== undefined) return { ...errorFields(refusal), acls: [] };
+  const filters = new AclFilters();
+  filters.add(filter);
+  const found: broker.Acl[] = [];
+  await scheduler.each(candidatesOf(filters, deps.publisher.image.acls), ({ pattern, entry }) => {
+    if (filters.matches(pattern, entry)) found.push(toWire(pattern, entry));
+  });
   return { ...done, acls: found };
+}
+
+function* candidatesOf(filters: AclFilters, acls: SharedMap<ResourceAcls>): Iterable<AclBinding> {
+  for (const key of filters.keysIn(acls)) {
+    const found = acls.get(key);
+    if (found?.entries !== undefined) for (const entry of found.entries) yield { pattern: found.pattern, entry };
+  }
 }
 
 /** Creates ACLs. Creating an existing ACL succeeds, as in Kafka. */
 export async function createAcls(
   deps: AclDependencies | undefined,
   request: broker.CreateAclsRequest,
+  scheduler: TurnScheduler,
 ): Promise<broker.CreateAclsResponse> {
   if (deps === undefined) return { results: request.acls.map(() => securityDisabled) };
-  const parsed = request.acls.map((acl) => {
+  const parsed = await scheduler.collect(request.acls, (acl) => {
     const one = parseAcl(acl);
     // An older broker would ignore the ACL, even if it is a Deny.
     const upgrade = one.ok && acl.host.includes('/') && upgradeFor(deps.publisher.image.brokers, 'acl_ranges');
@@ -107,7 +122,7 @@ export async function createAcls(
   });
   const bindings = parsed.flatMap((one) => (one.ok ? [one.binding] : []));
   if (bindings.length === 0) return { results: parsed.map((one) => (one.ok ? done : errorFields(one))) };
-  const changed = await change(deps, (acls) => additions(acls, bindings), request.timeoutMs);
+  const changed = await change(deps, await scheduler.run(additions(bindings)), request.timeoutMs);
   return {
     results: parsed.map((one) => {
       if (!one.ok) return errorFields(one);
@@ -119,33 +134,43 @@ export async function createAcls(
   };
 }
 
-function additions(acls: SharedMap<ResourceAcls>, bindings: readonly AclBinding[]): readonly AclChange[] {
-  const changes = new Map<string, AclChange & { entries: AclEntry[] }>();
-  for (const { pattern, entry } of bindings) {
-    const key = patternKey(pattern);
-    const before = acls.get(key);
-    const change = changes.get(key) ?? { pattern, before, entries: [...(before?.entries ?? [])] };
-    if (change.entries.some((one) => sameEntry(one, entry))) continue;
-    change.entries.push(entry);
-    changes.set(key, change);
+function* additions(bindings: readonly AclBinding[]): Steps<AclPlan> {
+  const wanted = new Map<string, AclBinding[]>();
+  for (const binding of bindings) {
+    const key = patternKey(binding.pattern);
+    if (!wanted.get(key)?.push(binding)) wanted.set(key, [binding]);
+    yield;
   }
-  return [...changes.values()];
+  return {
+    keysIn: () => wanted.keys(),
+    changeOf(key, before) {
+      const existing = before?.entries ?? [];
+      const seen = new Set(existing.map(entryKey));
+      const added = wanted.get(key)?.filter(({ entry }) => seen.size < seen.add(entryKey(entry)).size) ?? [];
+      return (
+        added[0] && { pattern: added[0].pattern, before, entries: existing.concat(added.map(({ entry }) => entry)) }
+      );
+    },
+  };
 }
 
 /** Deletes ACLs. Responds when no live broker applies them any longer, or reports the brokers that still might. */
 async function deleteAcls(
   deps: AclDependencies | undefined,
   request: broker.DeleteAclsRequest,
+  scheduler: TurnScheduler,
 ): Promise<broker.DeleteAclsResponse> {
   if (deps === undefined) return { results: request.filters.map(() => ({ ...securityDisabled, acls: [] })) };
-  const filters = request.filters.map((filter) => new AclFilter(filter));
-  const valid = filters.filter(({ problem }) => problem === undefined);
-  const changed = await change(deps, (acls) => removals(acls, valid), request.timeoutMs);
+  const filters = new AclFilters();
+  const parsed = await scheduler.collect(request.filters, (filter) => filterRefusal(filter) ?? filters.add(filter));
+  const refusal = parsed.length > 1 && (await scheduler.run(overlapRefusal(filters, deps.publisher.image.acls)));
+  const changed = refusal || (await change(deps, removals(filters), request.timeoutMs));
+  const deleted = await scheduler.run(deletedBy(filters, changed.ok ? changed.changes : []));
   return {
-    results: filters.map((filter) => {
-      if (filter.problem !== undefined) return { ...errorFields(refuse('INVALID_REQUEST', filter.problem)), acls: [] };
+    results: await scheduler.collect(parsed, (filter) => {
+      if ('error' in filter) return { ...errorFields(filter), acls: [] };
       if (!changed.ok) return { ...errorFields(changed), acls: [] };
-      const acls = deletedBy(filter, changed.changes);
+      const acls = deleted.get(filter) ?? [];
       if (changed.lagging.length === 0) return { ...done, acls };
       const message = `${acls.length} ACLs were deleted, but ${lateText(changed)}`;
       return { ...errorFields(refuse('REQUEST_TIMED_OUT', message)), acls };
@@ -153,28 +178,48 @@ async function deleteAcls(
   };
 }
 
-function removals(acls: SharedMap<ResourceAcls>, filters: readonly AclFilter[]): readonly AclChange[] {
-  const changes: AclChange[] = [];
-  for (const before of acls.values()) {
-    const removed = new Set(filters.flatMap((filter) => filter.entriesOf(before)));
-    if (removed.size === 0) continue;
-    const entries = (before.entries ?? []).filter((entry) => !removed.has(entry));
-    changes.push({ pattern: before.pattern, before, entries });
+/** The response lists an ACL for each filter that matches it, so a small request could exhaust the heap. */
+function* overlapRefusal(filters: AclFilters, acls: SharedMap<ResourceAcls>): Steps<Refusal | undefined> {
+  let repeats = 0;
+  for (const { pattern, entry } of candidatesOf(filters, acls)) {
+    let matches = 0;
+    for (const { count } of filters.matching(pattern, entry)) matches += count;
+    repeats += Math.max(0, matches - 1);
+    if (repeats > repeatedAclsMax) {
+      const cause = `The filters overlap, so that the response would repeat more than ${repeatedAclsMax} ACLs.`;
+      return refuse('POLICY_VIOLATION', `${cause} Nothing was deleted. Send fewer filters in one request.`);
+    }
+    yield;
   }
-  return changes;
+  return undefined;
+}
+
+function removals(filters: AclFilters): AclPlan {
+  return {
+    keysIn: (acls) => filters.keysIn(acls),
+    changeOf(_, before) {
+      if (before?.entries === undefined) return undefined;
+      const entries = before.entries.filter((entry) => !filters.matches(before.pattern, entry));
+      return entries.length < before.entries.length ? { pattern: before.pattern, before, entries } : undefined;
+    },
+  };
 }
 
 /** An ACL that matches several filters appears in the result of each filter. */
-function deletedBy(filter: AclFilter, changes: readonly AclChange[]): broker.Acl[] {
-  const deleted = new Map<string, broker.Acl>();
-  for (const { before } of changes) {
-    if (before === undefined) continue;
-    for (const entry of filter.entriesOf(before)) {
-      const acl = toWire(before.pattern, entry);
-      deleted.set(JSON.stringify(acl), acl);
+function* deletedBy(filters: AclFilters, changes: readonly AclChange[]): Steps<Map<FilterNode, broker.Acl[]>> {
+  const deleted = new Map<FilterNode, broker.Acl[]>();
+  // A change is listed twice if it was repeated after a lost connection.
+  const seen = new Set<string>();
+  for (const { pattern, before } of changes) {
+    for (const entry of before?.entries ?? []) {
+      yield;
+      const acl = toWire(pattern, entry);
+      const matching = [...filters.matching(pattern, entry)];
+      if (matching.length === 0 || seen.size === seen.add(JSON.stringify(acl)).size) continue;
+      for (const filter of matching) if (!deleted.get(filter)?.push(acl)) deleted.set(filter, [acl]);
     }
   }
-  return [...deleted.values()];
+  return deleted;
 }
 
 type Changed = { readonly ok: true; readonly lagging: readonly number[] } & WrittenAcls;
@@ -197,12 +242,31 @@ function lateText({ lagging }: Changed): string {
   return `${who} ${lagging.join(', ')} ${verb} not confirmed it and may still apply the previous ACLs.`;
 }
 
-function byResource(acls: readonly broker.Acl[]): ResponseOf<typeof apis.describeAcls>['resources'] {
-  const groups = groupBy(acls.map(aclToKafka), ({ resourceType, patternType, resourceName }) =>
-    [resourceType, patternType, resourceName].join(':'),
-  );
-  return Array.from(groups.values(), (group) => {
-    const { resourceType, patternType, resourceName } = group[0] as (typeof group)[number];
-    return { resourceType, patternType, resourceName, acls: group };
-  });
+type KafkaAcl = ReturnType<typeof aclToKafka>;
+
+function* byResource(acls: readonly broker.Acl[]): Steps<ResponseOf<typeof apis.describeAcls>['resources']> {
+  const resources = new Map<string, KafkaAcl & { acls: KafkaAcl[] }>();
+  for (const one of acls) {
+    const acl = aclToKafka(one);
+    const key = `${acl.resourceType}:${acl.patternType}:${acl.resourceName}`;
+    if (!resources.get(key)?.acls.push(acl)) resources.set(key, { acls: [acl], ...acl });
+    yield;
+  }
+  return [...resources.values()];
+}
+
+function* kafkaResults(
+  results: readonly broker.DeletedAcls[],
+): Steps<ResponseOf<typeof apis.deleteAcls>['filterResults']> {
+  const translated = [];
+  for (const result of results) {
+    const matchingAcls = [];
+    for (const acl of result.acls) {
+      matchingAcls.push({ errorCode: 0, errorMessage: null, ...aclToKafka(acl) });
+      yield;
+    }
+    translated.push({ matchingAcls, ...outcomeOf(result) });
+    yield;
+  }
+  return translated;
 }

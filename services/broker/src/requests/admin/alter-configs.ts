@@ -9,6 +9,7 @@ import {
 } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
+import type { TurnScheduler } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerTerm } from '../../controller/controller-term.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
@@ -41,8 +42,8 @@ import {
 } from './admin-dependencies.ts';
 import { deadLetterRefusal, deadLetterWarnings, prefixKey, writeLetters } from './dead-letter-settings.ts';
 import {
+  configDescriber,
   configuredResource,
-  describeConfigs,
   type KafkaResource,
   resourceOf,
   settingsOf,
@@ -59,6 +60,7 @@ const timeoutMs = 30_000;
 /** The settings of the broker that received the request. */
 export interface BrokerSettings {
   readonly brokerId: number;
+  readonly scheduler: TurnScheduler;
   /** Limits for the settings of groups. */
   readonly brokerValues: Readonly<Record<string, unknown>>;
   readonly logThreshold?: LogThreshold | undefined;
@@ -90,9 +92,10 @@ export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
   cost: largeCost,
   rule: { ...onResource, needs: [...onResource.needs, writeLetters] },
   admit: admitConfigs(overridesOf),
-  handle: ({ admin, describe, authorizer }, request, caller, isKafka?: boolean) =>
+  handle: ({ admin, describe, authorizer, scheduler }, request, caller, isKafka?: boolean) =>
     alterConfigs(admin, isKafka ? request : withoutListEdits(request), {
       ...describe,
+      scheduler,
       deadLetterPrefix: effective({ describe }, { type: 'broker', name: String(describe.brokerId) }, prefixKey),
       refusalOf: (change) =>
         deadLetterRefusal(change, overridesOf(admin.publisher.image, change.resource), new Access(authorizer, caller)),
@@ -127,11 +130,14 @@ export async function alterConfigs(
   request: broker.AlterConfigsRequest,
   own?: BrokerSettings,
 ): Promise<broker.AlterConfigsResponse> {
-  const localResults = request.resources.map((change) => own && alterLocally(own, change, request.validateOnly));
+  if (own === undefined) return alterInCluster(deps, request);
+  const localResults = await own.scheduler.collect(request.resources, (change) =>
+    alterLocally(own, change, request.validateOnly),
+  );
   const resources = request.resources.filter((_, index) => localResults[index] === undefined);
   if (resources.length === 0) return { results: localResults as broker.ConfigDescription[] };
   const response = await alterInCluster(deps, { ...request, resources });
-  const results = response.results.map((result, i) => (own ? withWarning(own, resources[i], result) : result));
+  const results = await own.scheduler.collect(response.results, (result, i) => withWarning(own, resources[i], result));
   let next = 0;
   return { results: localResults.map((result) => result ?? (results[next++] as broker.ConfigDescription)) };
 }
@@ -338,8 +344,8 @@ function invalid(error: InvalidChange['error'], message: string): InvalidChange 
  * required.
  */
 function effective(deps: Pick<KafkaDependencies, 'describe'>, resource: broker.ConfigResource, name: string): string {
-  const [described] = describeConfigs(deps.describe, { resources: [resource] }).results;
-  const value = described?.entries.find((entry) => entry.name === name)?.value;
+  const described = configDescriber(deps.describe)(resource);
+  const value = described.entries.find((entry) => entry.name === name)?.value;
   // The description of all brokers has only their overrides, so this broker's file stands for all.
   return value ?? formatValue(undefined, deps.describe.brokerValues[name]);
 }
@@ -350,7 +356,7 @@ async function alterPlanned<R extends KafkaResource>(
   caller: KafkaCaller,
   plan: (resource: R) => Planned,
 ): Promise<ResponseOf<typeof apis.alterConfigs>> {
-  const planned = resources.map((resource) => ({ resource, change: plan(resource) }));
+  const planned = await deps.scheduler.collect(resources, (resource) => ({ resource, change: plan(resource) }));
   const changes = planned.flatMap(({ resource, change }) =>
     'error' in change ? [] : [{ resource: resourceOf(resource), ...change }],
   );
@@ -358,7 +364,7 @@ async function alterPlanned<R extends KafkaResource>(
   const access = new Access(deps.authorizer, caller);
   let next = 0;
   return {
-    responses: planned.map(({ resource: { resourceType, resourceName }, change }) => {
+    responses: await deps.scheduler.collect(planned, ({ resource: { resourceType, resourceName }, change }) => {
       const resource = resourceOf({ resourceType, resourceName });
       if ('error' in change) {
         // Kafka checks the form of the request first, then the permission, and then the settings.

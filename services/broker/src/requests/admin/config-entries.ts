@@ -13,6 +13,7 @@ export class ConfigEntries {
   readonly #isKafka: boolean;
   /** All topics share these entries, so that a request for thousands of topics is cheap. */
   #topicDefaults: readonly broker.ConfigEntry[] | undefined;
+  readonly #resourceDefaults = new Map<string, readonly broker.ConfigEntry[]>();
 
   /** `isKafka` is set for a request in Kafka's protocol. */
   constructor(deps: DescribeConfigsDependencies, isKafka: boolean) {
@@ -52,13 +53,18 @@ export class ConfigEntries {
   ofResource(resource: broker.ConfigResource): broker.ConfigEntry[] {
     const { definition, source } = resourceKindOf(resource);
     const config = this.#deps.publisher.image.resourceConfigs.get(resourceKey(resource)) ?? noConfig;
-    return Object.entries(definition.settings).flatMap(([name, setting]) => {
-      const preset = { name, value: formatValue(setting, setting.default), source: sources.default };
-      const ofBroker = levelsOf(this.#deps, `group.${name}`);
-      const inherited = ofBroker.length === 0 && resource.type === 'group' ? [preset] : ofBroker;
-      const entry = overridden(this.#entry(name, setting, inherited, inherited[0] ?? preset), config, source);
-      return setting.isOutdated && entry.source === sources.default ? [] : entry;
-    });
+    const defaults =
+      this.#resourceDefaults.get(resource.type) ??
+      Object.entries(definition.settings).map(([name, setting]) => {
+        const preset = { name, value: formatValue(setting, setting.default), source: sources.default };
+        const ofBroker = levelsOf(this.#deps, `group.${name}`);
+        const inherited = ofBroker.length === 0 && resource.type === 'group' ? [preset] : ofBroker;
+        return this.#entry(name, setting, inherited, inherited[0] ?? preset);
+      });
+    this.#resourceDefaults.set(resource.type, defaults);
+    return defaults
+      .map((entry) => overridden(entry, config, source))
+      .filter((entry) => !definition.settings[entry.name]?.isOutdated || entry.source !== sources.default);
   }
 
   #topicDefault(name: string, setting: Setting): broker.ConfigEntry {

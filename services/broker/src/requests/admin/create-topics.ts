@@ -84,7 +84,7 @@ export const createTopicsApi = defineApi(brokerMethods.createTopics, {
   });
   const entries = new ConfigEntries(deps.describe, true);
   const overrides = new Map(accepted.map(({ name, configs }) => [name, Object.entries(configs)]));
-  const translate = async (result: broker.TopicResult): Promise<CreatedTopic> => {
+  const translate = (result: broker.TopicResult): CreatedTopic => {
     const topic = {
       ...result,
       topicId: wireTopicId(result.topicId),
@@ -98,7 +98,7 @@ export const createTopicsApi = defineApi(brokerMethods.createTopics, {
       .map((entry) => describedEntry(entry, deps.describe.topicSettings[entry.name]));
     return { ...topic, configs };
   };
-  return { topics: await deps.scheduler.map([...results, ...errors], translate) };
+  return { topics: await deps.scheduler.collect([...results, ...errors], translate) };
 });
 
 /** An error must not reveal a topic that the client may not describe. The controller does not know the client. */

@@ -11,6 +11,7 @@ import { eachItem } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import type { RequestDependencies } from '../request-dependencies.ts';
 import type { DeleteRecordsDependencies } from './admin-dependencies.ts';
 
 /** Stands for the high watermark in a request: delete all committed records. */
@@ -27,7 +28,7 @@ export const deleteRecordsApi = defineApi(brokerMethods.deleteRecords, {
     resources: ({ topic }) => ({ topic }),
     refused: (requested, { error, message }) => refused(requested, errorCodes[error], message),
   }),
-  handle: ({ logs }, request) => deleteRecords(logs, request),
+  handle: deleteRecords,
   audit: (_, { partitions }) =>
     partitions.map(({ topic, partition, lowWatermark: before, errorCode }) => ({
       topic,
@@ -64,13 +65,19 @@ export const deleteRecordsApi = defineApi(brokerMethods.deleteRecords, {
  *   their state depends on all records.
  */
 async function deleteRecords(
-  deps: DeleteRecordsDependencies,
+  { logs: deps, scheduler }: RequestDependencies,
   request: broker.DeleteRecordsRequest,
 ): Promise<broker.DeleteRecordsResponse> {
   const timeoutMs = Math.min(Math.max(0, request.timeoutMs), timeoutMsMax);
-  return {
-    partitions: await Promise.all(request.partitions.map((requested) => deleteFrom(deps, requested, timeoutMs))),
-  };
+  // Repeated entries would wait for the same write, and then all continue in one turn.
+  const deletions = new Map<string, Promise<broker.RecordsDeleted>>();
+  const partitions = await scheduler.map(request.partitions, (requested) => {
+    const key = `${requested.topic}/${requested.partition}/${requested.beforeOffset}`;
+    const deletion = deletions.get(key) ?? deleteFrom(deps, requested, timeoutMs);
+    deletions.set(key, deletion);
+    return deletion;
+  });
+  return { partitions };
 }
 
 async function deleteFrom(

@@ -5,7 +5,7 @@ import { type broker, brokerMethods } from '@naru/rpc';
 import { kafkaSettings } from '../../config/generated/kafka-settings.ts';
 import { topicNameProblem } from '../../controller/core/topic-name.ts';
 import { type Resources, theCluster } from '../authorization/access.ts';
-import { eachItem } from '../authorization/acl-rule.ts';
+import { eachItem, mapAwaitable } from '../authorization/acl-rule.ts';
 import { needOnNamed } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
@@ -34,14 +34,15 @@ export const describeConfigsApi = defineApi(brokerMethods.describeConfigs, {
     resources: configuredResource,
     refused: (resource, { error, message }) => failure(resource, error, message),
   }),
-  handle: ({ describe }, request, _, isKafka?: boolean) => describeConfigs(describe, request, isKafka),
+  handle: ({ describe, scheduler }, { resources }, _, isKafka?: boolean) =>
+    mapAwaitable(scheduler.collect(resources, configDescriber(describe, isKafka)), (results) => ({ results })),
   audit: 'none',
 }).withKafka(apis.describeConfigs, [0, 4], async (request, { call, deps }) => {
   const described = await call({ resources: request.resources.map(resourceOf) }, true);
-  // Topics share the entries of their defaults.
+  // Resources share the entries of their defaults.
   const translated = new Map<broker.ConfigEntry, Description['configs'][number]>();
   return {
-    results: request.resources.map((requested, i) => {
+    results: await deps.scheduler.collect(request.resources, (requested, i) => {
       const { errorCode, errorMessage, entries } = described.results[i] as broker.ConfigDescription;
       const keys = requested.configurationKeys?.length ? new Set(requested.configurationKeys) : undefined;
       // Both null and an empty list stand for all keys.
@@ -72,13 +73,12 @@ export const describeConfigsApi = defineApi(brokerMethods.describeConfigs, {
  * Describes all settings of a topic or of this broker, with the source of each value. An empty broker name selects the
  * cluster-wide settings. The settings of another broker are known only to that broker.
  */
-export function describeConfigs(
+export function configDescriber(
   deps: DescribeConfigsDependencies,
-  request: broker.DescribeConfigsRequest,
   isKafka = false,
-): broker.DescribeConfigsResponse {
+): (resource: broker.ConfigResource) => broker.ConfigDescription {
   const entries = new ConfigEntries(deps, isKafka);
-  const describe = (resource: broker.ConfigResource): broker.ConfigDescription => {
+  return (resource) => {
     const { type, name } = resource;
     if (type === 'topic') {
       const topic = deps.publisher.image.topics.get(name);
@@ -101,7 +101,6 @@ export function describeConfigs(
     const threshold = deps.logThreshold ?? { level: deps.brokerValues['log.level'] as LogLevel };
     return success(resource, type === 'broker' ? entries.ofBroker() : [...describeLoggers(threshold)]);
   };
-  return { results: request.resources.map(describe) };
 }
 
 export function unknownResourceType(type: string): string {
@@ -117,7 +116,13 @@ function failure(resource: broker.ConfigResource, error: KafkaErrorName, message
 }
 
 /** Kafka's ConfigResource.Type. */
-const resourceTypes = { topic: 2, broker: 4, 'broker-logger': 8, 'client-metrics': 16, group: 32 } as const;
+const resourceTypes: Readonly<Record<number, string>> = {
+  2: 'topic',
+  4: 'broker',
+  8: 'broker-logger',
+  16: 'client-metrics',
+  32: 'group',
+};
 
 export interface KafkaResource {
   readonly resourceType: number;
@@ -125,7 +130,7 @@ export interface KafkaResource {
 }
 
 export function resourceOf({ resourceType, resourceName }: KafkaResource): broker.ConfigResource {
-  const type = Object.entries(resourceTypes).find(([, code]) => code === resourceType)?.[0];
+  const type = resourceTypes[resourceType];
   return { type: type ?? String(resourceType), name: resourceName };
 }
 

@@ -23,7 +23,7 @@ export const describePermissionsApi = defineApi(permissionMethods.describePermis
   cost: largeCost,
   rule: wholeRequest([need('describe', 'cluster')], () => theCluster, refused),
   audit: 'none',
-  handle: async ({ authorizer, signIn }, { user, password, token, host, topics }, caller) => {
+  handle: async ({ authorizer, signIn, scheduler }, { user, password, token, host, topics }, caller) => {
     if (signIn === undefined) {
       return refused(
         refuse('SECURITY_DISABLED', "Users cannot sign in: name a SASL listener in 'console.listener.name'."),
@@ -38,7 +38,7 @@ export const describePermissionsApi = defineApi(permissionMethods.describePermis
       ...nobody,
       principal,
       clusterOperations: allowed('cluster', clusterName),
-      topics: topics.map((topic) => ({ operations: allowed('topic', topic) })),
+      topics: await scheduler.collect(topics, (topic) => ({ operations: allowed('topic', topic) })),
     };
   },
 });

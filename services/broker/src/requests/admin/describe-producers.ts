@@ -1,5 +1,6 @@
-import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
+import { apis, errorCodes, type ResponseOf } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
+import type { TurnScheduler } from '@naru/runtime';
 import { topicNameProblem } from '../../controller/core/topic-name.ts';
 import { isExpired, lastWriteMs } from '../../log/producers/producer-table.ts';
 import { codeOf } from '../../replication/error-codes.ts';
@@ -7,11 +8,9 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { eachItem } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
-import type { KafkaCaller } from '../kafka/kafka-api.ts';
-import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { largeCost } from '../limits/request-costs.ts';
 
-type RequestedProducers = RequestOf<typeof apis.describeProducers>['topics'];
+type KafkaResult = ResponseOf<typeof apis.describeProducers>['topics'][number]['partitions'][number];
 
 export const describeProducersApi = defineApi(brokerMethods.describeProducers, {
   cost: largeCost,
@@ -21,22 +20,34 @@ export const describeProducersApi = defineApi(brokerMethods.describeProducers, {
     resources: ({ topic }) => ({ topic }),
     refused: ({ topic, partition }, { error }) => ({ topic, partition, errorCode: errorCodes[error], producers: [] }),
   }),
-  handle: ({ logs }, request, _, isKafka?: boolean) => describeProducers(logs.replicas, request, isKafka),
+  handle: ({ logs, scheduler }, request, _, isKafka?: boolean) =>
+    describeProducers(logs.replicas, scheduler, request, isKafka),
   audit: 'none',
-}).withKafka(apis.describeProducers, [0, 0], async ({ topics }, { deps, caller }) => ({
-  topics: await Promise.all(topics.map((one) => producersOf(deps, one, caller))),
-}));
+}).withKafka(apis.describeProducers, [0, 0], async ({ topics }, { call, deps }) => {
+  const requested = topics.flatMap(({ name, partitionIndexes }) =>
+    partitionIndexes.map((partition) => ({ topic: name, partition })),
+  );
+  const results = await deps.scheduler.collect((await call({ partitions: requested }, true)).partitions, toKafka);
+  let next = 0;
+  return {
+    topics: topics.map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map(() => results[next++] as KafkaResult),
+    })),
+  };
+});
 
 /** DescribeProducers (KIP-664): the active idempotent producers in a partition's log on this broker. */
 async function describeProducers(
   replicas: ReplicaManager,
+  scheduler: TurnScheduler,
   request: broker.DescribeProducersRequest,
   isKafka = false,
 ): Promise<broker.DescribeProducersResponse> {
   // The log of a new partition is opened shortly after its creation.
-  await Promise.all(request.partitions.map(({ topic, partition }) => replicas.leadership.settled(topic, partition)));
+  await scheduler.map(request.partitions, ({ topic, partition }) => replicas.leadership.settled(topic, partition));
   return {
-    partitions: request.partitions.map(({ topic, partition }) => {
+    partitions: await scheduler.collect(request.partitions, ({ topic, partition }) => {
       const found = replicas.find(topic, '', partition);
       if (found.kind !== 'partition') return { topic, partition, errorCode: codeOf[found.kind], producers: [] };
       const active = [...found.partition.log.producers.table.values()].filter((producer) => !isExpired(producer));
@@ -56,23 +67,17 @@ async function describeProducers(
   };
 }
 
-async function producersOf(
-  deps: KafkaDependencies,
-  { name, partitionIndexes }: RequestedProducers[number],
-  caller: KafkaCaller,
-): Promise<ResponseOf<typeof apis.describeProducers>['topics'][number]> {
-  const requested = partitionIndexes.map((partition) => ({ topic: name, partition }));
-  const { partitions } = await describeProducersApi.call(deps, { partitions: requested }, caller, true);
+function toKafka({ topic, partition, errorCode, producers }: broker.PartitionProducers): KafkaResult {
   return {
-    name,
-    partitions: partitions.map(({ partition, errorCode, producers }) => ({
-      partitionIndex: partition,
-      errorCode: topicNameProblem(name) === undefined ? errorCode : errorCodes.INVALID_TOPIC_EXCEPTION,
-      activeProducers: producers.map(({ coordinatorEpoch = -1, transactionStartOffset = -1, ...producer }) => ({
-        ...producer,
-        coordinatorEpoch,
-        currentTxnStartOffset: transactionStartOffset,
-      })),
+    partitionIndex: partition,
+    errorCode: topicNameProblem(topic) === undefined ? errorCode : errorCodes.INVALID_TOPIC_EXCEPTION,
+    activeProducers: producers.map((one) => ({
+      producerId: one.producerId,
+      producerEpoch: one.producerEpoch,
+      lastSequence: one.lastSequence,
+      lastTimestamp: one.lastTimestamp,
+      coordinatorEpoch: one.coordinatorEpoch ?? -1,
+      currentTxnStartOffset: one.transactionStartOffset ?? -1,
     })),
   };
 }

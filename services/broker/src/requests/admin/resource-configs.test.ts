@@ -1,14 +1,17 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { LogLevel } from '@naru/observability';
+import { TurnScheduler } from '@naru/runtime';
+import { createSimulation } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
 import { brokerConfigDefinition } from '../../config/broker-config.ts';
 import { emptyImage } from '../../metadata/metadata-image.ts';
 import type { DescribeConfigsDependencies } from './admin-dependencies.ts';
 import { alterConfigs, type BrokerSettings } from './alter-configs.ts';
-import { describeConfigs } from './describe-configs.ts';
+import { configDescriber } from './describe-configs.ts';
 import { serverAssignedGroupTimes } from './group-configs.ts';
 import { resourceConfigError } from './resource-configs.ts';
 
+const scheduler = new TurnScheduler(createSimulation({ seed: 1 }).addNode('b1').runtime);
 const bounds = {
   'group.consumer.session.timeout.ms': 45_000,
   'group.consumer.min.session.timeout.ms': 40_000,
@@ -74,7 +77,7 @@ describe('DescribeConfigs', () => {
     listenerSettings: new Map(),
     logThreshold,
   } as unknown as DescribeConfigsDependencies & BrokerSettings;
-  const ask = (type: string, name: string) => describeConfigs(deps, { resources: [{ type, name }] }).results[0];
+  const ask = (type: string, name: string) => configDescriber(deps)({ type, name });
   const entryOf = (type: string, name: string, key: string) =>
     ask(type, name)?.entries.find((entry) => entry.name === key);
 
@@ -91,7 +94,8 @@ describe('DescribeConfigs', () => {
   test("the level of the broker's only logger can be changed until it stops", async () => {
     const alter = async (name: string, set: Record<string, string>, remove: string[] = [], validateOnly = false) => {
       const resources = [{ resource: { type: 'broker-logger', name }, set, remove }];
-      return (await alterConfigs({} as never, { resources, validateOnly }, deps)).results[0]?.errorCode;
+      return (await alterConfigs({} as never, { resources, validateOnly }, { ...deps, scheduler })).results[0]
+        ?.errorCode;
     };
     expect(entryOf('broker-logger', '1', 'root')).toMatchObject({ value: 'INFO', source: 6 });
     expect(await alter('1', { root: 'DEBUG' }, [], true)).toBe(errorCodes.NONE);

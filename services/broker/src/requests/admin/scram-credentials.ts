@@ -10,6 +10,7 @@ import {
   scramSaltBytesMax,
 } from '@naru/kafka-protocol';
 import { type broker, brokerMethods, controllerMethods } from '@naru/rpc';
+import { groupBy } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import type { ConfigChange } from '../../controller/core/topic-config-change.ts';
@@ -24,14 +25,8 @@ import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { admitSettings } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
-import {
-  type AdminDependencies,
-  asController,
-  awaitVisibleBriefly,
-  deadlineOf,
-  duplicatesOf,
-  forwardingError,
-} from './admin-dependencies.ts';
+import type { RequestDependencies } from '../request-dependencies.ts';
+import { asController, awaitVisibleBriefly, deadlineOf, duplicatesOf, forwardingError } from './admin-dependencies.ts';
 
 const noCredential = { iterations: 0, salt: new Uint8Array(), saltedPassword: new Uint8Array() } as const;
 
@@ -51,7 +46,7 @@ export const alterUserScramCredentialsApi = defineApi(brokerMethods.alterUserScr
     ({ error, message }, request) => ({ users: usersOf(request).map((user) => resultOf(user, error, message)) }),
   ),
   admit: admitSettings(({ alterations }) => alterations.filter(({ remove }) => !remove)),
-  handle: ({ admin }, request) => alterScramCredentials(admin, request),
+  handle: alterScramCredentials,
   atController: alterCall,
   audit: (_, { users }) => users.map(({ user, errorCode }) => ({ user, errorCode })),
 }).withKafka(apis.alterUserScramCredentials, [0, 0], async ({ deletions, upsertions }, { call }) => {
@@ -72,13 +67,13 @@ export const describeUserScramCredentialsApi = defineApi(brokerMethods.describeU
     () => theCluster,
     (refusal) => ({ users: [], ...errorFields(refusal) }),
   ),
-  handle: ({ admin }, request) => describeScramCredentials(admin, request),
+  handle: describeScramCredentials,
   audit: 'none',
-}).withKafka(apis.describeUserScramCredentials, [0, 0], async ({ users }, { call }) => {
+}).withKafka(apis.describeUserScramCredentials, [0, 0], async ({ users }, { call, deps }) => {
   const requested = { users: (users ?? []).map(({ name }) => name) };
   const described = await call(requested);
   const distinct = new Map(described.users.map((result) => [result.user, result]));
-  const results = Array.from(distinct.values(), ({ errorMessage, credentials, ...result }) => ({
+  const results = await deps.scheduler.collect([...distinct.values()], ({ errorMessage, credentials, ...result }) => ({
     ...result,
     errorMessage: orNull(errorMessage),
     credentialInfos: credentials,
@@ -92,7 +87,7 @@ const secretBytes = 32;
 
 /** Sets and removes the SCRAM credentials of users (KIP-554). Responds when this broker accepts the new credentials. */
 async function alterScramCredentials(
-  deps: AdminDependencies,
+  { admin: deps, scheduler }: RequestDependencies,
   request: broker.AlterUserScramCredentialsRequest,
 ): Promise<broker.AlterUserScramCredentialsResponse> {
   const deadlineMs = deadlineOf(deps.clock, timeoutMs);
@@ -103,8 +98,15 @@ async function alterScramCredentials(
     return { users: usersOf(request).map((user) => resultOf(user, error, message)) };
   }
   const { response } = forwarded;
-  const done = response.users.filter(({ errorCode }) => errorCode === errorCodes.NONE).map(({ user }) => user);
-  await awaitVisibleBriefly(deps, deadlineMs, (image) => done.every((user) => hasChanged(image, user, request)));
+  const alterations = groupBy(request.alterations, ({ user }) => user);
+  const done = response.users.filter(({ errorCode }) => errorCode === errorCodes.NONE);
+  const changes = await scheduler.collect(done, ({ user }) => ({
+    user,
+    change: changeOf(alterations.get(user) ?? []),
+  }));
+  await awaitVisibleBriefly(deps, deadlineMs, (image) =>
+    changes.every(({ user, change }) => hasChanged(image, user, change)),
+  );
   return response;
 }
 
@@ -112,12 +114,7 @@ function usersOf({ alterations }: broker.AlterUserScramCredentialsRequest): read
   return [...new Set(alterations.map(({ user }) => user))];
 }
 
-function hasChanged(
-  image: MetadataImage,
-  user: string,
-  { alterations }: broker.AlterUserScramCredentialsRequest,
-): boolean {
-  const { set, remove } = changeOf(alterations.filter((one) => one.user === user));
+function hasChanged(image: MetadataImage, user: string, { set, remove }: ConfigChange): boolean {
   const config = image.users.get(user)?.config;
   return [...set].every(([name, value]) => config?.get(name) === value) && !remove.some((name) => config?.has(name));
 }
@@ -128,16 +125,14 @@ async function alterScramCredentialsAtController(
   request: broker.AlterUserScramCredentialsRequest,
 ): Promise<broker.AlterUserScramCredentialsResponse> {
   const users: broker.UserResult[] = [];
-  for (const user of usersOf(request)) {
-    const alterations = request.alterations.filter((one) => one.user === user);
-    const change = changeOf(alterations);
+  for (const [user, alterations] of groupBy(request.alterations, (one) => one.user)) {
     const result = await asController<{ readonly ok: true }>(controller, (term) =>
       term.change(({ image }, guard, isRepeat) => {
         // A repeated removal finds nothing, because the first attempt was successful.
         const checked = isRepeat ? alterations.filter(({ remove }) => !remove) : alterations;
         return (
           problemOf(image, checked) ??
-          planAlterUser(image, user, change, { guard, secret: request.secret ?? new Uint8Array() })
+          planAlterUser(image, user, changeOf(alterations), { guard, secret: request.secret ?? new Uint8Array() })
         );
       }),
     );
@@ -207,17 +202,17 @@ function resultOf(user: string, error: KafkaErrorName, errorMessage: string): br
 }
 
 /** Lists the mechanisms and iteration counts of each user's credentials, without any secrets. */
-function describeScramCredentials(
-  { publisher }: Pick<AdminDependencies, 'publisher'>,
+async function describeScramCredentials(
+  { admin: { publisher }, scheduler }: RequestDependencies,
   { users: requested }: broker.DescribeUserScramCredentialsRequest,
-): broker.DescribeUserScramCredentialsResponse {
+): Promise<broker.DescribeUserScramCredentialsResponse> {
   const { users } = publisher.image;
-  const all = [...users].filter(([, { credentials }]) => credentials.size > 0).map(([name]) => name);
-  const names = requested.length === 0 ? all.toSorted() : requested;
-  const twice = duplicatesOf(names);
+  const all = (): string[] => [...users.keys()].filter((name) => users.get(name)?.credentials.size);
+  const names = requested.length === 0 ? all().sort() : requested;
+  const twice = duplicatesOf(requested);
   return {
     ...noError,
-    users: names.map((user): broker.UserScramCredentials => {
+    users: await scheduler.collect(names, (user): broker.UserScramCredentials => {
       if (twice.has(user)) {
         const message = 'Cannot describe SCRAM credentials for the same user twice in a single request.';
         return { ...resultOf(user, 'DUPLICATE_RESOURCE', message), credentials: [] };

@@ -1,4 +1,5 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
+import { sliceItems, type TurnScheduler } from '@naru/runtime';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import { type Authorizer, clusterName, type Operation, type ResourceType } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
@@ -24,10 +25,17 @@ const creationHint =
 export class Access {
   readonly #authorizer: Authorizer;
   readonly #caller: Caller;
+  readonly #scheduler: TurnScheduler | undefined;
 
-  constructor(authorizer: Authorizer, caller: Caller) {
+  constructor(authorizer: Authorizer, caller: Caller, scheduler?: TurnScheduler) {
     this.#authorizer = authorizer;
     this.#caller = caller;
+    this.#scheduler = scheduler;
+  }
+
+  /** Checks a long list over several turns. A short list never waits, so that no later request overtakes it. */
+  checkEach<Item, Result>(items: readonly Item[], check: (item: Item) => Result): Result[] | Promise<Result[]> {
+    return this.#scheduler && items.length > sliceItems ? this.#scheduler.collect(items, check) : items.map(check);
   }
 
   allows(operation: Operation, type: ResourceType, name: string): boolean {

@@ -1,3 +1,5 @@
+import { TurnScheduler } from '@naru/runtime';
+import { createSimulation } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
 import type { Authorizer } from '../../security/authorizer.ts';
 import { ClientSession } from '../../security/caller.ts';
@@ -63,4 +65,15 @@ test('needs are written as in the documentation of Kafka', () => {
   expect(textOf([need('create', 'topic', 'cluster'), { ...need('alter-configs', 'group'), when: 'sometimes' }])).toBe(
     'Create on Topic or Cluster, AlterConfigs on Group sometimes',
   );
+});
+
+test('a long list is checked over several turns, with the results of one turn', async () => {
+  const simulation = createSimulation({ seed: 1 });
+  const scheduler = new TurnScheduler(simulation.addNode('b1').runtime);
+  const caller = new ClientSession('127.0.0.1', 'PLAINTEXT', userPrincipal('alice'));
+  const names = Array.from({ length: 3_000 }, (_, i) => `${i % 2 ? 'A' : 'b'}${i}`);
+  const echo = (allowed: Request) => ({ results: allowed.names });
+  const response = rule.apply(new Access(authorizer, caller, scheduler), { names }, echo);
+  expect(response).toBeInstanceOf(Promise);
+  expect(await simulation.complete(Promise.resolve(response))).toEqual(rule.apply(access, { names }, echo));
 });

@@ -61,26 +61,28 @@ export function eachItem<Request, Response, In extends keyof Request, Out extend
     needs,
     apply: (access, request, handle) => {
       const items = request[input] as Item<Request[In]>[];
-      const refusals = items.map((item) => access.refusal(needs, resources(item, request)));
-      if (refusals.every((refusal) => refusal === undefined)) return handle(request);
-      const merged = (response: Response): Response => {
-        const results = response[output] as Item<Response[Out]>[];
-        let next = 0;
-        const all = items.flatMap((item, i) => {
-          const refusal = refusals[i];
-          return refusal === undefined ? results.slice(next, ++next) : [refused(item, refusal)];
-        });
-        return { ...response, [output]: all };
-      };
-      const allowed = items.filter((_, i) => refusals[i] === undefined);
-      // Most handlers interpret an empty list as "everything", or reject it.
-      if (allowed.length === 0 && !handlesEmptyList) return merged({ ...rest, [output]: [] } as Response);
-      return mapAwaitable(handle({ ...request, [input]: allowed }), merged);
+      const checked = access.checkEach(items, (item) => access.refusal(needs, resources(item, request)));
+      return mapAwaitable(checked, (refusals) => {
+        if (refusals.every((refusal) => refusal === undefined)) return handle(request);
+        const merged = (response: Response): Response => {
+          const results = response[output] as Item<Response[Out]>[];
+          let next = 0;
+          const all = items.flatMap((item, i) => {
+            const refusal = refusals[i];
+            return refusal === undefined ? results.slice(next, ++next) : [refused(item, refusal)];
+          });
+          return { ...response, [output]: all };
+        };
+        const allowed = items.filter((_, i) => refusals[i] === undefined);
+        // Most handlers interpret an empty list as "everything", or reject it.
+        if (allowed.length === 0 && !handlesEmptyList) return merged({ ...rest, [output]: [] } as Response);
+        return mapAwaitable(handle({ ...request, [input]: allowed }), merged);
+      });
     },
   };
 }
 
-export function mapAwaitable<From, To>(result: Awaitable<From>, map: (from: From) => To): Awaitable<To> {
+export function mapAwaitable<From, To>(result: Awaitable<From>, map: (from: From) => Awaitable<To>): Awaitable<To> {
   return result instanceof Promise ? result.then(map) : map(result);
 }
 

@@ -309,7 +309,8 @@ export class FetchStreamSession implements Expiring {
   #reject(requested: broker.PartitionFetch, outcome: Outcome): void {
     const { replicas, selector } = this.#options;
     const hint = replicas.leaderOf(requested.topic, requested.partition);
-    const result = { ...emptyResult(requested, undefined), errorCode: codeOf[outcome], ...hint };
+    const result = Object.assign(emptyResult(requested, undefined), hint);
+    result.errorCode = codeOf[outcome];
     const isAboutReplica = outcome !== 'unknown-topic-id' && outcome !== 'fenced-leader-epoch';
     if (isAboutReplica && selector.isNear(requested) && hint.leaderId >= 0 && hint.leaderId !== selector.brokerId) {
       result.preferredReadReplica = hint.leaderId;

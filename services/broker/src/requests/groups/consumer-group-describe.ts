@@ -30,8 +30,8 @@ export function describeRule<
   return {
     needs: [...ofGroups.needs, ofTopics],
     apply: (access, request, handle) =>
-      mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
-        groups: described.groups.map((group) => {
+      mapAwaitable(ofGroups.apply(access, request, handle), async (described) => ({
+        groups: await access.checkEach(described.groups, (group) => {
           const names = new Set(assignedIn(group).flatMap(({ topic }) => topic || []));
           const refusals = [...names].map((topic) => access.namelessRefusal([ofTopics], { topic }));
           const refusal = refusals.find((one) => one !== undefined);

@@ -35,11 +35,18 @@ export const offsetCommitApi = defineApi(groupMethods.offsetCommit, {
 }).withKafka(apis.offsetCommit, [2, 10], async ({ topics, ...request }, { call, deps, version }) => {
   const { groupId, generationId, memberId } = request;
   const known = topics.map((topic) => ({ ...topic, name: topicNameOf(deps, topic, version) }));
-  const offsets = known.flatMap(({ name, partitions }) =>
-    partitions.flatMap(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => {
-      const offset = { partition: partitionIndex, offset: committedOffset, leaderEpoch: committedLeaderEpoch };
-      return name === undefined ? [] : [{ topic: name, ...offset, metadata: committedMetadata ?? '' }];
-    }),
+  const offsets = known.flatMap(({ name: topic, topicId, partitions }) =>
+    topic === undefined
+      ? []
+      : partitions.map((one) => ({
+          topic,
+          // The topic may be replaced while the permissions of a long list are checked.
+          topicId: version >= topicIdVersion ? topicId : undefined,
+          partition: one.partitionIndex,
+          offset: one.committedOffset,
+          leaderEpoch: one.committedLeaderEpoch,
+          metadata: one.committedMetadata ?? '',
+        })),
   );
   const commit = { groupId, generationId, memberId, groupInstanceId: request.groupInstanceId ?? '', offsets };
   const retentionMs = request.retentionTimeMs < 0 ? undefined : request.retentionTimeMs;

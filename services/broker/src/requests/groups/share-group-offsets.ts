@@ -28,24 +28,24 @@ export const describeShareGroupOffsetsApi = defineApi(shareMethods.describeShare
     needs: describeTopic,
     apply: async (access, request, handle) => {
       const response = await handle(request);
-      const results = response.results.flatMap((one) => {
+      const results = await access.checkEach(response.results, (one) => {
         const { topic, partition } = one;
         if (request.topics.length === 0) return access.meets(describeTopic, { topic }) ? one : [];
         const refusal = access.refusal(describeTopic, { topic });
         return refusal === undefined ? one : result(topic, partition, refusal.error, refusal.message);
       });
-      return { ...response, results: results.map((one) => withoutHiddenTopic(one, access)) };
+      return { ...response, results: results.flat().map((one) => withoutHiddenTopic(one, access)) };
     },
   }),
   handle: ({ groups }, { groupId, topics }) => describeOffsets(groups, groupId, topics),
   audit: 'none',
-}).withKafka(apis.describeShareGroupOffsets, [0, 1], async (request, { call }) => {
-  const described = request.groups.map(async ({ groupId, topics }) => {
+}).withKafka(apis.describeShareGroupOffsets, [0, 1], async (request, { call, deps }) => {
+  const described = await deps.scheduler.map(request.groups, async ({ groupId, topics }) => {
     const named = topics?.map(({ name, partitions }) => ({ topic: name, topicId: '', partitions: [...partitions] }));
     const response = await call({ groupId, topics: named ?? [] });
     return { groupId, ...kafkaError(response), topics: topics?.length === 0 ? [] : byTopic(response) };
   });
-  return { groups: await Promise.all(described) };
+  return { groups: described };
 });
 
 export const alterShareGroupOffsetsApi = defineApi(shareMethods.alterShareGroupOffsets, {
@@ -164,14 +164,21 @@ async function deleteOffsets(
   const found = coordinator.shareGroups.findEmpty(groupId);
   if (!found.ok) return refused(found);
   const { shard, group } = found;
-  const results = topics.map(async (topic) => {
+  const writes = topics.map((topic) => {
     const topicId = coordinator.catalog.find(topic)?.id ?? '';
     const records = group.state.topicTombstones(groupId, topicId);
-    const error = await shard.writeShare(group, records, false);
-    if (records.length > 0 || error !== 'NONE') return { ...result(topic, wholeTopic, error), topicId };
-    return result(topic, wholeTopic, 'UNKNOWN_TOPIC_OR_PARTITION', 'The group has no offsets for this topic.');
+    return { topic, topicId, write: records.length > 0 ? shard.writeShare(group, records, false) : undefined };
   });
-  return changed(await Promise.all(results));
+  // The topics without offsets share one empty write, which waits for the earlier ones.
+  const ofAbsent = writes.every(({ write }) => write) ? 'NONE' : await shard.writeShare(group, [], false);
+  const results: Result[] = [];
+  for (const { topic, topicId, write } of writes) {
+    if (write !== undefined || ofAbsent !== 'NONE')
+      results.push({ ...result(topic, wholeTopic, await (write ?? ofAbsent)), topicId });
+    else
+      results.push(result(topic, wholeTopic, 'UNKNOWN_TOPIC_OR_PARTITION', 'The group has no offsets for this topic.'));
+  }
+  return changed(results);
 }
 
 /** Clients retry after an error of the coordinator only if it applies to the whole request. */
@@ -199,7 +206,7 @@ function kafkaTopic({ topic, topicId }: Result): { name: string; topicId: string
 
 function byTopic({ results }: Response) {
   return Array.from(groupBy(results, ({ topic }) => topic).values(), (ofTopic) => ({
-    ...kafkaTopic(ofTopic.find(({ topicId }) => topicId !== '') ?? (ofTopic[0] as Result)),
     partitions: ofTopic.map((one) => ({ partitionIndex: one.partition, ...one.progress, ...kafkaError(one) })),
+    ...kafkaTopic(ofTopic.find(({ topicId }) => topicId !== '') ?? (ofTopic[0] as Result)),
   }));
 }

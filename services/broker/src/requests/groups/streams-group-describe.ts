@@ -32,8 +32,8 @@ export const streamsGroupDescribeApi = defineApi(groupMethods.streamsGroupDescri
   rule: {
     needs: [...ofGroups.needs, topologyNeed],
     apply: (access, request, handle) =>
-      mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
-        groups: described.groups.map((group) => {
+      mapAwaitable(ofGroups.apply(access, request, handle), async (described) => ({
+        groups: await access.checkEach(described.groups, (group) => {
           if (topologyRefusal(access, group.topology) === undefined) return group;
           const message = 'The description of a streams group needs Describe on all topics of its topology.';
           return { ...wireError('TOPIC_AUTHORIZATION_FAILED', message), ...nothingOf(group.groupId) };

@@ -141,7 +141,7 @@ function fetchResponseOf(
   return responseOf(deps, session, [...results.values()], (result) => {
     const { errorCode = errorCodes.NONE, errorMessage = '' } = acks.get(keyOf(result)) ?? {};
     const ack = { acknowledgeErrorCode: errorCode, acknowledgeErrorMessage: orNull(errorMessage) };
-    return { ...outcomeOf(result), ...ack, records: result.records, acquiredRecords: result.acquired };
+    return { records: result.records, acquiredRecords: result.acquired, ...outcomeOf(result), ...ack };
   });
 }
 

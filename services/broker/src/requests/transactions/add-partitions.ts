@@ -87,10 +87,10 @@ export function addPartitionsApi(deps: KafkaDependencies): KafkaApi {
     if (version < brokersVersion) return { topics: await addForProducer(deps, request, version, caller) };
     const refused = refusalOf(deps, caller, [clusterAction], theCluster);
     if (refused !== undefined) return { errorCode: errorCodes[refused] };
-    const transactions = request.transactions.map(async (one) => {
+    const transactions = await deps.scheduler.map(request.transactions, async (one) => {
       return { transactionalId: one.transactionalId, topics: await addForBroker(deps, one, one.verifyOnly, caller) };
     });
-    return { transactions: await Promise.all(transactions) };
+    return { transactions };
   });
 }
 
@@ -140,7 +140,10 @@ async function addAllOrNone(
   add: (known: readonly TransactionTopic[]) => Promise<number>,
 ) {
   const known = topics.map((topic) => knownTopic(deps.admin.publisher.image, topic));
-  const errors = topics.map(({ name }, i) => denialOf(name) ?? (known[i] ? undefined : 'UNKNOWN_TOPIC_OR_PARTITION'));
+  const errors = await deps.scheduler.collect(
+    topics,
+    ({ name }, i) => denialOf(name) ?? (known[i] ? undefined : 'UNKNOWN_TOPIC_OR_PARTITION'),
+  );
   const isRejected = errors.some(isDefined);
   const ofAll = isRejected ? errorCodes.OPERATION_NOT_ATTEMPTED : await add(known.filter(isDefined));
   return topics.map(({ name, partitions }, i) => {

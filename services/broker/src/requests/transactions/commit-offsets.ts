@@ -48,10 +48,11 @@ export const commitTransactionOffsetsApi = defineApi(transactionMethods.commitTr
   const { transactionalId, groupId, generationId, memberId, producerId: id, producerEpoch: epoch } = request;
   const { topicNames } = deps.admin.publisher.image;
   const names = topics.map(({ name, topicId }) => (version >= topicIdVersion ? topicNames.get(topicId) : name));
-  const offsets = topics.flatMap(({ partitions }, i) =>
+  const offsets = topics.flatMap(({ topicId, partitions }, i) =>
     (names[i] === undefined ? [] : partitions).map(
       ({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
         topic: names[i] ?? '',
+        topicId: version >= topicIdVersion ? topicId : undefined,
         partition: partitionIndex,
         offset: committedOffset,
         leaderEpoch: committedLeaderEpoch,

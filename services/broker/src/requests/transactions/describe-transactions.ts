@@ -18,8 +18,10 @@ export const describeTransactionsApi = defineApi(transactionMethods.describeTran
     resources: (transactionalId) => ({ 'transactional-id': transactionalId }),
     refused: (transactionalId, refusal) => ({ ...errorFields(refusal), ...nothingOf(transactionalId) }),
   }),
-  handle: ({ transactions, authorizer }, request, caller) =>
-    describeTransactions(transactions, request, new Access(authorizer, caller)),
+  handle: async ({ transactions, authorizer, scheduler }, { transactionalIds }, caller) => {
+    const access = new Access(authorizer, caller);
+    return { transactions: await scheduler.collect(transactionalIds, (id) => describe(transactions, id, access)) };
+  },
   audit: 'none',
 }).withKafka(apis.describeTransactions, [0, 0], async ({ transactionalIds }, { call }) => {
   const { transactions } = await call({ transactionalIds: [...transactionalIds] });
@@ -45,14 +47,6 @@ export const describeTransactionsApi = defineApi(transactionMethods.describeTran
  * transaction. Tools consider any other open transaction to be hanging, and operators abort it. Topics that the client
  * may not describe are omitted.
  */
-function describeTransactions(
-  deps: TransactionDependencies,
-  { transactionalIds }: transactions.DescribeTransactionsRequest,
-  access: Access,
-): transactions.DescribeTransactionsResponse {
-  return { transactions: transactionalIds.map((id) => describe(deps, id, access)) };
-}
-
 function describe(
   { coordinator }: TransactionDependencies,
   transactionalId: string,

@@ -1,6 +1,6 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { replication } from '@naru/rpc';
-import { groupBy } from '@naru/runtime';
+import { groupBy, type TurnScheduler } from '@naru/runtime';
 import type { AckOutcome } from '../../replication/ack-queue.ts';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -39,10 +39,12 @@ const endsMin = 1_000;
 export class MarkerWriter {
   readonly #replicas: ReplicaManager;
   readonly #offsets: OffsetMarkers;
+  readonly #scheduler: TurnScheduler;
   /** By producer id. The entries are valid for one leader epoch. */
   readonly #lastEnds = new WeakMap<Partition, { readonly leaderEpoch: number; readonly ends: Map<number, LastEnd> }>();
 
-  constructor(replicas: ReplicaManager, offsets: OffsetMarkers) {
+  constructor(replicas: ReplicaManager, offsets: OffsetMarkers, scheduler: TurnScheduler) {
+    this.#scheduler = scheduler;
     this.#replicas = replicas;
     this.#offsets = offsets;
   }
@@ -52,11 +54,9 @@ export class MarkerWriter {
   }: replication.WriteTransactionMarkersRequest): Promise<replication.WriteTransactionMarkersResponse> => {
     const codes = new Map<SentMarker, number>();
     const byPartition = groupBy(markers, ({ topicId, topic, partition }) => `${topicId} ${topic} ${partition}`);
-    await Promise.all(
-      [...byPartition.values()].map(async (group) => {
-        for (const [i, code] of (await this.#writeTo(group)).entries()) codes.set(group[i] as SentMarker, code);
-      }),
-    );
+    await this.#scheduler.map([...byPartition.values()], async (group) => {
+      for (const [i, code] of (await this.#writeTo(group)).entries()) codes.set(group[i] as SentMarker, code);
+    });
     return { errorCodes: markers.map((marker) => codes.get(marker) ?? errorCodes.UNKNOWN_SERVER_ERROR) };
   };
 

@@ -34,14 +34,17 @@ const rule: Rule<RequestOf<typeof apis.offsetForLeaderEpoch>, ResponseOf<typeof 
 export function offsetForLeaderEpochApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [2, 4], needs: rule.needs, onError: unexpected(deps.logger) } as const;
   return simpleApi(apis.offsetForLeaderEpoch, options, (request, _, caller) =>
-    rule.apply(new Access(deps.authorizer, caller), request, async ({ topics }) => ({
-      topics: await Promise.all(
-        topics.map(async ({ topic, partitions }) => ({
+    rule.apply(new Access(deps.authorizer, caller, deps.scheduler), request, async ({ topics }) => {
+      const requested = topics.flatMap(({ topic, partitions }) => partitions.map((one) => ({ topic, one })));
+      const ends = await deps.scheduler.map(requested, ({ topic, one }) => endOf(deps, topic, one));
+      let next = 0;
+      return {
+        topics: topics.map(({ topic, partitions }) => ({
           topic,
-          partitions: await deps.scheduler.map(partitions, (requested) => endOf(deps, topic, requested)),
+          partitions: partitions.map(() => ends[next++] as (typeof ends)[number]),
         })),
-      ),
-    })),
+      };
+    }),
   );
 }
 
