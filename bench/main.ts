@@ -139,7 +139,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'registry-access': benchRegistryAccess,
   tls: benchTls,
   quotas: benchQuotas,
-  requests: benchRequests,
+  requests: () => benchRequests(values),
   'commit-rate': benchCommitRate,
   transactions: benchTransactions,
   'transactions-beside-kafka': benchTransactionsBesideKafka,

@@ -1,15 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join, resolve } from 'node:path';
-import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { DeployedCluster, type Node, patiently } from '../../tests/harness/aged/cluster.ts';
 import { fetchOffsets } from '../../tests/harness/aged/requests.ts';
 import { age, namesOf } from '../../tests/harness/aged/state.ts';
 import { mebibyte } from '../../tests/harness/expensive-requests.ts';
+import { askProbe, probeOptions } from '../aged/ask-probe.ts';
 import { disturbances, listTransactions } from '../aged/disturbances.ts';
 import type { Command, Reading } from '../aged/probe.ts';
 import { atMost, type Figure, quantile } from '../report.ts';
@@ -36,7 +35,7 @@ export async function benchAged(size: number, { cases, keep, profiles }: AgedOpt
   if (profiles) mkdirSync(profiles, { recursive: true });
   await using cluster = await DeployedCluster.prepare({
     heapMiB: Number(process.env.NARU_AGED_HEAP_MIB ?? 400),
-    nodeOptions: `--expose-gc --import=${import.meta.resolve('../aged/probe.ts')}`,
+    nodeOptions: probeOptions,
     ...(kept && { directory: kept.directory }),
   });
   return await cluster.survive(async () => {
@@ -80,11 +79,7 @@ function ask(
   argumentOf = (_: Node): string => '',
 ): Promise<(Reading & Node)[]> {
   return Promise.all(
-    nodes.map(async (node) => {
-      const socket = connect(join(node.directory, 'probe.sock'));
-      socket.write(JSON.stringify([command, argumentOf(node)]));
-      return { ...node, ...((await json(socket)) as Reading) };
-    }),
+    nodes.map(async (node) => ({ ...node, ...(await askProbe(node.directory, command, argumentOf(node))) })),
   );
 }
 

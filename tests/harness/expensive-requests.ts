@@ -37,10 +37,10 @@ export class ExpensiveRequests implements AsyncDisposable {
   readonly #connections: Connection[] = [];
   readonly #channels: RpcChannel[] = [];
 
-  constructor({ bootstrapServers, layout }: LocalCluster) {
-    const [host = '', port] = (bootstrapServers.split(',')[0] as string).split(':');
+  constructor(cluster: LocalCluster | { readonly bootstrapServers: string; readonly consoleUrl: string }) {
+    const [host = '', port] = (cluster.bootstrapServers.split(',')[0] as string).split(':');
     this.address = { host, port: Number(port) };
-    this.#consoleUrl = consoleUrl(layout);
+    this.#consoleUrl = 'layout' in cluster ? consoleUrl(cluster.layout) : cluster.consoleUrl;
   }
 
   /** Sends a request `times` times on a new connection, and returns the last response. Rejects if it is closed. */
@@ -117,9 +117,14 @@ export class ExpensiveRequests implements AsyncDisposable {
     return Number(value);
   }
 
+  /** Closes the connections of Kafka's protocol. */
+  disconnect(): void {
+    for (const connection of this.#connections.splice(0)) connection.destroy();
+  }
+
   /** Closes all connections. */
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const connection of this.#connections.splice(0)) connection.destroy();
+    this.disconnect();
     await Promise.all(this.#channels.splice(0).map((channel) => channel.close()));
   }
 

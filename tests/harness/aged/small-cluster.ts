@@ -10,6 +10,8 @@ export interface SizedNode {
   /** The checkout of a release, or this one. */
   readonly root: string;
   readonly heapMiB: number;
+  /** Added to `NODE_OPTIONS`. */
+  readonly nodeOptions?: string;
 }
 
 /** One coordinator and some brokers, each with its own release and heap. */
@@ -57,8 +59,13 @@ export class SmallCluster implements AsyncDisposable {
     );
   }
 
-  #node(kind: NodeKind, id: number, { root, heapMiB }: SizedNode, settings: Settings): NodeProcess {
-    const command = ['env', `NODE_OPTIONS=--max-old-space-size=${heapMiB}`, join(root, 'bin/naru'), kind];
+  #node(kind: NodeKind, id: number, { root, heapMiB, nodeOptions = '' }: SizedNode, settings: Settings): NodeProcess {
+    const command = [
+      'env',
+      `NODE_OPTIONS=--max-old-space-size=${heapMiB} ${nodeOptions}`,
+      join(root, 'bin/naru'),
+      kind,
+    ];
     return new NodeProcess(this.#directory, `${kind}-${id}`, { command, settings });
   }
 
@@ -68,10 +75,14 @@ export class SmallCluster implements AsyncDisposable {
     await Promise.all(this.brokers.map((broker) => broker.isUp || broker.start()));
   }
 
+  httpUrl(broker: number): string {
+    return `http://${host}:${9404 + 10 * broker + this.#offset}`;
+  }
+
   /** The value of a series on each broker. It is 0 if the broker is down, or if its release lacks the series. */
   metric(series: string): Promise<number[]> {
     const read = async ({ isUp }: NodeProcess, i: number): Promise<number> => {
-      const text = isUp ? await (await fetch(`http://${host}:${9404 + 10 * i + this.#offset}/metrics`)).text() : '';
+      const text = isUp ? await (await fetch(`${this.httpUrl(i)}/metrics`)).text() : '';
       return Number.parseFloat(text.split(`\n${series} `)[1] ?? '0');
     };
     return Promise.all(this.brokers.map(read));

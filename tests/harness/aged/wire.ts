@@ -77,7 +77,10 @@ export class Line {
     socket.on('close', () => this.#pending?.reject(new Retriable('connection closed', { cause: socket.errored })));
   }
 
-  async call<Request extends Fields, Response extends Fields>(
+  /** Throws if any part of the response has an error. */
+  readonly call: Line['send'] = async (...request) => orThrow(await this.send(...request));
+
+  async send<Request extends Fields, Response extends Fields>(
     api: Api<Request, Response>,
     version: number,
     request: Encodable<Request>,
@@ -86,7 +89,7 @@ export class Line {
     if (this.socket.destroyed) throw new Retriable('connection closed');
     this.#pending = Promise.withResolvers();
     this.socket.write(Buffer.concat(encodeRequest(api as Api<Request, Fields>, version, 1, clientId, request)));
-    return orThrow(decodeResponse(api as Api<Fields, Response>, version, await this.#pending.promise).response);
+    return decodeResponse(api as Api<Fields, Response>, version, await this.#pending.promise).response;
   }
 }
 
