@@ -4,7 +4,6 @@ import { type Delivered, type Delivery, faultsOf } from './delivery.ts';
 import type { Running, World } from './world.ts';
 
 const binOfCheckout = join(import.meta.dirname, '..', '..', '..', 'bin');
-const recordsPerSecond = 200;
 /** The test stops waiting for the clients after this time without progress. */
 const idleMs = 60_000;
 
@@ -16,8 +15,12 @@ interface Event {
   readonly offset?: number;
 }
 
-/** Where the clients run. `bin` is the folder of the tools there, unless they are those of this checkout. */
-export type ClientHost = Pick<World, 'must' | 'start'> & { readonly bin?: string };
+/** Where the clients run. */
+export interface ClientHost extends Pick<World, 'must' | 'start'> {
+  /** The folder of the tools, unless they are those of this checkout. */
+  readonly bin?: string;
+  readonly recordsPerSecond?: number;
+}
 
 /** Each load has a topic of its own. */
 let topics = 0;
@@ -40,7 +43,7 @@ export class Load {
     this.#host = host;
     this.#connection = connection;
     this.#topic = topic;
-    this.#producer = this.#start('producer', '--throughput', String(recordsPerSecond));
+    this.#producer = this.#start('producer', '--throughput', String(host.recordsPerSecond ?? 200));
     this.#consumer = this.#start('consumer', '--group-id', 'live', '--verbose');
     this.#events(this.#producer, ({ name, value, message }) => {
       if (name === 'producer_send_success') this.#acknowledged.add(value as string);

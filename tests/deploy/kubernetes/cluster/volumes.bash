@@ -2,7 +2,7 @@
 
 volumes() {
   local n
-  hub kubectl delete persistentvolumes --all --wait=false
+  hub kubectl delete persistentvolumes --selector test-volume --wait=false
   {
     cat << END
 apiVersion: storage.k8s.io/v1
@@ -20,9 +20,9 @@ replace_disks() {
   local n=$1 size=$2 disk
   # This command would otherwise see the /var/lib of the machine if the node is still starting.
   await 60 "node-$n does not start" test -f /run/kubelet.yaml
-  umount --quiet /var/lib/disks/* 2> /dev/null || true
-  rm -rf /var/lib/disks
-  for disk in /var/lib/disks/"node-$n-$EPOCHSECONDS"-{1..8}; do
+  umount --quiet /var/lib/volumes/* 2> /dev/null || true
+  rm -rf /var/lib/volumes
+  for disk in /var/lib/volumes/"node-$n-$EPOCHSECONDS"-{1..8}; do
     mkdir -p "$disk"
     [ -z "$size" ] || mount -t tmpfs -o "size=$size,mode=755" naru "$disk"
     # A new file system has this directory, which only root can read.
@@ -31,7 +31,7 @@ replace_disks() {
 ---
 apiVersion: v1
 kind: PersistentVolume
-metadata: {name: ${disk##*/}}
+metadata: {name: ${disk##*/}, labels: {test-volume: ""}}
 spec:
   capacity: {storage: 1Ti}
   accessModes: [ReadWriteOnce]

@@ -11,6 +11,8 @@ export const inPlaintext = '--bootstrap-server naru:9092';
 /** The pod of an application. Each command is a new client, which begins at the Service. */
 export class ClientPod implements ClientHost {
   readonly bin = '/usr/local/naru/bin';
+  /** Each record is a request of its own, and all pods may share two cores. */
+  readonly recordsPerSecond = 10;
   readonly #operator: Operator;
 
   constructor(operator: Operator) {

@@ -25,7 +25,9 @@ export class Site {
     this.cluster = cluster;
     this.operator = operator;
     this.client = new ClientPod(operator);
-    this.#watch = operator.start(`kubectl get --raw '/api/v1/namespaces/${namespace}/pods?watch&timeoutSeconds=7200'`);
+    // Without a version, the server waits for etcd to report its progress, which an older etcd never does.
+    const query = 'watch&resourceVersion=0&timeoutSeconds=7200';
+    this.#watch = operator.start(`kubectl get --raw '/api/v1/namespaces/${namespace}/pods?${query}'`);
     createInterface({ input: this.#watch.child.stdout }).on('line', (line) => {
       if (/^\{"type":"(ADDED|MODIFIED|DELETED)".*\}\}$/.test(line)) this.pods.add(JSON.parse(line));
     });
