@@ -79,6 +79,6 @@ async function passRounds(cluster: SmallCluster, admin: Admin, count: number): P
   });
   for (const { isUp, name, reason, directory } of nodes) {
     expect(isUp, `${name} ${reason}`).toBe(true);
-    expect(readFileSync(join(directory, 'output.txt'), 'utf8').match(/.*memory-full.*/)?.[0]).toBeUndefined();
+    expect(readFileSync(join(directory, 'data/node.log'), 'utf8').match(/.*memory-full.*/)?.[0]).toBeUndefined();
   }
 }
