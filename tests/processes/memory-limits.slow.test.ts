@@ -42,7 +42,9 @@ test.for([
   await cluster.start();
   const load = await MemoryLoad.open(cluster.bootstrap);
   const groupsCount = await load.fillHeap();
-  expect(await doctor(cluster)).toMatch(/lack of memory.*groups and their offsets/);
+  // The condition ends some time after the last refusal, so the client keeps asking.
+  const diagnosis = () => Promise.all([doctor(cluster), load.addGroup().catch(() => {})]).then(([text]) => text);
+  await expect.poll(diagnosis, patience).toMatch(/lack of memory.*groups and their offsets/);
   cluster.endStep(`${groupsCount} groups`);
   await Promise.all([load.fillBuffers(limits.requestMiB), doctor(cluster)]);
   cluster.endStep('full buffers');

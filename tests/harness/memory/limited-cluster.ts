@@ -86,6 +86,7 @@ export class LimitedCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    for (const { isUp, name, reason } of this.nodes) if (!isUp) console.log(`${name} ${reason}`);
     clearInterval(this.#sampler);
     await Promise.all(this.nodes.map((node) => node.kill()));
     try {

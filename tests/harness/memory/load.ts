@@ -144,7 +144,9 @@ export class MemoryLoad {
   }
 
   async #produceInGrpc(count: number, records: Uint8Array): Promise<void> {
-    const channel = await createRpc(createNodeRuntime()).connect(this.#broker, { timeoutMs: 60_000 });
+    const channel = await createRpc(createNodeRuntime())
+      .connect(this.#broker, { timeoutMs: 60_000 })
+      .catch((error: Error) => Promise.reject(new Retriable(error.message)));
     const batches = range(count).map((partition) => ({ topic, topicId: '', partition, records }));
     const stream = channel.open(brokerMethods.produce);
     await new Promise((resolve, reject) => {

@@ -133,3 +133,12 @@ test('dropBelow frees the batches below an offset; the others are still served',
   tail.push(10, 12, run(10, [2]).bytes);
   expect(tail.read(10, 10_000, 12)).toMatchObject({ nextOffset: 12 });
 });
+
+test('a cached batch does not keep a large request in memory', () => {
+  const part = Buffer.allocUnsafeSlow(20_000_000).subarray(0, 100_000).fill('batch');
+  const tail = new LogTail(new TailBudget(1_000_000));
+  tail.push(0, 1, part);
+  const cached = tail.read(0, part.length, 1)?.records[0] as Uint8Array;
+  expect(part.equals(cached)).toBe(true);
+  expect(cached.buffer.byteLength).toBeLessThan(2 * part.length);
+});

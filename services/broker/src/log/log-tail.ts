@@ -19,6 +19,8 @@ const noBytes = new Uint8Array(0);
  * one buffer are added and evicted at about the same time.
  */
 const slabBytes = 32 * 1024;
+/** A part of a larger request is copied, because it would keep the whole request in memory until it is evicted. */
+const retainedBytesMax = 16 * 1024 * 1024;
 /** The memory overhead of an entry. */
 const entryOverheadBytes = 120;
 
@@ -91,7 +93,7 @@ export class TailBudget {
 
 /**
  * An in-memory cache of the newest batches of a leader: a contiguous range that ends at the log end offset. It serves
- * followers, and consumers at the end of the log, without a disk read. Only small batches are copied.
+ * followers, and consumers at the end of the log, without a disk read. Most batches are not copied.
  */
 export class LogTail {
   readonly #budget: TailBudget;
@@ -115,9 +117,10 @@ export class LogTail {
     // A truncation drops whole entries, even if part of an entry remains in the log. That part is only on disk, and a
     // read from memory must not skip it.
     if (this.#nextOffset !== undefined && this.#nextOffset !== baseOffset) this.clear();
-    const isSmallPart = bytes.length < copiedBytesMax && bytes.buffer.byteLength > 2 * bytes.length;
-    const kept = isSmallPart ? this.#budget.copyOf(bytes) : bytes;
-    retainBytes(kept);
+    const isPart = bytes.buffer.byteLength > 2 * bytes.length;
+    let kept = isPart && bytes.length < copiedBytesMax ? this.#budget.copyOf(bytes) : bytes;
+    if (isPart && kept.buffer.byteLength > retainedBytesMax) kept = joinBytes([bytes]);
+    else retainBytes(kept);
     const entry: TailEntry = { tail: this, baseOffset, nextOffset, bytes: kept, isDropped: false };
     this.#entries.push(entry);
     this.#budget.admit(entry);
