@@ -41,7 +41,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   // The edge of a node: signals, exit status, standard streams, files that its settings refer to.
   'packages/service-process': {
     packages: ['runtime', 'config', 'observability'],
-    node: ['node:process', 'node:perf_hooks', 'node:fs', 'node:v8', 'node:vm', 'node:worker_threads', 'node:inspector'],
+    node: ['node:process', 'node:perf_hooks', 'node:fs', 'node:v8', 'node:os', 'node:worker_threads', 'node:inspector'],
   },
   // `isIP` of net and the compression of zlib are pure. The token file exists only with a real HTTP port.
   'packages/http': {

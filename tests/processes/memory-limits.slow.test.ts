@@ -32,7 +32,7 @@ beforeEach(async ({ skip }) => {
   skip(obstacle !== undefined, obstacle);
   // The first command builds the bundle, which needs more memory than a node.
   await output([naru, '--version']);
-});
+}, patience.timeout);
 
 test.for([
   { name: 'a broker', brokerMiB: 1_024, coordinatorsMiB: [256], requestMiB: 90 },

@@ -5,13 +5,13 @@ import { formatAddress, type Runtime } from '@naru/runtime';
 import { type NodeEdges, type RunningNode, runService, type Service } from '@naru/service-process';
 import { createBroker } from './broker.ts';
 import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './config/broker-config.ts';
-import { withFittingBuffers } from './config/buffer-defaults.ts';
 import { readBrokerConfig } from './config/process-config.ts';
 import { addConsole } from './console/add-console.ts';
 import { consoleModeOf } from './console/console-mode.ts';
 import { readIdentity } from './log/files/directory-identity.ts';
 import { StorageError } from './log/log-errors.ts';
 import type { Endpoint } from './metadata/endpoint.ts';
+import { withFittingBuffers } from './start/buffer-defaults.ts';
 import { addInitialUsers } from './start/initial-users.ts';
 import { withWritableNodeDirectory } from './start/node-directory.ts';
 

@@ -110,8 +110,10 @@ export class CoordinatorHealth {
           : `the memory: ${resident?.describe()}, and ${Math.ceil(reservedBytes / 1_048_576)} MiB for a snapshot`;
       return `the metadata of partitions, ACLs, users and settings fills ${Math.round(100 * share)} % of ${whole}`;
     };
-    this.conditions.watch('memory-filling', { trouble: trouble(heapShares.filling, heapShares.tight) });
-    this.conditions.watch('memory-full', { trouble: trouble(heapShares.tight, Number.POSITIVE_INFINITY) });
+    const full = trouble(heapShares.tight, Number.POSITIVE_INFINITY);
+    const over = (): string | undefined => full() && 'the memory is now full';
+    this.conditions.watch('memory-filling', { trouble: trouble(heapShares.filling, heapShares.tight), over });
+    this.conditions.watch('memory-full', { trouble: full });
   }
 
   /** Wraps the stores to measure how long a sync takes. */

@@ -1,8 +1,8 @@
 // What a broker does about the limit of its container, and about that of a coordinator.
 import { expect, test, vi } from 'vitest';
 import { parseBrokerConfig } from '../config/broker-config.ts';
-import { withFittingBuffers } from '../config/buffer-defaults.ts';
 import { RequestBudget } from '../listeners/limits/request-budget.ts';
+import { withFittingBuffers } from '../start/buffer-defaults.ts';
 import { MemoryBudget } from './budget.ts';
 import type { StateKind } from './sizes.ts';
 

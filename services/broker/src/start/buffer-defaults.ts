@@ -1,5 +1,5 @@
 import { bufferBytes, type Heap } from '@naru/runtime';
-import type { BrokerConfig } from './broker-config.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
 
 const buffers = [
   ['queued.max.request.bytes', 'requests'],
