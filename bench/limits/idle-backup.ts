@@ -1,38 +1,31 @@
 /**
- * Counts what an idle backup of 100 partitions and 60 MB asks of its store, with the default settings and a restart of
- * the runner on each simulated day: `node bench/limits/idle-backup.ts [DAYS] [tiered]`. The figures are for 30 days.
+ * Counts the requests of an idle backup with 100 partitions and 60 MB: `node bench/limits/idle-backup.ts [tiered]`.
+ * It simulates one day with a restart of the runner, an expiry in each round and a whole pass over the content, and
+ * scales the counts to 30 days with the default intervals.
  */
-import { idleBackup, roundsPerDay } from '../../tests/harness/idle-backup.ts';
+import { idleBackup, roundsPerDay, scrubDays } from '../../tests/harness/idle-backup.ts';
 import { atMost, formatTable } from '../report.ts';
 
-const days = Number(process.argv[2] ?? 30);
-if (!Number.isInteger(days) || days < 1) throw new Error('usage: idle-backup.ts [DAYS] [tiered]');
-
-const options = { partitions: 100, isTiered: process.argv[3] === 'tiered', retainedPoints: 7 * roundsPerDay };
-const { bucket, use, state, runRounds, restartRunner, savedBytes } = await idleBackup(options);
+const options = { partitions: 100, isTiered: process.argv[2] === 'tiered', retainedPoints: 8, passDays: 1 };
+const { use, state, runRounds, restartRunner, savedBytes } = await idleBackup(options);
 const firstRound = state()?.round ?? 0;
-for (let day = 0; day < days; day++) {
-  await restartRunner();
-  await runRounds(roundsPerDay);
-}
+await restartRunner();
+await runRounds(roundsPerDay);
+if (use.records < savedBytes) throw new Error('the background check has not read all records');
 const monthly = (count: number): number => (count * 30 * roundsPerDay) / ((state()?.round ?? 0) - firstRound);
 const limit = { name: 'saved records', value: savedBytes / 1e6 };
 console.log(
   formatTable([
     {
       name: 'downloaded',
-      value: monthly(use.downloaded + use.listed) / 1e6,
+      value: monthly(use.downloaded - use.records + use.records / scrubDays + use.listed) / 1e6,
       unit: 'MB',
       limit,
       aim: atMost(10, 'limit'),
     },
-    { name: 'of that, listings', value: monthly(use.listed) / 1e6, unit: 'MB' },
+    { name: 'listings in the downloads', value: monthly(use.listed) / 1e6, unit: 'MB' },
     { name: 'uploaded', value: monthly(use.uploaded) / 1e6, unit: 'MB' },
-    {
-      name: 'stored at the end',
-      value: bucket.objects.values().reduce((sum, { length }) => sum + length, 0) / 1e6,
-      unit: 'MB',
-    },
+    { name: 'records in the downloads', value: monthly(use.records / scrubDays) / 1e6, unit: 'MB' },
     ...(['gets', 'lists', 'puts', 'deletes'] as const).map((name) => ({
       name,
       value: monthly(use[name]),

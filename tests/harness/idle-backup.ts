@@ -6,29 +6,40 @@ import { createSimulation, type SimulatedNode } from '@naru/runtime/simulated';
 
 const url = 's3://backups';
 export const roundsPerDay = 288;
-/** Stands for the default of five minutes. The interval of the background check shrinks by the same factor. */
+/** Stands for the default of five minutes. */
 const intervalMs = 500;
 /** An estimate of what S3 sends for a listing, and for each key in addition to the key itself. */
 const listingBytes = { response: 300, entry: 230 };
 const keysPerListing = 1_000;
 
-export type StoreUse = Record<'gets' | 'lists' | 'puts' | 'deletes' | 'downloaded' | 'listed' | 'uploaded', number>;
+/** The default of `backup.scrub.interval.ms`. */
+export const scrubDays = parseBrokerConfig(settingsOf(1))['backup.scrub.interval.ms'] / 86_400_000;
+
+/** `records` is the part of `downloaded` that consists of batches. */
+export type StoreUse = Record<
+  'gets' | 'lists' | 'puts' | 'deletes' | 'downloaded' | 'records' | 'listed' | 'uploaded',
+  number
+>;
 
 export interface IdleOptions {
   readonly partitions: number;
   readonly isTiered: boolean;
   readonly retainedPoints: number;
+  /** The duration of a pass over the content. */
+  readonly passDays?: number;
 }
 
 /** Three simulated brokers that have saved 600 kB of each partition. `use` counts what they ask of the store since. */
-export async function idleBackup({ partitions, isTiered, retainedPoints }: IdleOptions) {
-  const none: StoreUse = { gets: 0, lists: 0, puts: 0, deletes: 0, downloaded: 0, listed: 0, uploaded: 0 };
+export async function idleBackup({ partitions, isTiered, retainedPoints, passDays = scrubDays }: IdleOptions) {
+  const none: StoreUse = { gets: 0, lists: 0, puts: 0, deletes: 0, downloaded: 0, records: 0, listed: 0, uploaded: 0 };
   const use = { ...none };
   const sim = createSimulation({ seed: 1 });
   const quorum = { 'node.id': 1, 'data.dir': '/data', 'listen.host': 'c1', members: ['1@c1:2888:2181'] };
   await sim.complete(createCoordinator(sim.addNode('c1').runtime, parseCoordinatorConfig(quorum)));
   const nodes = [1, 2, 3].map((id) => sim.addNode(`b${id}`));
-  const brokers = await sim.complete(Promise.all(nodes.map((node, index) => startBroker(node, index + 1, use))));
+  const brokers = await sim.complete(
+    Promise.all(nodes.map((node, index) => startBroker(node, index + 1, use, passDays))),
+  );
   await sim.runFor(1_000);
   const bucket = sim.bucket(url);
   bucket.faults = { latencyMs: 0.2 };
@@ -62,17 +73,22 @@ export async function idleBackup({ partitions, isTiered, retainedPoints }: IdleO
     await sim.complete((brokers[id - 1] as Broker).close({ controlled: true }));
     node.crash();
     node.restart();
-    brokers[id - 1] = await sim.complete(startBroker(node, id, use));
+    brokers[id - 1] = await sim.complete(startBroker(node, id, use, passDays));
     await sim.runUntil(() => state() !== undefined);
   };
   return { bucket, use, state, runRounds, restartRunner, savedBytes: 600_000 * partitions };
 }
 
-function startBroker({ runtime }: SimulatedNode, id: number, use: StoreUse): Promise<Broker> {
+function settingsOf(id: number): Record<string, unknown> {
   const addresses = { listeners: `PLAINTEXT://b${id}:9092`, 'coordinator.connect': 'c1:2181' };
-  const settings = { 'broker.id': id, 'log.dirs': '/data', 'log.scrub.enable': false, ...addresses };
-  const scrubDays = parseBrokerConfig(settings)['backup.scrub.interval.ms'] / 86_400_000;
-  const config = parseBrokerConfig({ ...settings, 'backup.scrub.interval.ms': scrubDays * roundsPerDay * intervalMs });
+  return { 'broker.id': id, 'log.dirs': '/data', 'log.scrub.enable': false, ...addresses };
+}
+
+function startBroker({ runtime }: SimulatedNode, id: number, use: StoreUse, passDays: number): Promise<Broker> {
+  const config = parseBrokerConfig({
+    ...settingsOf(id),
+    'backup.scrub.interval.ms': passDays * roundsPerDay * intervalMs,
+  });
   return createBroker({ ...runtime, openObjectStore: (at) => counting(objectStoreOf(runtime, at), use) }, config);
 }
 
@@ -85,6 +101,7 @@ function counting(store: ObjectStore, use: StoreUse): ObjectStore {
       use.gets++;
       const bytes = await store.get(key, range);
       use.downloaded += bytes.length;
+      if (key.endsWith('.data') && !range?.start) use.records += bytes.length;
       return bytes;
     },
     put: (key, body) => {

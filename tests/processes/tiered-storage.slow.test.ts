@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempDisposableSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempDisposableSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -11,7 +11,7 @@ import { releases } from '../compatibility/releases.ts';
 import { ifAvailable, Unavailable } from '../harness/installed.ts';
 import { KafkaRelease } from '../harness/kafka-release.ts';
 import { freePortOffset } from '../harness/ports.ts';
-import { isInstalled, run } from '../harness/processes.ts';
+import { isInstalled, run, runTool } from '../harness/processes.ts';
 import { createTopic, partitionsOf } from '../harness/topics.ts';
 import { RollingNodes } from './rolling-nodes.ts';
 
@@ -195,5 +195,37 @@ test.skipIf(!isInHistory(releases['0.4.0']))(
     await expect(start(2, earlier)).rejects.toThrow('version 2 is not supported');
     await alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' });
     await start(2, earlier);
+  },
+);
+
+test.skipIf(!isInHistory(releases['0.6.0']))(
+  'a lost point of release 0.6.0 is replaced after a restart, and that release continues from the new one',
+  { timeout: 300_000 },
+  async () => {
+    const earlier = join(checkOutRelease(releases['0.6.0']), 'bin/naru');
+    const { nodes, start, servers, client } = await startCluster([1]);
+    const store = join(nodes.folder, 'store');
+    const naru = (...argv: string[]) => runTool('naru', [...argv, '--bootstrap-server', servers]);
+    await start(1, earlier);
+    await createTopic(client, { name: topic, partitions: 1, configs: { ...tiered, 'local.retention.ms': '0' } });
+    for (const offset of [1n, 2n, 3n]) {
+      await client.producer().send({ topic, value: `${offset}` });
+      await client.admin().requestBackupPoint();
+      const localStart = { topic, partition: 0, spec: 'earliest-local' } as const;
+      await expect.poll(() => client.admin().listOffsets([localStart]), patience).toMatchObject([{ offset }]);
+    }
+    await nodes.stop('broker', 1);
+    rmSync(globSync(`${store}/*/points/*`).sort().at(-1) ?? '');
+    for (const command of [undefined, earlier]) {
+      await start(1, command);
+      await using consumer = client.consumer({ autoOffsetReset: 'earliest' });
+      consumer.assign([{ topic, partition: 0 }]);
+      const values: string[] = [];
+      while (values.length < 3) for (const { value } of await consumer.poll(500)) values.push(`${value}`);
+      expect(values).toEqual(['1', '2', '3']);
+      expect(await naru('backup', 'now')).toMatchObject({ status: 0 });
+      expect(await runTool('naru', ['backup', 'verify', store])).toMatchObject({ status: 0 });
+      expect((await naru('doctor')).stdout).toMatch(/^backup: active, .* old$/m);
+    }
   },
 );

@@ -33,7 +33,7 @@ export const backupMutants: readonly Mutant[] = [
   },
   {
     name: 'resume-from-an-earlier-point',
-    file: `${broker}backup/core/rebuilt-point.ts`,
+    file: `${broker}backup/rebuilt-point.ts`,
     line: 'if (saved !== undefined) partitions.set(partitionKey(id), saved);',
     wrong: 'void saved;',
     guard: 'row 105: B1',
