@@ -122,10 +122,12 @@ if (isMainThread) {
   }).observe({ type: 'gc' });
   rmSync('probe.sock', { force: true });
   const server = createServer((socket) =>
-    socket.once('data', async (line) => {
-      const [command, argument] = JSON.parse(String(line)) as [Command, string];
-      socket.end(JSON.stringify(await commands[command](argument)));
-    }),
+    socket
+      .on('error', () => {})
+      .once('data', async (line) => {
+        const [command, argument] = JSON.parse(String(line)) as [Command, string];
+        socket.end(JSON.stringify(await commands[command](argument)));
+      }),
   );
   server.listen('probe.sock').unref();
 }

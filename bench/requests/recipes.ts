@@ -132,10 +132,6 @@ const security: Recipes = {
     lengths: all('alterations entries', 1_000),
     invalid: ['entity', 'operations', 'ops'],
   },
-  DescribePermissions: {
-    values: { user: 'visitor', password: 'secret', host: '127.0.0.1' },
-    errors: ['SECURITY_DISABLED'],
-  },
   DescribeUserScramCredentials: { values: credential },
   AlterUserScramCredentials: [
     {
@@ -385,7 +381,7 @@ const transactions: Recipes = {
 /** These only receive an error here. They concern a login, a disabled feature, or a single znode. */
 const refused = [
   ...Object.keys(rejectedRequests),
-  'Authenticate SaslHandshake SaslAuthenticate UpdateFeatures DescribeQuorum UnregisterBroker',
+  'Authenticate DescribePermissions SaslHandshake SaslAuthenticate UpdateFeatures DescribeQuorum UnregisterBroker',
   'EnableBackup DisableBackup RequestBackupPoint ResumeBackup MoveBackup HoldBackupPoint GiveUpBackupPoint',
 ].join(' ');
 

@@ -57,7 +57,10 @@ export async function benchRequests({ cases, profiles, baseline }: RequestsOptio
     };
     blocks.push(await measure(cluster, one.name, profiles, send));
   }
-  if (missed.length > 0) throw new Error(`these cases need a better recipe to succeed:\n${missed.join('\n')}`);
+  if (missed.length > 0) {
+    console.error(`These cases have missed their work:\n${missed.join('\n')}`);
+    process.exitCode = 1;
+  }
   if (blocks.length === 0) throw new Error(`no case begins with '${cases}'`);
   const unread = { name: 'Unread responses of 30 connections', value: unreadMiB, unit: 'MiB', aim: atMost(256) };
   return [...figuresOf(blocks), unread];

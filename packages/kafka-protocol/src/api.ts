@@ -1,6 +1,6 @@
 import { EncodedElements } from './encoder.ts';
 import { limits } from './limits.ts';
-import { Message } from './message.ts';
+import { type ListEncoder, Message } from './message.ts';
 import { ProtocolError } from './protocol-error.ts';
 import { Reader } from './reader.ts';
 import type { Decoded, Encodable, Fields } from './schema.ts';
@@ -102,10 +102,27 @@ export function* encodeResponseInSteps<Response extends Fields>(
   correlationId: number,
   response: Encodable<Response>,
 ): Generator<void, Uint8Array[]> {
-  let fields = response as Readonly<Record<string, unknown>>;
-  for (const [name, encode] of api.response.elementEncoders(version)) {
-    const elements = fields[name];
-    if (!Array.isArray(elements) || elements.length < 2) continue;
+  const fields = yield* withEncodedLists(api.response.lists(version), response as Struct);
+  return encodeResponse(api, version, correlationId, fields as Encodable<Response>);
+}
+
+type Struct = Readonly<Record<string, unknown>>;
+
+/** An element with a longer list of its own is also encoded in steps. */
+const innerElementsMax = 1_000;
+
+function* withEncodedLists(lists: readonly ListEncoder[], struct: Struct): Generator<void, Struct> {
+  let fields = struct;
+  for (const { name, encode, inner } of lists) {
+    if (!Array.isArray(struct[name])) continue;
+    let elements = struct[name] as Struct[];
+    for (let i = 0; i < elements.length; i++) {
+      const element = elements[i] as Struct;
+      if (!inner.some((list) => (element[list.name] as unknown[])?.length > innerElementsMax)) continue;
+      elements = elements.with(i, yield* withEncodedLists(inner, element));
+      yield;
+    }
+    if (elements.length < 2 && elements === struct[name]) continue;
     const chunks: Uint8Array[] = [];
     for (let next = 0; next < elements.length; ) {
       if (next > 0) yield;
@@ -118,7 +135,7 @@ export function* encodeResponseInSteps<Response extends Fields>(
     }
     fields = { ...fields, [name]: new EncodedElements(elements.length, chunks) };
   }
-  return encodeResponse(api, version, correlationId, fields as Encodable<Response>);
+  return fields;
 }
 
 /** Encodes a request with its length prefix, as a client sends it. */

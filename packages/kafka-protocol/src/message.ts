@@ -1,10 +1,26 @@
 import { type Decode, structDecoder } from './decoder.ts';
 import { type Encode, fieldEncoder, structEncoder } from './encoder.ts';
-import { plainFields } from './field-layout.ts';
+import { type Layout, plainFields } from './field-layout.ts';
 import type { Reader } from './reader.ts';
 import type { Decoded, Encodable, Fields } from './schema.ts';
 import { includesVersion, type VersionRange } from './versions.ts';
 import type { Writer } from './writer.ts';
+
+export interface ListEncoder {
+  readonly name: string;
+  /** Encodes one element. */
+  readonly encode: Encode;
+  /** The arrays within an element. */
+  readonly inner: readonly ListEncoder[];
+}
+
+function listsOf(fields: Fields, layout: Layout): ListEncoder[] {
+  return plainFields(fields, layout).flatMap(([name, { type }]) => {
+    if (type.kind !== 'array') return [];
+    const inner = type.of.type.kind === 'struct' ? listsOf(type.of.type.fields, layout) : [];
+    return { name, encode: fieldEncoder(type.of, layout), inner };
+  });
+}
 
 /**
  * The request or the response of an API. The functions that encode and decode a version are built when that version is
@@ -15,7 +31,7 @@ export class Message<F extends Fields> {
   readonly #flexible: VersionRange;
   readonly #decoders: (Decode | undefined)[] = [];
   readonly #encoders: (Encode | undefined)[] = [];
-  readonly #elementEncoders: (ReadonlyMap<string, Encode> | undefined)[] = [];
+  readonly #lists: (readonly ListEncoder[] | undefined)[] = [];
 
   constructor(fields: F, flexible: VersionRange) {
     this.fields = fields;
@@ -41,19 +57,10 @@ export class Message<F extends Fields> {
     encode(writer, value);
   }
 
-  /** The element encoders of the message's top-level arrays, by array name. */
-  elementEncoders(version: number): ReadonlyMap<string, Encode> {
-    let encoders = this.#elementEncoders[version];
-    if (encoders === undefined) {
-      const layout = this.#layout(version);
-      encoders = new Map(
-        plainFields(this.fields, layout).flatMap(([name, { type }]) =>
-          type.kind === 'array' ? [[name, fieldEncoder(type.of, layout)] as const] : [],
-        ),
-      );
-      this.#elementEncoders[version] = encoders;
-    }
-    return encoders;
+  /** The top-level arrays of the message. */
+  lists(version: number): readonly ListEncoder[] {
+    this.#lists[version] ??= listsOf(this.fields, this.#layout(version));
+    return this.#lists[version];
   }
 
   #layout(version: number): { readonly version: number; readonly isFlexible: boolean } {

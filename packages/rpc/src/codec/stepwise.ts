@@ -1,4 +1,4 @@
-import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { Codec } from '../method.ts';
 
 /** A message that is already encoded. The codecs of `codecOf` send it unchanged. */
@@ -11,6 +11,9 @@ export class EncodedMessage {
 }
 
 const stepBytes = 65_536;
+const sliceElements = 1_000;
+
+type Struct = Readonly<Record<string, unknown>>;
 
 /**
  * Encodes a message and yields after every 64 KiB of its longest list, so that the caller can continue in another turn
@@ -25,13 +28,15 @@ export function* encodeInSteps<Message extends object>(
   for (const [field, value] of Object.entries(message)) {
     if (Array.isArray(value) && value.length > elements.length) [name, elements] = [field, value];
   }
-  if (elements.length < 2) return new EncodedMessage(codec.encode(message));
+  if (elements.length < 2 && longListOf(elements[0]) === undefined) return new EncodedMessage(codec.encode(message));
   const empty = codec.decode(new Uint8Array(0));
   const chunks = [...codec.encode({ ...message, [name]: [] })];
+  const encode = (element: unknown): readonly Uint8Array[] => codec.encode({ ...empty, [name]: [element] });
   const step: Uint8Array[] = [];
   let bytes = 0;
   for (const element of elements) {
-    for (const chunk of codec.encode({ ...empty, [name]: [element] })) {
+    const inner = longListOf(element);
+    for (const chunk of inner === undefined ? encode(element) : yield* inSlices(element as Struct, inner, encode)) {
       step.push(chunk);
       bytes += chunk.length;
     }
@@ -52,4 +57,38 @@ export function* splitMessage(bytes: Uint8Array): Generator<Uint8Array> {
     while (reader.pos < Math.min(reader.len, start + stepBytes)) reader.skip(reader.tag()[1]);
     yield bytes.subarray(start, reader.pos);
   }
+}
+
+/** The name of a long list in an element whose other fields are scalars, which may be repeated on the wire. */
+function longListOf(element: unknown): string | undefined {
+  if (typeof element !== 'object' || ArrayBuffer.isView(element)) return undefined;
+  let found: string | undefined;
+  for (const name in element) {
+    const value = (element as Struct)[name];
+    if (typeof value !== 'object') continue;
+    if (found !== undefined || !Array.isArray(value) || value.length <= sliceElements) return undefined;
+    found = name;
+  }
+  return found;
+}
+
+/** Encodes an element with each slice of its list, and joins the contents under one tag and length. */
+function* inSlices(
+  element: Struct,
+  name: string,
+  encode: (element: Struct) => readonly Uint8Array[],
+): Generator<void, Uint8Array[]> {
+  const list = element[name] as unknown[];
+  const contents: Uint8Array[] = [];
+  let tag = 0;
+  for (let from = 0; from < list.length; from += sliceElements) {
+    const reader = new BinaryReader(
+      Buffer.concat(encode({ ...element, [name]: list.slice(from, from + sliceElements) })),
+    );
+    tag = reader.uint32();
+    contents.push(reader.bytes());
+    yield;
+  }
+  const bytes = contents.reduce((sum, { length }) => sum + length, 0);
+  return [new BinaryWriter().uint32(tag).uint32(bytes).finish(), ...contents];
 }

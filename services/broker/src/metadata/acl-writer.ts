@@ -22,7 +22,7 @@ export interface AclChange {
 }
 
 export interface AclPlan {
-  /** The keys of the patterns that may need a change. */
+  /** The keys of the patterns that may need a change, in the order in which they are written. */
   keysIn(acls: SharedMap<ResourceAcls>): Iterable<string>;
   /** Undefined if the pattern needs no change. */
   changeOf(key: string, before: ResourceAcls | undefined): AclChange | undefined;
@@ -67,7 +67,7 @@ export class AclWriter {
         });
         if (pending.length === 0 && isCurrent) return { zxid, changes };
       }
-      // The ACLs may have changed since the search. The next search finds the patterns of a failed write again.
+      // The ACLs may have changed since the search.
       const { acls } = publisher.image;
       const batch = takeBatch(pending, plan, acls);
       try {
@@ -85,6 +85,7 @@ export class AclWriter {
         // After a lost connection, the change may have been applied. The next plan reflects the outcome.
         if (isCoordinatorError(error, 'connection-loss')) changes.push(...batch);
       }
+      pending.unshift(...batch.map(({ pattern }) => patternKey(pattern)));
       await this.#awaitOther(acls, deadlineMs);
     }
   }

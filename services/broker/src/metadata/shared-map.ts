@@ -48,6 +48,13 @@ export class SharedMap<Value> implements ReadonlyMap<string, Value> {
     return new SharedMap(shards, size);
   }
 
+  /** Puts the keys of each shard together. A series of changes in this order copies each shard only once. */
+  static byShard(keys: Iterable<string>): string[] {
+    const shards = Array.from({ length: shardCount }, (): string[] => []);
+    for (const key of keys) shards[shardOf(key)]?.push(key);
+    return shards.flat();
+  }
+
   /** The keys whose values are not the same object in both maps. */
   static *differences<Value>(before: SharedMap<Value>, after: SharedMap<Value>): Iterable<string> {
     if (before === after) return;

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import {
   type AclEntry,
   type Operation,
@@ -11,6 +11,7 @@ import {
 import { emptyImage } from '../metadata/metadata-image.ts';
 import { SharedMap } from '../metadata/shared-map.ts';
 import { AclAuthorizer } from './acl-authorizer.ts';
+import { AclIndex } from './acl-index.ts';
 import type { Caller } from './caller.ts';
 import { type Principal, userPrincipal } from './principal.ts';
 
@@ -43,6 +44,20 @@ function authorizerOf(bindings: readonly Binding[], { superUsers = [], allowsWit
   const source = { image: { ...emptyImage, acls: aclsOf(bindings) }, ready: true };
   return new AclAuthorizer({ source, superUsers: new Set(superUsers), allowsWithoutAcls });
 }
+
+test('changes are indexed when they arrive, once a client has needed the index', () => {
+  const source = { image: { ...emptyImage, acls: aclsOf([rule('allow User:alice read literal a')]) }, ready: true };
+  const authorizer = new AclAuthorizer({ source, superUsers: new Set(), allowsWithoutAcls: false });
+  const replace = vi.spyOn(AclIndex.prototype, 'replace');
+  authorizer.refresh();
+  expect(replace).toHaveBeenCalledTimes(0);
+  expect(authorizer.allows(caller('alice'), 'read', 'topic', 'a')).toBe(true);
+  source.image = { ...emptyImage, acls: aclsOf([rule('deny User:alice read literal a')]) };
+  authorizer.refresh();
+  expect(replace).toHaveBeenCalledTimes(2);
+  replace.mockRestore();
+  expect(authorizer.allows(caller('alice'), 'read', 'topic', 'a')).toBe(false);
+});
 
 describe("Kafka's order of decision", () => {
   const check = (rules: readonly string[], operation: Operation, name: string, who = caller('alice')) =>

@@ -201,7 +201,8 @@ export function targetProblem(
   target: readonly number[],
 ): string | undefined {
   if (target.length === 0) return 'The manual partition assignment includes an empty replica list.';
-  const twice = target.find((id, index) => target.indexOf(id) !== index);
+  const seen = new Set<number>();
+  const twice = target.find((id) => seen.size === seen.add(id).size);
   if (twice !== undefined) return `The manual partition assignment includes the broker ${twice} more than once.`;
   const unknown = target.find((id) => ![...replicas, ...away].includes(id) && !image.brokers.has(id));
   if (unknown === undefined) return undefined;

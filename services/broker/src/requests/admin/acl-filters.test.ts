@@ -51,5 +51,5 @@ test('the index finds the same filters as a comparison with each', () => {
 test('filters with exact names are look-ups', () => {
   const filters = new AclFilters();
   filters.add({ resourceType: 'topic', resourceName: 'a' });
-  expect([...filters.keysIn(SharedMap.empty())]).toEqual(['topic:literal:a', 'topic:prefixed:a']);
+  expect([...filters.keysIn(SharedMap.empty())].sort()).toEqual(['topic:literal:a', 'topic:prefixed:a']);
 });

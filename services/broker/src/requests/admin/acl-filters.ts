@@ -6,7 +6,7 @@ import {
   type ResourcePattern,
   resourceTypes,
 } from '../../metadata/acl.ts';
-import type { SharedMap } from '../../metadata/shared-map.ts';
+import { SharedMap } from '../../metadata/shared-map.ts';
 
 /** A tree with a level for each field of a filter. The key `undefined` stands for a field that matches everything. */
 export interface FilterNode {
@@ -48,7 +48,7 @@ export class AclFilters {
 
   /** The keys of the patterns that may have matching ACLs. */
   keysIn(acls: SharedMap<ResourceAcls>): Iterable<string> {
-    return this.#keys ?? acls.keys();
+    return this.#keys === undefined ? acls.keys() : SharedMap.byShard(this.#keys);
   }
 
   matches(pattern: ResourcePattern, entry: AclEntry): boolean {

@@ -7,7 +7,7 @@ import { entryKey, patternKey, type ResourceAcls } from '../../metadata/acl.ts';
 import type { AclChange, AclPlan, WrittenAcls } from '../../metadata/acl-writer.ts';
 import { upgradeFor } from '../../metadata/features.ts';
 import { MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
-import type { SharedMap } from '../../metadata/shared-map.ts';
+import { SharedMap } from '../../metadata/shared-map.ts';
 import { theCluster } from '../authorization/access.ts';
 import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
@@ -136,13 +136,15 @@ export async function createAcls(
 
 function* additions(bindings: readonly AclBinding[]): Steps<AclPlan> {
   const wanted = new Map<string, AclBinding[]>();
+  const hasDeny = bindings.some(({ entry }) => entry.permission === 'deny');
   for (const binding of bindings) {
     const key = patternKey(binding.pattern);
     if (!wanted.get(key)?.push(binding)) wanted.set(key, [binding]);
     yield;
   }
   return {
-    keysIn: () => wanted.keys(),
+    // A large request takes several writes, and an Allow must not overtake an earlier Deny.
+    keysIn: () => (hasDeny ? wanted.keys() : SharedMap.byShard(wanted.keys())),
     changeOf(key, before) {
       const existing = before?.entries ?? [];
       const seen = new Set(existing.map(entryKey));

@@ -357,10 +357,10 @@ async function alterPlanned<R extends KafkaResource>(
   plan: (resource: R) => Planned,
 ): Promise<ResponseOf<typeof apis.alterConfigs>> {
   const planned = await deps.scheduler.collect(resources, (resource) => ({ resource, change: plan(resource) }));
-  const changes = planned.flatMap(({ resource, change }) =>
+  const changes = await deps.scheduler.collect(planned, ({ resource, change }) =>
     'error' in change ? [] : [{ resource: resourceOf(resource), ...change }],
   );
-  const { results } = await alterConfigsApi.call(deps, { resources: changes, validateOnly }, caller, true);
+  const { results } = await alterConfigsApi.call(deps, { resources: changes.flat(), validateOnly }, caller, true);
   const access = new Access(deps.authorizer, caller);
   let next = 0;
   return {
