@@ -105,6 +105,7 @@ const commands = {
     if (session === undefined) return { value };
     const { profile } = await session.post('Profiler.stop');
     session.disconnect();
+    session = undefined;
     writeFileSync(profileFile, JSON.stringify(profile));
     return { value, stack: longest ? stackOf(profile, longest) : '' };
   },

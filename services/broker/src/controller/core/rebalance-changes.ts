@@ -106,9 +106,10 @@ function planProblem(view: ClusterView, plan: NewRebalance, drained: readonly nu
     if (receiversOf(move).some((id) => drained.includes(id))) return `${name} would move to a drained broker.`;
     targets.set(name, move.to);
   }
+  const leaving = new Set(plan.drain);
   for (const { name, partitions, markedForDeletion } of topics.values()) {
     for (const [index, { replicas }] of markedForDeletion ? [] : partitions.entries()) {
-      const left = (targets.get(`${name}-${index}`) ?? replicas).find((id) => plan.drain.includes(id));
+      const left = (targets.get(`${name}-${index}`) ?? replicas).find((id) => leaving.has(id));
       if (left === undefined) continue;
       // The topic is not named, because the client may lack the permission to describe it.
       return `Broker ${left} has replicas that the plan omits: their topic is new, or you may not describe it.`;
