@@ -66,6 +66,8 @@ export class MemoryBudget {
   /** When this broker's own memory was last too short for a request. */
   #tightMs = Number.NEGATIVE_INFINITY;
   #otherBytes = 0;
+  /** The part of the estimates for state that does not exist yet. It must not explain any of the measured heap. */
+  promisedBytes = (): number => 0;
   /** The last measurement, and the state that was admitted since. */
   #usedBytes = 0;
   /**
@@ -86,7 +88,7 @@ export class MemoryBudget {
 
   /** Charges the part of the last measurement that the estimates do not explain as `other`. */
   reconcile(): void {
-    this.#otherBytes = Math.max(0, (this.#heap?.liveBytes ?? 0) - this.#stateBytes);
+    this.#otherBytes = Math.max(0, (this.#heap?.liveBytes ?? 0) - (this.#stateBytes - this.promisedBytes()));
   }
 
   /** `bytes` is called several times a second, and must not walk the collection. */

@@ -49,7 +49,7 @@ export const itemBytes = {
   /** A partition of a share group on its coordinator. */
   shareProgress: 1_400,
   /** A partition of a share group on its leader. */
-  sharePartition: 6_000,
+  sharePartition: 5_000,
   /** Consecutive unfinished jobs with the same history, on their leader. */
   jobRange: 150,
   /** Outside the heap. */
@@ -70,6 +70,11 @@ export const itemBytes = {
   replica: 11_000,
   segment: 3_400,
   setting: 200,
+  /** An item of a list in the settings of a topic, which each replica has parsed. */
+  listItem: 50,
+  /** A resource with ACLs, and one ACL. Both include the index of the authorizer. */
+  aclResource: 600,
+  acl: 280,
 } as const;
 
 export function sumOf<Item>(items: Iterable<Item>, bytesOfItem: (item: Item) => number): number {
@@ -81,6 +86,14 @@ export function sumOf<Item>(items: Iterable<Item>, bytesOfItem: (item: Item) => 
 /** A single character beyond Latin-1 doubles the size of a string. */
 export function textBytes(text: string): number {
   return /[\u0100-\uffff]/.test(text) ? 2 * text.length : text.length;
+}
+
+export function topicSettingsBytes(settings: Iterable<readonly [key: string, value: string]> = []): number {
+  return sumOf(settings, (entry) => {
+    let bytes = bytesOf(entry);
+    for (let at = entry[1].indexOf(','); at >= 0; at = entry[1].indexOf(',', at + 1)) bytes += itemBytes.listItem;
+    return bytes;
+  });
 }
 
 /** Estimates the memory of plain data, such as a decoded record or request. */

@@ -2,7 +2,7 @@ import type { Steps } from '@naru/runtime';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import type { GroupShard } from '../groups/coordinator/group-shard.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
-import { bytesOf, itemBytes, sumOf } from '../memory/sizes.ts';
+import { bytesOf, itemBytes, sumOf, textBytes, topicSettingsBytes } from '../memory/sizes.ts';
 import { emptyImage, type MetadataImage, type TopicImage } from '../metadata/metadata-image.ts';
 import { SharedMap } from '../metadata/shared-map.ts';
 import type { ScheduleCoordinator } from '../schedules/schedule-coordinator.ts';
@@ -33,7 +33,8 @@ export class MemoryCensus {
     budget.count('transactional-ids', () =>
       sumOf(transactions.allShards, ({ transactions: { bytes, openBytes } }) => bytes - openBytes),
     );
-    budget.count('transactions', () => sumOf(transactions.allShards, (shard) => shard.transactions.openBytes));
+    budget.promisedBytes = () => sumOf(transactions.allShards, (shard) => shard.transactions.openBytes);
+    budget.count('transactions', budget.promisedBytes);
     budget.count('transactions', () => sumOf(groups.allShards, ({ committed }) => committed.undecided.bytes));
     budget.count('groups', () => sumOf(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
     budget.count('members', () => sumOf(groups.allShards, membersBytes));
@@ -49,12 +50,12 @@ export class MemoryCensus {
     let [topicsBytes, settingsBytes] = [0, 0];
     for (const name of SharedMap.differences(before.topics, after.topics)) {
       topicsBytes += this.#bytesOfTopic(after.topics.get(name)) - this.#bytesOfTopic(before.topics.get(name));
-      settingsBytes += bytesOf(after.topics.get(name)?.config) - bytesOf(before.topics.get(name)?.config);
+      settingsBytes +=
+        topicSettingsBytes(after.topics.get(name)?.config) - topicSettingsBytes(before.topics.get(name)?.config);
       yield;
     }
     for (const key of SharedMap.differences(before.acls, after.acls)) {
-      // The index of the authorizer is about as large as the metadata.
-      settingsBytes += 2 * (bytesOf(after.acls.get(key)) - bytesOf(before.acls.get(key)));
+      settingsBytes += aclsBytes(after, key) - aclsBytes(before, key);
       yield;
     }
     for (const part of ['users', 'clientQuotas', 'resourceConfigs', 'brokerConfigs'] as const)
@@ -102,6 +103,13 @@ export class MemoryCensus {
     }
     return bySuccessor;
   }
+}
+
+function aclsBytes({ acls }: MetadataImage, key: string): number {
+  const entries = acls.get(key)?.entries;
+  if (entries === undefined) return 0;
+  const ofEntries = sumOf(entries, ({ principal, host }) => itemBytes.acl + textBytes(principal) + host.length);
+  return itemBytes.aclResource + 2 * textBytes(key) + ofEntries;
 }
 
 function membersBytes({ committed, memory }: GroupShard): number {

@@ -1,6 +1,6 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { peerMethods, RpcError, type shareState, type UnaryMethod } from '@naru/rpc';
-import { groupBy, Slots } from '@naru/runtime';
+import { groupBy } from '@naru/runtime';
 import { offsetsTopic } from '../groups/coordinator/offsets-topic.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { noLeader } from '../metadata/partition-state.ts';
@@ -30,7 +30,7 @@ interface PendingWrite {
 }
 
 const callTimeoutMs = 6_000;
-/** Each load is a write at the coordinator, and thousands of share partitions can open in one turn. */
+/** A load takes some kilobytes until it ends, and thousands of share partitions can open in one turn. */
 const loadsPerShardMax = 64;
 const warningIntervalMs = 10_000;
 
@@ -38,7 +38,7 @@ const warningIntervalMs = 10_000;
 export class CoordinatorLinks {
   readonly #options: CoordinatorLinksOptions;
   readonly #pending: PendingWrite[] = [];
-  readonly #loads: Slots[] = [];
+  readonly #loads: { running: Set<() => void>; waiting: Set<() => void> }[] = [];
   #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: CoordinatorLinksOptions) {
@@ -47,11 +47,30 @@ export class CoordinatorLinks {
 
   /** Resolves with undefined if the coordinator cannot be reached. */
   load(request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse | undefined> {
-    const shard = this.#shardOf(request.key);
-    this.#loads[shard] ??= new Slots(loadsPerShardMax);
-    return this.#loads[shard].run(() =>
-      this.#call(shard, peerMethods.loadShareState, request, () => this.#options.local.load(request)),
+    return this.#call(this.#shardOf(request.key), peerMethods.loadShareState, request, () =>
+      this.#options.local.load(request),
     );
+  }
+
+  /** Returns false if the load must wait for its turn, at which `wake` is called. `endLoad` must follow either way. */
+  beginLoad(key: shareState.SharePartitionKey, wake: () => void): boolean {
+    const shard = this.#shardOf(key);
+    this.#loads[shard] ??= { running: new Set(), waiting: new Set() };
+    const { running, waiting } = this.#loads[shard];
+    (running.has(wake) || running.size < loadsPerShardMax ? running : waiting).add(wake);
+    return running.has(wake);
+  }
+
+  /** Searches all shards, because that of a group changes when `__consumer_offsets` is created. */
+  endLoad(wake: () => void): void {
+    for (const { running, waiting } of Object.values(this.#loads)) {
+      waiting.delete(wake);
+      const [next] = running.delete(wake) ? waiting : [];
+      if (next === undefined) continue;
+      waiting.delete(next);
+      running.add(next);
+      next();
+    }
   }
 
   /** All share partitions of a coordinator fail together, and one of them tells the log. */

@@ -2,7 +2,6 @@ import { errorCodes } from '@naru/kafka-protocol';
 import type { shareState } from '@naru/rpc';
 import type { Deadlines } from '@naru/runtime';
 import { type Client, unknownClient } from '../memory/owners.ts';
-import { itemBytes } from '../memory/sizes.ts';
 import { topicById } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -11,7 +10,7 @@ import { CacheBudget } from './batch-cache.ts';
 import { ShareCounters, type ShareError } from './core/share-rules.ts';
 import type { DeadLetterWriter } from './dead-letters/dead-letter-writer.ts';
 import type { OffsetReset } from './log-position.ts';
-import { SharePartition, type SharePartitionOptions } from './share-partition.ts';
+import { openingBytes, SharePartition, type SharePartitionOptions } from './share-partition.ts';
 import { notLeader } from './state-store.ts';
 
 export interface ShareLeaderOptions
@@ -104,7 +103,7 @@ export class ShareLeader {
 
   /** Charges the client for a share partition that is not open, or returns the reason why it must stay closed. */
   admit(client: Client, groupId: string, partition: Partition): string | undefined {
-    const bytes = { 'share-partitions': this.get(groupId, partition) ? 0 : itemBytes.sharePartition };
+    const bytes = { 'share-partitions': this.get(groupId, partition) ? 0 : openingBytes };
     const isTakenOver = this.isTakenOver(partition);
     return this.options.memory.admit(client, { resource: groupId, partition, bytes, isTakenOver });
   }

@@ -41,6 +41,9 @@ export interface Subscriber {
   takeTurn(): boolean;
 }
 
+/** Until it has loaded its state, a share partition also stands for the progress that its coordinator will create. */
+export const openingBytes: number = itemBytes.sharePartition + itemBytes.shareProgress;
+
 const sweepIntervalMs = 1_000;
 const idleMsMax = 30_000;
 /** How long a member that was told about a record can fetch it before the next member is told. */
@@ -210,7 +213,7 @@ export class SharePartition implements Watcher {
   #count(): number {
     const { ranges = [], deadJobs } = this.state ?? {};
     const jobBytes = ranges.length * itemBytes.jobRange + (deadJobs?.retryableCount ?? 0) * itemBytes.deadJob;
-    const bytes = this.closed ? 0 : itemBytes.sharePartition + jobBytes;
+    const bytes = this.closed ? 0 : this.state ? itemBytes.sharePartition + jobBytes : openingBytes;
     if (bytes !== this.#countedBytes) this.#options.onResized(this.partition, bytes - this.#countedBytes, 0);
     this.#countedBytes = bytes;
     return bytes;
@@ -301,8 +304,9 @@ export class SharePartition implements Watcher {
     // The room of a backlog that has ended is given up slowly, because the number of running jobs varies.
     this.#admittedBytes -= Math.max(0, this.#admittedBytes - this.#count() - jobBytesMin) / 64;
     if (state !== undefined) state.withholdsNew = false;
-    const hasWork = state !== undefined && (state.hasChanges || this.store.isBusy || this.progress()?.locked !== 0);
-    if (this.#subscribers.size > 0 || hasWork || state?.awaitingLetter.length) this.#usedMs = nowMs;
+    const hasWork = (): boolean =>
+      state !== undefined && (state.hasChanges || this.store.isBusy || this.progress()?.locked !== 0);
+    if (this.#subscribers.size > 0 || hasWork() || state?.awaitingLetter.length) this.#usedMs = nowMs;
     else if (nowMs - this.#usedMs >= idleMsMax) this.close(undefined);
   }
 

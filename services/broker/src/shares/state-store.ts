@@ -71,6 +71,8 @@ export class StateStore {
   #next = new StateCall();
   #sequence = 0;
   #failures = 0;
+  /** Whether a load has its turn, or waits for it. */
+  #isInLine = false;
   #checkedMs = 0;
   #writtenMs = Number.NEGATIVE_INFINITY;
 
@@ -118,6 +120,10 @@ export class StateStore {
     const isDue =
       this.dueMs === undefined ? isWanted || nowMs - this.#checkedMs >= checkIntervalMs : nowMs >= this.dueMs;
     if (!isDue) return;
+    if (!state?.hasChanges) {
+      this.#isInLine = true;
+      if (!this.#options.links.beginLoad(this.#options.key, this.#options.onSettled)) return;
+    }
     this.#next = new StateCall();
     this.#start(call, state?.hasChanges ? this.#writeAttempt(state, nowMs) : this.#loadAttempt(state));
   }
@@ -125,7 +131,13 @@ export class StateStore {
   close(error: ShareError): void {
     const waiters = [...(this.#phase.call?.waiters.splice(0) ?? []), ...this.#next.waiters.splice(0)];
     this.#phase = { name: 'closed' };
+    this.#leaveLine();
     for (const { done } of waiters) done(error);
+  }
+
+  #leaveLine(): void {
+    if (this.#isInLine) this.#options.links.endLoad(this.#options.onSettled);
+    this.#isInLine = false;
   }
 
   #start(call: StateCall, attempt: Attempt): void {
@@ -180,6 +192,7 @@ export class StateStore {
     const { clock, logger, links, key, onSettled, onFenced } = this.#options;
     onSettled();
     const { name } = kafkaError(errorCode);
+    if (name === 'NONE' || this.#failures >= quietFailuresMax) this.#leaveLine();
     switch (name) {
       case 'NONE':
         this.#phase = { name: 'idle' };

@@ -58,6 +58,7 @@ export function watchMemory(context: BrokerContext, serving: Omit<ServingParts, 
   repeat(intervalsMs.walk, function* () {
     yield* census.countRest();
     budget.owners.removeSilent(clock.monotonicMs());
+    if (budget.demands('shrink-caches')) yield* transactions.markers.releaseForgotten();
     if (budget.demands('drop-expired-producers'))
       yield* logMemory.evictProducers(() => logs.logs, witnesses.agreedMs());
   });

@@ -1,7 +1,7 @@
 import type { broker } from '@naru/rpc';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import { partitionsPerTopicMax } from '../../controller/core/topic-replicas.ts';
-import { bytesOf, itemBytes, sumOf, textBytes } from '../../memory/sizes.ts';
+import { bytesOf, itemBytes, sumOf, textBytes, topicSettingsBytes } from '../../memory/sizes.ts';
 import type { ConfigOverrides, MetadataImage } from '../../metadata/metadata-image.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { RequestDependencies } from '../request-dependencies.ts';
@@ -82,7 +82,9 @@ export const admitPartitions: Admission<NewPartitions> = ({ admin, memory }, { t
     const factor = existing[0]?.replicas.length ?? (replicationFactor > 0 ? replicationFactor : usualReplicationFactor);
     const hostedShare = Math.min(1, factor / image.brokers.size);
     total += added;
-    bytes += bytesOf(configs) + added * (itemBytes.partition + hostedShare * (itemBytes.replica + itemBytes.segment));
+    bytes +=
+      topicSettingsBytes(Object.entries(configs ?? {})) +
+      added * (itemBytes.partition + hostedShare * (itemBytes.replica + itemBytes.segment));
   }
   // A request that can never succeed receives its own error from the handler.
   if (validateOnly || total > (admin.creationLimits?.partitionsMax ?? total)) return undefined;
@@ -119,9 +121,8 @@ export function admitConfigs(
       const lengthMin = type === 'topic' || type === 'broker-logger' || isKnownBroker ? shortValueLengthMax + 1 : 0;
       const known = overridesOf(image, resource);
       const charged = Object.entries(set).filter(([, value]) => value.length >= lengthMin);
-      const bytes = sumOf(charged, ([key, value]) =>
-        known?.has(key) ? Math.max(0, bytesOf(value) - bytesOf(known.get(key))) : bytesOf([key, value]),
-      );
+      const replaced = [...(known ?? [])].filter(([key]) => (set[key]?.length ?? -1) >= lengthMin);
+      const bytes = Math.max(0, topicSettingsBytes(charged) - topicSettingsBytes(replaced));
       return bytes > 0 && !known?.size ? bytes + itemBytes.setting + bytesOf(name) : bytes;
     });
     return whileThrottled(memory.admit(caller, { resource: '', bytes: { settings } }));

@@ -12,7 +12,7 @@ import type { Room } from '../../shares/acquisition.ts';
 import type { Holder, Range } from '../../shares/core/ranges.ts';
 import { malformedAcknowledgement, notAcquired, type ShareError } from '../../shares/core/share-rules.ts';
 import type { PartitionId, ShareLeader } from '../../shares/share-leader.ts';
-import type { SharePartition, Subscriber } from '../../shares/share-partition.ts';
+import { openingBytes, type SharePartition, type Subscriber } from '../../shares/share-partition.ts';
 import type { StateCall } from '../../shares/state-store.ts';
 import { Access } from '../authorization/access.ts';
 import { need } from '../authorization/required-acls.ts';
@@ -143,7 +143,7 @@ export class ShareSession implements Holder, Expiring {
       const found = leader.find(id);
       const opens = !('error' in found) && leader.get(this.groupId, found) === undefined;
       isTakenOver ||= !('error' in found) && leader.isTakenOver(found);
-      added.set(keyOf(id), { ...id, reservedBytes: opens ? itemBytes.sharePartition : 0 });
+      added.set(keyOf(id), { ...id, reservedBytes: opens ? openingBytes : 0 });
     }
     if (added.size === 0) return;
     const bytes = sumOf(added.values(), ({ reservedBytes }) => itemBytes.sessionPartition + reservedBytes);

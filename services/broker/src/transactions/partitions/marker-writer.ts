@@ -1,6 +1,6 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { replication } from '@naru/rpc';
-import { groupBy, type TurnScheduler } from '@naru/runtime';
+import { groupBy, type Steps, type TurnScheduler } from '@naru/runtime';
 import type { AckOutcome } from '../../replication/ack-queue.ts';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -92,6 +92,14 @@ export class MarkerWriter {
     return markers.map((marker) => refused.get(marker) ?? (isCurrent(marker) ? code : codeOf['not-leader']));
   }
 
+  /** A partition without further transactions would otherwise keep the ends of its evicted producers. */
+  *releaseForgotten(): Steps {
+    for (const { partition } of this.#replicas.hosted) {
+      const ends = partition && this.#lastEnds.get(partition)?.ends;
+      if (partition && ends) yield removeForgotten(ends, partition, 0);
+    }
+  }
+
   #endsIn(partition: Partition): Map<number, LastEnd> {
     const { leaderEpoch } = partition;
     const known = this.#lastEnds.get(partition);
@@ -117,8 +125,8 @@ function oneOfEachProducer(markers: readonly SentMarker[]): { added: SentMarker[
 }
 
 /** The log expires idle producers. If the log has no records of a producer, a delayed marker has no effect. */
-function removeForgotten(ends: Map<number, LastEnd>, { log: { producers } }: Partition): void {
-  if (ends.size <= 2 * producers.size + endsMin) return;
+function removeForgotten(ends: Map<number, LastEnd>, { log: { producers } }: Partition, sizeMin = endsMin): void {
+  if (ends.size <= 2 * producers.size + sizeMin) return;
   for (const producerId of ends.keys()) if (!producers.knows(producerId)) ends.delete(producerId);
 }
 
