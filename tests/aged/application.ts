@@ -9,19 +9,25 @@ import { waitUntil } from '../harness/wait.ts';
 const name = 'application';
 const partitions = 3;
 
+type Cluster = Pick<DeployedCluster, 'bootstrapServers' | 'client' | 'createTopics'>;
+
 /** An idempotent producer, a transactional producer and a consumer group, none of which may see an error. */
 export class Application implements AsyncDisposable {
-  readonly #cluster: DeployedCluster;
+  readonly #cluster: Cluster;
   readonly #acknowledged: string[] = [];
   /** The values by their position, because a group may read a position again after it has lost its coordinator. */
   readonly #received = new Map<string, string>();
   readonly #errors: unknown[] = [];
+  readonly #idleMs: number;
   #round = 0;
+  #awaitedCount = 0;
   #client: Client | undefined;
   #stopping = new AbortController();
   #loops: Promise<unknown>[] = [];
 
-  constructor(cluster: DeployedCluster) {
+  /** `idleMs` is the pause between the writes while no check is waiting for them. */
+  constructor(cluster: Cluster, idleMs = 100) {
+    this.#idleMs = idleMs;
     this.#cluster = cluster;
   }
 
@@ -46,6 +52,7 @@ export class Application implements AsyncDisposable {
   /** Waits for new records in all partitions. Throws unless all acknowledged records have arrived once and in order. */
   async check(): Promise<void> {
     const count = this.#acknowledged.length + 4 * partitions;
+    this.#awaitedCount = count;
     const judge = () =>
       judgeDelivery(this.#acknowledged.slice(0, count), this.#received.values(), (id) => {
         const [producer, round] = id.split(' ');
@@ -83,7 +90,7 @@ export class Application implements AsyncDisposable {
       await Promise.all([
         idempotent.send({ ...place, value: values[0] }),
         transactional.transaction((transaction) => transaction.send({ ...place, value: values[1] })),
-        sleep(100),
+        sleep(this.#acknowledged.length < this.#awaitedCount ? 100 : this.#idleMs),
       ]);
       this.#acknowledged.push(...values);
     }

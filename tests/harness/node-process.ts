@@ -41,10 +41,13 @@ export class NodeProcess {
   }
 
   /** Starts the node and resolves when it is ready. `line` replaces the whole command line. */
-  async start(line?: readonly string[]): Promise<void> {
+  async start(line?: readonly string[], overrides: Settings = {}): Promise<void> {
     if (this.isUp) throw new Error(`${this.name} is already running`);
     const launch = this.#launch;
-    const properties = writeProperties(join(this.directory, `${this.name}.properties`), launch.settings);
+    const properties = writeProperties(join(this.directory, `${this.name}.properties`), {
+      ...launch.settings,
+      ...overrides,
+    });
     const [command = '', ...argv] = line ?? [...launch.command, '--config', properties];
     const options = { cwd: this.directory, logFile: join(this.directory, 'output.txt') };
     const program = new Program(command, argv, options);
