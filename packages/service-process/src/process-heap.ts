@@ -8,6 +8,8 @@ import { type MemoryUse, ProcessResident } from './process-resident.ts';
 const mebibyte = 1_048_576;
 /** An idle process may never collect its garbage, and would then keep warning or refusing without a reason. */
 const ageMsMax = { filling: 300_000, tight: 30_000 };
+/** A filling heap is also measured after each such growth, so that an estimate that is too low is corrected in time. */
+const growthShare = 0.05;
 
 export class ProcessHeap implements Heap {
   readonly limitBytes = oldGenerationLimit();
@@ -16,6 +18,7 @@ export class ProcessHeap implements Heap {
   readonly #clock: Clock;
   readonly #callbacks: (() => void)[] = [];
   #collectedMs = 0;
+  #peakShare = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -36,7 +39,10 @@ export class ProcessHeap implements Heap {
 
   refresh(share: number): void {
     const ageMs = this.#clock.monotonicMs() - this.#collectedMs;
-    if (share < heapShares.filling || ageMs < ageMsMax[share < heapShares.tight ? 'filling' : 'tight']) return;
+    if (share < heapShares.spare) this.#peakShare = 0;
+    const isOld = ageMs >= ageMsMax[share < heapShares.tight ? 'filling' : 'tight'];
+    if (share < heapShares.filling || !(isOld || share >= this.#peakShare + growthShare)) return;
+    this.#peakShare = share;
     this.#collect();
   }
 

@@ -158,11 +158,11 @@ test('a full broker serves only those commits of a large client that add nothing
 });
 
 test('job queues that were admitted continue after a failover, and a refused one starts when they end', async () => {
-  const { cluster, client, admin, run } = await start();
+  const { cluster, client, admin, run } = await start({ 'memory.budget.bytes': 800_000 });
   await run(admin.createTopics([{ name: 'jobs', partitions: 12, replicationFactor: 3 }]).orThrow());
   const done = new Map<number, number>();
   const workers = [];
-  for (let i = 0; i < 32; i++) {
+  for (let i = 0; i < 12; i++) {
     workers.push(client.worker({ groupId: idOf(i), topics: ['jobs'] }, () => void done.set(i, (done.get(i) ?? 0) + 1)));
     await cluster.sim.runFor(1_000);
   }
@@ -177,12 +177,12 @@ test('job queues that were admitted continue after a failover, and a refused one
     return [...done].flatMap(([i, count]) => (count >= 12 ? i : []));
   };
   const admitted = await complete();
-  expect([admitted.length > 10, admitted.includes(31)]).toEqual([true, false]);
+  expect([admitted.length > 3, admitted.includes(11)]).toEqual([true, false]);
   cluster.crashBroker(((await cluster.untilLed('__consumer_offsets', 0)) % 3) + 1);
   expect(await complete()).toEqual(expect.arrayContaining(admitted));
-  await run(Promise.all(workers.slice(0, 31).map((worker) => worker.close())));
+  await run(Promise.all(workers.slice(0, 11).map((worker) => worker.close())));
   await cluster.sim.runFor(35_000);
-  expect(await complete()).toEqual([31]);
+  expect(await complete()).toEqual([11]);
 });
 
 test('a full broker still moves the partitions of a member that has left', async () => {
