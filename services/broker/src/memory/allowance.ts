@@ -20,7 +20,7 @@ export const usageShare = 0.05;
  * A dozen clients with their parts would take nearly the whole room. They leave this share, by which the measured heap
  * varies, so that the broker can still load its groups after a restart.
  */
-const marginShare = 0.03;
+export const marginShare = 0.03;
 /** Within this share above `tight`, refusals spread from the largest client to all large ones. */
 const spreadShare = 0.05;
 const minimum = { roomPart: 1 / 64, bytesMax: 2 * 1_048_576 };

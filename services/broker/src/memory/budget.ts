@@ -1,5 +1,5 @@
 import { type Clock, type Heap, heapShares, type ResidentMemory } from '@naru/runtime';
-import { largeBytes, minimumBytes, type Pressure, refusedBytes, usageShare } from './allowance.ts';
+import { largeBytes, marginShare, minimumBytes, type Pressure, refusedBytes, usageShare } from './allowance.ts';
 import { CoordinatorRoom } from './coordinator-room.ts';
 import { levelAt, type MemoryAction, type MemoryLevel } from './levels.ts';
 import { type Client, type Owner, Owners } from './owners.ts';
@@ -181,14 +181,14 @@ export class MemoryBudget {
     const { resource, bytes } = growth;
     const sizeOf = (kind: StateKind): number => bytes[kind] ?? 0;
     const owner = this.owners.find(client, this.#clock.monotonicMs(), resource);
-    const leavesRoom = this.#freeBytes - addedBytes >= usageShare * this.limitBytes;
-    if (bytes.partitions && !leavesRoom) return this.#refuse('partitions', thisBroker);
+    const leaves = (share: number): boolean => this.#freeBytes - addedBytes >= share * this.limitBytes;
+    if (bytes.partitions && !leaves(usageShare)) return this.#refuse('partitions', thisBroker);
     const metadata = changed.find((each) => isMetadata(each) && sizeOf(each) > 0);
     if (metadata !== undefined && this.coordinators.fullest.share >= heapShares.full)
       return this.#refuse(metadata, this.coordinators.fullest.name as string);
     const bytesMin = minimumBytes(this.#freeBytes);
     const kind = changed.find((each) => sizeOf(each) > 0 && (owner.held[each] ?? 0) + sizeOf(each) > bytesMin);
-    if (kind !== undefined && !(growth.isTakenOver && leavesRoom)) {
+    if (kind !== undefined && !(growth.isTakenOver && leaves(marginShare))) {
       const node = this.#nodeWithoutRoom(owner, growth, addedBytes, isMetadata(kind));
       if (node !== undefined) return this.#refuse(kind, node);
     }

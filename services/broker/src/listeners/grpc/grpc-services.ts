@@ -21,21 +21,28 @@ import { LimitedCall, shareOf } from './limited-calls.ts';
 import { RequestStream, type StreamService } from './request-stream.ts';
 import { ShareStream } from './share-stream.ts';
 
+/** The budget of memory tells clients apart by their ids, also on a connection that has only streams. */
+function callerOf({ session, clientId }: Pick<StreamContext, 'session' | 'clientId'>): ClientSession {
+  const caller = session as ClientSession;
+  if (caller !== undefined) caller.clientId = clientId;
+  return caller;
+}
+
 /** The request table as gRPC services. */
 export function clientServices(table: RequestTable, shared: SharedResources): readonly ServiceBinding[] {
   const { clientLimits } = shared;
   const share = (context: StreamContext) => clientLimits && shareOf(clientLimits, context);
   return [
     stream(brokerMethods.produce, (opened, context) => {
-      const service = produceService(table, opened, context.session as ClientSession);
+      const service = produceService(table, opened, callerOf(context));
       opened.handle(new RequestStream(opened, service, shared, grpcClient(context), share(context)));
     }),
     stream(brokerMethods.fetch, (opened, context) => {
-      const open = (send: SendFetched) => table.fetch.open(context.session as ClientSession, send, share(context));
+      const open = (send: SendFetched) => table.fetch.open(callerOf(context), send, share(context));
       opened.handle(new FetchStream(opened, open, shared, grpcClient(context), share(context)));
     }),
     stream(shareMethods.shareFetch, (opened, context) => {
-      const member = { caller: context.session as ClientSession, client: grpcClient(context), share: share(context) };
+      const member = { caller: callerOf(context), client: grpcClient(context), share: share(context) };
       opened.handle(new ShareStream(opened, { ...shared, ...member, sessions: table.shares }));
     }),
     ...unaryServices(table.unary, shared),
@@ -52,8 +59,7 @@ export function unaryServices(
     // Requests that brokers forward to the controller are counted again there, under a separate name.
     const api = service.endsWith('.Controller') ? `Forwarded${name}` : name;
     return unary(method, async (request, context) => {
-      const caller = context.session as ClientSession;
-      if (caller !== undefined) caller.clientId = context.clientId;
+      const caller = callerOf(context);
       const limited = clientLimits && new LimitedCall(clientLimits, api, context);
       limited?.check(request as object);
       const timer = requests.started(api);

@@ -137,15 +137,18 @@ export class ShareSession implements Holder, Expiring {
   add(ids: readonly PartitionId[]): void {
     const leader = this.#leader;
     const added = new Map<string, PartitionId & Pick<Entry, 'reservedBytes'>>();
-    let isTakenOver = false;
+    // A session that also opens other partitions was not running before the failover.
+    let [hasTakenOver, opensOwn] = [false, false];
     for (const id of ids) {
       if (this.#entries.has(keyOf(id)) || this.isClosed) continue;
       const found = leader.find(id);
       const opens = !('error' in found) && leader.get(this.groupId, found) === undefined;
-      isTakenOver ||= !('error' in found) && leader.isTakenOver(found);
+      if (!('error' in found) && leader.isTakenOver(found)) hasTakenOver = true;
+      else opensOwn ||= opens;
       added.set(keyOf(id), { ...id, reservedBytes: opens ? openingBytes : 0 });
     }
     if (added.size === 0) return;
+    const isTakenOver = hasTakenOver && !opensOwn;
     const bytes = sumOf(added.values(), ({ reservedBytes }) => itemBytes.sessionPartition + reservedBytes);
     // The members that return after a restart must not take the room of the groups that they need.
     const isEarly = this.isEmpty && !isTakenOver && !leader.options.memory.isMinor('share-partitions', bytes);
