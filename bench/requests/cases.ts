@@ -26,7 +26,8 @@ function fillingsOf(api: ServedApi, values: Values, shape: Shape): Filling[] {
 
 function* casesOf(api: ServedApi, recipe: Recipe): Iterable<Case> {
   const values = { ...commonValues, ...recipe.values };
-  const title = `${api.name} (${api.protocol === 'Kafka' ? `v${api.version}` : 'gRPC'})${recipe.label ? `, ${recipe.label}` : ''}`;
+  const form = api.protocol === 'Kafka' ? `v${api.version}` : 'gRPC';
+  const title = `${api.name} (${form})${recipe.label ? `, ${recipe.label}` : ''}`;
   const lists = listsOf(api.fields);
   const isServed = recipe.errors !== 'any';
   // A stream does not answer a request without entries.

@@ -24,6 +24,8 @@ async function createTopics(call: Call): Promise<void> {
 
 export async function otherLoads(requests: ExpensiveRequests, call: Call): Promise<Load[]> {
   await createTopics(call);
+  // The first request loads the code of the console, which `aged` measures.
+  await requests.console('topics/plain/records');
   // A zstd frame that declares this size would be rejected without any work.
   const bomb = zerosBatch(120 * mebibyte, 1, 'gzip');
   const largest = zerosBatch(16 * mebibyte - 1_024, 1, 'gzip');

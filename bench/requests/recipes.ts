@@ -344,7 +344,10 @@ const queues: Recipes = {
   ShareFetch: { values: acknowledgements, ...notAcquired },
   ShareAcknowledge: { values: acknowledgements, ...notAcquired },
   ...all('ListDeadJobs RetryDeadJobs', {
-    values: { ...inGroups('queue'), maxJobs: 2_000 },
+    values: { groupId: 'idle-queue', maxJobs: 2_000 },
+    async before(call: Call) {
+      for (const api of ['AlterShareGroupOffsets', 'RetryDeadJobs']) await call(api);
+    },
     lengths: { offsets: 2_000 },
   }),
   AlterShareGroupOffsets: { values: { groupId: 'idle-queue' } },

@@ -38,7 +38,7 @@ export async function benchRequests({ cases, profiles, baseline }: RequestsOptio
   await using cluster = await SmallCluster.prepare(node, [node], brokerSettings);
   await cluster.start();
   const bootstrapServers = `${host}:${cluster.ports[0]}`;
-  await using requests = new ExpensiveRequests({ bootstrapServers, consoleUrl: cluster.httpUrl(0) });
+  await using requests = new ExpensiveRequests({ bootstrapServers, consoleUrl: `${cluster.httpUrl(0)}/console` });
   const client = new SweepClient(await requests.grpc());
   await createLargeState(client);
   const blocks: Block[] = [];

@@ -159,14 +159,18 @@ export class TurnScheduler {
   }
 
   /** Like `Promise.all` over `items.map`, but starts only a slice of a long list in each turn. */
-  async map<Item, Result>(items: readonly Item[], start: (item: Item) => Promise<Result>): Promise<Result[]> {
+  async map<Item, Result>(
+    items: readonly Item[],
+    start: (item: Item) => Promise<Result>,
+    perTurn: number = startsPerTurn,
+  ): Promise<Result[]> {
     const slices: Promise<Result[]>[] = [];
     for (let next = 0; next < items.length; ) {
       if (next > 0) await this.next();
       const untilMs = this.#clock.monotonicMs() + this.#turnMsMin;
       const started: Promise<Result>[] = [];
       do started.push(start(items[next++] as Item));
-      while (next < items.length && started.length < startsPerTurn && this.#clock.monotonicMs() <= untilMs);
+      while (next < items.length && started.length < perTurn && this.#clock.monotonicMs() <= untilMs);
       const slice = Promise.all(started);
       // The caller receives a failure only after the last slice has started.
       slice.catch(() => {});

@@ -20,6 +20,8 @@ const unknown = -1;
 const timeoutMsMax = 300_000;
 /** Even a request that does not wait for followers gives the coordinators this time to record the deletion. */
 const recordMsMin = 5_000;
+/** A deletion can roll a segment, which takes about a millisecond. */
+const deletionsPerTurn = 20;
 
 export const deleteRecordsApi = defineApi(brokerMethods.deleteRecords, {
   cost: largeCost,
@@ -71,13 +73,13 @@ async function deleteRecords(
   const timeoutMs = Math.min(Math.max(0, request.timeoutMs), timeoutMsMax);
   // Repeated entries would wait for the same write, and then all continue in one turn.
   const deletions = new Map<string, Promise<broker.RecordsDeleted>>();
-  const partitions = await scheduler.map(request.partitions, (requested) => {
+  const start = (requested: broker.RecordsToDelete): Promise<broker.RecordsDeleted> => {
     const key = `${requested.topic}/${requested.partition}/${requested.beforeOffset}`;
     const deletion = deletions.get(key) ?? deleteFrom(deps, requested, timeoutMs);
     deletions.set(key, deletion);
     return deletion;
-  });
-  return { partitions };
+  };
+  return { partitions: await scheduler.map(request.partitions, start, deletionsPerTurn) };
 }
 
 async function deleteFrom(
