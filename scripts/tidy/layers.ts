@@ -172,6 +172,7 @@ export const layers: Readonly<Record<string, Layer>> = {
       'replication',
       'metadata',
       'log',
+      'memory',
       'groups/coordinator/offsets-topic.ts',
       'groups/share/share-settings.ts',
     ],

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { Client } from '@naru/client';
 import { type Api, apis, type Decoded, type Encodable, type Fields } from '@naru/kafka-protocol';
 import { createRpc, type RpcChannel, type UnaryMethod } from '@naru/rpc';
 import { createClientRuntime } from '@naru/runtime/node';
-import { askProbe, probeOptions } from '../../../bench/aged/ask-probe.ts';
 import { type StateKind, stateKinds } from '../../../services/broker/src/memory/sizes.ts';
 import { SmallCluster } from '../../harness/aged/small-cluster.ts';
 import { host, orThrow, patienceMs, retry, Wire } from '../../harness/aged/wire.ts';
@@ -71,7 +72,7 @@ export class Stage implements AsyncDisposable {
   #channel: Promise<RpcChannel> | undefined;
 
   static async prepare(heapMiB: number, settings: Settings = {}): Promise<Stage> {
-    const broker = { root, heapMiB, nodeOptions: probeOptions };
+    const broker = { root, heapMiB, nodeOptions: `--expose-gc --import=${join(root, 'bench/aged/probe.ts')}` };
     return new Stage(await SmallCluster.prepare({ root, heapMiB: 400 }, [broker], { ...brokerSettings, ...settings }));
   }
 
@@ -147,7 +148,9 @@ export class Stage implements AsyncDisposable {
 
   /** After a full garbage collection. */
   async heapBytes(): Promise<number> {
-    return (await askProbe(this.broker.directory, 'heap')).value;
+    const socket = connect(join(this.broker.directory, 'probe.sock'));
+    socket.write(JSON.stringify(['heap']));
+    return ((await json(socket)) as { value: number }).value;
   }
 
   async stopClient(): Promise<void> {

@@ -35,7 +35,7 @@ async function growUntilRefused(stage: Stage, growth: Growth): Promise<number> {
   };
   using _ = setInterval(() => check().catch(() => {}), 2_000);
   const steps = await run(stage, growth, 0, growth.steps, () => isRefused);
-  await expect.poll(check, { ...patiently, timeout: 20_000, message: 'is refused' }).toBe(growth.kinds.length > 0);
+  await expect.poll(check, { ...patiently, message: 'is refused' }).toBe(growth.kinds.length > 0);
   return await run(stage, growth, steps, Math.min(growth.steps, Math.ceil(1.3 * steps)));
 }
 

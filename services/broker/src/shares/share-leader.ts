@@ -108,7 +108,7 @@ export class ShareLeader {
     return this.options.memory.admit(client, { resource: groupId, partition, bytes, isTakenOver });
   }
 
-  /** The caller has admitted the share partition. `reset` positions new state. Without it, only stored state is loaded. */
+  /** Must follow an admission. `reset` positions new state. Without it, only stored state is loaded. */
   open(groupId: string, partition: Partition, reset?: OffsetReset): SharePartition {
     const existing = this.get(groupId, partition);
     if (existing !== undefined) return existing;
