@@ -10,6 +10,3 @@ spec:
           resources:
             requests:
               cpu: 50m
-              memory: 256Mi
-            limits:
-              memory: 256Mi
