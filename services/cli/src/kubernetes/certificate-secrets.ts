@@ -54,7 +54,7 @@ export async function prepareCertificates(
   const keystores = [...serviceKeystores(secrets), ...roles.flatMap((role) => nodeKeystores(cluster, role, options))];
   const requests = keystores.map(({ name, secret, key, hosts }) => {
     const stored = secrets.get(secret, key);
-    if (!replacesAuthority) copyUnlessOlder(stored, join(directory, `${name}.pem`));
+    if (!replacesAuthority && readKey(stored) !== undefined) copyUnlessOlder(stored, join(directory, `${name}.pem`));
     return { name, hosts: [...new Set([...hosts, ...hostsIn(stored)])] };
   });
   const isOwnAuthority = (): boolean => readCertificates(join(directory, 'ca.pem'))[0]?.subject === authoritySubject;

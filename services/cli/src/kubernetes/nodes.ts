@@ -43,6 +43,7 @@ interface ContainerStatus {
   readonly restartCount: number;
   readonly state: {
     readonly running?: object;
+    readonly terminated?: object;
     readonly waiting?: { readonly reason?: string; readonly message?: string };
   };
 }
@@ -139,8 +140,11 @@ function stateOf(role: Role, pod: Pod | undefined): [NodeState, string] {
   // A coordinator starts without a quorum, and is part of one only while it is ready.
   if (role === 'broker' ? own?.started : own?.ready) return ['unready', 'is not ready'];
   const { name, state, restartCount = 0 } = initContainerStatuses.find(({ ready }) => !ready) ?? own ?? {};
-  if (restartCount >= crashLoopRestarts && state?.waiting?.reason === 'CrashLoopBackOff')
-    return ['crashing', 'crashes when it starts'];
+  if (state?.terminated !== undefined || state?.waiting?.reason === 'CrashLoopBackOff') {
+    // The count includes all earlier restarts of the pod, but only a recent one causes a back-off.
+    const isLoop = restartCount >= crashLoopRestarts && state.terminated === undefined;
+    return isLoop ? ['crashing', 'crashes when it starts'] : ['starting', 'has exited'];
+  }
   if (state?.waiting?.message !== undefined) return ['starting', `cannot start: ${state.waiting.message}`];
   return ['starting', state?.running === undefined ? 'is being created' : `is starting its container '${name}'`];
 }
@@ -162,7 +166,8 @@ export async function evictPod(kubectl: Kubectl, { name, pod }: Node): Promise<v
 /** The hook of a node that has not started would otherwise wait for minutes until the node is safe to stop. */
 export const idleGraceSeconds = 5;
 
-export async function crashError(kubectl: Kubectl, { name, description }: Node): Promise<CommandError> {
-  const log = await kubectl.attempt(['logs', name, '--all-containers', '--tail=5']);
+export async function crashError(kubectl: Kubectl, { name, role, pod, description }: Node): Promise<CommandError> {
+  const container = pod?.status.initContainerStatuses?.find(({ ready }) => !ready)?.name ?? role;
+  const log = await kubectl.attempt(['logs', name, '-c', container, '--tail=5']);
   return new CommandError(`${description}:\n${typeof log === 'string' ? log.trimEnd() : log.message}`);
 }

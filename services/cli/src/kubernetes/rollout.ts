@@ -9,6 +9,7 @@ import {
   evictPod,
   findNodeSets,
   idleGraceSeconds,
+  type NodeSet,
   readNodeSets,
   type StatefulSet,
   setNames,
@@ -33,7 +34,7 @@ export async function rollOut(target: Target, directory: string | undefined, res
   if (directory !== undefined) await apply(kubectl, objects);
   const restart = { metadata: { annotations: { 'kubectl.kubernetes.io/restartedAt': new Date().toISOString() } } };
   for (const { set } of await readNodeSets(kubectl)) await pause(kubectl, set, restartsAll ? restart : {});
-  await replacePods(target).catch((cause: Error) => {
+  await replacePods(target, before).catch((cause: Error) => {
     const advice = "The rollout is paused. Remove the cause, and run 'naru kubernetes rollout' again.";
     throw new CommandError(`${cause.message}\n${advice}`, { cause });
   });
@@ -65,8 +66,9 @@ async function apply(kubectl: Kubectl, objects: readonly KubernetesObject[]): Pr
 }
 
 /** The time limit applies to each pod. */
-async function replacePods(target: Target): Promise<void> {
+async function replacePods(target: Target, before: readonly NodeSet[]): Promise<void> {
   const { kubectl } = target;
+  const oldPods = new Set(before.flatMap(({ nodes }) => nodes).map(({ pod }) => pod?.metadata.uid));
   let isDone = false;
   const takeStep = async (): Promise<string | undefined> => {
     const sets = await readNodeSets(kubectl);
@@ -77,7 +79,8 @@ async function replacePods(target: Target): Promise<void> {
       isDone = true;
       return undefined;
     }
-    if (step.kind === 'fail') throw await crashError(kubectl, step.node);
+    // An old pod is replaced once, because its back-off lasts for minutes after the user has removed the cause.
+    if (step.kind === 'fail' && !oldPods.has(step.node.pod?.metadata.uid)) throw await crashError(kubectl, step.node);
     await (step.kind === 'restart' ? evictPod(kubectl, step.node) : deletePod(kubectl, step.node, idleGraceSeconds));
     report(`restarting ${step.node.name}`);
     return undefined;

@@ -23,6 +23,8 @@ export async function waitUntil({ timeoutMs }: Target, attempt: () => Promise<st
     if (reason === undefined) return;
     if (reason.includes('(Forbidden)')) throw new CommandError(reason);
     if (performance.now() > endMs) throw new CommandError(`timed out after ${timeoutMs / 1000} s: ${reason}`);
+    // The next attempt reads the object again that has changed meanwhile.
+    if (reason.includes('(Conflict)')) continue;
     if (reason !== shown) remark(`waiting: ${reason}`);
     shown = reason;
   }
