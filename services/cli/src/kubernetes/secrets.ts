@@ -15,7 +15,7 @@ export interface SecretOptions extends CertificateOptions {
   readonly users: readonly string[];
 }
 
-/** Creates the missing Secrets and entries, and renews certificates. It never changes a password or removes an entry. */
+/** Creates what is missing, and renews certificates. It never changes a password or removes an entry. */
 export async function updateSecrets(kubectl: Kubectl, options: SecretOptions): Promise<void> {
   const { directory, users } = options;
   const passwords = [

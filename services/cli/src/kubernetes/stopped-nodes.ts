@@ -10,6 +10,7 @@ import {
   type Node,
   type NodeSet,
   nodeNamed,
+  type Role,
   readNodeSets,
   stoppedContainer,
 } from './nodes.ts';
@@ -26,12 +27,12 @@ export async function stopNodes(target: Target, names: readonly string[], isForc
   const sets = await readNodeSets(kubectl);
   const nodes = names.map((name) => nodeNamed(sets, name));
   const concerned = sets.filter(({ role }) => nodes.some((node) => node.role === role));
-  if (!isForced) for (const set of concerned) await refuseUnsafeStop(kubectl, set, nodes);
+  if (!isForced) for (const { role } of concerned) await refuseUnsafeStop(target, role, names);
   for (const each of concerned) await pause(kubectl, each.set, templateThatStops(each, names));
   // Brokers stop first, because their shutdown needs the coordinators.
   for (const { role } of concerned.toReversed()) {
     await waitUntil(target, async () => {
-      const set = (await readNodeSets(kubectl)).find((each) => each.role === role) as NodeSet;
+      const set = await readNodeSet(kubectl, role);
       const left = set.nodes.filter((node) => names.includes(node.name) && !hasStopped(node));
       const running = left.filter(({ state }) => state !== 'absent' && state !== 'stopped');
       if (set.isObserved) await Promise.all(running.map((node) => stopPod(kubectl, node)));
@@ -42,12 +43,24 @@ export async function stopNodes(target: Target, names: readonly string[], isForc
   for (const name of names) report(`${name} is stopped`);
 }
 
-async function refuseUnsafeStop(kubectl: Kubectl, set: NodeSet, chosen: readonly Node[]): Promise<void> {
-  const serving = set.nodes.filter((node) => chosen.includes(node) && isServing(node));
-  if (serving.length === 0) return;
-  const verdict =
-    serving.length > 1 ? `only one ${set.role} may stop at a time` : await safeToStop(set, serving, askInPod(kubectl));
-  if (typeof verdict === 'string') throw new CommandError(`${verdict}; add --force to accept an outage`);
+async function refuseUnsafeStop(target: Target, role: Role, names: readonly string[]): Promise<void> {
+  const { kubectl } = target;
+  const refusal = (reason: string): CommandError => new CommandError(`${reason}; add --force to accept an outage`);
+  await waitUntil(target, async () => {
+    const set = await readNodeSet(kubectl, role);
+    const serving = set.nodes.filter((node) => names.includes(node.name) && isServing(node));
+    if (serving.length === 0) return undefined;
+    if (serving.length > 1) throw refusal(`only one ${role} may stop at a time`);
+    const verdict = await safeToStop(set, serving, askInPod(kubectl));
+    if (typeof verdict !== 'string') return undefined;
+    // A node that has just started catches up by itself, but one that is down may need the operator.
+    if (set.nodes.every(isServing)) return `${verdict} (--force does not wait)`;
+    throw refusal(verdict);
+  });
+}
+
+async function readNodeSet(kubectl: Kubectl, role: Role): Promise<NodeSet> {
+  return (await readNodeSets(kubectl)).find((each) => each.role === role) as NodeSet;
 }
 
 function isServing({ state }: Node): boolean {

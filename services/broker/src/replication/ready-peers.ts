@@ -1,7 +1,7 @@
 import { replicationMethods } from '@naru/rpc';
 import { type Timers, within } from '@naru/runtime';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
-import type { PeerChannels } from '../replication/peer-channels.ts';
+import type { PeerChannels } from './peer-channels.ts';
 
 export interface ReadyPeersOptions {
   readonly brokerId: number;
