@@ -29,8 +29,13 @@ async function run(stage: Stage, growth: Growth, from: number, to: number, isDon
 /** Some refusals reach no client as an error, so the broker's counter decides. The client then keeps asking. */
 async function growUntilRefused(stage: Stage, growth: Growth): Promise<number> {
   let isRefused = false;
+  let scrape: ReturnType<Stage['budget']> | undefined;
   const check = async (): Promise<boolean> => {
-    isRefused ||= (await stage.budget()).refusals > 0;
+    // Scrapes must not pile up on a slow broker.
+    scrape ??= stage.budget().finally(() => {
+      scrape = undefined;
+    });
+    if ((await scrape).refusals > 0) isRefused = true;
     return isRefused;
   };
   using _ = setInterval(() => check().catch(() => {}), 2_000);
