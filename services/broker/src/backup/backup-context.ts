@@ -21,6 +21,7 @@ export interface BackupContext {
   readonly storeOf: (state: Pick<BackupState, 'url' | 'id'>) => BackupStore;
   readonly newSpool: (user: 'round' | 'move') => Spool;
   readonly points: PointCache;
+  readonly spreadMsMax: () => number;
   /** Aborts when the broker stops. */
   readonly signal: AbortSignal;
 }

@@ -5,7 +5,6 @@ import type { BackupState } from '../metadata/backup-state.ts';
 
 /** The share of the time since the last point over which a round spreads its work. */
 const spreadShare = 0.25;
-const spreadMsMax = 75_000;
 /** Clients do not notice this rate, so a small round ends early. */
 const bytesPerSecondMin = 4 * 1024 * 1024;
 /** What the requests and documents of one job count for. */
@@ -16,7 +15,7 @@ const passes = 3;
 const fillingShare = 0.1;
 
 /** The time over which a round with a cut at `timeMs` may spread its work. It is 0 if the point is wanted now. */
-export function spreadMsOf(state: BackupState, timeMs: number): number {
+export function spreadMsOf(state: BackupState, timeMs: number, spreadMsMax: number): number {
   const { complete, failures, requestedRound, endedRound, intervalMs } = state;
   if (complete === undefined || failures > 0 || requestedRound > endedRound) return 0;
   return Math.round(Math.max(0, Math.min(spreadMsMax, spreadShare * Math.min(intervalMs, timeMs - complete.timeMs))));

@@ -51,7 +51,8 @@ export class Transfers {
     this.#state = state;
     this.#cut = cut;
     // Spreading must not make a point partial that would be complete at full speed.
-    const budgetMs = Math.max(state.intervalMs, roundMsMin) + overrunMax * spreadMsOf(state, cut.timeMs);
+    const budgetMs =
+      Math.max(state.intervalMs, roundMsMin) + overrunMax * spreadMsOf(state, cut.timeMs, context.spreadMsMax());
     this.#lateMs = context.runtime.clock.monotonicMs() + budgetMs;
     // The absence of a topic is no evidence of its deletion.
     this.#inherited = [...parent.values()].filter(({ topicId }) => !cut.image.deletedTopicIds.has(topicId));
@@ -200,7 +201,8 @@ export class Transfers {
       const kept = [...this.#pending.values()].map(({ topicId, partition, startOffset }) => {
         return { topicId, partition, fromOffset: isStalled ? stalledOffset : startOffset };
       });
-      const spreadMs = spreadMsOf(this.#context.publisher.image.backup ?? this.#state, this.#cut.timeMs);
+      const { publisher, spreadMsMax } = this.#context;
+      const spreadMs = spreadMsOf(publisher.image.backup ?? this.#state, this.#cut.timeMs, spreadMsMax());
       const hurries =
         clock.monotonicMs() - begunMs >= overrunMax * spreadMs ||
         [...latest.values()].some(({ isAwaited }) => isAwaited);

@@ -57,6 +57,7 @@ const names = [
   'log.scrub.interval.ms',
   'log.scrub.io.max.bytes.per.second',
   'backup.scrub.interval.ms',
+  'backup.spread.max.ms',
   'remote.log.manager.copy.max.bytes.per.second',
   'remote.log.manager.fetch.max.bytes.per.second',
   // These apply to the next dead letter.

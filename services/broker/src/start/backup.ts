@@ -58,6 +58,7 @@ export function prepareBackup(
     peers: replication.peers,
     znode: new BackupZnode(() => membership.session),
     points: new PointCache(runtime.clock),
+    spreadMsMax: () => dynamic.get('backup.spread.max.ms'),
     storeOf: ({ url, id }) => {
       if (signal.aborted) throw new ObjectStoreError('unavailable', 'the broker is stopping');
       const store = stores.get(url) ?? objectStoreOf(runtime, url);

@@ -8,6 +8,12 @@ export const backupSettings = {
     min: 1,
     doc: 'Time over which the background check spreads one download of all records in the backup, in milliseconds.',
   },
+  'backup.spread.max.ms': {
+    type: 'int',
+    default: 75_000,
+    min: 0,
+    doc: 'Longest time over which the uploads of a scheduled restore point are spread, in milliseconds. With 0, a point is complete sooner, but slows the clients more.',
+  },
   'remote.log.manager.copy.max.bytes.per.second': {
     type: 'long',
     default: Number.MAX_SAFE_INTEGER,
