@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { batchOf } from '../../tests/harness/aged/requests.ts';
-import { rejectedRequests } from '../../tests/simulation/kafka-wire/rejected-requests.ts';
+import { rejectedRequests } from '../../tests/harness/rejected-requests.ts';
 import { counts, type Entry, type Filling, type Kind, type Shape, type Values } from './generator.ts';
 
 /** Sends a request of an API, through gRPC if it has that API, and retries until it has no error. */

@@ -1,6 +1,6 @@
 /** The searches of `.ci/run explore`: every check that no gate runs whole. */
 import { reportsFolder, type Stage } from './gates.ts';
-import { arm64, connectServers, deployChecks, deployHosts, faults, java } from './programs.ts';
+import { arm64, connectServers, deployChecks, deployHosts, faults, java, kubernetes } from './programs.ts';
 
 export interface Search {
   readonly name: string;
@@ -108,8 +108,8 @@ export const searches: readonly Search[] = [
     description: 'All deployment tests',
     command: 'npm run test:deploy -- --shard {shard}',
     minutes: 25,
-    shardsCount: 14,
-    programs: [...deployChecks, ...deployHosts, 'etcd', 'go', 'prometheus-alertmanager'],
+    shardsCount: 23,
+    programs: [...deployChecks, ...deployHosts, ...kubernetes, 'go', 'prometheus-alertmanager'],
   },
   {
     name: 'comparison',

@@ -2,7 +2,7 @@
  * The stages of the gates. Every stage runs a fixed number of seeds, cases, suites or cells, so a busy machine takes
  * longer but tests the same. `scripts/test-tiers.ts` assigns the vitest files to their tiers.
  */
-import { arm64, connectServers, deployChecks, faults, java } from './programs.ts';
+import { arm64, connectServers, deployChecks, faults, java, kubernetes } from './programs.ts';
 
 export interface Stage {
   readonly name: string;
@@ -200,6 +200,13 @@ const release: readonly Stage[] = [
     '--once --cell light/set-aside-power-loss',
   ),
   chaos('more-chaos', 'Cells with queues, Streams, the backup, ext4, XFS and the controls', '--runs 17', 25),
+  {
+    name: 'kubernetes',
+    description: 'The installation on a real Kubernetes, and a rollout behind a drained machine',
+    command: 'npm run test:deploy -- kubernetes-install',
+    minutesMax: 25,
+    programs: kubernetes,
+  },
   {
     name: 'aws',
     description: 'The playbooks for AWS against a mock, with the newest Ansible',

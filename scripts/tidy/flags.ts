@@ -36,10 +36,13 @@ export function unknownFlags(page: Page, commands: CommandFlags): string[] {
   );
 }
 
-/** A pipe, a semicolon or a comment ends a command. */
+/** A pipe, a semicolon or a comment ends a command. After `--`, a command of naru can name another one. */
 function commandsIn(code: string): { readonly name: string; readonly rest: string }[] {
-  return code.split(/[|;&]|\s#/).flatMap((part) => {
-    const [, name, rest] = /(?:^|[\s/])(?:naru (?=[a-z])|(?=kafka-))([a-z-]+)(?:\.sh)?(\s.*)$/.exec(part) ?? [];
-    return name === undefined || rest === undefined ? [] : [{ name, rest }];
-  });
+  return code
+    .replace(/(\bnaru [^|;&]*) -- (?=[a-z])/g, '$1; naru ')
+    .split(/[|;&]|\s#/)
+    .flatMap((part) => {
+      const [, name, rest] = /(?:^|[\s/])(?:naru (?=[a-z])|(?=kafka-))([a-z-]+)(?:\.sh)?(\s.*)$/.exec(part) ?? [];
+      return name === undefined || rest === undefined ? [] : [{ name, rest }];
+    });
 }

@@ -1,6 +1,6 @@
 import { apis } from '@naru/kafka-protocol';
 import { topologyOf } from '../../../services/broker/src/groups/streams/testing/topologies.ts';
-import { rejectedRequests } from '../kafka-wire/rejected-requests.ts';
+import { rejectedRequests } from '../../harness/rejected-requests.ts';
 import { names, type Sample, type Samples } from './samples.ts';
 
 const { topic, group, offsets, transaction } = names;

@@ -11,7 +11,7 @@ import {
 } from '@naru/kafka-protocol';
 import { BatchBuilder, readBatchHeader } from '@naru/record';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { rejectedRequests } from './rejected-requests.ts';
+import { rejectedRequests } from '../../harness/rejected-requests.ts';
 import { batch, call, cluster, connect, fetch, idOf, peer, produce, start, topic } from './wire-world.ts';
 
 afterEach(() => expect(cluster.failures).toEqual([]));
