@@ -13,7 +13,7 @@ const onEveryMachine: Skips = {
   'root has every permission': / > a missing permission is not-permitted$/,
   'the stage deselects them with -t, and the search connect runs them': /^oracles > \S+ > other databases > /,
   'the stage deselects them with -t, and the search slow runs them':
-    /^aged > \S+\/(greedy-client|full-disks)\S+ > (?!.*(producers, groups and|restart on xfs))/,
+    /^aged > \S+\/(greedy-client|growth|full-disks)\S+ > (?!.*(producers, groups and|sixty job|restart on xfs))/,
   'PostgreSQL has this timeout from version 17': /migrations\.test\.ts > .*\b1[0-6]\b.*transaction_timeout$/,
   'PostgreSQL publishes these columns from version 18':
     /migrations\.test\.ts > .*\b1[0-7]\b.*can have generated columns/,

@@ -182,8 +182,10 @@ const release: readonly Stage[] = [
   },
   {
     name: 'aged',
-    description: 'A tenth of the aged cluster, a client that fills the heap, and restarts on a full XFS disk',
-    command: "npm run test:slow -- tests/aged/ full-disks -t 'an aged cluster|producers, groups and|restart on xfs'",
+    description: 'A tenth of the aged cluster, clients that fill the heap, and restarts on a full XFS disk',
+    command:
+      'npm run test:slow -- tests/aged/ full-disks -t ' +
+      "'an aged cluster|producers, groups and|sixty job|of offsets in small|restart on xfs'",
     minutesMax: 20,
     programs: faults,
   },

@@ -4,8 +4,8 @@ import { backupWorld, topic } from './backup-world.ts';
 const intervalMs = 20_000;
 
 /** Returns at the start of a scheduled round with 10 MB. */
-async function duringRound() {
-  const world = await backupWorld({}, { brokers: 1 });
+async function duringRound(brokerConfig = {}) {
+  const world = await backupWorld({}, { brokers: 1, brokerConfig });
   const { sim, run, client, enable, state, cluster } = world;
   await enable({ intervalMs, objectBytes: 1 << 20 });
   const records = Array.from({ length: 100 }, () => ({ topic, value: Buffer.alloc(100_000) }));
@@ -32,6 +32,11 @@ test('a scheduled round spreads its uploads over a quarter of the interval', asy
     expect(bucket.objects.size - before).toBeOneOf([2, 3]);
   }
   expect((await durationMs()) / intervalMs).toBeCloseTo(0.25, 1);
+});
+
+test('backup.spread.max.ms=0 lets a scheduled round run at full speed', async () => {
+  const { durationMs } = await duringRound({ 'backup.spread.max.ms': 0 });
+  expect(await durationMs()).toBeLessThan(1_500);
 });
 
 test.each<[string, (world: World) => unknown]>([

@@ -1,5 +1,6 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf, zeroUuid } from '@naru/kafka-protocol';
 import { silentLogger } from '@naru/observability';
+import { TurnScheduler } from '@naru/runtime';
 import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { MetadataPublisher } from '../../../metadata/metadata-publisher.ts';
@@ -21,13 +22,14 @@ async function errorOf(version: number): Promise<number | undefined> {
   await cluster.createTopic('t', [[1]]);
   const isr = [{ brokerId: 1, brokerEpoch: cluster.epoch(1) }];
   await cluster.setState('t', 0, { leader: 1, leaderEpoch: 0, isr, elr: [], controllerEpoch: 1 });
-  const { timers } = createSimulation({ seed: 1 }).addNode('b1').runtime;
+  const { clock, timers } = createSimulation({ seed: 1 }).addNode('b1').runtime;
   const publisher = new MetadataPublisher({ timers, logger: silentLogger });
   publisher.attach(cluster.admin);
   const deps = {
     authorizer: everythingAllowed,
     admin: { publisher },
     memory: { noteClient: (_) => {} },
+    scheduler: new TurnScheduler({ clock, timers }),
     logger: silentLogger,
   } as KafkaDependencies;
   const api = kafkaRegistry(deps).get(apis.metadata.key) as KafkaApi;
