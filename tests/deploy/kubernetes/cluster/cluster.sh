@@ -69,7 +69,9 @@ up() {
   start_control_plane
   local n
   for n in "${nodes[@]}"; do start_node "$n"; done
-  for n in "${nodes[@]}"; do await 120 "node-$n is not ready" hub kubectl wait --for=condition=Ready "node/node-$n"; done
+  for n in "${nodes[@]}"; do
+    await 120 "node-$n is not ready" hub kubectl wait --for=condition=Ready "node/node-$n"
+  done
   await 120 'the controllers do not start' hub kubectl get serviceaccount default
   trap - EXIT
 }

@@ -59,7 +59,8 @@ async function saveLogs(operator: Operator): Promise<void> {
   await operator.attempt(`
     kubectl -n ${namespace} get pods,events -o wide > events.log
     for pod in $(kubectl -n ${namespace} get pods -o name); do
-      kubectl -n ${namespace} logs --all-containers --ignore-errors --request-timeout=20s $pod > \${pod#pod/}.log || true
+      kubectl -n ${namespace} logs --all-containers --ignore-errors --request-timeout=20s $pod \\
+        > \${pod#pod/}.log || true
     done`);
 }
 

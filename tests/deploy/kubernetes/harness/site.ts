@@ -77,7 +77,8 @@ export class Site {
   /** Returns the response of a node's HTTP port. */
   async httpGet(pod: string, path: string): Promise<string> {
     const [container, port] = pod.includes('broker') ? ['broker', 9404] : ['coordinator', 9405];
-    const get = `exec 3<> /dev/tcp/localhost/${port}; printf "GET ${path} HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n" >&3`;
+    const request = `GET ${path} HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n`;
+    const get = `exec 3<> /dev/tcp/localhost/${port}; printf "${request}" >&3`;
     return this.operator.kubectl(`exec ${pod} -c ${container} -- bash -c '${get}; cat <&3'`);
   }
 

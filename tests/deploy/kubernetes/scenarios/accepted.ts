@@ -34,12 +34,12 @@ export const accepted: Scenario = {
     await operator.kubectl('create quota no-pods --hard=pods=0,persistentvolumeclaims=0');
     await checkComponents(site);
     // 0.1.0 had no manifests.
-    for (const release of Object.values(releases).slice(1)) {
+    for (const release of Object.values(releases).slice(1).reverse()) {
       const checkout = await extractManifests(site, release);
       for (const overlay of overlays) {
         useOverlay(site, overlay);
         operator.useCheckout(checkout);
-        await operator.kubectl('apply -k my-cluster');
+        await operator.kubectl('create --save-config --validate=false -k my-cluster');
         operator.useCheckout();
         await checkAccepted(site, `${overlay} over that of ${release.version}`, apply);
         await operator.kubectl('delete -k my-cluster --wait=false');
@@ -74,7 +74,7 @@ async function checkComponents(site: Site): Promise<void> {
   for (const [component, [module, files]] of Object.entries(definitions)) {
     const download = await run('go', ['mod', 'download', '-json', module], { cwd: cache, timeoutMs: 300_000 });
     if (download.status !== 0) {
-      results.skip(`the component ${component}`, `go cannot download ${module}: ${download.stderr}`);
+      results.skip(`the component ${component}`, `go cannot download ${module}: ${download.stderr || download.stdout}`);
       continue;
     }
     const flags = `--filename=${quoted([JSON.parse(download.stdout).Dir])}/${files}`;

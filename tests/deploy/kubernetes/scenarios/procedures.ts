@@ -67,16 +67,22 @@ export async function renewElsewhere(site: Site, nodes = allNodes): Promise<void
   const stopped = pods.watchStops();
   const colleague = new Operator(site.cluster, join(operator.folder, 'elsewhere'));
   await colleague.follow('renew');
-  const isServed = async (name: string): Promise<boolean> => {
-    const { fingerprint256 } = new X509Certificate(colleague.read(`certificates/${name}.pem`));
-    const options = `{ host: "${name}.naru-brokers.${namespace}.svc", port: 9096, ca: fs.readFileSync("certificates/ca.pem") }`;
-    const print = 'function () { console.log(this.getPeerCertificate().fingerprint256); process.exit() }';
-    return (await site.client.must('node', '-e', `tls.connect(${options}, ${print})`)).trim() === fingerprint256;
-  };
   await site.eventually('all nodes load new certificates', () => site.haveLogged(nodes, /certificate was renewed/));
-  for (const name of nodes.filter((each) => each.includes('broker')))
-    await site.eventually(`a client with the old ca.pem accepts the new certificate of ${name}`, () => isServed(name));
+  await untilServed(site, colleague, nodes);
   site.checkNone('the renewal restarts no node', stopped());
+}
+
+/** Waits until each broker presents the certificate of the issuer's directory, and the client's ca.pem accepts it. */
+export async function untilServed(site: Site, issuer: Operator, nodes = allNodes): Promise<void> {
+  const print = 'function () { console.log(this.getPeerCertificate().fingerprint256); process.exit() }';
+  for (const name of nodes.filter((each) => each.includes('broker'))) {
+    const { fingerprint256 } = new X509Certificate(issuer.read(`certificates/${name}.pem`));
+    const host = `${name}.naru-brokers.${namespace}.svc`;
+    const connect = `tls.connect(9096, "${host}", { ca: fs.readFileSync("certificates/ca.pem") }, ${print})`;
+    await site.eventually(`the client accepts the new certificate of ${name}`, async () => {
+      return (await site.client.attempt(`node -e '${connect}'`)).stdout.trim() === fingerprint256;
+    });
+  }
 }
 
 /** Follows the manual until no pod and no record is left. */

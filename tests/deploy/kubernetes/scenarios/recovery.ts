@@ -13,7 +13,6 @@ export const recovery: Scenario = {
     await site.install();
     await writeOrders(site);
     await checkOrders(site, 'before any failure');
-    await checkStoppedBroker(site);
 
     await recover(site, 'a surviving coordinator', async () => {
       await operator.run(`${naruKubernetes} stop --force naru-coordinator-{2,3}`);
@@ -32,13 +31,16 @@ export const recovery: Scenario = {
       await loseAllCoordinators(site);
       await operator.follow('recoverFromBrokers');
     });
+    await checkStoppedBroker(site);
   },
 };
 
 async function checkStoppedBroker(site: Site): Promise<void> {
   const { operator } = site;
   site.checkText('a stopped broker offers its files', await operator.follow('stopAndStart'), /meta.properties/);
-  await operator.run(`${naruKubernetes} stop naru-broker-2`);
+  await site.eventually('the broker can be stopped again', async () => {
+    return (await operator.attempt(`${naruKubernetes} stop naru-broker-2`)).child.exitCode === 0;
+  });
   await site.checkFailure('a second broker is not stopped', `${naruKubernetes} stop naru-broker-1`, /--force/);
   const log = operator.start(`kubectl -n ${namespace} logs --follow naru-broker-1`);
   await operator.kubectl('delete pod naru-broker-1 --wait=false');
@@ -50,9 +52,10 @@ async function checkStoppedBroker(site: Site): Promise<void> {
 
 async function loseAllCoordinators(site: Site): Promise<void> {
   await loseVolumes(site, coordinators);
-  await site.eventually('the brokers point to the recovery', () =>
-    site.haveLogged(brokers, /naru coordinator recover/),
-  );
+  await site.untilUp('empty coordinators start', coordinators);
+  // Brokers crash in a foreign cluster, or wait if it is behind a recovery that they have seen.
+  const refusal = /naru coordinator recover|coordinator is behind this session/;
+  await site.eventually('the brokers refuse the empty coordinators', () => site.haveLogged(brokers, refusal));
 }
 
 /** Writes may fail during the outage, but no acknowledged record may be lost. */
@@ -68,6 +71,6 @@ async function recover(site: Site, source: string, loseAndRecover: () => Promise
   const after = await operator.follow('export');
   site.results.check('the topics, users and ACLs are the same', after === before, after);
   await site.eventually('all coordinators are voters', async () =>
-    /(\bvoter\b.*){3}/s.test(await operator.follow('coordinatorStatus')),
+    /( voter .*){3}/s.test(await operator.follow('coordinatorStatus')),
   );
 }

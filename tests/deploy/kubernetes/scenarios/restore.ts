@@ -63,8 +63,8 @@ async function startStore(site: Site): Promise<void> {
       -s3 -s3.config=s3.json -s3.port.iceberg=0 -s3.localSocket=s3.sock &
     trap "kill -KILL $!; rm -f /tmp/seaweedfs-*-grpc-{19333,18080,18888,18333}.sock" EXIT
     wait`);
-  const signed = `--aws-sigv4 aws:amz:us-east-1:s3 -u ${accessKey}:${secretKey} -H x-amz-content-sha256:UNSIGNED-PAYLOAD`;
-  const put = `curl -sSf --noproxy '*' ${signed} -X PUT ${endpoint}/my-bucket`;
+  const signed = '--aws-sigv4 aws:amz:us-east-1:s3 -H x-amz-content-sha256:UNSIGNED-PAYLOAD';
+  const put = `curl -sSf --noproxy '*' ${signed} -u ${accessKey}:${secretKey} -X PUT ${endpoint}/my-bucket`;
   // The first write creates the volumes of a bucket, which a broker would not wait for.
   await site.eventually('the S3 server accepts an object', async () => {
     return (await operator.attempt(`${put} || true; ${put}/ready -d ready`)).child.exitCode === 0;

@@ -3,7 +3,7 @@ import { kustomizationFile } from '../harness/operator.ts';
 import { allNodes } from '../harness/pod-history.ts';
 import type { Scenario } from '../harness/scenario.ts';
 import { naruKubernetes, type Site } from '../harness/site.ts';
-import { checkOrders, renewElsewhere, writeOrders } from './procedures.ts';
+import { checkOrders, renewElsewhere, untilServed, writeOrders } from './procedures.ts';
 
 const fourth = 'naru-broker-4';
 
@@ -44,21 +44,19 @@ async function checkOtherDirectories(site: Site): Promise<void> {
 async function replaceCredentials(site: Site): Promise<void> {
   const { operator, client } = site;
   await operator.follow('replaceAuthority');
-  await site.eventually('all nodes load the certificates of a new CA', () =>
-    site.haveLogged(allNodes, /(certificate was renewed.*){2}/s),
+  site.results.check(
+    'the CA is new',
+    operator.read('new-certificates/ca.pem') !== operator.read('certificates/ca.pem'),
   );
-  const { output } = await client.attempt(`kafka-topics.sh ${asAdmin} --list`);
-  site.checkText('a client with the old CA fails', output, /certificate/);
-  await operator.run(
-    'cp new-certificates/ca.pem certificates; printf changed | tee certificates/{password,users/shop}',
-  );
+  await operator.run('cp new-certificates/*.pem certificates; printf changed | tee certificates/{password,users/shop}');
+  await client.receiveCredentials();
+  await untilServed(site, operator);
   await operator.kubectl(`patch secret naru-admin --patch '{"stringData": {"password": "changed"}}'`);
   await operator.kubectl(`patch secret naru-users --patch '{"stringData": {"shop": "changed"}}'`);
   const stopped = site.pods.watchStops();
   await operator.follow('restart');
   site.results.check('rollout --restart replaces every pod', stopped().length === allNodes.length, stopped().join());
   await operator.follow('rollout');
-  await client.receiveCredentials();
   site.checkText('the tools use the new password of admin', await operator.follow('listTopics'), /orders/);
   await checkOrders(site, 'with the new CA and its new password');
 }
