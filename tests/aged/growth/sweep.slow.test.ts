@@ -50,6 +50,13 @@ async function measure(stage: Stage) {
   return { heapBytes: await stage.heapBytes(), ...(await stage.budget()) };
 }
 
+/** Admitted state can take its memory later, as share partitions do when they load. */
+async function measureWhenSteady(stage: Stage) {
+  let [before, after] = [await measure(stage), await measure(stage)];
+  while (after.heapBytes > before.heapBytes + mebibyte / 4) [before, after] = [after, await measure(stage)];
+  return after;
+}
+
 async function checkDoctor({ bootstrapServers }: Stage, { kinds }: Growth): Promise<void> {
   const doctor = async () =>
     (await runTool('naru', ['doctor', '--json', '--bootstrap-server', bootstrapServers])).stdout;
@@ -110,7 +117,7 @@ test.for(growths.map((growth) => [growth.name, growth] as const))(
       await growth.prepare?.(stage);
       const before = await measure(stage);
       const steps = await growUntilRefused(stage, growth);
-      const after = await measure(stage);
+      const after = await measureWhenSteady(stage);
       const [grown, charged] = [after.heapBytes - before.heapBytes, after.chargedBytes - before.chargedBytes];
       const sizes = [before.heapBytes, grown, charged].map((bytes) => (bytes / mebibyte).toFixed(1));
       console.error(`${name}: ${steps} steps, heap ${sizes[0]} + ${sizes[1]} MiB, charged ${sizes[2]} MiB`);

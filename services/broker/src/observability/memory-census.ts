@@ -33,8 +33,9 @@ export class MemoryCensus {
     budget.count('transactional-ids', () =>
       sumOf(transactions.allShards, ({ transactions: { bytes, openBytes } }) => bytes - openBytes),
     );
-    budget.promisedBytes = () => sumOf(transactions.allShards, (shard) => shard.transactions.openBytes);
-    budget.count('transactions', budget.promisedBytes);
+    const openBytes = (): number => sumOf(transactions.allShards, (shard) => shard.transactions.openBytes);
+    budget.promisedBytes = () => openBytes() + shares.promisedBytes;
+    budget.count('transactions', openBytes);
     budget.count('transactions', () => sumOf(groups.allShards, ({ committed }) => committed.undecided.bytes));
     budget.count('groups', () => sumOf(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
     budget.count('members', () => sumOf(groups.allShards, membersBytes));

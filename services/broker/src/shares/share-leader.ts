@@ -14,7 +14,7 @@ import { openingBytes, SharePartition, type SharePartitionOptions } from './shar
 import { notLeader } from './state-store.ts';
 
 export interface ShareLeaderOptions
-  extends Omit<SharePartitionOptions, 'counters' | 'budget' | 'onClosed' | 'onResized'> {
+  extends Omit<SharePartitionOptions, 'counters' | 'budget' | 'onClosed' | 'onResized' | 'onPromised'> {
   readonly publisher: MetadataPublisher;
   readonly replicas: ReplicaManager;
   /** Whether the coordinators on this broker are loading state, which the budget has not counted yet. */
@@ -41,6 +41,8 @@ export class ShareLeader {
   sessionsCount = 0;
   /** The estimated memory of the share partitions. */
   bytes = 0;
+  /** The part of the estimates, also of the sessions, for share partitions that are not open or not loaded yet. */
+  promisedBytes = 0;
   /** What the next leader of each partition would need, including the sessions. */
   readonly bytesByPartition = new Map<Partition, number>();
   readonly #partitionOptions: SharePartitionOptions;
@@ -58,6 +60,9 @@ export class ShareLeader {
         this.bytes += ownBytes;
         if (bytes === 0) this.bytesByPartition.delete(partition);
         else this.bytesByPartition.set(partition, bytes);
+      },
+      onPromised: (bytes) => {
+        this.promisedBytes += bytes;
       },
       onClosed: ({ groupId, partition }) => {
         const ofGroup = this.#byGroup.get(groupId);

@@ -30,6 +30,8 @@ export interface SharePartitionOptions {
   readonly memory: MemoryBudget;
   /** Reports a change of the estimated memory, and of that which sessions have for this share partition. */
   readonly onResized: (partition: Partition, ownBytes: number, sessionBytes: number) => void;
+  /** Reports a change of the part of that estimate which the heap does not hold yet. */
+  readonly onPromised: (bytes: number) => void;
   readonly onClosed: (closed: SharePartition) => void;
 }
 
@@ -43,6 +45,8 @@ export interface Subscriber {
 
 /** Until it has loaded its state, a share partition also stands for the progress that its coordinator will create. */
 export const openingBytes: number = itemBytes.sharePartition + itemBytes.shareProgress;
+/** The part of `openingBytes` that the load allocates. */
+const loadedBytes = openingBytes - itemBytes.sharePartition / 2;
 
 const sweepIntervalMs = 1_000;
 const idleMsMax = 30_000;
@@ -77,6 +81,7 @@ export class SharePartition implements Watcher {
   #lettersDueMs = 0;
   #letterFailures = 0;
   #countedBytes = 0;
+  #isAwaitingLoad = false;
   #admittedBytes = itemBytes.sharePartition + jobBytesMin;
 
   /** Without `reset`, only existing state is loaded. */
@@ -216,6 +221,10 @@ export class SharePartition implements Watcher {
     const bytes = this.closed ? 0 : this.state ? itemBytes.sharePartition + jobBytes : openingBytes;
     if (bytes !== this.#countedBytes) this.#options.onResized(this.partition, bytes - this.#countedBytes, 0);
     this.#countedBytes = bytes;
+    if (this.#isAwaitingLoad !== (!this.closed && !this.state)) {
+      this.#isAwaitingLoad = !this.#isAwaitingLoad;
+      this.#options.onPromised(this.#isAwaitingLoad ? loadedBytes : -loadedBytes);
+    }
     return bytes;
   }
 

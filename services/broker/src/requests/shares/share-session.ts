@@ -160,6 +160,11 @@ export class ShareSession implements Holder, Expiring {
     for (const [key, id] of added) if (!this.isClosed) this.#add(key, id, id.reservedBytes);
   }
 
+  #endReservation(entry: Entry): void {
+    this.#leader.promisedBytes -= entry.reservedBytes;
+    entry.reservedBytes = 0;
+  }
+
   #refuse(message: string): void {
     this.close(false, { error: 'SHARE_SESSION_LIMIT_REACHED', message });
   }
@@ -183,6 +188,7 @@ export class ShareSession implements Holder, Expiring {
       hasAwaitedElection: false,
       reservedBytes,
     };
+    this.#leader.promisedBytes += reservedBytes;
     this.#entries.set(key, entry);
     this.#ready.add(entry);
     this.#serveSoon();
@@ -202,6 +208,7 @@ export class ShareSession implements Holder, Expiring {
     if (entry === undefined) return;
     this.#detach(entry);
     if (!this.isClosed) this.#memory.resize(this.#memory.bytes - itemBytes.sessionPartition - entry.reservedBytes);
+    this.#endReservation(entry);
     this.#entries.delete(entry.key);
     this.#unknown.delete(entry);
     this.#ready.delete(entry);
@@ -379,7 +386,7 @@ export class ShareSession implements Holder, Expiring {
       return undefined;
     }
     this.#memory.handOver(entry.reservedBytes);
-    entry.reservedBytes = 0;
+    this.#endReservation(entry);
     const reset = settingsOf(this.groupId).reset ?? { kind: this.isWorker ? 'earliest' : 'latest' };
     entry.shared = this.#leader.open(this.groupId, found, reset);
     entry.shared.subscribe(entry);
