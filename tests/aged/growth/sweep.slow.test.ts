@@ -68,10 +68,11 @@ async function checkDoctor({ bootstrapServers }: Stage, { kinds }: Growth): Prom
 async function checkBackgroundWork(stage: Stage): Promise<void> {
   const admin = stage.client.admin();
   const url = `file://${join(stage.broker.directory, '../backup')}`;
-  // On a busy machine, the broker's check of the store can time out.
+  // On a busy machine, the broker's check of the store and the console's requests can time out.
   await expect.poll(() => admin.enableBackup({ url }), patiently).toBeDefined();
   await expect.poll(async () => (await admin.describeBackup())?.lastPoint, patiently).toBeDefined();
-  for (const view of ['overview', 'topics?sizes=true', 'groups?lag=true']) await stage.get(`console/api/${view}`);
+  for (const view of ['overview', 'topics?sizes=true', 'groups?lag=true'])
+    await expect.poll(() => stage.get(`console/api/${view}`), patiently).toBeDefined();
   await stage.get('metrics');
   await admin.disableBackup();
 }

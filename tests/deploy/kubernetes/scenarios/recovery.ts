@@ -38,9 +38,7 @@ export const recovery: Scenario = {
 async function checkStoppedBroker(site: Site): Promise<void> {
   const { operator } = site;
   site.checkText('a stopped broker offers its files', await operator.follow('stopAndStart'), /meta.properties/);
-  await site.eventually('the broker can be stopped again', async () => {
-    return (await operator.attempt(`${naruKubernetes} stop naru-broker-2`)).child.exitCode === 0;
-  });
+  await operator.run(`${naruKubernetes} stop naru-broker-2`);
   await site.checkFailure('a second broker is not stopped', `${naruKubernetes} stop naru-broker-1`, /--force/);
   const log = operator.start(`kubectl -n ${namespace} logs --follow naru-broker-1`);
   await operator.kubectl('delete pod naru-broker-1 --wait=false');

@@ -65,7 +65,7 @@ async function waitForNewVolume(site: Site): Promise<void> {
     return /timed out.*large-0/.test(output);
   };
   await site.eventually('a rollout pauses while the broker catches up', pausesForReplicas);
-  const stop = `${naruKubernetes} stop naru-broker-1`;
+  const stop = `${naruKubernetes} stop naru-broker-1 --timeout 5s`;
   await site.checkFailure('another broker cannot be stopped either', stop, /--force/);
   site.checkNone(
     'the other brokers keep running',
