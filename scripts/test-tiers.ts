@@ -87,7 +87,7 @@ const processesBesideCode = [
 export const tiers: Readonly<Record<string, Tier>> = {
   quick: {
     script: 'test',
-    include: ['{packages,services,scripts,tests/harness,tests/fuzz}/**/*.test.ts', '{bench,tests}/*.test.ts', ...smoke],
+    include: ['{packages,services,scripts,bench,tests/harness,tests/fuzz}/**/*.test.ts', 'tests/*.test.ts', ...smoke],
     exclude: [...longBesideCode, ...processesBesideCode],
   },
   simulation: {

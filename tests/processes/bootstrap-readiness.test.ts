@@ -28,7 +28,7 @@ async function expectStatuses(id: number, statuses: number[]): Promise<void> {
     .toEqual(statuses);
 }
 
-test('a started broker leaves the bootstrap address only while another broker is ready', async () => {
+test('row 113: a started broker leaves the bootstrap address only while another broker is ready', async () => {
   const starting = full.start();
   await expectStatuses(2, [503, 503]);
   await nodes.restart('coordinator', 1, {

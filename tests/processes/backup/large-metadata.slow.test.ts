@@ -12,7 +12,7 @@ const current = { root: join(import.meta.dirname, '../../..'), heapMiB: 128 };
 const release = releases['0.6.0'];
 const namesPerRequest = 1_000;
 
-test('a broker with 128 MiB saves 124,000 ACLs, also after a crash, and restores them', async () => {
+test('row 114: a broker with 128 MiB saves 124,000 ACLs, also after a crash, and restores them', async () => {
   await using cluster = await SmallCluster.prepare(current, [current]);
   await saveAndRestore(cluster, 62_000, 10_000);
 }, 900_000);

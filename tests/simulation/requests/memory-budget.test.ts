@@ -183,6 +183,7 @@ test('job queues that were admitted continue after a failover, and a refused one
   await run(Promise.all(workers.slice(0, 11).map((worker) => worker.close())));
   await cluster.sim.runFor(35_000);
   expect(await complete()).toEqual([11]);
+  expect(cluster.brokers.map(({ shares }) => shares.promisedBytes)).toEqual([0, 0]);
 });
 
 test('a full broker still moves the partitions of a member that has left', async () => {

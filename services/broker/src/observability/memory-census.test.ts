@@ -12,7 +12,7 @@ test('logs that were measured before the metadata arrived are never counted twic
     image: () => image,
     groups: { allShards: [] },
     transactions: { allShards: [] },
-    shares: { bytes: 0 },
+    shares: { bytes: 0, promisedBytes: 0 },
     schedules: { shards: { all: [] } },
   } as unknown as CountedParts);
   budget.reconcile();

@@ -46,7 +46,7 @@ function decide(...sets: NodeSet[]) {
   return nextStep(sets, ask);
 }
 
-test('in every state, a serving node stops exactly when it is outdated and the others are healthy', async () => {
+test('row 112: in every state, a serving node stops exactly when it is outdated and the others are healthy', async () => {
   for (const triple of triples) {
     const brokers = setOf('broker', triple);
     const { nodes } = brokers;
