@@ -146,14 +146,15 @@ test('a member keeps its subscription when a larger one does not fit', async () 
 
 test('a full broker serves only those commits of a large client that add nothing', async () => {
   const { call, newGroup, fill } = await start();
-  await fill(newGroup);
+  const groupsCount = await fill(newGroup);
   const commitOf = (i: number, length: number) =>
     call('__consumer_offsets', groupMethods.offsetCommit, {
       ...{ groupId: idOf(i), generationId: -1, memberId: '', groupInstanceId: '' },
       offsets: [{ topic, partition: 0, offset: 1, leaderEpoch: -1, metadata: '-'.repeat(length) }],
     });
   const grown = await fill((i) => commitOf(i, 4_090));
-  expect(grown).toBeLessThan(100);
+  // The refused commit is that of an existing group.
+  expect(grown).toBeLessThan(groupsCount);
   expect([await commitOf(grown, 4_000), await commitOf(grown, 3_999)]).toEqual(['NONE', 'NONE']);
 });
 
