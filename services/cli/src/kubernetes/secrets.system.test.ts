@@ -143,6 +143,21 @@ test.each([0, 1, 2])('a command that fails after %i writes can be repeated', asy
   expect(stored).toBe(replaced);
 });
 
+test('a CA is replaced in three steps, each of which the previous bundle still verifies', async () => {
+  await run('first');
+  await new CertificateDirectory(join(folder, 'next'), 730).update([]);
+  const [old, next] = [entry(brokers, 'ca.pem'), readFileSync(join(folder, 'next/ca.pem'), 'utf8')];
+  for (const [step, bundle] of [old + next, next + old, next].entries()) {
+    const trusted = entry(brokers, 'ca.pem');
+    writeFileSync(join(folder, 'first/ca.pem'), bundle);
+    if (step === 1) writeFileSync(join(folder, 'first/ca.key'), readFileSync(join(folder, 'next/ca.key')));
+    await run('first', { replacesAuthority: true, renewsAll: step === 1 });
+    expectTrustedBy(trusted);
+  }
+  await run('second', { renewsAll: true });
+  expectTrustedBy(next);
+});
+
 test('without the key of the CA, a renewal fails until the first checkout has stored the key', async () => {
   await run('first', { keepsKeyLocal: true });
   const before = stored;
