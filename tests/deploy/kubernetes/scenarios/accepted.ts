@@ -43,6 +43,8 @@ export const accepted: Scenario = {
         operator.useCheckout();
         await checkAccepted(site, `${overlay} over that of ${release.version}`, apply);
         await operator.kubectl('delete -k my-cluster --wait=false');
+        // The ConfigMaps of the release have other names if their contents have changed since.
+        await operator.kubectl('delete configmaps --selector app.kubernetes.io/part-of=naru');
       }
     }
   },
