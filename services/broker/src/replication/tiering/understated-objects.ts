@@ -96,10 +96,12 @@ export class UnderstatedObjects {
     const wanted = manifest.entries.filter(isWanted);
     if (from >= to || wanted.length === 0) return;
     const unset = wanted.find(({ maxTimestampMs }) => maxTimestampMs < 0);
+    // Slow samples shorten the scan, because the whole search fails after five seconds.
+    const latestMs = this.#clock.monotonicMs() + 2 * scanMsMax;
     const sampling = this.#sample(manifest, isWanted, { from, to }, unset);
     // Without a sign of such batches, a search does not fail for a store that it would otherwise not need.
     if (!(await (unset ? sampling : this.#saved.within(samplingMsMax, sampling).catch(unlessUnreachable)))) return;
-    const deadlineMs = this.#clock.monotonicMs() + scanMsMax;
+    const deadlineMs = Math.min(latestMs, this.#clock.monotonicMs() + scanMsMax);
     for await (const object of objectsOf(this.#saved, manifest, isWanted)) {
       for (const block of (await this.#saved.loadFooter(manifest, object)).blocks) {
         if (block.endOffset <= from) continue;
