@@ -271,7 +271,8 @@ export class ClusterMembership {
     this.#self = self;
     const expiry = this.#watchExpiry(session, self);
     publisher.attach(session);
-    await Promise.race([publisher.waitFor(self.brokerEpoch), expiry]);
+    // `expiry` keeps the result of the race for the life of the session, so that result must not be the image.
+    await Promise.race([publisher.waitFor(self.brokerEpoch).then(() => {}), expiry]);
     // Until here, an expiry fails this attempt and `#join` retries. Two concurrent attempts would replace each other's
     // registration (row 10).
     if (session.state === 'expired') throw new CoordinatorError('session-expired', `session ${session.id} has expired`);
