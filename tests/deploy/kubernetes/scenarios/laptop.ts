@@ -36,7 +36,7 @@ async function useCluster(site: Site): Promise<void> {
   await writeOrders(site);
   const forwarding = operator.start(`${blockOf('forwardBrokers').code}\nwait`);
   await site.untilPrinted('a port leads to each broker', forwarding, /(Forwarding from 127.*){3}/s);
-  site.checkText('the laptop describes the topic', await operator.follow('laptopClient'), /PartitionCount: 6/);
+  site.checkText('the laptop lists the topic', await operator.follow('laptopClient'), /^orders$/m);
   await checkLaptop(site, '--bootstrap-server localhost:19091 --command-config certificates/shop.properties');
 }
 

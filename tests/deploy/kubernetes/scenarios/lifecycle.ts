@@ -97,9 +97,9 @@ async function fillVolumes(site: Site): Promise<void> {
     checkOrders(site, 'while all volumes are full'),
     producer.stop('KILL'),
   ]);
-  site.checkText('the doctor names the cure', doctor.output, /lower the retention/);
+  site.checkText('the doctor names the remedy', doctor.output, /lower the retention/);
   await operator.follow('lowerRetention');
-  await site.eventually('the cure makes all brokers ready', async () => {
+  await site.eventually('the remedy makes all brokers ready', async () => {
     const responses = await Promise.all(brokers.map((name) => site.httpGet(name, '/readyz')));
     return responses.every((text) => /^\S+ 200/.test(text));
   });

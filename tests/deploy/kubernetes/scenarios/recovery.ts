@@ -32,6 +32,7 @@ export const recovery: Scenario = {
       await operator.follow('recoverFromBrokers');
     });
     await checkStoppedBroker(site);
+    await checkInterruptedStop(site);
   },
 };
 
@@ -46,6 +47,19 @@ async function checkStoppedBroker(site: Site): Promise<void> {
   await operator.run(`${naruKubernetes} start`);
   await site.untilUp('both brokers return');
   site.checkNone('the deleted broker has stopped safely', log.stdout.match(/.*although it is not safe.*/g) ?? []);
+}
+
+async function checkInterruptedStop(site: Site): Promise<void> {
+  const { operator } = site;
+  const initContainers = 'get statefulset naru-broker -o jsonpath={.spec.template.spec.initContainers[*].name}';
+  const stop = operator.start(`${naruKubernetes} stop naru-broker-3`);
+  await site.eventually('a stop begins', () => !site.pods.isUp('naru-broker-3'));
+  stop.closeInput();
+  await stop.exited;
+  site.checkText('an interrupted stop leaves its container', await operator.kubectl(initContainers), /stopped/);
+  await operator.run(`${naruKubernetes} start naru-broker-3`);
+  await site.untilUp('a start undoes the interrupted stop');
+  site.checkNone('the template is as before', (await operator.kubectl(initContainers)).match(/stopped/g) ?? []);
 }
 
 async function loseAllCoordinators(site: Site): Promise<void> {
