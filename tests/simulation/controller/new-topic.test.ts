@@ -3,6 +3,7 @@ import { BatchBuilder } from '@naru/record';
 import { brokerMethods, type RpcChannel, type RpcStream, type broker as wire } from '@naru/rpc';
 import { describe, expect, test } from 'vitest';
 import {
+  awaitedPartitionsMax,
   leadershipWaitMsMax,
   unknownPartitionWaitMsMax,
 } from '../../../services/broker/src/replication/leadership-wait.ts';
@@ -104,6 +105,15 @@ describe('records for a new topic that arrive before its leader is ready', () =>
     setUpdates(true);
     await cluster.sim.runUntil(() => producer.answers.length === 2);
     expect(producer.answers[1]?.partitions[0]?.errorCode).toBe(errorCodes.NONE);
+  });
+
+  test('while many partitions are awaited, only acks=0 waits for a further unknown one', async () => {
+    const { cluster, leader } = await started(3);
+    const { leadership } = cluster.broker(leader).replicas;
+    for (let i = 0; i < awaitedPartitionsMax; i++) void leadership.settled('unknown', i);
+    expect([leadership.isDue(topic, 0), leadership.isDue(topic, 0, true)]).toEqual([false, true]);
+    await cluster.sim.runFor(unknownPartitionWaitMsMax + 50);
+    expect(leadership.isDue(topic, 0)).toBe(true);
   });
 
   test('acks=0: when the wait times out, the records are dropped and the stream is closed, so that later records stay in order', async () => {

@@ -10,6 +10,8 @@ export const leadershipWaitMsMax = 1_000;
  * show it soon. Otherwise the client should receive the error promptly.
  */
 export const unknownPartitionWaitMsMax = 300;
+/** One request can name tens of thousands of unknown partitions, and a wait for each would block the event loop. */
+export const awaitedPartitionsMax = 2_000;
 
 /** One request that waits for one partition. */
 class Waiting implements Expiring {
@@ -80,6 +82,7 @@ export class LeadershipWait {
    */
   isDue(topic: string, partition: number, isAcksZero = false): boolean {
     if (this.#queues.size > 0 && this.#queues.has(keyOf(topic, partition))) return true;
+    if (this.#queues.size >= awaitedPartitionsMax && !isAcksZero && this.#isUnknown(topic, partition)) return false;
     return !this.#isLed(topic, partition) && this.#mayBeLed(topic, partition, isAcksZero);
   }
 
