@@ -23,7 +23,7 @@ export interface Growth {
   readonly name: string;
   /** The kinds of which the doctor may name one. Without any, the state has a bound, and nothing is refused. */
   readonly kinds: readonly StateKind[];
-  /** So many steps ask for more than the whole heap. */
+  /** This many steps ask for more than the whole heap. */
   readonly steps: number;
   /** The number of concurrent steps. */
   readonly width?: number;

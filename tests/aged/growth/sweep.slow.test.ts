@@ -99,8 +99,9 @@ async function cure(stage: Stage, growth: Growth, steps: number): Promise<void> 
 async function checkRefusalEnds(stage: Stage, heapBytes: number): Promise<void> {
   await expect.poll(async () => (await measure(stage)).share, patiently).toBeLessThan(0.68);
   const offsets = { topics: ['application'], partitions: range(3), metadata: nameOf(0, 4_000) };
-  await retry(() => stage.kafka(apis.listGroups, 3, {}));
-  await inParallel(Math.ceil((0.04 * heapBytes) / 12_000), 8, (i) => commit(stage.wire, `later-${i}`, offsets));
+  await inParallel(Math.ceil((0.04 * heapBytes) / 12_000), 8, (i) =>
+    retry(() => commit(stage.wire, `later-${i}`, offsets)),
+  );
 }
 
 test.for(growths.map((growth) => [growth.name, growth] as const))(

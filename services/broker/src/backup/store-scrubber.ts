@@ -162,7 +162,7 @@ export class StoreScrubber {
     const isRequested = parsePointName(state.point ?? '')?.kind === 'requested';
     await listing.compare(this.#context.storeOf(state), isRequested, (changed) => this.#examine(visit, changed));
     let isDue = listing.isPassDue;
-    // Objects are rarely lost alone, so the pass goes on for as long as it finds more. It starts over at most once.
+    // Objects are rarely lost alone, so the pass continues as long as it finds more. It starts over at most once.
     for (let endsCount = 0; isDue; ) {
       const [isFirst, before] = [presencePass === undefined, found.size + visit.repairedCount];
       presencePass = await this.#advance(visit, presencePass, false);

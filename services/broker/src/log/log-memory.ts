@@ -7,7 +7,7 @@ import type { ProducerAccount } from './producers/producer-table.ts';
 
 /** The bytes of a cached batch are outside the heap, but the entries of small batches can take 30 MiB. */
 const fewCachedBatches = 8_192;
-/** So many aborted transactions take five times the memory of a segment. */
+/** This many aborted transactions take five times the memory of a segment. */
 const fewAborts = 256;
 /** While memory is tight, a log with more segments than this no longer rolls small ones. */
 const segmentsMax = 16;
