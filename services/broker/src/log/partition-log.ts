@@ -39,7 +39,8 @@ export interface PartitionLogOptions extends RecoveryOptions {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
-  readonly config: LogConfig;
+  /** `updateConfig` replaces it here, because a copy would keep the first settings in memory. */
+  config: LogConfig;
   readonly tailBudget: TailBudget;
   /** Without this budget, no append is deferred. */
   readonly deferrals?: DeferralBudget;
@@ -91,7 +92,6 @@ export class PartitionLog {
   /** A cache of the newest batches. Every batch in the cache has also been appended to a segment. */
   readonly #tail: LogTail;
   readonly #commit: GroupCommit;
-  #config: LogConfig;
   /** Ordered by base offset. Empty only during construction and during a full truncation. */
   readonly #segments: SegmentList;
   readonly #compactionMark: CompactionMark;
@@ -112,7 +112,6 @@ export class PartitionLog {
     this.topic = options.topic;
     this.topicId = options.topicId;
     this.partition = options.partition;
-    this.#config = options.config;
     this.leaderEpochs = recovered.epochs;
     this.#compactionMark = recovered.compactionMark;
     this.#abortMark = recovered.abortMark;
@@ -160,7 +159,7 @@ export class PartitionLog {
       reader: this.#reader,
       undecided: this.producers.transactions,
     });
-    const config = (): LogConfig => this.#config;
+    const config = (): LogConfig => this.config;
     this.followerAppender = new FollowerAppender(parts, {
       directory,
       config,
@@ -221,7 +220,7 @@ export class PartitionLog {
   }
 
   get config(): LogConfig {
-    return this.#config;
+    return this.#options.config;
   }
 
   get state(): LogState {
@@ -364,14 +363,14 @@ export class PartitionLog {
       `append with leader epoch ${leaderEpoch}, but ${this.latestEpoch} is assigned`,
     );
     const baseOffset = this.#bounds.logEndOffset;
-    const isLogAppendTime = this.#config['message.timestamp.type'] === 'LogAppendTime';
+    const isLogAppendTime = this.config['message.timestamp.type'] === 'LogAppendTime';
     const logAppendTimeMs = isLogAppendTime ? nowMs : undefined;
     const nextOffset = assignOffsets(records, { baseOffset, leaderEpoch, logAppendTimeMs });
     assert(nextOffset > baseOffset, 'an append has records');
     this.#append(records, nextOffset, awaitsCommit);
     this.#tail.push(baseOffset, nextOffset, records);
     // Recovery cannot detect a corrupt epoch in a batch until the checkpoint is current. `onFailure` reports a failure.
-    if (this.leaderEpochs.isDirty && !this.#config['flush.before.ack']) this.flush().catch(() => {});
+    if (this.leaderEpochs.isDirty && !this.config['flush.before.ack']) this.flush().catch(() => {});
     return { baseOffset, lastOffset: nextOffset - 1, logAppendTimeMs: isLogAppendTime ? nowMs : -1 };
   }
 
@@ -443,7 +442,7 @@ export class PartitionLog {
 
   #search(budget: ScanBudget): TimestampSearch {
     const parts = { bounds: this.#bounds, segments: this.#segments, health: this.#health };
-    return new TimestampSearch(parts, this.#reader, this.#config, budget);
+    return new TimestampSearch(parts, this.#reader, this.config, budget);
   }
 
   /** Called when the cleaner or the scrubber finds a corrupt batch (row 21). */
@@ -457,7 +456,7 @@ export class PartitionLog {
   }
 
   updateConfig(config: LogConfig): void {
-    this.#config = config;
+    this.#options.config = config;
     try {
       // A leader of an earlier release ignores the written offset, and would now count the deferred appends.
       if (!config['flush.before.ack']) this.#segments.snapshot().at(-1)?.writeDeferred();
@@ -506,7 +505,7 @@ export class PartitionLog {
     try {
       this.#journal.epochMarked(this.leaderEpochs.beforeAppend());
       const nowMs = (): number => this.#options.clock.wallMs();
-      const config = this.#options.memory?.rollingOf(this.#config, this.#segments.count) ?? this.#config;
+      const config = this.#options.memory?.rollingOf(this.config, this.#segments.count) ?? this.config;
       const spills = this.#aborted.spillFrom(this.#options.memory?.activeAbortsMax);
       if (spills || mustRoll(this.#segments.active, records, nextOffset, config, nowMs))
         this.lifecycle.roll(baseOffset);
@@ -521,7 +520,7 @@ export class PartitionLog {
     assert(active.nextOffset === nextOffset, `the segment ends at ${active.nextOffset}, not ${nextOffset} (L1)`);
     this.#bounds.logEndOffset = nextOffset;
     this.#aborted.add(this.producers.appended(records, this.#options.clock.wallMs(), isReplay));
-    this.#journal.appended(records, this.#config['flush.before.ack']);
+    this.#journal.appended(records, this.config['flush.before.ack']);
   }
 
   #proveStart(records: Uint8Array): void {

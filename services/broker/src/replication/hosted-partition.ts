@@ -33,7 +33,7 @@ export interface HostingEvents {
 
 export interface HostingOptions {
   readonly identity: LogIdentity;
-  readonly config: LogConfig;
+  config: LogConfig;
   readonly store: LogStore;
   readonly gate: RemovalGate;
   readonly logger: Logger;
@@ -53,7 +53,6 @@ type FollowerTarget = Extract<Target, { kind: 'follower' }>;
 export class HostedPartition {
   readonly identity: LogIdentity;
   readonly #options: HostingOptions;
-  #config: LogConfig;
   #partition: Partition | undefined;
   #target: Target = { kind: 'idle' };
   /** The target or the status has changed since the last step began. */
@@ -70,7 +69,6 @@ export class HostedPartition {
   constructor(options: HostingOptions) {
     this.identity = options.identity;
     this.#options = options;
-    this.#config = options.config;
   }
 
   /** Undefined until the log is open. */
@@ -102,7 +100,7 @@ export class HostedPartition {
   }
 
   setConfig(config: LogConfig): void {
-    this.#config = config;
+    this.#options.config = config;
     this.#partition?.log.updateConfig(config);
     this.#partition?.replica.rulesChanged(this.#options.partitionOptions(config).rules);
   }
@@ -176,11 +174,11 @@ export class HostedPartition {
   async #open(): Promise<void> {
     const { store, gate, events, partitionOptions } = this.#options;
     await gate.removePredecessors(this.identity);
-    const log = await store.open(this.identity, this.#config);
-    log.updateConfig(this.#config);
+    const log = await store.open(this.identity, this.#options.config);
+    log.updateConfig(this.#options.config);
     gate.repair.inspect(log);
     this.#partition = new Partition({
-      ...partitionOptions(this.#config),
+      ...partitionOptions(this.#options.config),
       log,
       highWatermark: store.highWatermarkOf(log),
     });
