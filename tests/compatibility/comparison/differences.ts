@@ -457,4 +457,12 @@ export const differences: readonly Difference[] = [
     wrongBecause: 'The records that reach the window are ordered, and a plain count has all of them.',
     claims: [{ probe: 'table-lookups', key: /dropped outliers: .*/, before: 'too few', after: 'all' }],
   },
+  {
+    since: '0.7.0',
+    kind: 'corrected result',
+    summary:
+      'New input topics and partitions, and open transactions of other producers, do not make ordered records late.',
+    wrongBecause: 'The records are ordered and acknowledged, and a plain count has all of them.',
+    claims: [{ probe: 'table-lookups', key: /changing input: .*/, before: 'too few', after: 'all' }],
+  },
 ];

@@ -135,6 +135,11 @@ export class ConsumerPositions<K, V> {
     return state.lag(this.#delivery.firstUnprocessed(topic, partition)?.offset, this.#fetcher.isolationLevel);
   }
 
+  currentEnds(partition: TopicPartition): { readable: number; highWatermark: number } {
+    const { lastStableOffset, highWatermark } = this.#partitions.get(partition);
+    return { readable: this.#fetcher.isolationLevel === 1 ? lastStableOffset : highWatermark, highWatermark };
+  }
+
   #lookup(queries: readonly (TopicPartition & { readonly timestamp: number })[]): Promise<FoundOffset[]> {
     this.#lifecycle.checkOpen();
     const options = { isolationLevel: this.#fetcher.isolationLevel, deadlineMs: this.#apiDeadline() };

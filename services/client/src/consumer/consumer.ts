@@ -372,6 +372,11 @@ export class Consumer<K = Buffer, V = Buffer> {
     return this.#positions.currentLag(partition);
   }
 
+  /** @internal Returns where this consumer must stop reading, and the high watermark. Both are -1 before a fetch. */
+  currentEnds(partition: TopicPartition): { readable: number; highWatermark: number } {
+    return this.#positions.currentEnds(partition);
+  }
+
   /** Returns the topic's partitions with their leaders. Throws `UnknownTopicOrPartitionError` or `TimeoutError`. */
   async partitionsFor(topic: string): Promise<readonly PartitionInfo[]> {
     checkTopic('partitionsFor', topic);

@@ -1,14 +1,26 @@
-import { type ClassicProtocol, type Consumer, murmur2, type ReceivedAssignment } from '@naru/client';
+import {
+  type ClassicProtocol,
+  type Consumer,
+  murmur2,
+  type ReceivedAssignment,
+  type TopicPartition,
+} from '@naru/client';
 import type { Timer } from '@naru/runtime';
 import { TopologyError } from '../errors.ts';
 import { eagerAssignor } from './eager-assignor.ts';
 import { ApplicationStoppedError } from './errors.ts';
 import { GroupLeader } from './group-leader.ts';
 import type { GroupProtocol } from './group-protocol.ts';
-import { type MembershipOptions, runningOffsetSum, type TaskAssignment, type TaskPartitions } from './member.ts';
+import {
+  type AssignmentDifference,
+  type MembershipOptions,
+  runningOffsetSum,
+  type TaskAssignment,
+  type TaskPartitions,
+} from './member.ts';
 import { settingsOf } from './settings.ts';
 import type { TaskHandover } from './task-handover.ts';
-import { tasksByHost, tasksOf } from './task-layout.ts';
+import { tasksByHost, tasksOf, withoutPartitions } from './task-layout.ts';
 import {
   type AssignmentInfo,
   assignorErrors,
@@ -104,6 +116,12 @@ export class ClassicGroup implements GroupProtocol {
     if (this.#received === this.#unconfirmed) return false;
     const info = this.#received.userData === null ? emptyAssignmentInfo : decodeAssignmentInfo(this.#received.userData);
     return info.errorCode === assignorErrors.none && info.merges !== true;
+  }
+
+  async compareAssignment(existing: readonly TopicPartition[]): Promise<AssignmentDifference | undefined> {
+    const assigned = await this.#leader.assignedPartitions();
+    if (assigned === undefined) return undefined;
+    return { unassigned: withoutPartitions(existing, assigned), deleted: withoutPartitions(assigned, existing) };
   }
 
   caughtUp(taskId: string): void {

@@ -55,12 +55,16 @@ export class GroupLeader {
     return new Map([...rejected, ...this.#encode(members, tasks, given)]);
   }
 
+  /** Returns undefined unless the group is stable. */
+  async assignedPartitions(): Promise<TopicPartition[] | undefined> {
+    const [group] = await this.#admin.describeGroups([this.#options.applicationId]);
+    return group?.state === 'Stable' ? group.members.flatMap(({ assignment }) => assignment) : undefined;
+  }
+
   /** Whether the members have exactly the partitions that exist. */
   async isAssignmentComplete(): Promise<boolean> {
-    const [group] = await this.#admin.describeGroups([this.#options.applicationId]);
-    const assigned = group?.members.flatMap(({ assignment }) => assignment) ?? [];
     return areSamePartitions(
-      assigned,
+      (await this.assignedPartitions()) ?? [],
       (await this.#tasks()).flatMap(({ partitions }) => partitions),
     );
   }

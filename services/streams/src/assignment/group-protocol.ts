@@ -1,4 +1,5 @@
-import type { ApplicationMember } from '@naru/client';
+import type { ApplicationMember, TopicPartition } from '@naru/client';
+import type { AssignmentDifference } from './member.ts';
 
 /** The part of a membership that differs between classic groups and streams groups. */
 export interface GroupProtocol {
@@ -9,6 +10,7 @@ export interface GroupProtocol {
   /** Delivers the assignment to the thread. Called inside poll, once the consumer has its new partitions. */
   deliver(): Promise<void>;
   isMixed(): Promise<boolean>;
+  compareAssignment(existing: readonly TopicPartition[]): Promise<AssignmentDifference | undefined>;
   caughtUp(taskId: string): void;
   requestStop(): void;
   close(): Promise<void>;

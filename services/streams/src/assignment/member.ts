@@ -76,6 +76,12 @@ export interface MembershipOptions {
   readonly listener: MembershipListener;
 }
 
+/** How the partitions of a group's members differ from the partitions that exist. */
+export interface AssignmentDifference {
+  readonly unassigned: readonly TopicPartition[];
+  readonly deleted: readonly TopicPartition[];
+}
+
 /** A thread's membership in its application's group. */
 export interface Membership {
   /** The consumer is already subscribed, and joins the group on its first poll. */
@@ -88,6 +94,9 @@ export interface Membership {
   readonly isRebalancing: boolean;
   /** Whether the group has a member without `merges`. In `onRevoked`, this includes the next owners of the tasks. */
   isMixed(): Promise<boolean>;
+  /** Returns undefined during a rebalance. */
+  compareAssignment(existing: readonly TopicPartition[]): Promise<AssignmentDifference | undefined>;
+  rebalance(reason: string): void;
   /** Reports that a standby task has caught up. If it is a warm-up, the active task now migrates to this thread. */
   caughtUp(taskId: string): void;
   /**

@@ -1,7 +1,13 @@
-import { type Consumer, InconsistentGroupProtocolError, type KafkaError, TimeoutError } from '@naru/client';
+import {
+  type Consumer,
+  InconsistentGroupProtocolError,
+  type KafkaError,
+  TimeoutError,
+  type TopicPartition,
+} from '@naru/client';
 import { ClassicGroup } from './classic-group.ts';
 import type { GroupProtocol } from './group-protocol.ts';
-import type { Membership, MembershipOptions } from './member.ts';
+import type { AssignmentDifference, Membership, MembershipOptions } from './member.ts';
 import { checkSettings } from './settings.ts';
 import { StreamsGroup } from './streams-group.ts';
 import { TaskHandover } from './task-handover.ts';
@@ -25,6 +31,7 @@ class ThreadMembership implements Membership {
   readonly #handover: TaskHandover;
   readonly #protocol: GroupProtocol;
   #isRebalancing = true;
+  #isLeaving = false;
 
   constructor(options: MembershipOptions) {
     const { client, topology, applicationId } = options;
@@ -63,6 +70,14 @@ class ThreadMembership implements Membership {
     return this.#protocol.isMixed();
   }
 
+  async compareAssignment(existing: readonly TopicPartition[]): Promise<AssignmentDifference | undefined> {
+    return this.#isRebalancing ? undefined : this.#protocol.compareAssignment(existing);
+  }
+
+  rebalance(reason: string): void {
+    if (!this.#isLeaving) this.consumer.enforceRebalance(reason);
+  }
+
   caughtUp(taskId: string): void {
     this.#protocol.caughtUp(taskId);
   }
@@ -81,6 +96,7 @@ class ThreadMembership implements Membership {
   }
 
   async close(): Promise<void> {
+    this.#isLeaving = true;
     this.#handover.end();
     await Promise.all([this.#protocol.close(), this.consumer.close()]);
   }

@@ -5,6 +5,7 @@ import type {
   StreamsProtocol,
   StreamsSubtopology,
   StreamsTopic,
+  TopicPartition,
 } from '@naru/client';
 import type { Timer } from '@naru/runtime';
 import { type RepartitionTopic, type TaskGroup, taskGroups } from '../application/plan.ts';
@@ -12,9 +13,9 @@ import { TopologyError } from '../errors.ts';
 import { parseEndpoint } from './endpoint.ts';
 import { ApplicationStoppedError } from './errors.ts';
 import type { GroupProtocol } from './group-protocol.ts';
-import type { MembershipOptions } from './member.ts';
+import type { AssignmentDifference, MembershipOptions } from './member.ts';
 import type { TaskHandover } from './task-handover.ts';
-import { tasksByHost, tasksOf } from './task-layout.ts';
+import { tasksByHost, tasksOf, withoutPartitions } from './task-layout.ts';
 
 /** The coordinator's metadata may lag after topics change. A topic problem that it reports is fatal after this time. */
 const topicsGraceMs = 5_000;
@@ -76,6 +77,14 @@ export class StreamsGroup implements GroupProtocol {
     this.#admin ??= client.admin();
     const groups = await this.#admin.describeStreamsGroups([applicationId], { timeoutMs: describeTimeoutMs }).orThrow();
     return groups.some(({ members }) => members.some(({ processId }) => !processId.endsWith(mergesSuffix)));
+  }
+
+  /** The coordinator finds new tasks itself, but each member looks up the partitions of its own tasks. */
+  async compareAssignment(existing: readonly TopicPartition[]): Promise<AssignmentDifference> {
+    const assigned = this.#consumer.assignment();
+    const tasks = tasksOf(this.#options, existing);
+    const wanted = [...tasksOf(this.#options, assigned).keys()].flatMap((id) => tasks.get(id) ?? []);
+    return { unassigned: withoutPartitions(wanted, assigned), deleted: [] };
   }
 
   /** The coordinator assigns no warm-ups. */

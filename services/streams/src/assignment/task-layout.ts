@@ -64,3 +64,11 @@ export function areSamePartitions(some: readonly TopicPartition[], others: reado
   const names = new Set(some.map(partitionName));
   return some.length === others.length && others.every((one) => names.has(partitionName(one)));
 }
+
+export function withoutPartitions(
+  some: readonly TopicPartition[],
+  others: readonly TopicPartition[],
+): TopicPartition[] {
+  const names = new Set(others.map(partitionName));
+  return some.filter((one) => !names.has(partitionName(one)));
+}

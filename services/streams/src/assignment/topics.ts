@@ -82,9 +82,13 @@ async function create(admin: Admin, topics: readonly NewTopic[], applicationId: 
 }
 
 /** Returns the counts of the topics that exist. A missing permission is an error, not a missing topic. */
-export async function partitionCounts(admin: Admin, topics: readonly string[]): Promise<Map<string, number>> {
+export async function partitionCounts(
+  admin: Admin,
+  topics: readonly string[],
+  options?: { readonly timeoutMs: number },
+): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
-  for (const topic of topics.length === 0 ? [] : await admin.describeTopics(topics)) {
+  for (const topic of topics.length === 0 ? [] : await admin.describeTopics(topics, options)) {
     if ('partitions' in topic) counts.set(topic.name, topic.partitions.length);
     else if (!(topic.error instanceof UnknownTopicOrPartitionError)) throw topic.error;
   }

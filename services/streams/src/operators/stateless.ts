@@ -1,6 +1,7 @@
 // The stream operators that process one record at a time.
 
 import { type StreamRecord, withValue } from '../record.ts';
+import { previewable, transparent } from '../topology/preview.ts';
 import { type Awaitable, isPromise, type ProcessorSupplier } from '../topology/processor.ts';
 import { because } from './drop-reasons.ts';
 import { resultOf } from './result.ts';
@@ -36,9 +37,10 @@ export function filter<K, V>(
   predicate: (record: StreamRecord<K, V>) => Awaitable<boolean>,
   wanted = true,
 ): ProcessorSupplier<K, V, K, V> {
-  return calling(predicate, (holds, record, forward) => {
+  const supplier = calling<K, V, boolean, K, V>(predicate, (holds, record, forward) => {
     if (Boolean(resultOf(holds)) === wanted) forward(record);
   });
+  return previewable(true, predicate, supplier);
 }
 
 export function map<K, V, K2, V2>(
@@ -56,10 +58,11 @@ export function flatMap<K, V, K2, V2>(
 }
 
 export function mapValues<K, V, R>(mapper: ValueMapper<K, V, Awaitable<R>>): ProcessorSupplier<K, V, K, R> {
-  return calling<K, V, R, K, R>(
+  const supplier = calling<K, V, R, K, R>(
     (record) => mapper(record.value, record),
     (value, record, forward) => forward(withValue(record, resultOf(value))),
   );
+  return previewable(false, mapper, supplier);
 }
 
 export function flatMapValues<K, V, R>(
@@ -105,6 +108,6 @@ export const withKeys: ProcessorSupplier<unknown, unknown, unknown, unknown> = (
 });
 
 /** Forwards every record unchanged. Used as the node at which streams are merged. */
-export const passThrough: ProcessorSupplier<unknown, unknown, unknown, unknown> = ({ forward }) => ({
+export const passThrough: ProcessorSupplier<unknown, unknown, unknown, unknown> = transparent(({ forward }) => ({
   process: (record) => forward(record),
-});
+}));

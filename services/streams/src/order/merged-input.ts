@@ -64,7 +64,13 @@ export class MergedInput extends TaskInput {
     this.#processed.reach(this.#buffer.checkpoint(this.queue.length).offset);
   }
 
+  /** The watermarks already account for the transactions of the writers. */
+  override get openTransactionOffset(): undefined {
+    return undefined;
+  }
+
   override add(record: ConsumerRecord): void {
+    this.lastAddedOffset = record.offset;
     this.#buffer.add(withProgress(record, this.#topic));
   }
 

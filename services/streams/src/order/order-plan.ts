@@ -27,8 +27,13 @@ export function orderPlan(topology: Topology, applicationId: string): OrderPlan 
   );
 }
 
-function needsOrder(topology: Topology, sink: SinkNode): boolean {
-  const reached = downstreamOf(topology, sink);
+/** Whether the order in which a task with these nodes reads its partitions can change the results. */
+export function isTimeSensitive(topology: Topology, nodes: readonly TopologyNode[]): boolean {
+  return nodes.some((node) => node.kind === 'source' && needsOrder(topology, node));
+}
+
+function needsOrder(topology: Topology, start: TopologyNode): boolean {
+  const reached = downstreamOf(topology, start);
   // The join of a stream with a table is no child of the table, but reads its store.
   const affected = topology.nodes.filter((node) => reached.some((one) => one === node || sharesStore(one, node)));
   return timingsOf(topology, affected).length > 0;

@@ -1,8 +1,7 @@
 import type { Admin, TopicPartition } from '@naru/client';
-import { taskGroups } from '../application/plan.ts';
-import { type PlannedTask, partitionName, planTasks } from '../assignment/task-layout.ts';
-import { partitionCounts } from '../assignment/topics.ts';
+import { type PlannedTask, partitionName } from '../assignment/task-layout.ts';
 import type { ThreadContext } from '../worker/thread-context.ts';
+import type { InputWatch, Layout } from './input-watch.ts';
 import type { OrderPlan } from './order-plan.ts';
 import type { Observation } from './watermarks.ts';
 
@@ -15,66 +14,58 @@ export class ProgressLookup {
   readonly #context: ThreadContext;
   readonly #admin: Admin;
   readonly #plan: OrderPlan;
-  /** The number of committed offsets when `writers` was looked up. A new task changes it. */
-  #offsetCount: number | undefined;
+  readonly #inputs: InputWatch;
 
-  constructor(context: ThreadContext, admin: Admin, plan: OrderPlan) {
+  constructor(context: ThreadContext, admin: Admin, plan: OrderPlan, inputs: InputWatch) {
     this.#context = context;
     this.#admin = admin;
     this.#plan = plan;
-  }
-
-  /** Call this if topics or partitions may have changed. */
-  forgetWriters(): void {
-    this.#offsetCount = undefined;
+    this.#inputs = inputs;
   }
 
   /** `own` are the partitions of this thread's tasks that read a merged topic. */
   async observe(own: readonly TopicPartition[]): Promise<Observation> {
     const { settings, runtime } = this.#context;
     const offsets = await this.#admin.listGroupOffsets(settings.applicationId, limit);
-    if (offsets.length !== this.#offsetCount) {
-      this.#offsetCount = offsets.length;
-      this.writers = await this.#findWriters();
-    }
+    // A partition that this lookup does not find is newer than the commits, and so are its records.
+    this.writers = this.#writersIn(await this.#inputs.lookUp());
     const atMs = runtime.clock.monotonicMs();
-    const ends = await this.#endsOf([...own, ...this.writers.flatMap(({ partitions }) => partitions)]);
+    // The records behind an open transaction are unread input, so each partition ends at its high watermark.
+    const inputs = this.writers.flatMap(({ partitions }) => partitions);
+    const ends = await this.#endsOf([...own, ...inputs], 'read_uncommitted');
     const ownEnds = new Map(own.map(partitionName).map((name) => [name, ends.get(name)!]));
     return { atMs, committed: new Map(offsets.map((one) => [partitionName(one), one])), ends, ownEnds };
   }
 
-  async #findWriters(): Promise<PlannedTask[]> {
-    const { topology, settings } = this.#context;
+  /** Returns the input partitions that their tasks have committed up to an open transaction. */
+  async atOpenTransactions(tasks: readonly PlannedTask[], seen: Observation): Promise<TopicPartition[]> {
+    const { isExactlyOnce, consumer } = this.#context.settings;
+    if (!isExactlyOnce && consumer.isolationLevel !== 'read_committed') return [];
+    const inputs = tasks.flatMap(({ partitions }) => partitions).filter(({ topic }) => !this.#plan.has(topic));
+    const stableEnds = await this.#endsOf(inputs, 'read_committed');
+    return inputs.filter((place) => {
+      const name = partitionName(place);
+      const stableEnd = stableEnds.get(name)!;
+      return stableEnd < seen.ends.get(name)! && (seen.committed.get(name)?.offset ?? 0) >= stableEnd;
+    });
+  }
+
+  #writersIn({ groups, counts, tasks }: Layout): PlannedTask[] {
     const ids = [...this.#plan.values()].flatMap(({ writers }) => writers);
-    const groupsOf = (known: readonly string[]) =>
-      taskGroups(topology, settings.applicationId, known).filter(({ id }) => ids.includes(id));
-    const named = groupsOf([]);
-    const listed = named.some(({ patterns }) => patterns.length > 0) ? await this.#admin.listTopics(limit) : [];
-    const groups = groupsOf(listed.map(({ name }) => name));
-    const wanted = groups.flatMap(({ topics }) => topics);
-    const counts = await partitionCounts(this.#admin, wanted);
+    const wanted = groups.flatMap(({ id, topics }) => (ids.includes(id) ? topics : []));
     // A broker may not know a new topic yet, and a writer that is overlooked would not be awaited.
     const missing = wanted.find((topic) => !counts.has(topic));
     if (missing !== undefined) throw new RangeError(`the topic ${missing} does not exist`);
-    return planTasks(groups, counts);
+    return tasks.filter(({ group }) => ids.includes(group));
   }
 
-  /**
-   * An input ends where its task can stop reading. A merged topic ends at its high watermark, because a writer's
-   * committed records may follow the open transaction of another.
-   */
-  async #endsOf(partitions: readonly TopicPartition[]): Promise<Map<string, number>> {
-    const { isExactlyOnce, consumer } = this.#context.settings;
-    const readsCommitted = isExactlyOnce || consumer.isolationLevel === 'read_committed';
-    const queries = [
-      ...new Map(partitions.map((one) => [partitionName(one), { ...one, spec: 'latest' as const }])).values(),
-    ];
-    const lookups = (['read_committed', 'read_uncommitted'] as const).map((isolationLevel) => {
-      const some = queries.filter(
-        ({ topic }) => (readsCommitted && !this.#plan.has(topic)) === (isolationLevel === 'read_committed'),
-      );
-      return some.length === 0 ? [] : this.#admin.listOffsets(some, { ...limit, isolationLevel });
-    });
-    return new Map((await Promise.all(lookups)).flat().map((one) => [partitionName(one), Number(one.offset ?? 0)]));
+  async #endsOf(
+    partitions: readonly TopicPartition[],
+    isolationLevel: 'read_committed' | 'read_uncommitted',
+  ): Promise<Map<string, number>> {
+    const queries = new Map(partitions.map((one) => [partitionName(one), { ...one, spec: 'latest' as const }]));
+    if (queries.size === 0) return new Map();
+    const found = await this.#admin.listOffsets([...queries.values()], { ...limit, isolationLevel });
+    return new Map(found.map((one) => [partitionName(one), Number(one.offset ?? 0)]));
   }
 }

@@ -1,14 +1,14 @@
-import type { Admin } from '@naru/client';
 import { sleep } from '@naru/runtime';
-import type { Membership } from '../assignment/member.ts';
 import type { ActiveTask } from '../worker/active-task.ts';
 import type { Problem, ThreadContext } from '../worker/thread-context.ts';
-import type { OrderPlan } from './order-plan.ts';
+import { InputWatch, type WatchParts } from './input-watch.ts';
+import { isTimeSensitive, type OrderPlan } from './order-plan.ts';
 import { ProgressLookup } from './progress-lookup.ts';
-import { Watermarks } from './watermarks.ts';
+import { newInput, openTransaction, stuckWriter, unknownState } from './wait-reasons.ts';
+import { type Observation, Watermarks } from './watermarks.ts';
 
 /** The pause between two lookups grows with the partitions, so that a thread's load on the brokers does not. */
-const lookupMs = { min: 100, perPartition: 0.25, afterProblem: 500 };
+const lookupMs = { perPartition: 0.25, afterProblem: 500 };
 const membersMs = 5_000;
 const stuckMs = 10_000;
 /** The merged inputs of a thread share this memory for each of `bufferedRecordsPerPartition`, 64 MB by default. */
@@ -22,11 +22,8 @@ const mixedGroup: Problem = {
     '-1. Tasks wait for each other again when it has left the group',
 };
 
-export interface OrderParts {
+export interface OrderParts extends WatchParts {
   readonly plan: OrderPlan;
-  readonly admin: Admin;
-  readonly membership: Membership;
-  readonly wake: () => void;
 }
 
 /**
@@ -36,12 +33,17 @@ export interface OrderParts {
 export class TimeOrder {
   readonly #context: ThreadContext;
   readonly #parts: OrderParts;
+  readonly #inputs: InputWatch;
+  readonly #watchesInputs: boolean;
   readonly #lookup: ProgressLookup;
   /** A record must pass each of these. The wait for empty partitions trusts discarded records, so it is not enough. */
   readonly #watermarks: readonly Watermarks[];
   readonly #isEnabled: boolean;
   #isMixed = false;
+  /** Why records wait for the writers of merged topics. */
   #waits: readonly Problem[] = [];
+  /** The same, and why records wait for other input of their own tasks. */
+  #reported: readonly Problem[] = [];
   /** Both are infinite during their request. */
   #lookupAtMs = 0;
   #membersAtMs = 0;
@@ -51,7 +53,9 @@ export class TimeOrder {
     const { maxTaskIdle, isExactlyOnce, commitInterval } = context.settings;
     this.#context = context;
     this.#parts = parts;
-    this.#lookup = new ProgressLookup(context, parts.admin, parts.plan);
+    this.#inputs = new InputWatch(context, parts);
+    this.#watchesInputs = maxTaskIdle >= 0 && isTimeSensitive(context.topology, context.topology.nodes);
+    this.#lookup = new ProgressLookup(context, parts.admin, parts.plan, this.#inputs);
     const writerStuckMs = Math.max(stuckMs, isExactlyOnce ? 4 * commitInterval : 0);
     const waitsMs = maxTaskIdle > 0 ? [maxTaskIdle, 0] : [0];
     this.#watermarks = waitsMs.map((idleMs) => new Watermarks(parts.plan, idleMs, writerStuckMs));
@@ -59,17 +63,22 @@ export class TimeOrder {
   }
 
   get problems(): readonly Problem[] {
-    return this.#isMixed ? [mixedGroup] : this.#waits;
+    return this.#isMixed ? [mixedGroup, ...this.#reported] : this.#reported;
   }
 
   onAssigned(): void {
-    this.#lookup.forgetWriters();
     void this.#checkMembers();
   }
 
   /** Call this between a poll and the turns of the tasks. */
   async prepare(running: readonly ActiveTask[]): Promise<void> {
-    if (this.#parts.plan.size === 0) return;
+    if (this.#parts.plan.size > 0) await this.#prepareReaders(running);
+    if (!this.#watchesInputs) return;
+    this.#inputs.poll(running);
+    this.#report(running);
+  }
+
+  async #prepareReaders(running: readonly ActiveTask[]): Promise<void> {
     const readers = running.filter(({ mergedInputs }) => mergedInputs.length > 0);
     for (const { mergedInputs } of readers) for (const input of mergedInputs) await input.advance();
     if (this.#nowMs() >= this.#membersAtMs) void this.#checkMembers();
@@ -139,33 +148,48 @@ export class TimeOrder {
           watermarks.map((byTopic) => byTopic.get(input.place.topic)!),
         );
       this.#failingSinceMs = undefined;
-      this.#setWaits(Array.from(this.#watermarks[0]!.stuckTasks, stuckWriter));
-      pauseMs = Math.max(this.#waits.length > 0 ? pauseMs : lookupMs.min, seen.ends.size * lookupMs.perPartition);
+      this.#waits = await this.#explainStuckTasks(seen);
+      pauseMs = Math.max(
+        this.#waits.length > 0 ? pauseMs : 0,
+        this.#inputs.pauseMs,
+        seen.ends.size * lookupMs.perPartition,
+      );
       this.#parts.wake();
     } catch (error) {
-      this.#lookup.forgetWriters();
       this.#failingSinceMs ??= startMs;
-      const reason = `records are waiting, because the progress of upstream tasks is unknown: ${(error as Error).message}`;
-      if (this.#nowMs() - this.#failingSinceMs >= stuckMs) this.#setWaits([{ reason }]);
+      if (this.#nowMs() - this.#failingSinceMs >= stuckMs)
+        this.#waits = [unknownState('the progress of upstream tasks', error as Error)];
     }
     this.#lookupAtMs = startMs + pauseMs;
   }
 
-  #setWaits(waits: readonly Problem[]): void {
-    for (const { taskId, reason } of waits)
-      if (!this.#waits.some((one) => one.taskId === taskId)) this.#context.logger.warn({ taskId }, reason);
-    this.#waits = waits;
+  async #explainStuckTasks(seen: Observation): Promise<Problem[]> {
+    const stuck = this.#lookup.writers.filter(({ id }) => this.#watermarks[0]!.stuckTasks.has(id));
+    const open = await this.#lookup.atOpenTransactions(stuck, seen);
+    return stuck.map(({ id, partitions }) => {
+      if (partitions.some((one) => this.#inputs.unassigned.includes(one))) return newInput(id);
+      const place = partitions.find((one) => open.includes(one));
+      return place === undefined ? stuckWriter(id) : openTransaction(id, place);
+    });
+  }
+
+  #report(running: readonly ActiveTask[]): void {
+    const byTask = new Map(this.#waits.map((problem) => [problem.taskId, problem]));
+    const { error } = this.#inputs;
+    for (const { id, gate } of running) {
+      if (gate?.obstacle === undefined || this.#nowMs() - gate.obstacle.sinceMs < stuckMs) continue;
+      const { cause } = gate.obstacle;
+      if (cause !== 'topics') byTask.set(id, openTransaction(id, cause.place));
+      else if (error === undefined) byTask.set(id, newInput(id));
+      else byTask.set(undefined, unknownState('the list of input partitions', error));
+    }
+    for (const [taskId, { reason }] of byTask)
+      if (!this.#reported.some((one) => one.taskId === taskId)) this.#context.logger.warn({ taskId }, reason);
+    if (byTask.size > 0) this.#inputs.recheckOwners();
+    this.#reported = [...byTask.values()];
   }
 
   #nowMs(): number {
     return this.#context.runtime.clock.monotonicMs();
   }
-}
-
-function stuckWriter(taskId: string): Problem {
-  const causes = 'Its instance may be down, restoring its stores or waiting for a promise';
-  return {
-    taskId,
-    reason: `records are waiting for task ${taskId}, which has input but commits none of it. ${causes}`,
-  };
 }

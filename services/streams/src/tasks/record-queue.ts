@@ -22,17 +22,23 @@ export interface QueuedRecord {
   readonly record: AnyRecord;
   /** The deserialization error, if any. It is handled in order, after the preceding records. */
   readonly failure: Error | undefined;
+  /** The record, if a filter is known to drop it. `record` then has no time, so that nothing overtakes it. */
+  readonly dropped?: AnyRecord;
 }
 
 /** The services that a queue needs from its task. */
 export interface QueueHost {
   /** How far a timestamp may be ahead of the wall clock. */
   readonly aheadMaxMs: number;
+  /** Whether a filter drops the record. */
+  readonly drops?: ((record: AnyRecord) => boolean) | undefined;
   now(): number;
   /** Called when an asynchronous deserializer has delivered the first record. */
   onReady(queue: RecordQueue): void;
 }
 
+/** A record that is further ahead of its predecessor would let other partitions overtake the records after it. */
+const jumpMsMax = 1_000;
 const unreadable: StreamRecord<null, null> = { key: null, value: null, timestamp: -1, headers: [] };
 const unlimited: QueueHost = { aheadMaxMs: Number.POSITIVE_INFINITY, now: () => 0, onReady: () => {} };
 
@@ -52,6 +58,8 @@ export class RecordQueue {
   #callsMax = 1;
   /** The latest valid timestamp when the clock was last read. */
   #timestampMax = -1;
+  /** The timestamp of the latest record that is not known to be dropped. */
+  #previousTime = -1;
 
   constructor(source: SourceNode, host = unlimited) {
     this.source = source;
@@ -139,7 +147,11 @@ export class RecordQueue {
     try {
       const timestamp = this.#timestampOf(read);
       if (timestamp > this.#timestampMax) this.#checkAhead(timestamp);
-      return { origin, record: timestamp === read.timestamp ? read : { ...read, timestamp }, failure: undefined };
+      const record = timestamp === read.timestamp ? read : { ...read, timestamp };
+      if (timestamp > this.#previousTime + jumpMsMax && this.#host.drops?.(record))
+        return { origin, record: unreadable, failure: undefined, dropped: record };
+      this.#previousTime = Math.max(-1, timestamp);
+      return { origin, record, failure: undefined };
     } catch (cause) {
       return failed(origin, cause);
     }

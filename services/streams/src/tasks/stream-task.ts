@@ -1,4 +1,5 @@
 import type { SourceNode } from '../topology/node.ts';
+import { dropTestOf } from '../topology/preview.ts';
 import { aheadMaxOf } from '../topology/timing.ts';
 import { readsTopic } from '../topology/topology.ts';
 import type { CommitMetadata } from './commit-metadata.ts';
@@ -84,6 +85,7 @@ export class StreamTask {
     const hasHandler = onDeserializationError !== 'fail' || deadLetter !== undefined;
     const queue = new RecordQueue(source, {
       aheadMaxMs: aheadMaxOf(topology, source, host.maxTimestampAhead, hasHandler),
+      drops: host.previewsFilters ? dropTestOf(this.#parts.nodes, source) : undefined,
       now: () => host.now(),
       onReady: (ready) => {
         this.#reading.delete(ready);
@@ -154,12 +156,14 @@ export class StreamTask {
     else if (queue.isReading) this.#reading.add(queue);
   }
 
-  #begin(source: RunningNode, { origin, record, failure }: QueuedRecord): void {
+  #begin(source: RunningNode, { origin, record, failure, dropped }: QueuedRecord): void {
     const { running } = this;
     const { timestamp } = record;
     if (failure !== undefined) {
       const place = { operator: source.name, source: origin, record: undefined };
       running.failures.handle('onDeserializationError', failure, place);
+    } else if (dropped !== undefined) {
+      running.stepQueue.begin(source, dropped, { origin, streamTime: running.streamTime, progress: undefined });
     } else if (timestamp < 0) {
       const cause = { origin, streamTime: running.streamTime, progress: undefined };
       running.drops.add(source.name, "the option 'timestamp' returned a negative time", timestamp, cause);

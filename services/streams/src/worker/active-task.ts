@@ -1,11 +1,13 @@
 import type { Consumer, OffsetToCommit } from '@naru/client';
+import type { TaskGroup } from '../application/plan.ts';
 import { Sensor } from '../metrics/sensor.ts';
+import { InputGate } from '../order/input-gate.ts';
 import { MergedInput } from '../order/merged-input.ts';
+import { isTimeSensitive } from '../order/order-plan.ts';
 import type { TaskState } from '../stores/task-state.ts';
 import { decodeCommitMetadata, encodeCommitMetadata } from '../tasks/commit-metadata.ts';
 import { StreamTask } from '../tasks/stream-task.ts';
 import type { TaskHost, TaskRecord } from '../tasks/task-host.ts';
-import type { TopologyNode } from '../topology/node.ts';
 import { positionOf, type ReadChangelog, type Restoration } from './restoration.ts';
 import { TaskInput } from './task-input.ts';
 import type { ThreadContext } from './thread-context.ts';
@@ -14,7 +16,7 @@ import type { ThreadContext } from './thread-context.ts';
 const recordsBetweenClockReads = 16;
 
 export interface ActiveTaskParts {
-  readonly nodes: readonly TopologyNode[];
+  readonly group: TaskGroup;
   readonly partition: number;
   /** The completed restoration of the task's stores. */
   readonly restoration: Restoration;
@@ -30,6 +32,8 @@ export class ActiveTask {
   readonly state: TaskState;
   readonly inputs: readonly TaskInput[];
   readonly mergedInputs: readonly MergedInput[];
+  /** Undefined unless the task must keep several partitions in timestamp order, now or later. */
+  readonly gate: InputGate | undefined;
   /** Whether the task writes a merged topic, whose readers wait for its commits. */
   readonly isAwaited: boolean;
   /** The changelogs by topic. Their positions advance as changes are acknowledged. */
@@ -47,7 +51,7 @@ export class ActiveTask {
   /** A merged input can advance without a change of its offset. */
   #hasProcessed = false;
 
-  constructor(context: ThreadContext, { nodes, partition, restoration, consumer, host }: ActiveTaskParts) {
+  constructor(context: ThreadContext, { group, partition, restoration, consumer, host }: ActiveTaskParts) {
     const { topology, settings, runtime } = context;
     const { committed, changelogs = [], parts } = restoration;
     const sensor = (): Sensor => new Sensor(() => runtime.clock.monotonicMs());
@@ -63,7 +67,13 @@ export class ActiveTask {
       host.wake();
     };
     const send = (record: TaskRecord): void => void this.outbox.push(record);
-    const own: TaskHost = { ...host, taskId: this.id, wake, send };
+    const { nodes, patterns, topics } = group;
+    const mayGainPartitions = patterns.length > 0 || committed.length < topics.length;
+    const isOrdered =
+      settings.maxTaskIdle >= 0 && (mayGainPartitions || committed.length > 1) && isTimeSensitive(topology, nodes);
+    // With `maxTaskIdle`, the time of a dropped record ends the wait for its partition.
+    const previewsFilters = isOrdered && committed.length > 1 && settings.maxTaskIdle === 0;
+    const own: TaskHost = { ...host, taskId: this.id, previewsFilters, wake, send };
     const metadata = new Map(committed.map((one) => [one.topic, decodeCommitMetadata(one.metadata)]));
     this.task = new StreamTask({ topology, nodes, state: this.state, host: own }, metadata);
     this.inputs = committed.map((one) => {
@@ -73,6 +83,7 @@ export class ActiveTask {
         : new MergedInput(one, this.task, consumer, settings, merged);
     });
     this.mergedInputs = this.inputs.filter((input) => input instanceof MergedInput);
+    this.gate = isOrdered ? new InputGate(this.inputs, mayGainPartitions) : undefined;
     this.isAwaited = settings.maxTaskIdle >= 0 && this.task.running.progress.size > 0;
   }
 
@@ -94,7 +105,7 @@ export class ActiveTask {
     if (!task.isBusy && !task.isReading) this.#progressAtMs = startMs;
     task.advance();
     const mayStart = !this.isDraining && task.punctuate(clock.wallMs());
-    const count = mayStart ? this.#process(startMs, turnMs, inputs.length > 1 ? inputs : []) : 0;
+    const count = mayStart ? this.#process(startMs, turnMs, inputs.length > 1 ? inputs : [], this.gate) : 0;
     for (const input of inputs) input.regulate();
     if (count > 0) this.#measure(count, (clock.monotonicMs() - startMs) / count);
     this.#warnIfStuck();
@@ -147,19 +158,21 @@ export class ActiveTask {
     this.#hasProcessed = false;
   }
 
-  #process(startMs: number, turnMs: number, synchronized: readonly TaskInput[]): number {
+  #process(startMs: number, turnMs: number, synchronized: readonly TaskInput[], gate?: InputGate): number {
     const { clock } = this.#context.runtime;
     const { task, mergedInputs } = this;
     for (const input of mergedInputs) input.refill();
     if (this.inputs.every(isEmpty)) {
       for (const input of this.inputs) input.rest();
+      gate?.admits(undefined, startMs);
       return 0;
     }
     const awaited = synchronized.filter((input) => input.expectsRecords(startMs));
     const blocks = (input: TaskInput): boolean =>
       input.isEmpty && (task.next === undefined || input.mayPrecede(task.next));
     let count = 0;
-    while (!awaited.some(blocks) && task.processNext()) {
+    gate?.update();
+    while (gate?.admits(task.next?.origin, startMs) !== false && !awaited.some(blocks) && task.processNext()) {
       this.#hasProcessed = true;
       for (const input of mergedInputs) input.refill();
       if (count++ % recordsBetweenClockReads === 0 && clock.monotonicMs() - startMs >= turnMs) break;

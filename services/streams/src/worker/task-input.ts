@@ -18,6 +18,7 @@ export class TaskInput {
   protected readonly task: StreamTask;
   protected readonly consumer: Consumer;
   protected readonly settings: Settings;
+  protected lastAddedOffset = -1n;
   #isPaused = false;
   #hadRecordsAtMs: number | undefined;
 
@@ -51,7 +52,19 @@ export class TaskInput {
     return this.queue.length;
   }
 
+  /** The partition has all offsets before this one, as of the last fetch. */
+  get knownEnd(): number {
+    return Math.max(this.consumer.currentEnds(this.place).highWatermark, Number(this.lastAddedOffset) + 1);
+  }
+
+  /** The first offset that an open transaction hides from the consumer, as of the last fetch. */
+  get openTransactionOffset(): number | undefined {
+    const { readable, highWatermark } = this.consumer.currentEnds(this.place);
+    return readable >= 0 && readable < highWatermark ? readable : undefined;
+  }
+
   add(record: ConsumerRecord): void {
+    this.lastAddedOffset = record.offset;
     this.task.add(record);
   }
 

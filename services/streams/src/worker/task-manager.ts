@@ -150,7 +150,7 @@ export class TaskManager {
   #start(task: OpenTask, restoration: Restoration): void {
     const { group, partition } = task;
     this.#rest(task);
-    const parts = { nodes: group.nodes, partition, restoration, consumer: this.#consumer, host: this.#host };
+    const parts = { group, partition, restoration, consumer: this.#consumer, host: this.#host };
     task.active = new ActiveTask(this.#context, parts);
     this.running = [...this.running, task.active];
   }
