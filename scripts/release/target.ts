@@ -2,7 +2,7 @@
  * The Node of the archives. It may be newer than the locked one, which must also exist for macOS in the npm registry.
  * An upgrade must not give a host older root certificates or an older OpenSSL, so this version never decreases.
  */
-export const runtimeVersion = '24.21.0';
+export const runtimeVersion = '24.24.0';
 
 /** The processor architectures for which a release has native modules. */
 export const processors = ['x64', 'arm64'] as const;

@@ -19,3 +19,16 @@ test.for([
 test('the Node of the archives is not older than the locked one', () => {
   expect(runtimeVersion.localeCompare(locked, 'en', { numeric: true })).toBeGreaterThanOrEqual(0);
 });
+
+// Cron rules follow the time zone data of Node, which only a newer Node updates.
+test('the Node of the archives is the newest of its line', async ({ skip }) => {
+  const published: string[][] = [];
+  for (const name of forLinux) {
+    const range = `${name}@^${runtimeVersion}`;
+    const { stdout, stderr } = await run('npm', ['view', range, 'version', '--json', '--fetch-retries=1'], root);
+    skip(unreachable.test(stderr), 'the package registry is not reachable');
+    published.push([JSON.parse(stdout)].flat());
+  }
+  const forAll = published[0]?.filter((version) => published.every((versions) => versions.includes(version)));
+  expect(forAll, 'raise runtimeVersion in scripts/release/target.ts').toEqual([runtimeVersion]);
+});

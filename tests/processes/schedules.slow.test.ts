@@ -47,7 +47,10 @@ test('50,000 reminders and a repeating job survive the crash of each broker and 
 
     const kcat = await run('kcat', ['-b', cluster.bootstrapServers, '-Ceqt', topic, '-f', '%p@%o %s %h\n']);
     expect(kcat.status, kcat.stderr).toBe(0);
-    const lines = kcat.stdout.trim().split('\n');
+    const lines = kcat.stdout
+      .replace(/schedule\.next=\d+,/g, '')
+      .trim()
+      .split('\n');
     await expect.poll(() => jobs.size, { timeout: 180_000 }).toBe(lines.length);
     expect(checkSchedules(workload.calls, [...jobs.values()]).slice(0, 3)).toEqual([]);
     const ran = [...jobs].map(([at, { id, value, dueMs }]) => `${at} ${value} schedule.id=${id},schedule.due=${dueMs}`);

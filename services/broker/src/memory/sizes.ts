@@ -60,7 +60,7 @@ export const itemBytes = {
   cachedPartition: 200,
   /** On its coordinator, outside the heap. */
   scheduledRecord: 110,
-  scheduleRule: 200,
+  scheduleRule: 250,
   /** A partition for which records are scheduled. */
   scheduleQueue: 5_000,
   /** The last request of a client for the scheduled records of one topic. */

@@ -5,7 +5,7 @@ import { type Refusal, refuse } from '../controller/core/refusal.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import type { TopicImage } from '../metadata/metadata-image.ts';
 import { deliveredRecord, refusalOf } from './core/delivered-record.ts';
-import { firstDueMs, invalid, ruleText } from './core/recurrence.ts';
+import { clockErrorMs, firstDueMs, invalid, isSameTiming, ruleText } from './core/recurrence.ts';
 import { type Schedule, type ScheduleRecord, storedBytes, type Target } from './core/stored-records.ts';
 import { entryBytes, receiptBytes, type Timetable } from './core/timetable.ts';
 import type { Owner } from './schedule-context.ts';
@@ -28,6 +28,8 @@ interface Change {
   /** The offset of the record that the change sends, as it was read. */
   readonly sent?: { readonly offset: number | undefined };
   isFound?: boolean;
+  /** The time that `at` has asked for, if the waiting record keeps its own. */
+  askedMs?: number;
   refusal?: Refusal | undefined;
 }
 
@@ -75,11 +77,16 @@ export class Alteration {
     }
     const open = this.#admit(changes.filter(({ index, refusal }) => outcomes[index] === outcome.none && !refusal));
     if (!this.#append(open, outcomes, timeMs) || (await this.#shard.committed()) !== 'committed') return notStored;
-    return changes.map(({ index, value, refusal }) => {
+    const results: schedules.ScheduleChangeResult[] = [];
+    const nowMs = Math.max(timeMs, this.#shard.context.time.reachedMs());
+    await longWorkOf(this.#shard.context).each(changes, ({ index, value, refusal, askedMs }) => {
       const { error = 'NONE', message = '' } = (outcomes[index] === outcome.none && refusal) || {};
+      const { recurrence, dueMs = 0, regularMs = dueMs } = value ?? {};
+      const isAtIgnored = recurrence && askedMs !== undefined && !isSameTiming(recurrence, askedMs, regularMs, nowMs);
       const wasWaiting = outcomes[index] === outcome.found;
-      return { errorCode: errorCodes[error], errorMessage: message, wasWaiting, dueMs: value?.dueMs ?? 0 };
+      results.push({ errorCode: errorCodes[error], errorMessage: message, wasWaiting, dueMs, isAtIgnored });
     });
+    return results;
   }
 
   /** Cancellations and records for a fixed time need not wait for the clocks to agree. */
@@ -112,13 +119,14 @@ export class Alteration {
   }
 
   #created(id: string, schedule: schedules.NewSchedule, timeMs: number): Schedule | Refusal {
-    const { partition, content, recurrence } = schedule;
+    const { partition, content, recurrence, delayMs = 0, atMs = timeMs + delayMs } = schedule;
     if (id === '' || Buffer.byteLength(id) > idBytesMax) return invalid(`An id must have 1 to ${idBytesMax} bytes.`);
     if (content === undefined) return invalid('A schedule needs a record.');
     const dueMs = firstDueMs(schedule, timeMs);
-    return typeof dueMs === 'number'
-      ? { partition, dueMs, content, recurrence, owner: this.#owner, failure: '' }
-      : dueMs;
+    if (typeof dueMs !== 'number') return dueMs;
+    // A start that means "now" is as wrong as the clock, so only a later one limits a correction.
+    const timing = recurrence && { computedMs: timeMs, startMs: atMs > timeMs + clockErrorMs ? atMs : undefined };
+    return { partition, dueMs, content, recurrence, owner: this.#owner, failure: '', ...timing };
   }
 
   /** A repeating record gets an additional occurrence and keeps its owner. Any other is sent in the caller's name. */
@@ -130,10 +138,13 @@ export class Alteration {
 
   /** A declaration of the same rule replaces only the contents, so it neither shifts nor repeats an occurrence. */
   #keepTiming(change: Change): void {
-    const { id, value, sent } = change;
-    if (sent !== undefined || value?.recurrence === undefined) return;
+    const { index, id, value, sent } = change;
+    const { reschedule, atMs } = this.#request.changes[index]?.schedule ?? {};
+    if (sent !== undefined || value?.recurrence === undefined || reschedule) return;
     const { text, ...timing } = this.#table.rules.get(id) ?? {};
-    if (text === ruleText(value.recurrence)) change.value = { ...value, ...timing };
+    if (text !== ruleText(value.recurrence)) return;
+    if (atMs !== undefined) change.askedMs = value.dueMs;
+    change.value = { ...value, ...timing };
   }
 
   /** Charges the quota and the budget of memory. A change of a waiting record is refused only a new rule. */

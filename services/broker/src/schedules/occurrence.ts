@@ -1,6 +1,6 @@
 import type { LogConfig } from '../log/log-config.ts';
-import { type DeliveredRecord, deliveredRecord, refusalOf } from './core/delivered-record.ts';
-import { covers, nextOccurrence } from './core/recurrence.ts';
+import { type DeliveredRecord, deliveredRecord, refusalOf, roomIn } from './core/delivered-record.ts';
+import { clockErrorMs, covers, nextOccurrence } from './core/recurrence.ts';
 import type { Entry } from './core/schedule-index.ts';
 import type { Found, Schedule } from './core/stored-records.ts';
 import { failedMs } from './expiry.ts';
@@ -31,10 +31,12 @@ export function occurrenceOf(entry: Entry, found: Found | undefined, circumstanc
   const { nowMs, config, mayWrite, previous } = circumstances;
   const { id = '', stored } = found ?? {};
   if (stored === undefined) return { entry, id, failure: 'The stored record was damaged.', rest: null };
-  const { recurrence, regularMs, dueMs } = stored;
+  const { recurrence, regularMs, dueMs, formerMs = 0 } = stored;
   const isRegular = recurrence !== undefined && regularMs === undefined;
+  // If the clocks were wrong when they were set back, their return must not repeat an occurrence.
+  const hasReturned = nowMs >= formerMs && nowMs - dueMs > clockErrorMs;
   // A delivery that has waited for its topic stands for all occurrences during that wait.
-  const coveredMs = previous?.ids.has(id) ? previous.sentMs : 0;
+  const coveredMs = Math.max(previous?.ids.has(id) ? previous.sentMs : 0, hasReturned ? formerMs : 0);
   const isCovered = isRegular && covers(recurrence, coveredMs, dueMs);
   let rest: Schedule | null = null;
   let failure: string | undefined;
@@ -45,7 +47,9 @@ export function occurrenceOf(entry: Entry, found: Found | undefined, circumstanc
     // This broker may have older time zone data than the one that accepted the rule.
     failure = `The next occurrence cannot be computed: ${(error as Error).message}`;
   }
-  const record = deliveredRecord(id, stored);
+  let record = deliveredRecord(id, stored, rest?.dueMs);
+  // The size was checked without the time of the successor.
+  if (record.bytes > roomIn(config)) record = deliveredRecord(id, stored);
   if (!mayWrite(stored.owner as Owner)) failure ??= `${stored.owner.principal} no longer has Write on the topic.`;
   failure ??= refusalOf(record, config)?.message;
   if (failure === undefined) return { entry, id, record, rest };
@@ -61,5 +65,6 @@ export function occurrenceOf(entry: Entry, found: Found | undefined, circumstanc
 function successorOf(stored: Schedule, afterMs: number): Schedule | null {
   const { recurrence, regularMs = stored.dueMs } = stored;
   const dueMs = recurrence && (regularMs > afterMs ? regularMs : nextOccurrence(recurrence, regularMs, afterMs));
-  return dueMs === undefined ? null : { ...stored, dueMs, regularMs: undefined, failure: '' };
+  const computedMs = regularMs > afterMs ? stored.computedMs : afterMs;
+  return dueMs === undefined ? null : { ...stored, dueMs, computedMs, regularMs: undefined, failure: '' };
 }

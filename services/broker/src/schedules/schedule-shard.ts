@@ -6,6 +6,7 @@ import type { WriteOutcome } from '../state-topics/write-queue.ts';
 import type { Entry } from './core/schedule-index.ts';
 import { type Found, type ScheduleRecord, scheduleRecords, type Target } from './core/stored-records.ts';
 import { type PartitionQueue, Timetable } from './core/timetable.ts';
+import { correctDisplacedRules } from './displaced-rules.ts';
 import { expireSome } from './expiry.ts';
 import { PartitionDelivery, tickMs } from './partition-delivery.ts';
 import type { ScheduleContext, ScheduleStore } from './schedule-context.ts';
@@ -132,7 +133,7 @@ export class ScheduleShard implements ScheduleStore {
   #tickIn(delayMs: number): void {
     this.#timer = this.context.timers.after(delayMs, async () => {
       this.#expiring ??= this.#expire()
-        .catch((err: unknown) => this.context.logger.warn({ err }, 'could not remove expired scheduled records'))
+        .catch((err: unknown) => this.context.logger.warn({ err }, 'could not expire or correct scheduled records'))
         .finally(() => {
           this.#expiring = undefined;
         });
@@ -153,6 +154,7 @@ export class ScheduleShard implements ScheduleStore {
     for (const table of this.tables.values()) {
       do await longWorkOf(this.context).next();
       while (this.isActive && (await expireSome(this, table)));
+      if (this.isActive) await correctDisplacedRules(this, table);
       if (!table.isEmpty) continue;
       this.tables.delete(table.topicId);
       this.bytes -= table.bytes;

@@ -1,4 +1,4 @@
-import type { Address } from '@naru/runtime';
+import { type Address, groupBy } from '@naru/runtime';
 import { RenewableTls } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { withClient } from '../connection.ts';
@@ -66,7 +66,7 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
       .flatMap((broker) => broker.reports.flatMap(({ conditions }) => conditions))
       .some(({ name }) => name === 'backup-damaged' || name === 'backup-overdue');
     return {
-      seen: [summaryOf(view), ...backup.seen],
+      seen: [summaryOf(view), ...backup.seen, ...timeZoneData(view)],
       findings: [...findings, ...presented, ...findingsOf(view), ...(hasBackupCondition ? [] : backup.findings)],
       notChecked: [...missingIn(view), ...backup.notChecked],
       reports: [...reports, ...brokers.flatMap((broker) => broker.reports)],
@@ -123,6 +123,12 @@ function summaryOf({ cluster, brokers, topics }: ClusterView): string {
   const partitions = topics.reduce((sum, topic) => sum + topic.partitions.length, 0);
   const ids = brokers.map(({ id }) => id).join(', ');
   return `cluster ${cluster.clusterId}: brokers ${ids}, controller ${cluster.controller ?? 'none'}, ${counted(topics.length, 'topic')} with ${counted(partitions, 'partition')}`;
+}
+
+function timeZoneData({ brokers }: ClusterView): string[] {
+  return [...groupBy(brokers, ({ reports }) => reports[0]?.timeZoneData)].flatMap(([version, some]) =>
+    version === undefined ? [] : `time zone data ${version}: brokers ${some.map(({ id }) => id).join(', ')}`,
+  );
 }
 
 function missingIn({ brokers, topicsError }: ClusterView): readonly string[] {

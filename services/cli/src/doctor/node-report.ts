@@ -18,15 +18,16 @@ export interface NodeReport {
   /** The least amount by which the node's clock is ahead of this machine's clock, or behind it if negative. */
   readonly skewMs?: number;
   readonly roundTripMs?: number;
+  readonly timeZoneData?: string | undefined;
 }
 
 /** Returns the reports of the broker and of the coordinators that it reaches, or the error of the call. */
 export async function askBroker(admin: Admin, broker: Address): Promise<readonly NodeReport[] | KafkaError> {
   const ask = (movesOnly: boolean) => admin.describeConditions({ broker, movesOnly }, { timeoutMs: brokerTimeoutMs });
   try {
-    const { nodes } = await ask(false);
-    const times = await timed(async () => (await ask(true)).timeMs);
-    return nodes.map(({ kind, id, conditions }, i) => ({ node: `${kind} ${id}`, conditions, ...(i === 0 && times) }));
+    const { nodes, timeZoneData } = await ask(false);
+    const own = { timeZoneData, ...(await timed(async () => (await ask(true)).timeMs)) };
+    return nodes.map(({ kind, id, conditions }, i) => ({ node: `${kind} ${id}`, conditions, ...(i === 0 && own) }));
   } catch (error) {
     if (error instanceof KafkaError) return error;
     throw error;

@@ -69,13 +69,13 @@ export class ClusterAdmin {
       typeof at === 'number' ? isCount(at) : isText(at?.host) && isCount(at.port),
       'describeConditions takes the id or the address of a broker: describeConditions({ broker: 1 })',
     );
-    const { nodes, timeMs } = await this.#cluster.calls.send(
+    const { nodes, timeMs, timeZoneData } = await this.#cluster.calls.send(
       typeof at === 'number' ? toBroker(at) : () => ({ id: -1, rack: undefined, ...at }),
       brokerMethods.describeConditions,
       { movesOnly: query.movesOnly === true },
       { deadlineMs: limit.deadlineMs(), check: ({ errorCode, errorMessage }) => toError(errorCode, errorMessage) },
     );
-    return { nodes, timeMs };
+    return { nodes, timeMs, timeZoneData };
   }
 
   async unregisterBroker(brokerId: number, limit: TimeLimit): Promise<void> {

@@ -1,6 +1,8 @@
+import type { schedules } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ProducerConfig } from '../config.ts';
 import { IllegalStateError } from '../errors.ts';
+import { ruleWarnings } from '../schedules/rule-warnings.ts';
 import { ScheduleChanges } from '../schedules/schedule-changes.ts';
 import { newTopicMs } from '../schedules/schedule-link.ts';
 import {
@@ -15,6 +17,9 @@ import type { ProducerRecord } from './producer-record.ts';
 import type { RecordAdmission } from './record-admission.ts';
 import type { TopicRoute, TopicRouter } from './topic-router.ts';
 
+/** A producer logs each warning once. Beyond this number, it may repeat one. */
+const warningsMax = 1_000;
+
 /** Schedules records with the serializers and the partitioner of a producer. */
 export class RecordScheduler<K, V> {
   readonly changes: ScheduleChanges;
@@ -22,6 +27,7 @@ export class RecordScheduler<K, V> {
   readonly #config: ProducerConfig;
   readonly #admission: RecordAdmission<K, V>;
   readonly #router: TopicRouter;
+  readonly #warned = new Set<string>();
 
   constructor(cluster: Cluster, config: ProducerConfig, admission: RecordAdmission<K, V>, router: TopicRouter) {
     this.changes = new ScheduleChanges(cluster);
@@ -56,7 +62,16 @@ export class RecordScheduler<K, V> {
       return route ? place(route) : this.#awaitRoute(topic, schedule.partition, calledMs, deadlineMs).then(place);
     };
     const result = await this.changes.submit(topic, { id, schedule, sendNow: false }, { ...limits, bytes, prepare });
-    return { topic, partition: schedule.partition, id, dueAt: result.dueMs, replaced: result.wasWaiting };
+    const stored = { topic, partition: schedule.partition, id, dueAt: result.dueMs, replaced: result.wasWaiting };
+    if (timing.recurrence === undefined) return stored;
+    const ignored = ignoredTime(id, schedule, result);
+    const warnings = [...ruleWarnings(timing.recurrence), ...(ignored === undefined ? [] : [ignored])];
+    for (const warning of warnings.filter((text) => !this.#warned.has(text))) {
+      if (this.#warned.size >= warningsMax) this.#warned.clear();
+      this.#warned.add(warning);
+      this.#cluster.logger.warn({ topic, id, dueAt: new Date(result.dueMs).toISOString() }, warning);
+    }
+    return { ...stored, ...(ignored !== undefined && { timeIgnored: true }), ...(warnings.length > 0 && { warnings }) };
   }
 
   async cancel(topic: string, id: string, options: ScheduleCallOptions): Promise<boolean> {
@@ -90,4 +105,16 @@ export class RecordScheduler<K, V> {
       await metadata.nextRefresh(deadlineMs);
     }
   }
+}
+
+/** Returns the warning for a rule that has not received the time of its declaration. */
+function ignoredTime(
+  id: string,
+  { atMs = 0, reschedule }: schedules.NewSchedule,
+  { isAtIgnored, wasWaiting, dueMs }: schedules.ScheduleChangeResult,
+): string | undefined {
+  const kept = `the repeating record ${JSON.stringify(id)} keeps its next time`;
+  if (isAtIgnored) return `${kept}, so 'at' was not applied; add 'reschedule: true' to move it`;
+  if (isAtIgnored === false || !wasWaiting || !(reschedule || dueMs < atMs)) return undefined;
+  return `${kept} unless its rule has changed, because the broker runs release 0.6.0; cancel the record first`;
 }

@@ -22,6 +22,8 @@ export interface ScheduleOptions extends ScheduleCallOptions {
   readonly timeZone?: string | undefined;
   /** Replaces the topic's waiting record with this id. A rule needs an id. Default: a random id. */
   readonly id?: string | undefined;
+  /** Moves the next time of a waiting record that has the same rule. Default: that record keeps its time. */
+  readonly reschedule?: boolean | undefined;
 }
 
 /** A record that the cluster has stored for later. */
@@ -33,9 +35,13 @@ export interface ScheduleResult {
   readonly dueAt: number;
   /** Whether a record with this id was still waiting. That record will not be delivered. */
   readonly replaced: boolean;
+  /** Present if a waiting record with the same rule has kept its time, although the call asked for another. */
+  readonly timeIgnored?: true;
+  /** Present if the schedule may not mean what was intended. The producer also logs these texts. */
+  readonly warnings?: readonly string[];
 }
 
-const known = ['at', 'delayMs', 'everyMs', 'cron', 'timeZone', 'id', 'timeoutMs', 'signal'];
+const known = ['at', 'delayMs', 'everyMs', 'cron', 'timeZone', 'id', 'reschedule', 'timeoutMs', 'signal'];
 const usage = "schedule takes a record and its time: schedule({ topic: 'reminders', value }, { delayMs: 60_000 })";
 
 /** Checks the types of the options. The broker checks their values. */
@@ -45,7 +51,11 @@ export function timingOf(options: ScheduleOptions): Omit<schedules.NewSchedule, 
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown !== undefined)
     throw new TypeError(`schedule has no option '${unknown}'; its options are ${known.join(', ')}`);
-  const { at, delayMs, everyMs, cron, timeZone, id } = options;
+  const { at, delayMs, everyMs, cron, timeZone, id, reschedule } = options;
+  mustBe(
+    reschedule === undefined || typeof reschedule === 'boolean',
+    "schedule's option 'reschedule' is true or false",
+  );
   const repeats = everyMs !== undefined || cron !== undefined;
   mustBe(repeats || at !== undefined || delayMs !== undefined, usage);
   mustBe(cron === undefined || (isText(cron) && cron !== ''), "schedule's option 'cron' takes text: '30 2 * * *'");
@@ -60,7 +70,7 @@ export function timingOf(options: ScheduleOptions): Omit<schedules.NewSchedule, 
   const recurrence = { everyMs: wholeMs('everyMs', everyMs) ?? 0, cron: cron ?? '', timeZone: timeZone ?? '' };
   // A delay that is computed from a deadline is negative once that deadline has passed.
   const delay = wholeMs('delayMs', Number.isFinite(delayMs) ? Math.max(0, delayMs as number) : delayMs);
-  return { atMs, delayMs: delay, recurrence: repeats ? recurrence : undefined };
+  return { atMs, delayMs: delay, recurrence: repeats ? recurrence : undefined, reschedule };
 }
 
 function wholeMs(name: string, value: unknown): number | undefined {

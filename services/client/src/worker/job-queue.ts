@@ -6,6 +6,7 @@ import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';
 import type { RateLimit } from './rate-limit.ts';
 import type { StallLimit } from './stall-limit.ts';
+import type { SupersededJobs } from './superseded-jobs.ts';
 
 /** Records are acquired ahead only if they are expected to start within this time. */
 const soonMs = 100;
@@ -19,6 +20,7 @@ interface QueueParts {
   readonly stallLimit: StallLimit;
   readonly rateLimit: RateLimit | undefined;
   readonly outages: OutageDetector | undefined;
+  readonly superseded: SupersededJobs | undefined;
   deliveryLimit(): number;
   /** Resolves when the job no longer occupies a handler. */
   run(job: Job, isAlone: boolean): Promise<void>;
@@ -28,6 +30,7 @@ interface QueueParts {
 /** Decides how many records a worker acquires and when they start. */
 export class JobQueue implements Neighbour {
   runningCount = 0;
+  skippedCount = 0;
   /** Set by the application. */
   isPaused = false;
   readonly #parts: QueueParts;
@@ -136,7 +139,13 @@ export class JobQueue implements Neighbour {
   }
 
   #start(job: Job, isAlone: boolean, startMs: number): void {
-    const { cluster, rateLimit, outages, run, wake } = this.#parts;
+    const { cluster, rateLimit, outages, superseded, run, wake } = this.#parts;
+    // A job that has already run keeps its retries and its dead letter.
+    if (job.delivery.deliveryCount === 1 && !job.hasStarted && !isAlone && superseded?.skips(job.record)) {
+      this.skippedCount++;
+      job.acknowledge(ackTypes.accept);
+      return;
+    }
     rateLimit?.onStart(startMs);
     outages?.probes?.onStart(startMs);
     this.runningCount++;

@@ -50,6 +50,8 @@ export interface WorkerOptions<K, V> extends WorkerConfigInput {
   readonly pauseOnOutage?: boolean | OutageOptions | undefined;
   /** Limits the attempts that this worker starts; default: no limit. */
   readonly rateLimit?: RateLimitOptions | undefined;
+  /** Accepts an occurrence of a repeating record without running it if its successor is due; default: `false`. */
+  readonly skipSuperseded?: boolean | undefined;
   /** The time in milliseconds after which an attempt fails with `JobTimeoutError`; default: 5 minutes. */
   readonly jobTimeoutMs?: number | undefined;
   /** Deserializer of keys, instead of `key.deserializer`. Default: keys are bytes. */
@@ -82,6 +84,7 @@ export function checkWorkerOptions<K, V>(options: WorkerOptions<K, V>): void {
     !(hasTopics && topics.includes(deadLetter as string)) || "'deadLetter' must not be one of the worker's 'topics'",
     ['undefined', 'function'].includes(typeof onSettled) || "'onSettled' must be a function",
     signal === undefined || typeof signal?.addEventListener === 'function' || "'signal' must be an AbortSignal",
+    ['undefined', 'boolean'].includes(typeof options.skipSuperseded) || "'skipSuperseded' must be true or false",
     ...rateLimitChecks(options.rateLimit),
     ...outageChecks(options.pauseOnOutage),
   ].filter(isText);

@@ -19,6 +19,7 @@ import { RateLimit } from './rate-limit.ts';
 import { ShareMembership } from './share-membership.ts';
 import { sessionRevision } from './share-session.ts';
 import { StallLimit } from './stall-limit.ts';
+import { SupersededJobs } from './superseded-jobs.ts';
 import type { JobOutcome } from './worker-options.ts';
 
 /** The state of a worker, for health checks. */
@@ -27,6 +28,8 @@ export interface WorkerHealth {
   readonly memberId: string;
   readonly assignedPartitions: number;
   readonly runningJobs: number;
+  /** Present with `skipSuperseded`: the number of jobs that the worker has skipped. */
+  readonly skippedJobs?: number;
   /** Present while the worker is paused by `pause()` or by `pauseOnOutage`. */
   readonly pausedBy?: 'application' | 'outage';
   /** Describes a problem that the worker is retrying. */
@@ -102,6 +105,7 @@ export class Worker<K = Buffer, V = Buffer> {
       stallLimit: this.#stallLimit,
       rateLimit: options.rateLimit && new RateLimit(options.rateLimit),
       outages,
+      superseded: options.skipSuperseded ? new SupersededJobs(cluster.runtime.clock) : undefined,
       deliveryLimit,
       wake,
       run: (job, isAlone) => this.#runner.run(job, isAlone),
@@ -159,6 +163,7 @@ export class Worker<K = Buffer, V = Buffer> {
       memberId: this.#name.memberId,
       assignedPartitions: isClosed ? 0 : assignment.reduce((sum, { partitions }) => sum + partitions.length, 0),
       runningJobs: this.#queue.runningCount,
+      ...(this.#parts.options.skipSuperseded ? { skippedJobs: this.#queue.skippedCount } : {}),
       ...(isPaused || isProbing ? { pausedBy: isPaused ? 'application' : 'outage' } : {}),
       reason: problems.reason,
       error: this.#error,

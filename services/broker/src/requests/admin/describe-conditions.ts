@@ -43,7 +43,13 @@ async function describeConditions(
     return { name, severity, text: textOfGroups(groups, access) ?? general };
   });
   const nodes = [{ kind: 'broker', id: brokerId, conditions: own }, ...others];
-  return { errorCode: errorCodes.NONE, errorMessage: '', nodes, timeMs: Math.round(hostClock.wallMs()) };
+  return {
+    errorCode: errorCodes.NONE,
+    errorMessage: '',
+    nodes,
+    timeMs: Math.round(hostClock.wallMs()),
+    timeZoneData: process.versions.tz,
+  };
 }
 
 /** Returns undefined if the client may see none of the groups. */

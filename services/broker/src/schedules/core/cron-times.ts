@@ -31,7 +31,7 @@ export function nextCronTime(cron: string, timeZone: string, afterMs: number): n
 }
 
 /** Whether the expression names times of day, rather than a pace that continues while the clocks change. */
-function hasFixedTimes(cron: string): boolean {
+export function hasFixedTimes(cron: string): boolean {
   const { pattern, second, minute, hour } = new CronPattern(cron, undefined, syntax);
   const fields = pattern.trim().split(/\s+/);
   const minuteAndHour = fields.length === 5 ? fields.slice(0, 2) : fields.slice(1, 3);

@@ -6,6 +6,7 @@ import type { Schedule } from './stored-records.ts';
 
 const idHeader = 'schedule.id';
 const dueHeader = 'schedule.due';
+const nextHeader = 'schedule.next';
 
 /** A scheduled record as its topic receives it. */
 export interface DeliveredRecord {
@@ -15,13 +16,16 @@ export interface DeliveredRecord {
   readonly bytes: number;
 }
 
-export function deliveredRecord(id: string, { content, dueMs }: Schedule): DeliveredRecord {
+/** `nextMs` is the time of the next occurrence. */
+export function deliveredRecord(id: string, { content, dueMs }: Schedule, nextMs?: number): DeliveredRecord {
   const { key = null, value = null } = content;
   const headers: HeaderEntry[] = [];
   // An application may schedule a record again with the headers of its earlier delivery.
+  const wasDelivered = content.headers.some(({ name }) => name === idHeader);
   for (const { name, value = null } of content.headers) {
-    if (name !== idHeader && name !== dueHeader) headers.push([name, value]);
+    if (name !== idHeader && name !== dueHeader && !(wasDelivered && name === nextHeader)) headers.push([name, value]);
   }
+  if (nextMs !== undefined) headers.push([nextHeader, Buffer.from(String(nextMs))]);
   headers.push([idHeader, Buffer.from(id)], [dueHeader, Buffer.from(String(dueMs))]);
   return { key, value, headers, bytes: recordBytesMax(key, value, headers) };
 }

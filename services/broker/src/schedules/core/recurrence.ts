@@ -1,6 +1,6 @@
-import type { schedules } from '@naru/rpc';
+import type { scheduleState, schedules } from '@naru/rpc';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
-import { nextCronTime } from './cron-times.ts';
+import { hasFixedTimes, nextCronTime } from './cron-times.ts';
 
 const everyMsMin = 100;
 const yearMs = 365 * 86_400_000;
@@ -8,6 +8,10 @@ const aheadMsMax = 100 * yearMs;
 const textLengthMax = 256;
 /** Longer than a failover or a restart. */
 const catchUpMs = 600_000;
+/** After a smaller step back of the clocks, a rule simply waits for its next time. */
+export const clockErrorMs = 60_000;
+/** As with Debian's cron, a smaller step back must not repeat a time of day. */
+const fixedTimesErrorMs = 3 * 3_600_000;
 
 /** The first occurrence after the one at `anchorMs` that a delivery at `afterMs` does not cover, if there is one. */
 export function nextOccurrence(rule: schedules.Recurrence, anchorMs: number, afterMs: number): number | undefined {
@@ -24,6 +28,26 @@ export function nextOccurrence(rule: schedules.Recurrence, anchorMs: number, aft
 export function covers({ cron }: schedules.Recurrence, sentMs: number, dueMs: number): boolean {
   const isCatchingUp = cron !== '' && dueMs % 1_000 !== 0;
   return dueMs + (isCatchingUp ? catchUpMs : 0) <= sentMs;
+}
+
+/** Whether two due times of a rule lead to the same occurrences after `nowMs`. */
+export function isSameTiming(rule: schedules.Recurrence, oneMs: number, otherMs: number, nowMs: number): boolean {
+  const coming = (dueMs: number): number | undefined => (dueMs > nowMs ? dueMs : nextOccurrence(rule, dueMs, nowMs));
+  return oneMs === otherMs || coming(oneMs) === coming(otherMs);
+}
+
+/**
+ * The next time of a rule whose stored time was computed before the clocks were set back, or undefined if that time
+ * stands. It stands if only one occurrence precedes it, because that occurrence may have been delivered early.
+ */
+export function correctedDueMs(stored: scheduleState.StoredSchedule, nowMs: number): number | undefined {
+  const { recurrence: rule, regularMs: dueMs = stored.dueMs, computedMs = 0, startMs = 0, expiresMs } = stored;
+  if (rule === undefined || expiresMs !== undefined) return undefined;
+  const isCron = rule.cron !== '';
+  if (computedMs - nowMs <= (isCron && hasFixedTimes(rule.cron) ? fixedTimesErrorMs : clockErrorMs)) return undefined;
+  const after = (ms: number): number => nextOccurrence(rule, isCron ? ms : dueMs, ms) ?? dueMs;
+  const firstMs = after(Math.max(nowMs, startMs - 1));
+  return after(firstMs) < dueMs ? firstMs : undefined;
 }
 
 /** Equal for two declarations of the same rule. */

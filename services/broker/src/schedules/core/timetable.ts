@@ -12,6 +12,8 @@ export class PartitionQueue {
   obstacle: string | undefined;
 }
 
+type RuleTiming = Pick<Schedule, 'dueMs' | 'regularMs' | 'computedMs' | 'startMs' | 'formerMs'>;
+
 /** A record counts as overdue after this time, which is longer than a failover. */
 const overdueMs = 30_000;
 
@@ -21,11 +23,10 @@ export class Timetable implements Target {
   readonly topicId: string;
   readonly index = new ScheduleIndex();
   readonly queues = new Map<number, PartitionQueue>();
-  /** For each record that repeats: its rule, and the time of its next regular occurrence if another precedes it. */
-  readonly rules = new Map<
-    string,
-    { readonly text: string; readonly dueMs: number; readonly regularMs?: number | undefined }
-  >();
+  /** The text and the timing of each record that repeats. */
+  readonly rules = new Map<string, RuleTiming & { readonly text: string }>();
+  /** The latest `computedMs` since the rules were last checked against the clock. */
+  latestComputedMs = 0;
   /** By sender, beginning with the oldest. `seenMs` is monotonic, so an outage expires no receipt. */
   readonly receipts = new Map<string, scheduleState.StoredReceipt & { readonly seenMs: number }>();
   losses: scheduleState.StoredScheduleLosses | undefined;
@@ -66,12 +67,13 @@ export class Timetable implements Target {
   #set(id: string, value: Schedule | null, offset: number): void {
     if (this.rules.delete(id)) this.#mapsBytes -= ruleBytes(id);
     if (value === null) return void this.index.set(id, undefined);
-    const { partition, dueMs, regularMs, expiresMs, recurrence } = value;
+    const { partition, dueMs, regularMs, expiresMs, recurrence, computedMs, startMs, formerMs } = value;
     const list = expiresMs === undefined ? partition : failedList;
     this.#queueOf(partition);
     this.index.set(id, { list, dueMs: expiresMs ?? dueMs, offset, bytes: storedBytes(this, id, value) });
     if (recurrence === undefined) return;
-    this.rules.set(id, { text: ruleText(recurrence), dueMs, regularMs });
+    this.rules.set(id, { text: ruleText(recurrence), dueMs, regularMs, computedMs, startMs, formerMs });
+    this.latestComputedMs = Math.max(this.latestComputedMs, computedMs ?? 0);
     this.#mapsBytes += ruleBytes(id);
   }
 

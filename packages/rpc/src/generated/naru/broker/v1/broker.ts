@@ -841,6 +841,8 @@ export interface DescribeConditionsResponse {
   nodes: NodeConditions[];
   /** The clock of this broker, in milliseconds since the epoch. */
   timeMs: number;
+  /** The version of the time zone rules that this broker uses, such as `2026e`. */
+  timeZoneData?: string | undefined;
 }
 
 export interface NodeConditions {
@@ -8399,7 +8401,7 @@ export const DescribeConditionsRequest: MessageFns<DescribeConditionsRequest> = 
 };
 
 function createBaseDescribeConditionsResponse(): DescribeConditionsResponse {
-  return { errorCode: 0, errorMessage: "", nodes: [], timeMs: 0 };
+  return { errorCode: 0, errorMessage: "", nodes: [], timeMs: 0, timeZoneData: undefined };
 }
 
 export const DescribeConditionsResponse: MessageFns<DescribeConditionsResponse> = {
@@ -8415,6 +8417,9 @@ export const DescribeConditionsResponse: MessageFns<DescribeConditionsResponse> 
     }
     if (message.timeMs !== 0) {
       writer.uint32(32).int64(message.timeMs);
+    }
+    if (message.timeZoneData !== undefined) {
+      writer.uint32(42).string(message.timeZoneData);
     }
     return writer;
   },
@@ -8462,6 +8467,14 @@ export const DescribeConditionsResponse: MessageFns<DescribeConditionsResponse> 
             }
 
             message.timeMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.timeZoneData = reader.string();
             continue;
           }
         }

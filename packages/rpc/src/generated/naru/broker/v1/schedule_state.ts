@@ -26,7 +26,22 @@ export interface StoredSchedule {
   regularMs?: number | undefined;
   failure: string;
   /** Set if the record cannot be delivered and does not repeat: the time at which it is removed. */
-  expiresMs?: number | undefined;
+  expiresMs?:
+    | number
+    | undefined;
+  /**
+   * The remaining fields belong to a rule, and are unset if release 0.6.0 has stored it.
+   * The time at which its next occurrence was computed.
+   */
+  computedMs?:
+    | number
+    | undefined;
+  /** The start that its declaration has named, if that was in the future. */
+  startMs?:
+    | number
+    | undefined;
+  /** The value of `computed_ms` before the clocks were set back. */
+  formerMs?: number | undefined;
 }
 
 /** The client whose permission and quota apply to the delivery. */
@@ -80,6 +95,9 @@ function createBaseStoredSchedule(): StoredSchedule {
     regularMs: undefined,
     failure: "",
     expiresMs: undefined,
+    computedMs: undefined,
+    startMs: undefined,
+    formerMs: undefined,
   };
 }
 
@@ -108,6 +126,15 @@ export const StoredSchedule: MessageFns<StoredSchedule> = {
     }
     if (message.expiresMs !== undefined) {
       writer.uint32(64).int64(message.expiresMs);
+    }
+    if (message.computedMs !== undefined) {
+      writer.uint32(72).int64(message.computedMs);
+    }
+    if (message.startMs !== undefined) {
+      writer.uint32(80).int64(message.startMs);
+    }
+    if (message.formerMs !== undefined) {
+      writer.uint32(88).int64(message.formerMs);
     }
     return writer;
   },
@@ -187,6 +214,30 @@ export const StoredSchedule: MessageFns<StoredSchedule> = {
             }
 
             message.expiresMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.computedMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.startMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.formerMs = longToNumber(reader.int64());
             continue;
           }
         }

@@ -56,7 +56,11 @@ export interface NewSchedule {
   content: ScheduledContent | undefined;
   atMs?: number | undefined;
   delayMs?: number | undefined;
-  recurrence: Recurrence | undefined;
+  recurrence:
+    | Recurrence
+    | undefined;
+  /** Sets a new time even if a record with the same rule is waiting. */
+  reschedule?: boolean | undefined;
 }
 
 export interface AlterSchedulesResponse {
@@ -72,6 +76,8 @@ export interface ScheduleChangeResult {
   /** A record with this id was waiting when the change was made. */
   wasWaiting: boolean;
   dueMs: number;
+  /** The waiting record has kept a time other than that of `at_ms`. Unset by brokers that do not know `reschedule`. */
+  isAtIgnored?: boolean | undefined;
 }
 
 export interface ListSchedulesRequest {
@@ -484,7 +490,14 @@ export const ScheduleChange: MessageFns<ScheduleChange> = {
 };
 
 function createBaseNewSchedule(): NewSchedule {
-  return { partition: 0, content: undefined, atMs: undefined, delayMs: undefined, recurrence: undefined };
+  return {
+    partition: 0,
+    content: undefined,
+    atMs: undefined,
+    delayMs: undefined,
+    recurrence: undefined,
+    reschedule: undefined,
+  };
 }
 
 export const NewSchedule: MessageFns<NewSchedule> = {
@@ -503,6 +516,9 @@ export const NewSchedule: MessageFns<NewSchedule> = {
     }
     if (message.recurrence !== undefined) {
       Recurrence.encode(message.recurrence, writer.uint32(42).fork()).join();
+    }
+    if (message.reschedule !== undefined) {
+      writer.uint32(48).bool(message.reschedule);
     }
     return writer;
   },
@@ -558,6 +574,14 @@ export const NewSchedule: MessageFns<NewSchedule> = {
             }
 
             message.recurrence = Recurrence.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.reschedule = reader.bool();
             continue;
           }
         }
@@ -653,7 +677,7 @@ export const AlterSchedulesResponse: MessageFns<AlterSchedulesResponse> = {
 };
 
 function createBaseScheduleChangeResult(): ScheduleChangeResult {
-  return { errorCode: 0, errorMessage: "", wasWaiting: false, dueMs: 0 };
+  return { errorCode: 0, errorMessage: "", wasWaiting: false, dueMs: 0, isAtIgnored: undefined };
 }
 
 export const ScheduleChangeResult: MessageFns<ScheduleChangeResult> = {
@@ -669,6 +693,9 @@ export const ScheduleChangeResult: MessageFns<ScheduleChangeResult> = {
     }
     if (message.dueMs !== 0) {
       writer.uint32(32).int64(message.dueMs);
+    }
+    if (message.isAtIgnored !== undefined) {
+      writer.uint32(40).bool(message.isAtIgnored);
     }
     return writer;
   },
@@ -716,6 +743,14 @@ export const ScheduleChangeResult: MessageFns<ScheduleChangeResult> = {
             }
 
             message.dueMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isAtIgnored = reader.bool();
             continue;
           }
         }
