@@ -1,6 +1,8 @@
 // The growth of topics, ACLs, users, quotas and settings.
 import { apis } from '@naru/kafka-protocol';
 import { brokerMethods } from '@naru/rpc';
+import { clientQuotasMax } from '../../../services/broker/src/controller/core/client-quota-change.ts';
+import { resourceConfigsMax } from '../../../services/broker/src/controller/core/resource-config-change.ts';
 import { inParallel, retry } from '../../harness/aged/wire.ts';
 import { range } from '../../harness/expensive-requests.ts';
 import { type Growth, nameOf, type Stage, topic } from './stage.ts';
@@ -103,11 +105,20 @@ export const users = entries('users', 400, (stage, i, remove) => {
   return stage.grpc(brokerMethods.alterUserScramCredentials, { alterations });
 });
 
-export const quotas = entries('quotas', 400, (stage, i, remove) => {
-  const ops = [{ key: 'producer_byte_rate', value: 1e6, remove }];
-  const entries = namesOf(i, 250, 200).map((entityName) => ({ entity: [{ entityType: 'user', entityName }], ops }));
-  return stage.kafka(apis.alterClientQuotas, 1, { entries, validateOnly: false });
+// A cluster has at most 10,000 quotas, and as many groups with settings. That is too little to fill the heap.
+const bounded = (growth: Growth): Growth => ({
+  ...growth,
+  kinds: [],
+  step: (stage, i) => growth.step(stage, i % growth.steps),
 });
+
+export const quotas = bounded(
+  entries('quotas', clientQuotasMax / 250, (stage, i, remove) => {
+    const ops = [{ key: 'producer_byte_rate', value: 1e6, remove }];
+    const entries = namesOf(i, 250, 200).map((entityName) => ({ entity: [{ entityType: 'user', entityName }], ops }));
+    return stage.kafka(apis.alterClientQuotas, 1, { entries, validateOnly: false });
+  }),
+);
 
 export function configure(stage: Stage, type: string, names: string[], set: Record<string, string>, remove = false) {
   const change = remove ? { set: {}, remove: Object.keys(set) } : { set, remove: [] };
@@ -115,8 +126,10 @@ export function configure(stage: Stage, type: string, names: string[], set: Reco
   return stage.grpc(brokerMethods.alterConfigs, { resources });
 }
 
-export const groupSettings = entries('settings of groups', 800, (stage, i, remove) =>
-  configure(stage, 'group', namesOf(i, 250, 200), { 'share.auto.offset.reset': 'earliest' }, remove),
+export const groupSettings = bounded(
+  entries('settings of groups', resourceConfigsMax / 250, (stage, i, remove) =>
+    configure(stage, 'group', namesOf(i, 250, 200), { 'share.auto.offset.reset': 'earliest' }, remove),
+  ),
 );
 
 export const metricSettings = entries('long subscriptions to metrics', 300, (stage, i, remove) =>
