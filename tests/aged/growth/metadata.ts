@@ -137,8 +137,8 @@ export const metricSettings = entries('long subscriptions to metrics', 300, (sta
 );
 
 export const topicSettings: Growth = {
-  ...entries('settings of topics in small steps', 20 * 12, (stage, i, remove) =>
-    configure(stage, 'topic', namesOf(i % 20, 10), throttles(Math.min(3_200, 250 * Math.ceil((i + 1) / 20))), remove),
+  ...entries('settings of topics in small steps', 60 * 8, (stage, i, remove) =>
+    configure(stage, 'topic', namesOf(i % 60, 10), throttles(Math.min(3_200, 400 * Math.ceil((i + 1) / 60))), remove),
   ),
-  prepare: (stage) => inParallel(20, 2, (i) => create(stage, namesOf(i, 10), 1)),
+  prepare: (stage) => inParallel(60, 2, (i) => create(stage, namesOf(i, 10), 1)),
 };

@@ -35,6 +35,8 @@ export function logConfigOf(defaults: LogConfig, overrides: ConfigOverrides, log
   const values: Record<string, unknown> = { ...defaults };
   for (const [name, value] of withNewerNames(overrides)) {
     try {
+      // No log reads the lists of throttled replicas, which take five times the memory once they are parsed.
+      if (name.endsWith('.throttled.replicas')) continue;
       if (logConfigDefinition.has(name)) values[name] = logConfigDefinition.parseValue(name, value);
     } catch (error) {
       logger.warn({ err: error, setting: name, value }, 'invalid topic setting; the default is used');

@@ -70,8 +70,6 @@ export const itemBytes = {
   replica: 11_000,
   segment: 3_400,
   setting: 200,
-  /** An item of a list in the settings of a topic, which each replica has parsed. */
-  listItem: 50,
   /** A resource with ACLs, and one ACL. Both include the index of the authorizer. */
   aclResource: 600,
   acl: 280,
@@ -89,11 +87,7 @@ export function textBytes(text: string): number {
 }
 
 export function topicSettingsBytes(settings: Iterable<readonly [key: string, value: string]> = []): number {
-  return sumOf(settings, (entry) => {
-    let bytes = bytesOf(entry);
-    for (let at = entry[1].indexOf(','); at >= 0; at = entry[1].indexOf(',', at + 1)) bytes += itemBytes.listItem;
-    return bytes;
-  });
+  return sumOf(settings, bytesOf);
 }
 
 /** Estimates the memory of plain data, such as a decoded record or request. */

@@ -29,7 +29,7 @@ export interface ReplicationThrottleOptions {
 export class ReplicationThrottle {
   readonly #options: ReplicationThrottleOptions;
   /** The parsed lists, by the topic configuration that they come from. */
-  readonly #throttled = new WeakMap<ConfigOverrides, ReadonlySet<string>>();
+  readonly #throttled = new WeakMap<ConfigOverrides, string>();
   /** Fetched bytes that exceed what the rate has allowed so far. Negative if fewer bytes were fetched. */
   #excessBytes = 0;
   #updatedMs = 0;
@@ -77,14 +77,18 @@ export class ReplicationThrottle {
       return rebalance.throttle || undefined;
     }
     const replicas = this.#replicasOf(topic.config);
-    return replicas.has('*') || replicas.has(`${partition}:${brokerId}`) ? rate : undefined;
+    return replicas.includes(`,${partition}:${brokerId},`) || replicas === ',*,' ? rate : undefined;
   }
 
-  #replicasOf(config: ConfigOverrides): ReadonlySet<string> {
+  /** Returns the list with a comma around each item. The budget of memory has no room for a set of them. */
+  #replicasOf(config: ConfigOverrides): string {
     let replicas = this.#throttled.get(config);
     if (replicas === undefined) {
       const text = config.get('follower.replication.throttled.replicas') ?? '';
-      replicas = new Set(text.split(',').map((item) => item.trim()));
+      replicas = `,${text
+        .split(',')
+        .map((item) => item.trim())
+        .filter(Boolean)},`;
       this.#throttled.set(config, replicas);
     }
     return replicas;
