@@ -42,8 +42,8 @@ beforeAll(async () => {
   }
   await producer.sendMany(Array.from({ length: 12 }, () => ({ topic: 'orders-jobs', value: markup })));
   for (const options of [{ groupId: 'orders-plain' }, { groupId: 'orders-careful', deadLetter: 'orders-letters' }]) {
-    const worker = client.worker({ ...options, topics: ['orders-jobs'] }, () =>
-      Promise.reject(new UnrecoverableError('no')),
+    const worker = client.worker({ ...options, topics: ['orders-jobs'] }, ({ offset }) =>
+      Promise.reject(new UnrecoverableError(`550 invalid address ${offset} ${markup}`)),
     );
     await vi.waitFor(
       async () => expect((await detail(options.groupId)).offsets[0]?.deadJobs?.retryable).toBe(12),
@@ -109,6 +109,40 @@ test('the list of dead jobs has pages, and rejects what is not a dead job', asyn
     '403',
   );
 });
+
+test('a letter is found although the clock of its worker is minutes off, and only with Read on its topic', async () => {
+  const path = (job: string) => `topics/orders-letters/letters?group=orders-careful&jobs=${job}`;
+  const [job, error] = ['orders-jobs:0:7', expect.stringContaining('550 invalid address 7')];
+  expect(await api.get(path(`${job}@${Date.now() - 240_000}`))).toMatchObject([{ job, error }]);
+  expect(await api.get(path(`${job}@0,orders-jobs:0:12@${Date.now() + 3_600_000}`))).toEqual([]);
+  await expect(api.get(path(job))).rejects.toThrow('400');
+  await expect((await cluster.signIn('nobody')).get(path(`${job}@0`))).rejects.toThrow('403');
+});
+
+test.skipIf(!chromium)(
+  'a user finds dead jobs in the list of groups, reads their errors, and selects some',
+  async () => {
+    await using browser = await launchChromium(chromium as string);
+    for (const options of [{}, phone]) {
+      await using tab = await ConsoleTab.open(browser, cluster, 'reader', options);
+      await tab.visit('/groups');
+      await tab.row('orders-careful').filter({ hasText: '12 dead jobs' }).getByRole('link').click();
+      const error = tab.row('orders-jobs-0 at 3').getByRole('link', { name: /550 invalid address 3/ });
+      expect(await error.textContent()).toContain(markup);
+      expect(await tab.flaws()).toEqual([]);
+      await tab.page.getByLabel('Jobs of').selectOption('orders-jobs');
+      await tab.page.getByLabel('Died since').fill('2100-01-01T00:00');
+      await tab.see('No further dead jobs.');
+      await tab.button('Retry selection').click();
+      await tab.button('Apply').click();
+      await tab.see('0 jobs returned to the queue.', 'body');
+      await tab.visit('/groups?id=orders-careful');
+      await error.click();
+      await tab.see('orders-letters', 'h1');
+      expect(tab.surprises).toEqual([]);
+    }
+  },
+);
 
 test.skipIf(!chromium)('a user retries one job, all jobs, and the job of a letter', async () => {
   await using browser = await launchChromium(chromium as string);

@@ -26,6 +26,7 @@ export function dataRoutes(broker: BrokerView, registry: Registry): ApiRoute[] {
     get('topics/:topic/records', ['read', 'topic'], (request) => browser.page(request)),
     get('topics/:topic/tail', ['read', 'topic'], (request) => browser.tail(request)),
     get('topics/:topic/record', ['read', 'topic'], (request) => browser.whole(request)),
+    get('topics/:topic/letters', ['read', 'topic'], (request) => browser.letters(request)),
     post('topics/:topic/resend', ['write', 'topic'], (request) => browser.resend(request)),
     post('topics/:topic/records', ['write', 'topic'], (request) => produce(request, registry)),
     get('connectors', toSeeConnectors, () => connectors.list()),

@@ -23,8 +23,8 @@ export interface ChangeInputs {
   'delete-group': { group: string };
   'clear-losses': { group: string };
   'retry-dead-job': { group: string; topic: string; partition: number; offset: number };
-  /** Retries the dead jobs in all topics that the user may read. */
-  'retry-dead-jobs': { group: string };
+  /** Retries the dead jobs in `topic`, or in all topics that the user may read. `since` is in milliseconds. */
+  'retry-dead-jobs': { group: string; topic?: string; since?: number };
   'cancel-scheduled': { topic: string; id: string };
   'send-scheduled': { topic: string; id: string };
   /** Sends up to 1,000 records that could not be delivered and do not repeat. */

@@ -21,6 +21,8 @@ export interface GroupSummary {
   readonly trend?: LagTrend | undefined;
   /** Absent if there are none, or if the lag was not requested. */
   readonly losses?: readonly PartitionLoss[];
+  /** The dead jobs that can be retried. Absent if there are none, or if the lag was not requested. */
+  readonly deadJobs?: number;
 }
 
 export interface GroupDetail {
@@ -40,6 +42,8 @@ export interface GroupDetail {
   readonly share?: {
     /** Null if neither the group's settings nor its workers name one, and absent if the user may not know. */
     readonly deadLetterTopic?: { readonly name: string; readonly exists: boolean } | null;
+    /** Set if the workers also write letters to another topic. Only these letters have the errors. */
+    readonly workersLetterTopic?: string;
     /** Why dead letters cannot be written. */
     readonly deadLetterProblem?: string;
   };
@@ -98,7 +102,7 @@ export interface JobPlace {
   readonly offset: number;
 }
 
-/** `GET group/dead-jobs?id=GROUP&after=CURSOR`. */
+/** `GET group/dead-jobs?id=GROUP&after=CURSOR`. `topic` and `since`, in milliseconds, select jobs. */
 export interface DeadJobPage {
   readonly jobs: readonly DeadJobView[];
   /** The cursor of the next page, or null on the last one. */
@@ -112,4 +116,14 @@ export interface DeadJobView extends JobPlace {
   readonly hasLetter: boolean;
   /** The beginning of the value. Absent without Read on the topics of the page. */
   readonly value?: Content | null;
+}
+
+/** An item of `GET topics/:topic/letters?group=GROUP&jobs=TOPIC:PARTITION:OFFSET@DIED_MS,…`. */
+export interface LetterView {
+  /** `TOPIC:PARTITION:OFFSET`. */
+  readonly job: string;
+  /** The place of the letter. */
+  readonly partition: number;
+  readonly offset: number;
+  readonly error: string;
 }

@@ -100,3 +100,12 @@ export interface NewContent {
   readonly kind: WrittenFormat;
   readonly text: string;
 }
+
+/** The prefixes of the headers in the letters of brokers and of the SDK. */
+const letterPrefixes = ['__dlq.errors.', 'dead-letter.'];
+
+/** Returns a header of a dead letter, such as `topic`. A letter's own headers follow those of its record. */
+export function letterHeader<Value>(headers: readonly (readonly [string, Value])[], field: string): Value | undefined {
+  const [last] = headers.findLast(([name]) => letterPrefixes.some((prefix) => name === `${prefix}offset`)) ?? [];
+  return headers.findLast(([name]) => name === last?.replace(/offset$/, field))?.[1];
+}

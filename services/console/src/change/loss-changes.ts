@@ -2,6 +2,9 @@ import { HttpError } from '@naru/http';
 import { counted, type Planner, patiently } from './plan.ts';
 import { topicIn } from './topic-changes.ts';
 
+/** The latest time that a `Date` can have. */
+const dateMsMax = 8.64e15;
+
 export const clearLosses: Planner = async (input, { user, access }) => {
   const group = input.only('group').text('group');
   user.require('read', 'group', group);
@@ -36,22 +39,26 @@ export const retryDeadJob: Planner = async (input, request) => {
   };
 };
 
-export const retryDeadJobs: Planner = async (input, { user, access }) => {
-  const group = input.only('group').text('group');
+export const retryDeadJobs: Planner = async (input, request) => {
+  const { user, access } = request;
+  const group = input.only('group', 'topic', 'since').text('group');
   user.require('read', 'group', group);
+  const chosen = input.has('topic') ? topicIn(input, 'read', request).name : undefined;
+  const since = input.has('since') ? input.count('since', dateMsMax) : undefined;
   const offsets = await access.admin.listShareGroupOffsets(group);
-  const dead = offsets.filter(({ unprocessed }) => unprocessed?.retryable);
+  const dead = offsets.filter(({ topic, unprocessed }) => unprocessed?.retryable && topic === (chosen ?? topic));
+  const jobs = since === undefined ? 'all dead jobs' : `the jobs that have died since ${new Date(since).toISOString()}`;
   const readable = dead.filter(({ topic }) => user.may('read', 'topic', topic));
   const topics = [...new Set(readable.map(({ topic }) => topic))];
   return {
-    summary: `Deliver all dead jobs to ${group} again. Other groups do not receive them.`,
-    columns: ['Topic', 'Partition', 'Jobs'],
+    summary: `Deliver ${jobs}${chosen === undefined ? '' : ` in ${chosen}`} to ${group} again. Other groups do not receive them.`,
+    columns: ['Topic', 'Partition', since === undefined ? 'Jobs' : 'Jobs at most'],
     rows: readable.map(({ topic, partition, unprocessed }) => [topic, partition, unprocessed?.retryable ?? 0]),
     warnings: readable.length < dead.length ? ['The jobs in topics that you may not read stay dead.'] : [],
     // Jobs that keep dying must not make every preview out of date.
     basis: topics,
     apply: async (admin) => {
-      const retries = topics.map((topic) => admin.retryDeadJobs(group, { topic, ...patiently }).orThrow());
+      const retries = topics.map((topic) => admin.retryDeadJobs(group, { topic, since, ...patiently }).orThrow());
       return retriedText((await Promise.all(retries)).flat());
     },
   };

@@ -10,11 +10,15 @@ const valueBytesMax = 200;
 
 export async function deadJobPage({ user, access: { admin }, query }: ApiRequest): Promise<DeadJobPage> {
   const id = query.needed('id');
-  const after = placeOf(query.text('after'));
-  const found = await admin.listDeadJobs(id, { after, limit: pageSize + 1 });
+  const selection = {
+    after: placeOf(query.text('after')),
+    topic: query.text('topic') || undefined,
+    since: query.count('since', { default: 0, max: Number.MAX_SAFE_INTEGER }) || undefined,
+  };
+  const found = await admin.listDeadJobs(id, { ...selection, limit: pageSize + 1 });
   const mayRead = found.length > 0 && found.every(({ topic }) => user.may('read', 'topic', topic));
   const jobs = mayRead
-    ? await admin.listDeadJobs(id, { after, limit: pageSize, includeRecords: true })
+    ? await admin.listDeadJobs(id, { ...selection, limit: pageSize, includeRecords: true })
     : found.slice(0, pageSize);
   const last = found.length > pageSize ? jobs.at(-1) : undefined;
   return { jobs: jobs.map(viewOf), next: last ? `${last.topic}:${last.partition}:${last.offset}` : null };

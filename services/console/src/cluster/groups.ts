@@ -76,11 +76,13 @@ async function withLag({ view, access }: ApiRequest, groups: readonly DescribedG
   ]);
   return groups.map((group, i) => {
     const losses = (allLosses[i] ?? []).filter((loss) => group.offsets.some(({ topic }) => topic === loss.topic));
+    const deadJobs = group.offsets.reduce((sum, { share }) => sum + (share?.unprocessed?.retryable ?? 0), 0);
     return {
       ...summaryOf(group),
       members: group.members.length,
       ...totalOf(view, group.groupId, positionsOf(view, group, bounds)),
       ...(losses.length > 0 && { losses }),
+      ...(deadJobs > 0 && { deadJobs }),
     };
   });
 }
@@ -157,7 +159,9 @@ async function shareDetail(
   const name = configured || reported('deadLetterTopic');
   if (!name) return { ...problem, ...(settings && { deadLetterTopic: null }) };
   if (!user.may('describe', 'topic', name)) return problem;
-  return { ...problem, deadLetterTopic: { name, exists: view.cluster.topics.has(name) } };
+  const workersLetterTopic = reported('deadLetterTopic') ?? name;
+  const other = workersLetterTopic !== name && view.cluster.topics.has(workersLetterTopic) && { workersLetterTopic };
+  return { ...problem, ...other, deadLetterTopic: { name, exists: view.cluster.topics.has(name) } };
 }
 
 /** Returns the positions of all partitions that are assigned or have a committed offset. */

@@ -16,14 +16,17 @@ export function overviewOf(view: BrokerView, isInternal: (topic: string) => bool
   const derived = [...clusterProblems(cluster), ...partitionProblems(affectedBy(counts), troubled)];
   const backup = view.backup();
   const conditions = view.conditions.filter(({ name }) => !derived.some(({ condition }) => condition === name));
-  const reported = problemsOf(conditions.filter(({ name }) => !routine.includes(name)));
+  const reported = [
+    ...problemsOf(conditions.filter(({ name }) => !routine.includes(name) && name !== lagging)),
+    ...laggingProblems(conditions.filter(({ name }) => name === lagging)),
+  ];
   const notes = problemsOf(conditions.filter(({ name }) => routine.includes(name)));
   return {
     clusterId: cluster.clusterId ?? '',
     servedBy: view.brokerId,
     isWritable: view.isWritable,
     controller: cluster.brokers.has(cluster.controllerId) ? cluster.controllerId : null,
-    problems: [...reported, ...derived.map(({ condition: _, ...problem }) => problem)].sort(
+    problems: [...derived.map(({ condition: _, ...problem }) => problem), ...reported].sort(
       (a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'),
     ),
     ...(notes.length > 0 && { notes: notes.map(({ severity: _, ...note }) => note) }),
@@ -65,7 +68,19 @@ const ofWholeCluster = ['backup-overdue', 'backup-suspended', 'backup-damaged'];
 /** A healthy application rejects bad input. */
 const routine = ['jobs-discarded'];
 
+const lagging = 'consumers-lagging';
 const namedGroupsMax = 5;
+
+/** Groups often lag for a common reason, which their banners must not push out of sight. */
+function laggingProblems(conditions: BrokerView['conditions']): Problem[] {
+  const all = conditions.flatMap(({ groups = [] }) => groups.map(({ group }) => group));
+  const ids = [...new Set(all)].sort();
+  if (ids.length < 2) return problemsOf(conditions);
+  const more = ids.length > namedGroupsMax ? ` and ${ids.length - namedGroupsMax} more` : '';
+  const text = `${ids.length} groups do not keep up: ${ids.slice(0, namedGroupsMax).join(', ')}${more}`;
+  const unnamed = conditions.filter(({ groups = [] }) => groups.length === 0);
+  return [{ severity: 'warning', text, link: '/console/groups' }, ...problemsOf(unnamed)];
+}
 
 function problemsOf(conditions: BrokerView['conditions']): Problem[] {
   return conditions.flatMap(({ name, severity, text, groups = [], brokerId: id }, index, all): Problem | Problem[] => {

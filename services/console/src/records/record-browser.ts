@@ -1,6 +1,7 @@
 import type { Client } from '@naru/client';
 import { HttpError } from '@naru/http';
 import { sleep } from '@naru/runtime';
+import type { LetterView } from '../api/groups.ts';
 import { type RecordPage, type RecordView, type WrittenRecord, wholeBytesMax } from '../api/records.ts';
 import type { ApiRequest } from '../api-route.ts';
 import { topicNamed } from '../cluster/topics.ts';
@@ -9,6 +10,7 @@ import { Budget } from './budget.ts';
 import { listedBytes } from './content.ts';
 import { type Cursor, type Direction, formatCursor, parseCursor } from './cursor.ts';
 import { type Extent, extentsOf, lookUp } from './extents.ts';
+import { LetterSearch } from './letters.ts';
 import { type ScanResult, type ScanStart, scan } from './merged-scan.ts';
 import type { LogRecord } from './message.ts';
 import { Selection } from './selection.ts';
@@ -108,6 +110,28 @@ export class RecordBrowser {
   whole(request: ApiRequest): Promise<RecordView> {
     const selection = new Selection(request, this.#registry, wholeBytesMax);
     return this.#find(request, selection.select.bind(selection));
+  }
+
+  /** Returns the dead letters of some jobs, as far as they are found in time. */
+  async letters(request: ApiRequest): Promise<LetterView[]> {
+    const { view, access, topic, query } = request;
+    const search = new LetterSearch(query.needed('group'), query.needed('jobs'));
+    const { readable } = byLeader(request, partitionsOf(request));
+    const extents = await extentsOf(access.admin, topic, readable);
+    const endMs = view.runtime.clock.monotonicMs() + limitMs.page;
+    for (const period of search.periods()) {
+      const timeMs = endMs - view.runtime.clock.monotonicMs();
+      if (timeMs <= 0) break;
+      const [from, to] = await Promise.all(
+        period.map((timestamp) => lookUp(access.admin, topic, readable, { timestamp })),
+      );
+      const starts = extents.map((extent) => {
+        const { partition, endOffset } = extent;
+        return { ...extent, offset: from?.get(partition) ?? endOffset, endOffset: to?.get(partition) ?? endOffset };
+      });
+      await this.#scan(request, starts, { direction: 'newer', limit: 1, timeMs, select: (one) => search.visit(one) });
+    }
+    return search.letters;
   }
 
   /** Writes a copy of a record to the end of its partition, byte for byte. */

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { RecordView } from '../../api/records.ts';
+import { letterHeader, type RecordView } from '../../api/records.ts';
 import type { GroupPage, JobPlace } from '../../api-types.ts';
 import { Field, Options, textIn } from '../ui/index.ts';
 import { useApi } from '../use-api.ts';
@@ -10,14 +10,9 @@ interface Origin extends JobPlace {
   readonly group: string | undefined;
 }
 
-/** The prefixes of the headers in the letters of brokers and of the SDK. */
-const prefixes = ['__dlq.errors.', 'dead-letter.'];
-
-/** Returns undefined unless the record is a dead letter. A letter's own headers follow those of its record. */
+/** Returns undefined unless the record is a dead letter. */
 export function originOf({ headers }: RecordView): Origin | undefined {
-  const [last] = headers.findLast(([name]) => prefixes.some((prefix) => name === `${prefix}offset`)) ?? [];
-  const header = (field: string): string | undefined =>
-    headers.findLast(([name]) => name === last?.replace(/offset$/, field))?.[1]?.text;
+  const header = (field: string): string | undefined => letterHeader(headers, field)?.text;
   const [topic, partition, offset] = [header('topic'), Number(header('partition')), Number(header('offset'))];
   return topic && partition >= 0 && offset >= 0 ? { topic, partition, offset, group: header('group') } : undefined;
 }

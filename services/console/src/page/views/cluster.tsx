@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { BackupSummary, Nodes, Overview, Problem } from '../../api-types.ts';
 import { bytesText, durationText, numberText, sum } from '../format.ts';
-import { Badge, Card, Loaded, Notice, Page, Stat, Stats, Table } from '../ui/index.ts';
+import { Badge, Card, Loaded, Notice, Page, Stat, Stats, Table, Text } from '../ui/index.ts';
 import { useApi } from '../use-api.ts';
 import { BrokerTable } from './brokers.tsx';
 import { HistoryCharts } from './charts.tsx';
@@ -28,7 +28,7 @@ export function Cluster(): VNode {
             {problems.length > 0 && <Problems problems={problems} />}
             {data.notes?.map(({ text, link }) => (
               <Notice key={text} tone="info">
-                {link === undefined ? text : <a href={link}>{text}</a>}
+                <Linked text={text} link={link} />
               </Notice>
             ))}
             <Summary overview={data} nodes={nodes.data} />
@@ -51,13 +51,23 @@ export function Cluster(): VNode {
   );
 }
 
+/** The text can contain the id of a group, which a client has chosen. */
+function Linked({ text, link }: { readonly text: string; readonly link: string | undefined }): VNode {
+  return link === undefined ? (
+    <Text value={text} />
+  ) : (
+    <a href={link}>
+      <Text value={text} />
+    </a>
+  );
+}
+
 function Problems({ problems }: { readonly problems: readonly Problem[] }): VNode {
   return (
     <section class="problems" aria-label="Problems">
       {problems.map(({ severity, text, link }) => (
         <Notice key={text} tone={severity}>
-          <strong>{severity === 'error' ? 'Error' : 'Warning'}</strong>{' '}
-          {link === undefined ? text : <a href={link}>{text}</a>}
+          <strong>{severity === 'error' ? 'Error' : 'Warning'}</strong> <Linked text={text} link={link} />
         </Notice>
       ))}
     </section>

@@ -67,7 +67,7 @@ export function Group({ id }: { readonly id: string }): VNode {
             {data.share && <QueueSummary {...data} />}
             <Summary {...data} />
             {data.losses.length > 0 && <Losses {...data} mayClear={mayChange} />}
-            {retryable > 0 && <DeadJobs key={id} group={id} count={retryable} mayRetry={mayChange} />}
+            {retryable > 0 && <DeadJobs key={id} group={data} count={retryable} mayRetry={mayChange} />}
             <Loaded from={history}>
               {({ timesMs, series }) => (
                 <Chart title="Lag" timesMs={timesMs} lines={{ Records: series.lag }} format={compactText} />

@@ -56,6 +56,12 @@ const columns: readonly Column<GroupSummary>[] = [
     cell: (group) => (
       <>
         <GroupState state={group.state} />
+        {group.deadJobs !== undefined && (
+          <>
+            {' '}
+            <Badge tone="warning">{plural(group.deadJobs, 'dead job')}</Badge>
+          </>
+        )}
         <LossBadges {...group} />
       </>
     ),
