@@ -268,6 +268,12 @@ describe('reset-offsets', () => {
     expect((await groups('--reset-offsets', '--group', 'one', '--from-file', file, '--execute')).stdout).toBe(
       resetTable(resetRow('one', 't', 0, 5), resetRow('one', 't', 1, 6)),
     );
+    cluster.file('plan.csv', '');
+    expect(await groups('--reset-offsets', '--group', 'one', '--from-file', file, '--execute')).toEqual({
+      status: 1,
+      stdout: '',
+      stderr: 'Error: No reset plan for group one found.\n',
+    });
     cluster.file('plan.csv', '"t",0\n');
     expect((await groups('--reset-offsets', '--group', 'one', '--from-file', file, '--dry-run')).stderr).toMatch(
       /plan\.csv:1: not of the form topic,partition,offset/,

@@ -62,7 +62,8 @@ export async function resetOffsets(admin: Admin, groupIds: readonly string[], va
   }
   if (values.export) exportOffsets(table, values.group.length !== 1);
   else if (table.length > 0) printOffsets(table);
-  return status;
+  // A file may cover only some of the groups.
+  return scenario === 'from-file' && groupIds.length > 0 && table.length === 0 ? 1 : status;
 }
 
 function printOffsets(table: readonly [group: string, offset: NewOffset][]): void {
@@ -87,7 +88,7 @@ export async function newOffsets(
   const timeoutMs = timeoutOf(values);
   if (scenario === 'from-file') {
     const planned = readOffsets(values['from-file'] as string, groupId);
-    if (planned.length === 0) process.stdout.write(`\nError: No reset plan for group ${groupId} found.\n`);
+    if (planned.length === 0) process.stderr.write(`Error: No reset plan for group ${groupId} found.\n`);
     return clamped(admin, planned, timeoutMs);
   }
   const committed = await readCurrent();
