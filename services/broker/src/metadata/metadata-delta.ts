@@ -31,6 +31,11 @@ export interface MetadataDelta {
   /** Broker ids as text, or `<default>`. */
   readonly brokerConfigsChanged: readonly string[];
   readonly aclsChanged: boolean;
+  /**
+   * Users, quotas or the settings of groups may have changed. Listeners keep their last image, which would keep the
+   * deleted entries in memory if they did not receive the next one.
+   */
+  readonly otherSettingsChanged: boolean;
   readonly controllerChanged: boolean;
 }
 
@@ -46,6 +51,8 @@ export interface PartitionChange {
   readonly after: PartitionImage;
 }
 
+const otherSettings = ['users', 'clientQuotas', 'resourceConfigs'] as const;
+
 export function diffImages(before: MetadataImage, after: MetadataImage): MetadataDelta {
   return {
     ...diffBrokers(before, after),
@@ -53,6 +60,7 @@ export function diffImages(before: MetadataImage, after: MetadataImage): Metadat
     brokerConfigsChanged: diffBrokerConfigs(before, after),
     aclsChanged:
       before.acls !== after.acls && !SharedMap.differences(before.acls, after.acls)[Symbol.iterator]().next().done,
+    otherSettingsChanged: otherSettings.some((name) => before[name] !== after[name] && before[name].size > 0),
     controllerChanged: before.controllerId !== after.controllerId || before.controllerEpoch !== after.controllerEpoch,
   };
 }
@@ -78,7 +86,10 @@ function diffBrokers(before: MetadataImage, after: MetadataImage): BrokerDelta {
   return { brokersAppeared: appeared, brokersGone: gone, brokersBounced: bounced, brokersChanged: changed };
 }
 
-type TopicDelta = Omit<MetadataDelta, keyof BrokerDelta | 'brokerConfigsChanged' | 'aclsChanged' | 'controllerChanged'>;
+type TopicDelta = Omit<
+  MetadataDelta,
+  keyof BrokerDelta | 'brokerConfigsChanged' | 'aclsChanged' | 'otherSettingsChanged' | 'controllerChanged'
+>;
 
 function diffTopics(before: MetadataImage, after: MetadataImage): TopicDelta {
   const created: TopicImage[] = [];
