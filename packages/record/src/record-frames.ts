@@ -7,10 +7,11 @@ import {
   none,
   readBatchHeader,
   updateBatchCrc,
+  writeInt16,
   writeInt32,
   writeInt64,
 } from './batch-header.ts';
-import { compress } from './compression.ts';
+import { type Compression, compress, compressionNumber } from './compression.ts';
 import { RecordError } from './errors.ts';
 import { sizeOfVarint, sizeOfVarlong, VarintReader, writeVarint, writeVarlong } from './varint.ts';
 
@@ -120,6 +121,21 @@ export function reframeBatch(batch: Uint8Array, content: Uint8Array): Uint8Array
   const bytes = Buffer.concat([batch.subarray(0, batchHeaderBytes), compress(header.compression, records)]);
   writeInt32(bytes, batchLayout.batchLength, bytes.length - batchLengthPrefixBytes);
   writeInt64(bytes, batchLayout.baseTimestamp, baseTimestampMs);
+  updateBatchCrc(bytes, 0);
+  return bytes;
+}
+
+/** Returns a batch with the header of `batch` and the uncompressed records `content`. Throws `RecordError`. */
+export function recompressBatch(
+  batch: Uint8Array,
+  content: Uint8Array,
+  compression: Compression,
+  level?: number,
+): Uint8Array {
+  const bytes = Buffer.concat([batch.subarray(0, batchHeaderBytes), compress(compression, content, level)]);
+  const others = readBatchHeader(batch).attributes & ~attributeBits.compression;
+  writeInt16(bytes, batchLayout.attributes, others | compressionNumber(compression));
+  writeInt32(bytes, batchLayout.batchLength, bytes.length - batchLengthPrefixBytes);
   updateBatchCrc(bytes, 0);
   return bytes;
 }

@@ -3,7 +3,16 @@ import { serveTasks } from '@naru/runtime/serve-tasks';
 import { digestTask } from './backup/digest-task.ts';
 import { matchTopicsTask } from './groups/coordinator/match-topics-task.ts';
 import { filterBatchesTask, mapKeysTask } from './log/compaction/cleaning-tasks.ts';
+import { recompressTask } from './requests/produce/recompress-task.ts';
 import { checkBatchTask } from './requests/produce/record-check.ts';
 import { copyLettersTask } from './shares/dead-letters/letter-format.ts';
 
-serveTasks([mapKeysTask, filterBatchesTask, checkBatchTask, copyLettersTask, digestTask, matchTopicsTask]);
+serveTasks([
+  mapKeysTask,
+  filterBatchesTask,
+  checkBatchTask,
+  recompressTask,
+  copyLettersTask,
+  digestTask,
+  matchTopicsTask,
+]);

@@ -53,6 +53,11 @@ const behaviour: readonly Difference[] = [
     kafka: 'Checks every record',
   },
   {
+    subject: 'The `compression.type` of a topic',
+    naru: '[Applies only with `log.recompression.enable=true`](../operations/compression.md). A batch that would become too large keeps its codec',
+    kafka: 'Always applies. Such a batch is rejected',
+  },
+  {
     subject: 'Eligible leader replicas (KIP-966)',
     naru: 'Always enabled. A partition without a leader keeps its ISR, and LastKnownElr is always empty',
     kafka: 'An optional feature',

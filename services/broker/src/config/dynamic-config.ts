@@ -51,6 +51,7 @@ const names = [
   'log.cleaner.io.max.bytes.per.second',
   'producer.id.expiration.ms',
   // These apply within a second.
+  'log.recompression.enable',
   'cordoned.log.dirs',
   'replica.alter.log.dirs.io.max.bytes.per.second',
   'log.scrub.enable',

@@ -31,6 +31,6 @@ test('a warning about a setting without effect is logged once', () => {
     ['retention.ms', '7'],
   ]);
   expect(read(overrides)['retention.ms']).toBe(7);
-  read(new Map([...overrides, ['compression.type', 'lz4']]));
-  expect(warn.mock.calls.map(([{ setting }]) => setting)).toEqual(['flush.messages', 'compression.type']);
+  read(new Map([...overrides, ['preallocate', 'true']]));
+  expect(warn.mock.calls.map(([{ setting }]) => setting)).toEqual(['flush.messages', 'preallocate']);
 });

@@ -173,7 +173,7 @@ export const unsupportedKeys: readonly UnsupportedKeys[] = [
       'compression.type': text,
       'compression.zstd.level': { type: 'int', min: -131_072, max: 22 },
     },
-    reason: 'batches are stored as the producer compressed them',
+    reason: 'set compression.type on each topic, and log.recompression.enable on the brokers',
   },
   {
     keys: 'log.local.retention.* log.remote.* remote.* rsm.config.* rlmm.config.*',

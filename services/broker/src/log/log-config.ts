@@ -154,6 +154,27 @@ const logSettings = {
     min: 0,
     doc: "How much later than the broker's clock the timestamp of a record may be, in milliseconds. A batch that exceeds the limit is rejected. Ignored with LogAppendTime.",
   },
+  'compression.type': {
+    type: 'string',
+    default: 'producer',
+    oneOf: ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'],
+    doc: "The codec with which the leader stores produced batches; 'producer' keeps their own. It applies only if the brokers have log.recompression.enable=true.",
+  },
+  'compression.gzip.level': {
+    type: 'int',
+    default: -1,
+    min: -1,
+    max: 9,
+    refuse: (level) => (level === 0 ? 'it must be -1 or from 1 to 9' : undefined),
+    doc: 'The level for compression.type=gzip.',
+  },
+  'compression.zstd.level': {
+    type: 'int',
+    default: 3,
+    min: -131_072,
+    max: 22,
+    doc: 'The level for compression.type=zstd.',
+  },
   'follower.replication.throttled.replicas': {
     type: 'list',
     default: [],

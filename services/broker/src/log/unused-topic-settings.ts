@@ -2,7 +2,6 @@ import type { Settings } from '@naru/config';
 
 const replicaListFormat = "it must be a comma-separated list of partition:broker, or '*' for all replicas";
 const oneFormat = 'there is only one record format, v2';
-const asProduced = 'batches are stored as the producer compressed them';
 const savedByRounds = 'every round of the backup copies all committed records';
 const decidedByBroker = 'the broker manages this automatically';
 const flushed = 'flush.before.ack controls whether a response waits for a flush';
@@ -13,37 +12,13 @@ const flushed = 'flush.before.ack controls whether a response waits for a flush'
  * rejected.
  */
 export const unusedTopicSettings = {
-  'compression.type': {
-    type: 'string',
-    default: 'producer',
-    oneOf: ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'],
-    withoutEffect: asProduced,
-    doc: 'The compression codec of the stored batches.',
-  },
-  'compression.gzip.level': {
-    type: 'int',
-    default: -1,
-    min: -1,
-    max: 9,
-    refuse: (level) => (level === 0 ? 'it must be -1 or from 1 to 9' : undefined),
-    withoutEffect: asProduced,
-    doc: 'The gzip compression level.',
-  },
   'compression.lz4.level': {
     type: 'int',
     default: 9,
     min: 1,
     max: 17,
-    withoutEffect: asProduced,
+    withoutEffect: 'lz4 has only one level here',
     doc: 'The lz4 compression level.',
-  },
-  'compression.zstd.level': {
-    type: 'int',
-    default: 3,
-    min: -131_072,
-    max: 22,
-    withoutEffect: asProduced,
-    doc: 'The zstd compression level.',
   },
   'max.decompressed.message.bytes': {
     type: 'int',

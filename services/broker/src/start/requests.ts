@@ -36,6 +36,7 @@ import { largeCost, smallCost } from '../requests/limits/request-costs.ts';
 import { ResponseMemory } from '../requests/limits/response-memory.ts';
 import { ListOffsetsHandler } from '../requests/list-offsets.ts';
 import { ProduceHandler } from '../requests/produce/produce.ts';
+import { Recompressor } from '../requests/produce/recompressor.ts';
 import type { DecodeLimits } from '../requests/produce/record-validation.ts';
 import type { RequestDependencies } from '../requests/request-dependencies.ts';
 import { controllerTable, peerTable, requestTable, shareProgressTable } from '../requests/request-table.ts';
@@ -127,6 +128,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       timers: runtime.timers,
       memory: context.memory,
       workers: workersOf(runtime),
+      recompressor: recompressorOf(context),
       scheduler,
       decodeLimits: decodeLimitsOf(context),
       transactions: serving.transactions.links,
@@ -155,6 +157,11 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       logger: context.logger,
     },
   };
+}
+
+function recompressorOf({ runtime, logger, dynamic }: BrokerContext): Recompressor {
+  const isEnabled = (): boolean => dynamic.get('log.recompression.enable');
+  return new Recompressor({ workers: workersOf(runtime), logger, isEnabled });
 }
 
 function decodeLimitsOf({ config }: BrokerContext): DecodeLimits {

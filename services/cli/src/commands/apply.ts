@@ -1,6 +1,7 @@
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { parseFlags, UsageError } from '../flags.ts';
+import { warnOfUnusedCompression } from '../topic-compression.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -31,9 +32,13 @@ export const command: Command<typeof flags> = {
       import('../apply/report.ts'),
     ]);
     const file = readClusterFile(path, values['password-dir']);
-    const result = await withClient(values, {}, (client, settings) =>
-      applyFile(client.admin(), loginsOf(settings), file, values),
-    );
+    const result = await withClient(values, {}, async (client, settings) => {
+      const admin = client.admin();
+      const applied = await applyFile(admin, loginsOf(settings), file, values);
+      const codecs = file.topics.map(({ configs }) => configs.get('compression.type')?.value);
+      if (applied.mistakes.length === 0) await warnOfUnusedCompression(admin, codecs);
+      return applied;
+    });
     // Nothing is printed earlier, because a closed pipe ends the process with status 0.
     if (result.mistakes.length > 0) throw new CommandError(reportOf(path, result));
     process.stdout.write(`${reportOf(path, result)}\n`);

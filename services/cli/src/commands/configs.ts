@@ -10,6 +10,7 @@ import { configChange } from '../config-change.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { announceExpiry } from '../doctor/loss-notice.ts';
 import { canonicalArguments, type FlagValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { warnOfUnusedCompression } from '../topic-compression.ts';
 import { clientFlags, isAboutClients, runForClients } from './configs-of-clients.ts';
 import { isAboutPasswords, runForPasswords } from './passwords.ts';
 
@@ -93,6 +94,7 @@ export const command: Command<typeof flags> = {
       orThrow(await admin.incrementalAlterConfigs([{ resource, ...change }]));
       const what = entity.isDefault ? 'default config for brokers in the cluster' : `config for ${titleOf(resource)}`;
       process.stdout.write(`Completed updating ${what}.\n`);
+      if (resource.type === 'topic') await warnOfUnusedCompression(admin, [change.set['compression.type']]);
       return 0;
     };
     return explained(() => withClient(values, {}, (client) => work(client.admin())));

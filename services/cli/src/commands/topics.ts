@@ -4,6 +4,7 @@ import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
 import { announceDeletion } from '../doctor/loss-notice.ts';
 import { type FlagValues, keyValues, parseFlags, remark, UsageError, wholeNumber } from '../flags.ts';
 import { checkRebalanceFlags, rebalanceFlags } from '../reassign/rebalance-flags.ts';
+import { warnOfUnusedCompression } from '../topic-compression.ts';
 import { topicPattern } from '../topic-pattern.ts';
 
 const flags = {
@@ -145,15 +146,17 @@ async function create(admin: Admin, values: Values): Promise<number> {
       ? {}
       : { replicationFactor: wholeNumber('replication-factor', values['replication-factor'], 1, 32_767) }),
   };
+  const configs = keyValues('config', values.config);
   const outcomes = await admin.createTopics([
     {
       name,
-      configs: keyValues('config', values.config),
+      configs,
       ...(assignments === undefined ? counts : { assignments: parseAssignments(assignments) }),
     },
   ]);
   orThrow(outcomes);
   process.stdout.write(`Created topic ${name}.\n`);
+  await warnOfUnusedCompression(admin, [configs['compression.type']]);
   return 0;
 }
 
@@ -200,6 +203,7 @@ async function alter(admin: Admin, values: Values): Promise<number> {
     orThrow(await admin.incrementalAlterConfigs([{ resource: { type: 'topic', name }, ...change }]));
     process.stdout.write(`Updated config for topic ${name}.\n`);
   }
+  await warnOfUnusedCompression(admin, [change.set['compression.type']]);
   if (count === undefined) return 0;
   const text = values['replica-assignment'];
   // As in Kafka, the assignment lists all partitions, and only the entries of the new ones are used.

@@ -1,4 +1,5 @@
 import { groupBy } from '@naru/runtime';
+import { recompressionRemedy } from '../topic-compression.ts';
 import { type BrokerView, type ClusterView, isLoopback, type TopicView } from './cluster-view.ts';
 import { countText, type Finding, listed } from './finding.ts';
 import { brokerHosts } from './shared-hosts.ts';
@@ -12,6 +13,7 @@ export function findingsOf({ cluster, brokers, topics }: ClusterView): readonly 
     ...hiddenLeaders(topics, brokers),
     ...replicasInSync(topics, brokers),
     ...replication(topics, brokers.length),
+    ...unusedCompression(topics, brokers),
     ...racks(brokers),
     ...brokerHosts(brokers, topics),
   ];
@@ -114,6 +116,21 @@ function replicasInSync(topics: readonly TopicView[], brokers: readonly BrokerVi
     });
   }
   return findings;
+}
+
+function unusedCompression(topics: readonly TopicView[], brokers: readonly BrokerView[]): readonly Finding[] {
+  const affected = topics.filter(({ hasCodec }) => hasCodec);
+  if (affected.length === 0 || !brokers.some(({ keepsCodecs }) => keepsCodecs)) return [];
+  const limited = affected.filter(({ hasSizeLimit }) => hasSizeLimit).map(({ name }) => name);
+  const early = limited.length > 0 ? ` retention.bytes then deletes records sooner in ${listed(limited)}.` : '';
+  return [
+    {
+      severity: 'note',
+      what: `${countText(affected.length, 'topic')} a compression.type without effect: ${listed(affected.map(({ name }) => name))}`,
+      why: `batches are stored as their producers sent them, and may need more space than planned.${early}`,
+      remedy: `${recompressionRemedy}; see docs/operations/compression.md.`,
+    },
+  ];
 }
 
 function remedyForMissing(missing: readonly number[], brokers: readonly BrokerView[]): string {

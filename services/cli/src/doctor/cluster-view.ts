@@ -1,5 +1,6 @@
 import { type Admin, type ClusterDescription, KafkaError, type TopicDescription } from '@naru/client';
 import type { Address, Runtime } from '@naru/runtime';
+import { namesCodec, recompressionSetting } from '../topic-compression.ts';
 import { askBroker, askHttpPort, type NodeReport } from './node-report.ts';
 
 const connectTimeoutMs = 2_000;
@@ -22,6 +23,8 @@ export interface BrokerView {
   readonly refusal?: string | undefined;
   /** The coordinator addresses that refer to the same machines from this host as from the broker. */
   readonly coordinators?: readonly CoordinatorAddress[];
+  /** Whether the broker is known to ignore the `compression.type` of topics. */
+  readonly keepsCodecs?: boolean;
 }
 
 export interface CoordinatorAddress {
@@ -31,6 +34,8 @@ export interface CoordinatorAddress {
 
 export interface TopicView extends TopicDescription {
   readonly minInsyncReplicas: number;
+  readonly hasCodec?: boolean;
+  readonly hasSizeLimit?: boolean;
 }
 
 /** The state of a cluster as seen by a client on this machine. */
@@ -104,7 +109,8 @@ export async function viewBroker(
     .split(',')
     .filter((server) => server !== '' && (!isLoopback(server) || isLoopback(broker.host)))
     .map((address) => ({ address, isEncrypted: setting('coordinator.security.protocol') === 'SSL' }));
-  const view = { ...broker, unreachable: undefined, coordinators };
+  const keepsCodecs = setting(recompressionSetting).toLowerCase() === 'false';
+  const view = { ...broker, unreachable: undefined, coordinators, keepsCodecs };
   if (!(response instanceof Error)) return { ...view, reports: response };
   const address = httpAddressOf(broker.host, setting('metrics.host'), Number(setting('metrics.port') || -1));
   const report = address && (await askHttpPort(`broker ${broker.id}`, `http://${address}`));
@@ -129,9 +135,14 @@ async function viewTopics(admin: Admin): Promise<TopicView[]> {
     const topics = described.slice(start, start + topicsPerRequest);
     const configs = await admin.describeConfigs(topics.map(({ name }) => ({ type: 'topic', name })));
     for (const [i, topic] of topics.entries()) {
-      const value = configs[i]?.entries.find(({ name }) => name === 'min.insync.replicas')?.value;
+      const setting = (wanted: string) => configs[i]?.entries.find(({ name }) => name === wanted)?.value;
+      const value = setting('min.insync.replicas');
+      const [hasCodec, hasSizeLimit] = [
+        namesCodec(setting('compression.type')),
+        Number(setting('retention.bytes')) >= 0,
+      ];
       // A topic without a value was deleted after it was described.
-      if (value !== undefined) views.push({ ...topic, minInsyncReplicas: Number(value) });
+      if (value !== undefined) views.push({ ...topic, minInsyncReplicas: Number(value), hasCodec, hasSizeLimit });
     }
   }
   return views;

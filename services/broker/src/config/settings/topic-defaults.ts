@@ -109,6 +109,11 @@ export const topicDefaultSettings = {
     doc: 'Topic default: message.timestamp.after.max.ms.',
   },
   'log.check.records': { type: 'boolean', default: false, doc: 'Topic default: check.records.' },
+  'log.recompression.enable': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether the compression.type of a topic applies to new batches. Enable it once all consumers can read the codecs of their topics.',
+  },
   'auto.create.topics.enable': {
     type: 'boolean',
     default: true,

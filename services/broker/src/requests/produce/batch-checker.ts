@@ -1,29 +1,18 @@
 import { type BatchHeader, type DecodeBudget, elementBytes } from '@naru/record';
-import { TaskMemory, type Workers } from '@naru/runtime';
+import type { Workers } from '@naru/runtime';
 import { checkBatch, checkBatchTask, isTooLarge, type RecordRules, tooLarge, type Verdict } from './record-check.ts';
+import { ThreadSlots } from './thread-slots.ts';
 import type { CheckStep } from './validation-queue.ts';
 
 /** Decoding this much takes less than a millisecond, so a hand-over to a thread would gain little. */
 const inlineBytesMax = 256 * 1024;
 /** A larger compressed batch is likely to exceed `inlineBytesMax`, so it is not tried on the event loop. */
 const inlineCompressedBytesMax = 32 * 1024;
-/** The number of batches that are with the threads at the same time. */
-const slotsCount = 4;
-/** A slot does not keep more memory than this between two checks. */
-const slotBytesMax = 2 * 1024 * 1024;
-
-/** A buffer, and the end of the queue of the checks that wait for it. */
-interface Slot {
-  memory: TaskMemory;
-  last: Promise<unknown>;
-}
 
 /** Checks the records of produced batches: cheap batches on the event loop, and all others on a worker thread. */
 export class BatchChecker {
   readonly #workers: Workers;
-  readonly #slots: Slot[] = [];
-  /** The batches of a request use one slot in turn, so that each one sees what the earlier ones have spent. */
-  readonly #slotOfRequest = new WeakMap<DecodeBudget, Slot>();
+  readonly #slots = new ThreadSlots();
 
   constructor(workers: Workers) {
     this.#workers = workers;
@@ -49,37 +38,13 @@ export class BatchChecker {
       yield checked.decodedBytes;
       if (isFinal) return checked.verdict;
     }
-    const slot = this.#slotOf(budget);
-    let result: () => Verdict = () => requestTooLarge(budget);
-    const done = slot.last.then(async () => {
-      if (budget.isSpent) return;
-      try {
-        slot.memory.reserve(batch.length).set(batch);
-        const input = { ...rules, decodedBytesMax };
-        const checked = await this.#workers.run(checkBatchTask, input, { memory: [slot.memory] });
-        budget.spentBytes += checked.decodedBytes;
-        result = () => checked.verdict;
-      } catch (error) {
-        result = () => {
-          throw error;
-        };
-      }
-      if (slot.memory.bytes.length > slotBytesMax) slot.memory = new TaskMemory();
+    return yield* this.#slots.use(budget, async (memory) => {
+      if (budget.isSpent) return requestTooLarge(budget);
+      memory.reserve(batch.length).set(batch);
+      const checked = await this.#workers.run(checkBatchTask, { ...rules, decodedBytesMax }, { memory: [memory] });
+      budget.spentBytes += checked.decodedBytes;
+      return checked.verdict;
     });
-    slot.last = done;
-    yield done;
-    return result();
-  }
-
-  /** Requests take the slots in rotation. */
-  #slotOf(budget: DecodeBudget): Slot {
-    let slot = this.#slotOfRequest.get(budget);
-    if (slot !== undefined) return slot;
-    if (this.#slots.length < slotsCount) slot = { memory: new TaskMemory(), last: Promise.resolve() };
-    else slot = this.#slots.shift() as Slot;
-    this.#slots.push(slot);
-    this.#slotOfRequest.set(budget, slot);
-    return slot;
   }
 }
 

@@ -18,6 +18,7 @@ import type { BatchChecker } from './batch-checker.ts';
 import type { LeadershipQueue } from './leadership-queue.ts';
 import { type PendingProduce, partitionResult } from './pending-produce.ts';
 import { produceDenial } from './produce-authorization.ts';
+import type { Recompressor } from './recompressor.ts';
 import { type DecodeBudgets, validateRecords } from './record-validation.ts';
 import type { ProducedTransaction, TransactionalAppend, TransactionVerifier } from './transaction-verifier.ts';
 import type { UnknownProducerAppend, UnknownProducers } from './unknown-producers.ts';
@@ -35,6 +36,7 @@ export interface ProduceServices {
   readonly leadership: LeadershipQueue;
   readonly validations: ValidationQueue;
   readonly checker: BatchChecker;
+  readonly recompressor: Recompressor | undefined;
   readonly verifier: TransactionVerifier;
   readonly batcher: AppendBatcher;
   readonly unknownProducers: UnknownProducers;
@@ -58,7 +60,8 @@ export interface ProduceContext {
  * 1. Authorize the client.
  * 2. Find the partition. If this broker is about to become its leader, wait for that (`LeadershipQueue`).
  * 3. Validate the records, on a worker thread if that is expensive (`ValidationQueue`, `BatchChecker`). A producer
- *    that is new to the partition also needs room in the budget of memory.
+ *    that is new to the partition also needs room in the budget of memory. The records get the codec of their topic
+ *    (`Recompressor`).
  * 4. If the records begin a transaction in the partition, wait for its coordinator (`TransactionVerifier`).
  * 5. Append the records, together with those of other requests (`AppendBatcher`).
  * 6. Report the result. A batch of an unknown producer first waits for its predecessors (`UnknownProducers`), and
@@ -77,6 +80,8 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
   /** Position of the partition in the response. */
   readonly #position: number;
   #hasAwaitedLeadership = false;
+  /** By how much the codec of the topic has enlarged the records. */
+  #grownBytes = 0;
   /** The partition for which the records were validated. Undefined until stage 3 has succeeded. */
   #validatedFor: Partition | undefined;
 
@@ -140,6 +145,12 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
       // Nothing was appended, and producers retry after this error.
       result = partitionResult(this.#requested, errorCodes.REQUEST_TIMED_OUT, error.message);
     }
+    const { recompressor } = this.#services;
+    if (partition.log.config['compression.type'] !== 'producer' && recompressor && !('errorCode' in result)) {
+      const recompressed = yield* recompressor.apply(partition.log, result, budgets.times);
+      result = recompressed.records;
+      this.#grownBytes = recompressed.grownBytes;
+    }
     if ('errorCode' in result) this.#respondRejected(result, partition);
     else if (!partition.isLeader) this.#reject('not-leader');
     else if (this.#admitProducer(partition)) {
@@ -198,7 +209,7 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
       result.logStartOffset = outcome.logStartOffset;
       result.batchBaseOffsets = outcome.batchBaseOffsets as number[];
       if (requiresAll) response.awaitReplication(partition, outcome.endOffset, result);
-      response.fill(this.#position, result);
+      this.#respond(result);
       unknownProducers.appended(partition);
     } else if (outcome.kind === 'unknown-producer-id' && isKafkaClient && unknownProducers.hasRoomFor(this)) {
       unknownProducers.add(partition, this);
@@ -208,14 +219,19 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
   }
 
   fail(error: KafkaErrorName, message: string = kafkaError(errorCodes[error]).message): void {
-    this.#context.response.fill(this.#position, partitionResult(this.#requested, errorCodes[error], message));
+    this.#respond(partitionResult(this.#requested, errorCodes[error], message));
+  }
+
+  #respond(result: broker.PartitionAppended): void {
+    this.#services.recompressor?.release(this.#grownBytes);
+    this.#context.response.fill(this.#position, result);
   }
 
   /** Responds with an error and the current leader. `leader` is the local partition if this broker leads it. */
   #reject(outcome: Outcome, leader?: Partition): void {
     const currentLeader = this.#services.replicas.leaderOf(this.#requested.topic, this.#requested.partition);
     const result = { ...partitionResult(this.#requested, codeOf[outcome]), ...currentLeader };
-    if (leader === undefined) this.#context.response.fill(this.#position, result);
+    if (leader === undefined) this.#respond(result);
     else this.#respondRejected(result, leader);
   }
 
@@ -223,7 +239,7 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
   #respondRejected(result: broker.PartitionAppended, { traffic, logStartOffset }: Partition): void {
     traffic.failedProduceRequests.add();
     traffic.bytesRejected.add(this.records.length);
-    this.#context.response.fill(this.#position, { ...result, logStartOffset });
+    this.#respond({ ...result, logStartOffset });
   }
 }
 

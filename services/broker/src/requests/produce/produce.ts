@@ -11,6 +11,7 @@ import { BatchChecker } from './batch-checker.ts';
 import { LeadershipQueue } from './leadership-queue.ts';
 import { PendingProduce, type Produced, partitionResult } from './pending-produce.ts';
 import { PartitionProduce, type ProduceContext, type ProduceServices } from './produce-stages.ts';
+import type { Recompressor } from './recompressor.ts';
 import { type DecodeLimits, decodeBudgetsOf } from './record-validation.ts';
 import { TransactionVerifier } from './transaction-verifier.ts';
 import { UnknownProducers } from './unknown-producers.ts';
@@ -32,6 +33,7 @@ export interface ProduceHandlerOptions {
   readonly timers: Timers;
   readonly memory: MemoryBudget;
   readonly workers: Workers;
+  readonly recompressor?: Recompressor;
   readonly scheduler: TurnScheduler;
   readonly decodeLimits: DecodeLimits;
   readonly transactions: Pick<TransactionLinks, 'join'>;
@@ -78,6 +80,7 @@ export class ProduceHandler {
       leadership: new LeadershipQueue(replicas),
       validations: new ValidationQueue(options.scheduler),
       checker: new BatchChecker(options.workers),
+      recompressor: options.recompressor,
       verifier: new TransactionVerifier(options.transactions),
       batcher: new AppendBatcher(() => clock.monotonicMs(), nextTurn),
       unknownProducers: new UnknownProducers(options.deadlines),
