@@ -163,10 +163,5 @@ function diffBrokerConfigs(before: MetadataImage, after: MetadataImage): readonl
 }
 
 export function isEmptyDelta(delta: MetadataDelta): boolean {
-  const { aclsChanged, controllerChanged } = delta;
-  return (
-    !aclsChanged &&
-    !controllerChanged &&
-    Object.values(delta).every((part) => !Array.isArray(part) || part.length === 0)
-  );
+  return Object.values(delta).every((part) => (Array.isArray(part) ? part.length === 0 : !part));
 }
