@@ -7,6 +7,8 @@ export interface DeployedServices {
   curl(argv: readonly string[]): Promise<{ readonly stdout: string; readonly stderr: string }>;
   readonly workers: readonly [string, string];
   readonly registry: string;
+  /** The host of one instance of the registry, if `registry` leads only to the port of the REST API. */
+  readonly registryInstance?: string;
   /** Returns the password of the REST API's user admin. */
   passwordOf(service: 'connect' | 'schema-registry'): string;
   readonly broker: string;
@@ -67,6 +69,7 @@ async function checkAccess(results: Results, deployed: DeployedServices, send: S
   const check = (what: string, response: string, expected: RegExp) =>
     results.check(what, expected.test(response), response);
   const first = `https://${deployed.workers[0]}:8083/connectors`;
+  const { registryInstance = deployed.registry } = deployed;
   const restricted = `-uschema-registry:${deployed.registryPassword}`;
   const subjects = `https://${deployed.registry}:8081/subjects`;
   check(
@@ -79,12 +82,12 @@ async function checkAccess(results: Results, deployed: DeployedServices, send: S
     await send(`${first}/in`, restricted, '-XDELETE'),
     / 403$/,
   );
-  for (const url of [`http://${deployed.workers[0]}:9406/connectors`, `http://${deployed.registry}:9407/subjects`]) {
+  for (const url of [`http://${deployed.workers[0]}:9406/connectors`, `http://${registryInstance}:9407/subjects`]) {
     check(`${url} is not served`, await send(url, restricted), / 404$/);
   }
   const ports = [
     `${deployed.broker}:9404`,
-    `${deployed.registry}:9407`,
+    `${registryInstance}:9407`,
     ...deployed.workers.map((host) => `${host}:9406`),
   ];
   const scrape = (...argv: string[]) => Promise.all(ports.map((port) => send(`http://${port}/metrics`, ...argv)));

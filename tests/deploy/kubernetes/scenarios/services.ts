@@ -67,10 +67,14 @@ async function checkServices(site: Site): Promise<void> {
   const search = `LOCALDOMAIN='${namespace}.svc.cluster.local cluster.local'`;
   const curl: Curl = (argv) => operator.attempt(`${search} curl --cacert certificates/ca.pem ${quoted(argv)}`);
   const broker = `naru-broker-1.naru-brokers.${namespace}.svc`;
+  const registryAddress = await operator.kubectl(
+    "get pods --selector app.kubernetes.io/component=schema-registry -o 'jsonpath={.items[0].status.podIP}'",
+  );
   await checkRestApis(results, {
     curl,
     workers: ['naru-connect-1.naru-workers', 'naru-connect-2.naru-workers'],
     registry: 'naru-schema-registry',
+    registryInstance: `[${registryAddress}]`,
     broker,
     passwordOf: (service) => secretIn(`${service}/users.properties`),
     registryPassword: secretIn('schema-registry/password'),
