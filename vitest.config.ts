@@ -24,7 +24,12 @@ export default defineConfig(({ mode }) => ({
     maxWorkers: '100%',
     // Node loads the TypeScript sources itself, as it does in production. This takes a third less CPU time than Vite.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    setupFiles: ['scripts/test-seed.ts', 'scripts/test-compile-cache.ts', 'scripts/test-poison.ts'],
+    setupFiles: [
+      'scripts/test-seed.ts',
+      'scripts/test-compile-cache.ts',
+      'scripts/test-poison.ts',
+      'tests/harness/unexpected-errors.ts',
+    ],
     reporters: ['default', ...Object.keys(outputFile)],
     outputFile,
   },

@@ -196,6 +196,13 @@ const release: readonly Stage[] = [
     minutesMax: 20,
     programs: ['go', 'kcat', ...java],
   },
+  {
+    name: 'failovers',
+    description: 'aiokafka, kafka-go, sarama and Java 2.5.0 while their leader and their coordinator are killed',
+    command: 'npm run test:conformance -- --only failover',
+    minutesMax: 20,
+    programs: ['go', ...java],
+  },
   chaos(
     'bad-host-chaos',
     'A power failure and a replaced disk while a host is set aside',

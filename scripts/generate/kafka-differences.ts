@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { errorDifferences } from '../../services/broker/src/requests/kafka/expected-errors.ts';
 import { type Difference, sections } from '../../tests/conformance/administration/differences.ts';
 import { markdownTable } from './markdown-table.ts';
 
@@ -13,6 +14,13 @@ Generated sequences of admin, group and offset requests are sent to one broker o
 sequences write records and move partitions on three brokers of each, which are stopped or killed and restarted in turn. This
 page lists where their error codes, fields or resulting states differ. The texts of messages and the order of results are
 not compared. [Kafka compatibility](../concepts/kafka-compatibility.md) describes the differences that affect applications.`;
+
+const errorCodes = `## Error codes that Kafka does not send
+
+${markdownTable(
+  ['API', 'Code', 'When', 'Handled by'],
+  errorDifferences.map(({ api, error, when, handledBy }) => [api, error, when, handledBy]),
+)}`;
 
 function tableOf(differences: readonly Difference[]): string {
   return markdownTable(
@@ -28,6 +36,6 @@ export function kafkaDifferencePages(root: string): [path: string, content: stri
   const tables = Object.entries(details).map(([heading, differences]) => `## ${heading}\n\n${tableOf(differences)}`);
   return [
     [overview, page.replace(/(?<=<!-- .*differences\.ts.* -->\n\n)(\|.*\n)+/, () => `${tableOf(behaviour)}\n`)],
-    ['docs/reference/kafka-differences.md', `${[introduction, ...tables].join('\n\n')}\n`],
+    ['docs/reference/kafka-differences.md', `${[introduction, ...tables, errorCodes].join('\n\n')}\n`],
   ];
 }

@@ -13,6 +13,7 @@ export const descriptions: Descriptions = {
   'security-matrix': 'The remaining combinations of client, security protocol and mechanism',
   'security-tools': "Kafka's tools for security, whose output is compared with that of Naru's tools",
   transactions: 'An exactly-once copy with this client, while brokers and group members fail',
+  failover: 'This client produces and consumes while its leader and its group coordinator are killed',
   'sdk-on-kafka': "Naru's SDK and Streams against Apache Kafka",
   'share-groups': "Java's share consumer, Admin and tools, compared with results recorded from Kafka",
   administration: 'Generated admin, group and offset requests, compared with Kafka',

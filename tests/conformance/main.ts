@@ -14,6 +14,7 @@ import { type Check, CheckList } from './check-list.ts';
 import { runChecks } from './checks.ts';
 import { connectSuites } from './connect-suites.ts';
 import { descriptions } from './descriptions.ts';
+import { failovers } from './failovers/suites.ts';
 import { franzGoRelease } from './franz-go.ts';
 import { javaClient } from './java-client.ts';
 import { suitesOf } from './java-suites.ts';
@@ -21,6 +22,7 @@ import { javaTools } from './java-tools.ts';
 import { kcat } from './kcat.ts';
 import { nearestReplica } from './nearest-replica.ts';
 import { sdkOnKafka } from './on-kafka/suite.ts';
+import { ProcessWarnings } from './process-warnings.ts';
 import { kafkaJs, scriptClients } from './script-clients.ts';
 import { securityMatrix } from './security/matrix.ts';
 import { sdkClient } from './security/sdk-client.ts';
@@ -60,6 +62,7 @@ const all: readonly (Suite | OwnSuite)[] = [
   ...administration,
   generatedBatches,
   goProducers,
+  ...failovers,
   ...suitesOf(newest),
   ...connectSuites(newest.version, '3.7.1.Final'),
   nearestReplica(newest),
@@ -125,13 +128,14 @@ function chosen(suites: Options['suites'], only: string | undefined): Options['s
 async function examineAll({ suites, minutes, concurrency }: Options): Promise<readonly Report[]> {
   const endMs = performance.now() + minutes * 60_000;
   const reports: Report[] = [];
+  using warnings = new ProcessWarnings();
   await using world = new SharedWorld();
   const waiting = suites.values();
   const work = async (): Promise<void> => {
     for (const suite of waiting) {
       const isInTime = performance.now() <= endMs;
       const report = isInTime
-        ? await examine(suite, world)
+        ? await examine(suite, world, warnings)
         : { name: suite.name, skipped: `the limit of ${minutes} minutes was reached` };
       print(report);
       reports.push(report);
@@ -153,7 +157,7 @@ function asSuite(client: ThirdPartyClient): Suite {
   };
 }
 
-async function examine(suite: Suite | OwnSuite, world: SharedWorld): Promise<Report> {
+async function examine(suite: Suite | OwnSuite, world: SharedWorld, warnings: ProcessWarnings): Promise<Report> {
   const { name } = suite;
   const began = performance.now();
   const list = new CheckList();
@@ -164,6 +168,7 @@ async function examine(suite: Suite | OwnSuite, world: SharedWorld): Promise<Rep
     if (error instanceof Unavailable && list.checks.length === 0) return { name, skipped: error.message };
     list.verdict('completes without an error', false, error instanceof Error ? error.message : String(error));
   }
+  for (const text of warnings.takeUnexpectedErrors()) list.verdict("receives only Kafka's error codes", false, text);
   return { name, version, checks: list.checks, seconds: Math.round((performance.now() - began) / 1000) };
 }
 

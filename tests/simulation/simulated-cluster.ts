@@ -5,6 +5,7 @@ import { silentLogger } from '@naru/observability';
 import { brokerMethods, createRpc } from '@naru/rpc';
 import { type Runtime, withDescriptorBudget } from '@naru/runtime';
 import { createSimulation, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
+import '../harness/unexpected-errors.ts';
 
 export interface ClusterOptions {
   readonly seed: number | string;

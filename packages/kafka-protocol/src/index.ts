@@ -9,6 +9,7 @@ export { Message } from './message.ts';
 export * from './messages/index.ts';
 export * from './protocol-error.ts';
 export { Reader } from './reader.ts';
+export { errorCodesOf } from './response-errors.ts';
 export * from './sasl/jaas.ts';
 export * from './sasl/oauth-bearer.ts';
 export * from './sasl/plain.ts';

@@ -6,7 +6,6 @@ import { type Need, need } from './authorization/required-acls.ts';
 import { defineApi } from './define-api.ts';
 import { admitTransactionalId } from './limits/growth.ts';
 import { smallCost } from './limits/request-costs.ts';
-import { fencedCode } from './transactions/kafka-errors.ts';
 import type { TransactionDependencies } from './transactions/transaction-dependencies.ts';
 
 const none = -1;
@@ -16,9 +15,6 @@ const idempotent: Need = {
   when: 'without a transactional id',
 };
 const transactional: Need = { ...need('write', 'transactional-id'), when: 'with a transactional id' };
-
-/** Since this version, clients know PRODUCER_FENCED. */
-const fencedVersion = 4;
 
 export const initProducerIdApi = defineApi(brokerMethods.initProducerId, {
   cost: smallCost,
@@ -37,7 +33,7 @@ export const initProducerIdApi = defineApi(brokerMethods.initProducerId, {
   handle: ({ producerIds, transactions }, request, _, variant?: { acceptsExpired: boolean }) =>
     initProducerId(producerIds, transactions, request, variant),
   audit: 'none',
-}).withKafka(apis.initProducerId, [0, 5], async (request, { call, version }) => {
+}).withKafka(apis.initProducerId, [0, 5], async (request, { call }) => {
   const { transactionalId, transactionTimeoutMs, producerId: id, producerEpoch: epoch } = request;
   // An empty id is not the same as a null id.
   if (transactionalId === '' || id < 0 !== epoch < 0) return { errorCode: errorCodes.INVALID_REQUEST };
@@ -46,7 +42,7 @@ export const initProducerIdApi = defineApi(brokerMethods.initProducerId, {
     { transactionalId: transactionalId ?? '', transactionTimeoutMs, current },
     { acceptsExpired: true },
   );
-  return { errorCode: fencedCode(errorCode, version >= fencedVersion), producerId, producerEpoch };
+  return { errorCode, producerId, producerEpoch };
 });
 
 /**

@@ -35,9 +35,6 @@ const searchesMax = 16;
 type KafkaRequest = RequestOf<typeof apis.listOffsets>;
 type KafkaResponse = ResponseOf<typeof apis.listOffsets>;
 
-/** Since this version, OFFSET_NOT_AVAILABLE exists (KIP-207). */
-const offsetNotAvailableVersion = 5;
-
 export const listOffsetsApi = defineApi(brokerMethods.listOffsets, {
   cost: smallCost,
   rule: eachItem([need('describe', 'topic')], {
@@ -47,9 +44,7 @@ export const listOffsetsApi = defineApi(brokerMethods.listOffsets, {
   }),
   handle: ({ listOffsets }, request) => listOffsets.handle(request),
   audit: 'none',
-}).withKafka(apis.listOffsets, [1, 11], (request, { deps, version, caller }) =>
-  translate(deps, request, version, caller),
-);
+}).withKafka(apis.listOffsets, [1, 11], (request, { deps, caller }) => translate(deps, request, caller));
 
 /**
  * ListOffsets: returns the earliest offset, the latest offset, or the first offset at or after a timestamp, among the
@@ -230,12 +225,7 @@ function resultOf(requested: broker.PartitionTimestamp, errorCode: number): brok
   };
 }
 
-async function translate(
-  deps: KafkaDependencies,
-  request: KafkaRequest,
-  version: number,
-  caller: KafkaCaller,
-): Promise<KafkaResponse> {
+async function translate(deps: KafkaDependencies, request: KafkaRequest, caller: KafkaCaller): Promise<KafkaResponse> {
   const requested: broker.PartitionTimestamp[] = request.topics.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ timestamp }) => timestamp >= earliestPendingUpload)
@@ -265,7 +255,7 @@ async function translate(
         if (timestamp < earliestPendingUpload)
           return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST, offset: unknown };
         const { errorCode, offset, timestamp: at, leaderEpoch } = results[next++] as broker.PartitionOffset;
-        return { partitionIndex, errorCode: codeFor(version, errorCode), timestamp: at, offset, leaderEpoch };
+        return { partitionIndex, errorCode, timestamp: at, offset, leaderEpoch };
       }),
     })),
   };
@@ -288,10 +278,4 @@ async function ofOwnLog(
     offset: partition.log.logEndOffset,
     leaderEpoch: partition.leaderEpoch,
   };
-}
-
-/** Older versions do not know OFFSET_NOT_AVAILABLE; LEADER_NOT_AVAILABLE makes the client retry as well. */
-function codeFor(version: number, errorCode: number): number {
-  const isUnknown = version < offsetNotAvailableVersion && errorCode === errorCodes.OFFSET_NOT_AVAILABLE;
-  return isUnknown ? errorCodes.LEADER_NOT_AVAILABLE : errorCode;
 }

@@ -19,6 +19,7 @@ import {
 } from '@naru/runtime';
 import type { RequestMetrics, RequestTimer } from '../../observability/traffic/request-metrics.ts';
 import { apiVersionsKey, unsupportedApiVersions } from '../../requests/kafka/api-versions.ts';
+import { withExpectedErrors } from '../../requests/kafka/expected-errors.ts';
 import type { KafkaApi, KafkaCaller, KafkaResult } from '../../requests/kafka/kafka-api.ts';
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
 import type { ResponseReader, ResponseShare } from '../../requests/limits/response-memory.ts';
@@ -421,7 +422,9 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   #complete(slot: Slot, result: KafkaResult<never>): void {
     if (this.#isClosed) return;
     const work = result.kind === 'close' ? undefined : result.work;
-    slot.timer.answered(result.kind === 'response' ? result.response : undefined, work);
+    const response =
+      result.kind === 'response' ? withExpectedErrors<object>(slot.api.api, slot.version, result.response) : undefined;
+    slot.timer.answered(response, work);
     switch (result.kind) {
       case 'close':
         this.close(result.reason);
@@ -435,7 +438,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
         slot.borrowed = result.borrowed;
         if (slot.borrowed !== undefined) retainAll(slot.borrowed);
         this.#options.scheduler.complete(
-          this.#encode(slot, result.response),
+          this.#encode(slot, response as object),
           (chunks) => this.#encoded(slot, chunks, result.closing !== undefined),
           (error) => {
             if (!(error instanceof ProtocolError)) throw error;

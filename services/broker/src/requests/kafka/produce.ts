@@ -16,8 +16,6 @@ type PartitionResult = ResponseOf<typeof apis.produce>['topics'][number]['partit
  * because librdkafka before 2.11 otherwise disables compression. It never sends that version.
  */
 const oldestVersion = 3;
-/** Since this version, clients know TRANSACTION_ABORTABLE (KIP-890). */
-const abortableVersion = 11;
 /** Since this version, the leader registers the partitions of a transaction (KIP-890). */
 const registeringVersion = 12;
 /** Since this version, topics are identified by id. */
@@ -158,9 +156,7 @@ function resultOf(
     const errorCode = earlyError === errorCodes.NONE ? errorCodes.UNKNOWN_SERVER_ERROR : earlyError;
     return { index, errorCode, baseOffset: -1, errorMessage: kafkaError(errorCode).message };
   }
-  const { baseOffset, logAppendTimeMs, logStartOffset, errorMessage, leaderId, leaderEpoch } = appended;
-  const isAbortable = appended.errorCode === errorCodes.TRANSACTION_ABORTABLE;
-  const errorCode = isAbortable && version < abortableVersion ? errorCodes.INVALID_TXN_STATE : appended.errorCode;
+  const { errorCode, baseOffset, logAppendTimeMs, logStartOffset, errorMessage, leaderId, leaderEpoch } = appended;
   // The refusal names the topic, which a client that sent only its id must not learn.
   const isNameless = errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED && version >= topicIdVersion;
   const badRecords = appended.badRecords?.records ?? [];

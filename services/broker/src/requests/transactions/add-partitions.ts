@@ -10,7 +10,7 @@ import { type Needs, need } from '../authorization/required-acls.ts';
 import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka/kafka-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { type Admission, admitMarkers } from '../limits/growth.ts';
-import { closing, fencedCode, fencedVersion } from './kafka-errors.ts';
+import { closing } from './kafka-errors.ts';
 import { joinTransaction } from './transaction-peer.ts';
 
 export interface NamedPartitions {
@@ -84,7 +84,7 @@ export function addPartitionsApi(deps: KafkaDependencies): KafkaApi {
   const needs = [...ofProducers, { ...clusterAction, when: 'from version 4' }];
   const options = { versions: [0, 5], needs, onError: closing(deps) } as const;
   return simpleApi(apis.addPartitionsToTxn, options, async (request, version, caller) => {
-    if (version < brokersVersion) return { topics: await addForProducer(deps, request, version, caller) };
+    if (version < brokersVersion) return { topics: await addForProducer(deps, request, caller) };
     const refused = refusalOf(deps, caller, [clusterAction], theCluster);
     if (refused !== undefined) return { errorCode: errorCodes[refused] };
     const transactions = await deps.scheduler.map(request.transactions, async (one) => {
@@ -94,7 +94,7 @@ export function addPartitionsApi(deps: KafkaDependencies): KafkaApi {
   });
 }
 
-async function addForProducer(deps: KafkaDependencies, request: Addition, version: number, caller: KafkaCaller) {
+async function addForProducer(deps: KafkaDependencies, request: Addition, caller: KafkaCaller) {
   const { transactionalId, topics } = request;
   const refused = refusalOf(deps, caller, [writeTransaction], { 'transactional-id': transactionalId });
   return addAllOrNone(
@@ -103,7 +103,7 @@ async function addForProducer(deps: KafkaDependencies, request: Addition, versio
     (topic) => refused ?? refusalOf(deps, caller, [writeTopic], { topic }),
     async (known) => {
       const added = await addPartitions(deps, request, caller, known);
-      return fencedCode(errorCodes[added], version >= fencedVersion);
+      return errorCodes[added];
     },
   );
 }
@@ -160,7 +160,7 @@ function isDefined<Value>(value: Value | undefined): value is Value {
 export function addOffsetsApi(deps: KafkaDependencies): KafkaApi {
   const needs = [writeTransaction, readGroup];
   const options = { versions: [0, 4], needs, onError: closing(deps) } as const;
-  return simpleApi(apis.addOffsetsToTxn, options, async (request, version, caller) => {
+  return simpleApi(apis.addOffsetsToTxn, options, async (request, _version, caller) => {
     const { transactionalId, groupId } = request;
     const refused = refusalOf(deps, caller, needs, { 'transactional-id': transactionalId, group: groupId });
     if (refused !== undefined) return { errorCode: errorCodes[refused] };
@@ -171,6 +171,6 @@ export function addOffsetsApi(deps: KafkaDependencies): KafkaApi {
     if (partitions === undefined) return { errorCode: errorCodes.COORDINATOR_NOT_AVAILABLE };
     const topic = knownTopic(image, { name: offsetsTopic, partitions: [partitionOf(groupId, partitions)] });
     const added = await addPartitions(deps, request, caller, topic ? [topic] : []);
-    return { errorCode: fencedCode(errorCodes[added], version >= fencedVersion) };
+    return { errorCode: errorCodes[added] };
   });
 }

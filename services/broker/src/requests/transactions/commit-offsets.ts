@@ -16,10 +16,6 @@ type Request = transactions.CommitTransactionOffsetsRequest;
 
 const writeTransaction = need('write', 'transactional-id');
 
-/** Before this version, clients stop after COORDINATOR_LOAD_IN_PROGRESS. */
-const loadingVersion = 2;
-/** Since this version, clients know TRANSACTION_ABORTABLE (KIP-890). */
-const abortableVersion = 4;
 /** Since this version, the coordinator of the group registers its partition (KIP-890). */
 const registeringVersion = 5;
 /** Since this version, topics are identified by id, and clients know more errors of groups (KIP-1319). */
@@ -68,7 +64,7 @@ export const commitTransactionOffsetsApi = defineApi(transactionMethods.commitTr
   let next = 0;
   const errorCode = (name: string | undefined): number => {
     if (name === undefined) return errorCodes.UNKNOWN_TOPIC_ID;
-    return offsetCodeIn(version, committed.offsets[next++]?.errorCode ?? committed.errorCode);
+    return committed.offsets[next++]?.errorCode ?? committed.errorCode;
   };
   return {
     topics: topics.map(({ name, topicId, partitions }, i) => ({
@@ -121,18 +117,4 @@ async function commitTransactionOffsets(
 
 function codeOf(error: Parameters<typeof wireError>[0]): { readonly errorCode: number } {
   return { errorCode: wireError(error).errorCode };
-}
-
-/** Replaces the error codes that a client of this version of TxnOffsetCommit would treat as fatal. */
-function offsetCodeIn(version: number, code: number): number {
-  switch (code) {
-    case errorCodes.COORDINATOR_LOAD_IN_PROGRESS:
-      return version < loadingVersion ? errorCodes.COORDINATOR_NOT_AVAILABLE : code;
-    case errorCodes.TRANSACTION_ABORTABLE:
-      return version < abortableVersion ? errorCodes.INVALID_TXN_STATE : code;
-    case errorCodes.STALE_MEMBER_EPOCH:
-      return version < topicIdVersion ? errorCodes.ILLEGAL_GENERATION : code;
-    default:
-      return code;
-  }
 }

@@ -5,7 +5,7 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
 import { smallCost } from '../limits/request-costs.ts';
-import { closing, fencedCode, fencedVersion } from './kafka-errors.ts';
+import { closing } from './kafka-errors.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 
 /** Since this version of EndTxn, each transaction has an epoch of its own (KIP-890). */
@@ -31,7 +31,7 @@ export const endTransactionApi = defineApi(transactionMethods.endTransaction, {
       version < secondProtocolVersion ? { version: 1, connectedMs: caller.connectedMs ?? 0 } : { version: 2 },
     );
     return {
-      errorCode: fencedCode(ended.errorCode, version >= fencedVersion),
+      errorCode: ended.errorCode,
       producerId: ended.next?.id,
       producerEpoch: ended.next?.epoch,
     };

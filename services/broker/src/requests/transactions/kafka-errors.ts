@@ -1,15 +1,7 @@
-import { errorCodes } from '@naru/kafka-protocol';
 import { OutdatedConnectionError } from '../../transactions/coordinator/connection-fence.ts';
 import type { ErrorHandler } from '../kafka/kafka-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { unexpected } from '../kafka/unexpected-error.ts';
-
-/** Since these versions, clients know PRODUCER_FENCED; before them, INVALID_PRODUCER_EPOCH has the same meaning. */
-export const fencedVersion = 2;
-
-export function fencedCode(errorCode: number, isKnown: boolean): number {
-  return errorCode === errorCodes.PRODUCER_FENCED && !isKnown ? errorCodes.INVALID_PRODUCER_EPOCH : errorCode;
-}
 
 /**
  * A delayed request closes its connection, because a response could only confuse a client that no longer waits for it.

@@ -20,8 +20,6 @@ type PartitionResult = Response['topics'][number]['partitions'][number];
 
 /** Since this version, topics are identified by id (KIP-516). */
 const topicIdVersion = 13;
-/** Older clients do not know KAFKA_STORAGE_ERROR. As in Kafka, they receive another error that they retry. */
-const storageErrorVersion = 6;
 const noSession = 0;
 /**
  * Maximum number of concurrent fetches on a connection. Each response can occupy `fetch.max.bytes`, whether or not the
@@ -152,8 +150,6 @@ class KafkaFetch {
     const results = this.#results;
     for (const one of fetched) {
       const requested = this.#reader.find(one.topic, one.partition) as SessionPartition;
-      if (one.errorCode === errorCodes.KAFKA_STORAGE_ERROR && this.#call.version < storageErrorVersion)
-        one.errorCode = errorCodes.NOT_LEADER_OR_FOLLOWER;
       results.set(requested, resultOf(one, this.#call.request.isolationLevel));
     }
     const topics: { topic: string; topicId: string; partitions: PartitionResult[] }[] = [];
