@@ -340,9 +340,9 @@ describe('fetch', () => {
 
   test('CVE-2018-1288: followers cannot fetch on the client port', async () => {
     const one = (await fetch(0, 11, { replicaId: 2 })).topics[0]?.partitions[0];
-    expect(one).toMatchObject({ errorCode: errorCodes.CLUSTER_AUTHORIZATION_FAILED });
+    expect(one).toMatchObject({ errorCode: errorCodes.TOPIC_AUTHORIZATION_FAILED });
     const newer = (await fetch(0, 15, { replicaState: { replicaId: 2, replicaEpoch: 1 } })).topics[0]?.partitions[0];
-    expect(newer).toMatchObject({ errorCode: errorCodes.CLUSTER_AUTHORIZATION_FAILED });
+    expect(newer).toMatchObject({ errorCode: errorCodes.TOPIC_AUTHORIZATION_FAILED });
   });
 });
 

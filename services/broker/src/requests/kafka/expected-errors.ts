@@ -6,7 +6,6 @@ type Substitutes = Partial<Record<KafkaErrorName, readonly KafkaErrorName[]>>;
 
 /** Codes to which a client reacts in the same way. The first that Kafka sends in the response is used. */
 const substitutes: Substitutes = {
-  CLUSTER_AUTHORIZATION_FAILED: ['TOPIC_AUTHORIZATION_FAILED'],
   CONCURRENT_TRANSACTIONS: ['NOT_ENOUGH_REPLICAS', 'COORDINATOR_NOT_AVAILABLE'],
   COORDINATOR_LOAD_IN_PROGRESS: ['NOT_LEADER_OR_FOLLOWER', 'COORDINATOR_NOT_AVAILABLE'],
   COORDINATOR_NOT_AVAILABLE: ['NOT_COORDINATOR'],

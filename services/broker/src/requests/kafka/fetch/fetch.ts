@@ -122,7 +122,7 @@ class KafkaFetch {
       const { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch } = added;
       const name = this.#nameOf(added);
       if (name === undefined || this.#isReplica) {
-        const error = name === undefined ? 'UNKNOWN_TOPIC_ID' : 'CLUSTER_AUTHORIZATION_FAILED';
+        const error = name === undefined ? 'UNKNOWN_TOPIC_ID' : 'TOPIC_AUTHORIZATION_FAILED';
         this.#results.set(added, refused(partition, errorCodes[error]));
         continue;
       }
