@@ -168,7 +168,7 @@ const release: readonly Stage[] = [
     name: 'applications',
     description: 'Streams with several instances, scheduled records, and SQL connectors during migrations',
     command:
-      'NARU_POSTGRES_VERSIONS=15 npm run test:slow -- several-instances properties/distributed schedul capture-locks sql-gaps',
+      'NARU_POSTGRES_VERSIONS=15 npm run test:slow -- several-instances changing-input properties/distributed schedul capture-locks sql-gaps',
     minutesMax: 25,
     programs: ['chromium', 'kcat', 'pg_ctlcluster'],
   },

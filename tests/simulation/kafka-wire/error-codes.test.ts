@@ -18,7 +18,7 @@ const served = [...kafkaRegistry({} as KafkaDependencies).values()].flatMap(({ a
   Array.from({ length: max - min + 1 }, (_, i) => ({ api, version: min + i })),
 );
 
-/** The samples are for the newest versions, and change nothing. This adds the fields of the others, and makes them act. */
+/** Adds the fields of older versions to a sample, and lets it make its change. */
 function inAllVersions(part: unknown): unknown {
   if (Array.isArray(part)) return part.map(inAllVersions);
   if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) return part;

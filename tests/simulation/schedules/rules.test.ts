@@ -82,6 +82,20 @@ describe('wrong clocks', () => {
       expect((await values()).slice(count)).toEqual(['often', 'often']);
     }));
 
+  test('a rule resumes after the cluster has run for a moment with a wrong clock', () =>
+    withSchedules({}, async ({ cluster, producer, pause, values }) => {
+      await producer.schedule(record, { id: 'a', everyMs: 5_000 });
+      const counts: number[] = [];
+      for (const offsetMs of [30 * dayMs, 0]) {
+        cluster.losePowerOfAll();
+        for (const name of ['c1', 'b1']) cluster.node(name).setWallOffset(offsetMs);
+        await cluster.powerOnAll();
+        await pause(20_000);
+        counts.push((await values()).length - (counts[0] ?? 0));
+      }
+      expect(Math.min(...counts)).toBeGreaterThanOrEqual(2);
+    }));
+
   test.each([hourMs, 400 * dayMs])('clocks that are %d ms behind for a while repeat nothing', (behindMs) =>
     withSchedules({}, async (stage) => {
       await stage.producer.schedule(record, { id: 'monthly', everyMs: 30 * dayMs, delayMs: 0 });

@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -43,13 +44,25 @@ func must[T any](value T, err error) T {
 	return value
 }
 
+// Both libraries pass a lost connection to the application, which calls them again. An error code is the broker's choice.
+func stopOnErrorCode[Code error](err error) {
+	if errors.As(err, new(Code)) {
+		log.Fatal(err)
+	}
+	time.Sleep(heartbeat)
+}
+
 func startKafkaGo(members int) func(string) error {
 	for i := 0; i < members; i++ {
 		go func() {
 			reader := kafka.NewReader(kafka.ReaderConfig{Brokers: servers, GroupID: name, Topic: name,
 				HeartbeatInterval: heartbeat, CommitInterval: time.Second, ErrorLogger: log.Default()})
 			for {
-				fmt.Println("read", string(must(reader.ReadMessage(ctx)).Value))
+				if message, err := reader.ReadMessage(ctx); err == nil {
+					fmt.Println("read", string(message.Value))
+				} else {
+					stopOnErrorCode[kafka.Error](err)
+				}
 			}
 		}()
 	}
@@ -81,12 +94,7 @@ func startSarama(members int) func(string) error {
 		go func() {
 			group := must(sarama.NewConsumerGroup(servers, name, config))
 			for {
-				err := group.Consume(ctx, []string{name}, printer{})
-				// Sarama leaves a lost connection to the application. An error code is the broker's choice.
-				if code, isCode := err.(sarama.KError); isCode {
-					log.Fatal(code)
-				}
-				time.Sleep(heartbeat)
+				stopOnErrorCode[sarama.KError](group.Consume(ctx, []string{name}, printer{}))
 			}
 		}()
 	}
