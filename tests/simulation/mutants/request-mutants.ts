@@ -27,7 +27,7 @@ export const requestMutants: readonly Mutant[] = [
   {
     name: 'decode-on-a-thread-without-a-budget',
     file: `${requests}produce/batch-checker.ts`,
-    line: 'if (budget.isSpent) return;',
+    line: 'if (budget.isSpent) return requestTooLarge(budget); // Other batches were decoded while this one waited.',
     wrong: '',
     guard,
     test: tests.checker,

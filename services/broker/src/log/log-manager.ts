@@ -134,6 +134,10 @@ export class LogManager {
     return this.#registry.logs;
   }
 
+  get count(): number {
+    return this.#registry.count;
+  }
+
   get(topicId: string, partition: number): PartitionLog | undefined {
     return this.#registry.get(topicId, partition);
   }

@@ -39,6 +39,10 @@ export class LogRegistry {
     this.#deferrals = new DeferralBudget(options.tailBytesMax);
   }
 
+  get count(): number {
+    return this.#logs.size;
+  }
+
   get logs(): Iterable<PartitionLog> {
     return this.#logs.values();
   }

@@ -12,47 +12,53 @@ import type { TransactionCoordinator } from '../transactions/coordinator/transac
 export interface CountedParts {
   readonly brokerId: number;
   readonly image: () => MetadataImage;
+  readonly logs: { readonly count: number };
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly shares: ShareLeader;
   readonly schedules: ScheduleCoordinator;
 }
 
+const logBytes = itemBytes.replica + itemBytes.segment;
+
 /** Charges the collections of a broker to its budget of memory. `LogMemory` counts producers and segments. */
 export class MemoryCensus {
   readonly #budget: MemoryBudget;
   readonly #parts: CountedParts;
   #counted = emptyImage;
-  #topicsBytes = 0;
+  #partitionsCount = 0;
+  #replicasCount = 0;
   #settingsBytes = 0;
 
   constructor(budget: MemoryBudget, parts: CountedParts) {
-    const { groups, transactions, shares, schedules } = parts;
+    const { logs, groups, transactions, shares, schedules } = parts;
     this.#budget = budget;
     this.#parts = parts;
     budget.count('transactional-ids', () =>
       sumOf(transactions.allShards, ({ transactions: { bytes, openBytes } }) => bytes - openBytes),
     );
     const openBytes = (): number => sumOf(transactions.allShards, (shard) => shard.transactions.openBytes);
-    budget.promisedBytes = () => openBytes() + shares.promisedBytes;
+    const unopenedBytes = (): number => Math.max(0, this.#replicasCount - logs.count) * logBytes;
+    budget.promisedBytes = () => openBytes() + shares.promisedBytes + unopenedBytes();
     budget.count('transactions', openBytes);
     budget.count('transactions', () => sumOf(groups.allShards, ({ committed }) => committed.undecided.bytes));
     budget.count('groups', () => sumOf(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
     budget.count('members', () => sumOf(groups.allShards, membersBytes));
     budget.count('share-partitions', () => shares.bytes);
     budget.count('scheduled-records', () => sumOf(schedules.shards.all, ({ bytes }) => bytes));
-    budget.count('partitions', () => this.#topicsBytes);
+    budget.count('partitions', () => this.#partitionsCount * itemBytes.partition + this.#replicasCount * logBytes);
     budget.count('settings', () => this.#settingsBytes);
   }
 
   /** Counts the metadata that has changed. */
   *countMetadata(): Steps {
     const [before, after] = [this.#counted, this.#parts.image()];
-    let [topicsBytes, settingsBytes] = [0, 0];
+    let [partitionsCount, replicasCount, settingsBytes] = [0, 0, 0];
     for (const name of SharedMap.differences(before.topics, after.topics)) {
-      topicsBytes += this.#bytesOfTopic(after.topics.get(name)) - this.#bytesOfTopic(before.topics.get(name));
-      settingsBytes +=
-        topicSettingsBytes(after.topics.get(name)?.config) - topicSettingsBytes(before.topics.get(name)?.config);
+      const [previous, next] = [before.topics.get(name), after.topics.get(name)];
+      partitionsCount += (next?.partitions.length ?? 0) - (previous?.partitions.length ?? 0);
+      replicasCount += this.#replicasOf(next) - this.#replicasOf(previous);
+      settingsBytes += topicSettingsBytes(next?.config) - topicSettingsBytes(previous?.config);
       yield;
     }
     for (const key of SharedMap.differences(before.acls, after.acls)) {
@@ -63,19 +69,15 @@ export class MemoryCensus {
       settingsBytes +=
         (yield* bytesOnlyIn(after[part], before[part])) - (yield* bytesOnlyIn(before[part], after[part]));
     this.#counted = after;
-    this.#topicsBytes += topicsBytes;
+    this.#partitionsCount += partitionsCount;
+    this.#replicasCount += replicasCount;
     this.#settingsBytes += settingsBytes;
     // A broker opens its logs before it has the metadata, so the measurement has already charged them as `other`.
     if (before === emptyImage) this.#budget.reconcile();
   }
 
-  #bytesOfTopic(topic: TopicImage | undefined): number {
-    const { partition, replica, segment } = itemBytes;
-    const { brokerId } = this.#parts;
-    return sumOf(
-      topic?.partitions ?? [],
-      ({ replicas }) => partition + (replicas.includes(brokerId) ? replica + segment : 0),
-    );
+  #replicasOf(topic: TopicImage | undefined): number {
+    return sumOf(topic?.partitions ?? [], ({ replicas }) => Number(replicas.includes(this.#parts.brokerId)));
   }
 
   /** Counts what does not report its own changes. */

@@ -36,7 +36,7 @@ export function watchMemory(context: BrokerContext, serving: Omit<ServingParts, 
   const { logs, peers, witnesses } = replication;
   const self = { brokerId: config['broker.id'], image: () => cluster.publisher.image };
   const coordinators = { groups: groups.coordinator, transactions: transactions.coordinator };
-  const census = new MemoryCensus(budget, { ...self, ...coordinators, shares, schedules });
+  const census = new MemoryCensus(budget, { ...self, ...coordinators, logs, shares, schedules });
   const neighbours = new MemoryNeighbours({ ...self, budget, clock, peers, coordinators: activity.coordinators });
   const running = new Map<number, Timer>();
   const repeat = (intervalMs: number, work: () => Steps): void => {

@@ -75,20 +75,20 @@ const usualReplicationFactor = 3;
 /** Assumes that the replicas are spread evenly, and that other brokers have about as much room as this one. */
 export const admitPartitions: Admission<NewPartitions> = ({ admin, memory }, { topics, validateOnly }, caller) => {
   const { image } = admin.publisher;
-  let [total, bytes] = [0, 0];
+  const bytes = { partitions: 0, settings: 0 };
+  let total = 0;
   for (const { name, count, replicationFactor = -1, configs } of topics) {
     const existing = image.topics.get(name)?.partitions ?? [];
     const added = count > partitionsPerTopicMax ? 0 : Math.max(0, count - existing.length);
     const factor = existing[0]?.replicas.length ?? (replicationFactor > 0 ? replicationFactor : usualReplicationFactor);
     const hostedShare = Math.min(1, factor / image.brokers.size);
     total += added;
-    bytes +=
-      topicSettingsBytes(Object.entries(configs ?? {})) +
-      added * (itemBytes.partition + hostedShare * (itemBytes.replica + itemBytes.segment));
+    bytes.settings += topicSettingsBytes(Object.entries(configs ?? {}));
+    bytes.partitions += added * (itemBytes.partition + hostedShare * (itemBytes.replica + itemBytes.segment));
   }
   // A request that can never succeed receives its own error from the handler.
   if (validateOnly || total > (admin.creationLimits?.partitionsMax ?? total)) return undefined;
-  return whileThrottled(memory.admit(caller, { resource: topics[0]?.name ?? '', bytes: { partitions: bytes } }));
+  return whileThrottled(memory.admit(caller, { resource: topics[0]?.name ?? '', bytes }));
 };
 
 /** Only the targets need room, because a reassignment is also how an operator relieves a full broker. */

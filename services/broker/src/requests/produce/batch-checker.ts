@@ -39,7 +39,7 @@ export class BatchChecker {
       if (isFinal) return checked.verdict;
     }
     return yield* this.#slots.use(budget, async (memory) => {
-      if (budget.isSpent) return requestTooLarge(budget);
+      if (budget.isSpent) return requestTooLarge(budget); // Other batches were decoded while this one waited.
       memory.reserve(batch.length).set(batch);
       const checked = await this.#workers.run(checkBatchTask, { ...rules, decodedBytesMax }, { memory: [memory] });
       budget.spentBytes += checked.decodedBytes;
