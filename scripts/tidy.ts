@@ -1,7 +1,6 @@
 /**
  * Checks the rules that neither the compiler nor the linter checks. `node scripts/tidy.ts` prints each problem with its
- * fix, and exits with status 1 if there are problems. With `--shrink`, it first removes obsolete entries from the list
- * of exceptions.
+ * fix, and exits with status 1 if there are problems.
  */
 import { enableCompileCache } from 'node:module';
 import { join } from 'node:path';
@@ -10,7 +9,6 @@ import { importCircles } from './tidy/import-circles.ts';
 import { layering } from './tidy/layering.ts';
 import { brokenLinks } from './tidy/links.ts';
 import { unportable } from './tidy/portability.ts';
-import { readExceptions, shrunk, withoutExceptions, writeExceptions } from './tidy/ratchet.ts';
 import { missingFiles, missingPages, unknownLabels } from './tidy/references.ts';
 import { readRepository } from './tidy/repository.ts';
 import { commentWidth, fileSize, functionSize } from './tidy/size.ts';
@@ -25,12 +23,12 @@ const { declaredFlags, unknownFlags } = await import('./tidy/flags.ts');
 const repository = readRepository(root);
 const { sources, pages } = repository;
 const commands = await declaredFlags();
-const findings = [...sources.flatMap(fileSize), ...sources.flatMap(functionSize), ...importCircles(sources)];
-if (process.argv.includes('--shrink')) writeExceptions(shrunk(findings, readExceptions()));
 
 const problems = [
   ...sources.flatMap(layering),
-  ...withoutExceptions(findings, readExceptions()),
+  ...importCircles(sources),
+  ...sources.flatMap(fileSize),
+  ...sources.flatMap(functionSize),
   ...sources.flatMap(commentWidth),
   ...missingRows(repository),
   ...unknownLabels(repository),

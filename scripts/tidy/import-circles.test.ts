@@ -14,8 +14,8 @@ test('finds circles, also those of types and of exports, and shows their path', 
       'b/three.ts': "export * from '../a/one.ts';",
     }),
   );
-  expect(circles).toMatchObject([{ subject: 'a/one.ts', measure: 3 }]);
-  expect(circles[0]?.message).toContain('(a/one.ts → a/two.ts → b/three.ts → a/one.ts, 3 files in all)');
+  expect(circles).toHaveLength(1);
+  expect(circles[0]).toContain('(a/one.ts → a/two.ts → b/three.ts → a/one.ts, 3 files in all)');
 });
 
 test('a file that two others import forms no circle', () => {
@@ -32,5 +32,7 @@ test('a file that two others import forms no circle', () => {
 
 test('a dynamic import closes a circle', () => {
   const files = { 'table.ts': "export const load = () => import('./entry.ts');", 'entry.ts': "import './table.ts';" };
-  expect(importCircles(sources(files))).toMatchObject([{ subject: 'entry.ts', measure: 2 }]);
+  expect(importCircles(sources(files))).toEqual([
+    expect.stringMatching(/^entry.ts: circle of imports \(entry.ts → \S+ → entry.ts\)/),
+  ]);
 });

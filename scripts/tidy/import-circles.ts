@@ -1,5 +1,4 @@
 import { dirname, join } from 'node:path';
-import type { Finding } from './ratchet.ts';
 import { importsOf, type Source } from './repository.ts';
 
 /**
@@ -7,7 +6,7 @@ import { importsOf, type Source } from './repository.ts';
  * reader must understand such files together. Imports by package name are not followed, because the layers of the
  * packages have no cycle.
  */
-export function importCircles(sources: readonly Source[]): Finding[] {
+export function importCircles(sources: readonly Source[]): string[] {
   const imports = new Map(
     sources.map((source) => {
       const { path } = source;
@@ -19,8 +18,7 @@ export function importCircles(sources: readonly Source[]): Finding[] {
     const [first = ''] = group.sort();
     const way = shortestCircle(imports, first).join(' → ');
     const others = group.length === 2 ? '' : `, ${group.length} files in all`;
-    const message = `${first}: circle of imports (${way}${others}): move what both sides need into a file of its own`;
-    return { rule: 'import circles', subject: first, measure: group.length, message };
+    return `${first}: circle of imports (${way}${others}): move what both sides need into a file of its own`;
   });
 }
 

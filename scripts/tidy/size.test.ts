@@ -4,7 +4,10 @@ import { commentWidth, fileSize, functionSize } from './size.ts';
 
 const lines = (count: number, indentation = 2): string => `${' '.repeat(indentation)}call();\n`.repeat(count);
 const found = (path: string, text: string): (readonly [string, number])[] =>
-  functionSize(sourceOf(path, text)).map(({ subject, measure }) => [subject, measure]);
+  functionSize(sourceOf(path, text)).map((problem) => {
+    const [, file, name, count] = /^(\S+):\d+: (.+) has (\d+)/.exec(problem) ?? [];
+    return [`${file} ${name}`, Number(count)];
+  });
 
 describe('a function has at most 70 lines', () => {
   test.each([
@@ -26,7 +29,10 @@ describe('a function has at most 70 lines', () => {
 
   test('a callback counts for the named function around it', () => {
     const text = `function outer() {\n  run(() => {\n${lines(70, 4)}  });\n}\n`;
-    expect(found('a.ts', text)).toEqual([['a.ts outer', 74]]);
+    expect(found('a.ts', text)).toEqual([
+      ['a.ts outer', 74],
+      ['a.ts outer', 72],
+    ]);
   });
 
   test('lists of tests may be longer', () => {
@@ -41,7 +47,7 @@ test('a function has at most 5 parameters', () => {
   expect(found('a.ts', 'function f(a, b, c, d, e) {}')).toEqual([]);
   expect(found('a.ts', 'class A {\n  constructor(a, b, c, d, e, f = {}) {}\n}')).toEqual([['a.ts constructor', 6]]);
   expect(found('a.ts', 'function f(\n  a,\n  b,\n  c,\n  d,\n  e,\n  f,\n): void {}')).toEqual([['a.ts f', 6]]);
-  expect(functionSize(sourceOf('a.ts', '\nconst g = (a, b, c, d, e, { f }) => 1;'))[0]?.message).toBe(
+  expect(functionSize(sourceOf('a.ts', '\nconst g = (a, b, c, d, e, { f }) => 1;'))[0]).toBe(
     'a.ts:2: g has 6 parameters, more than 5: group related parameters in an object',
   );
 });
@@ -50,7 +56,7 @@ test('a file has at most 600 lines of code; comments and blank lines do not coun
   const comments = '/**\n * 나루\n */\n\n// line\n'.repeat(50);
   expect(fileSize(sourceOf('a.ts', comments + lines(600)))).toEqual([]);
   const longer = `${comments}${lines(598)}f(); // trailing\nconst a = \`\n// in a string\`;\n`;
-  expect(fileSize(sourceOf('a.ts', longer))).toMatchObject([{ subject: 'a.ts', measure: 601 }]);
+  expect(fileSize(sourceOf('a.ts', longer))).toEqual([expect.stringContaining('a.ts: 601 lines of code')]);
 });
 
 test('a comment fits 120 columns, code is left to the formatter', () => {

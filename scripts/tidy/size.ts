@@ -1,5 +1,4 @@
 import { type ESTree, parseSync, Visitor } from 'rolldown/utils';
-import type { Finding } from './ratchet.ts';
 import type { Source } from './repository.ts';
 
 const fileLinesMax = 600;
@@ -10,12 +9,11 @@ const columnsMax = 120;
 type FunctionNode = ESTree.Function | ESTree.ArrowFunctionExpression;
 
 /** Comments and blank lines do not count, so that the limit never discourages documentation. */
-export function fileSize(source: Source): Finding[] {
+export function fileSize(source: Source): string[] {
   const { path, lines } = source;
   const count = lines.length <= fileLinesMax ? lines.length : countCodeLines(source);
   if (count <= fileLinesMax) return [];
-  const message = `${path}: ${count} lines of code, more than ${fileLinesMax}: split the file by subject`;
-  return [{ rule: 'file lines', subject: path, measure: count, message }];
+  return [`${path}: ${count} lines of code, more than ${fileLinesMax}: split the file by subject`];
 }
 
 function countCodeLines({ path, text }: Source): number {
@@ -29,31 +27,25 @@ function countCodeLines({ path, text }: Source): number {
 }
 
 /**
- * Checks the number of lines and parameters of functions. An anonymous function is attributed to the enclosing named
- * function, which is longer. Tests and contracts, which are lists of tests, are exempt.
+ * Checks the number of lines and parameters of functions.
+ * Tests and contracts, which are lists of tests, are exempt.
  */
-export function functionSize(source: Source): Finding[] {
+export function functionSize(source: Source): string[] {
   const { path, text } = source;
   if (path.endsWith('.test.ts') || path.includes('/contracts/') || !mayExceedLimits(source)) return [];
-  const worst = new Map<string, Finding>();
-  const add = (rule: Finding['rule'], node: FunctionNode, name: string, measure: number, problem: string): void => {
-    if (measure <= (worst.get(`${rule} ${name}`)?.measure ?? 0)) return;
-    const message = `${path}:${lineAt(text, node.start)}: ${name} has ${problem}`;
-    worst.set(`${rule} ${name}`, { rule, subject: `${path} ${name}`, measure, message });
-  };
+  const problems: string[] = [];
   visitFunctions(source, (node, name) => {
-    const lines = lineAt(text, node.end) - lineAt(text, node.start) + 1;
-    if (lines > functionLinesMax) {
-      const problem = `${lines} lines, more than ${functionLinesMax}: extract its steps into functions`;
-      add('function lines', node, name, lines, problem);
-    }
-    const count = node.params.length;
-    if (count > parametersMax) {
-      const problem = `${count} parameters, more than ${parametersMax}: group related parameters in an object`;
-      add('parameters', node, name, count, problem);
-    }
+    const first = lineAt(text, node.start);
+    const [lines, count] = [lineAt(text, node.end) - first + 1, node.params.length];
+    const subject = `${path}:${first}: ${name}`;
+    if (lines > functionLinesMax)
+      problems.push(`${subject} has ${lines} lines, more than ${functionLinesMax}: extract its steps into functions`);
+    if (count > parametersMax)
+      problems.push(
+        `${subject} has ${count} parameters, more than ${parametersMax}: group related parameters in an object`,
+      );
   });
-  return [...worst.values()];
+  return problems;
 }
 
 /** The end of a line such as `): void {`, or an arrow. */
