@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { RpcError, type UnaryCaller, type UnaryMethod } from '@naru/rpc';
-import { backoffMs, type Clock, sleep, type Timers } from '@naru/runtime';
+import { backoffMs, type Clock, sleep, type Timers, within } from '@naru/runtime';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Controller } from './controller.ts';
 
@@ -124,16 +124,8 @@ export class ControllerForwarder {
    * the coordinators beyond the client's deadline.
    */
   async #handleLocally<Response>(answer: Promise<Response>, timeoutMs: number): Promise<Attempt<Response>> {
-    const patience = new AbortController();
-    const late = sleep(this.#options.timers, timeoutMs, patience.signal).then(
-      () => ({ kind: 'no-answer' }) as const,
-      () => ({ kind: 'no-answer' }) as const,
-    );
-    try {
-      return await Promise.race([answer.then((response) => ({ kind: 'answer', response }) as const), late]);
-    } finally {
-      patience.abort();
-    }
+    const answered = answer.then((response) => ({ kind: 'answer', response }) as const);
+    return (await within({ runtime: this.#options }, timeoutMs, answered)) ?? { kind: 'no-answer' };
   }
 }
 

@@ -71,11 +71,6 @@ export interface Member {
 
 export const noLeader = -1;
 
-/** The records below this offset are recorded as deleted from both the replicas and the object store. */
-export function retainedStart(state: PartitionState | undefined): number | undefined {
-  return state?.retainedFrom ?? state?.deletedBelow;
-}
-
 export function sameMember(a: Member, b: Member): boolean {
   return a.brokerId === b.brokerId && a.brokerEpoch === b.brokerEpoch;
 }

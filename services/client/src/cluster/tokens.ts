@@ -1,6 +1,6 @@
 import { decodeText } from '@naru/config';
 import { extensionsProblem, type SaslExtensions } from '@naru/kafka-protocol';
-import { NetworkError as ConnectionError, formatMs, type Runtime, sleep } from '@naru/runtime';
+import { NetworkError as ConnectionError, formatMs, type Runtime, within } from '@naru/runtime';
 import { RenewableTls, SslError } from '@naru/runtime/certificates';
 import { httpRequest, readBytes } from '@naru/runtime/node';
 import { AuthenticationError, ConfigError, NetworkError } from '../errors.ts';
@@ -101,15 +101,9 @@ export class Tokens {
   }
 
   async #inTime(got: Promise<Received>): Promise<Received> {
-    const stop = new AbortController();
-    const late = sleep(this.#runtime.timers, timeoutMs, stop.signal).then(() => {
-      throw new NetworkError(`no token within ${formatMs(timeoutMs)}`, { outcome: 'definite' });
-    });
-    try {
-      return await Promise.race([got, late]);
-    } finally {
-      stop.abort();
-    }
+    const received = await within({ runtime: this.#runtime }, timeoutMs, got);
+    if (received !== undefined) return received;
+    throw new NetworkError(`no token within ${formatMs(timeoutMs)}`, { outcome: 'definite' });
   }
 }
 

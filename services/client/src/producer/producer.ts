@@ -1,4 +1,4 @@
-import { sleep } from '@naru/runtime';
+import { within } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -332,14 +332,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     await this.#transactions?.close(timeoutMs ?? this.#config['transaction.timeout.ms']);
     this.#admission.isClosing = true;
     const flushed = this.flush().then(() => this.#sender.finish());
-    if (timeoutMs === undefined) {
-      await flushed;
-    } else {
-      const finished = new AbortController();
-      const timeout = sleep(this.#cluster.runtime.timers, timeoutMs, finished.signal).catch(() => {});
-      await Promise.race([flushed, timeout]);
-      finished.abort();
-    }
+    await (timeoutMs === undefined ? flushed : within({ runtime: this.#cluster.runtime }, timeoutMs, flushed));
     this.#queues.close(() => new IllegalStateError('the producer was closed before the record was sent'));
     this.#sender.close(
       (outcome) => new IllegalStateError('the producer was closed before the record was acknowledged', { outcome }),

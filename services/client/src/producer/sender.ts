@@ -1,5 +1,5 @@
 import type { broker } from '@naru/rpc';
-import { sleep } from '@naru/runtime';
+import { within } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { PendingRequest } from '../cluster/pending-request.ts';
 import { Wakeups } from '../cluster/wakeups.ts';
@@ -105,12 +105,8 @@ export class Sender {
    */
   async finish(): Promise<void> {
     if (this.#settings.acks !== 0) return;
-    const finished = new AbortController();
-    const timeout = sleep(this.#cluster.runtime.timers, this.#settings.requestTimeoutMs, finished.signal).catch(
-      () => {},
-    );
-    await Promise.race([Promise.all([...this.#lanes.values()].map((lane) => lane.finish())), timeout]);
-    finished.abort();
+    const finished = Promise.all([...this.#lanes.values()].map((lane) => lane.finish()));
+    await within({ runtime: this.#cluster.runtime }, this.#settings.requestTimeoutMs, finished);
   }
 
   /** Stops the sender. Pending records fail with the error that `reason` returns for their outcome. */

@@ -211,12 +211,6 @@ export class ModelSession implements CoordinatorSession {
     for (const event of held) event();
   }
 
-  /** Delivers a new snapshot, as after a reconnect for which the coordinator no longer has the history. */
-  resnapshot(): void {
-    this.#held = undefined;
-    for (const watcher of this.#watchers) watcher.onSnapshot(this.#model.snapshot(), this.#model.zxid);
-  }
-
   deliver(changes: readonly WatchChange[], zxid: Zxid): void {
     for (const watcher of this.#watchers) {
       const event = (): void => watcher.onChanges(changes, zxid);

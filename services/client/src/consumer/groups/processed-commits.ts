@@ -1,4 +1,4 @@
-import { sleep } from '@naru/runtime';
+import { within } from '@naru/runtime';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { ConsumerConfig } from '../../config.ts';
 import type { TopicPartition } from '../../topic-partition.ts';
@@ -86,9 +86,5 @@ export class ProcessedCommits {
 
 /** Waits until the promise has settled, or until `deadlineMs`. */
 export async function until(cluster: Cluster, promise: Promise<unknown>, deadlineMs: number): Promise<void> {
-  const stop = new AbortController();
-  const limitMs = Math.max(0, deadlineMs - cluster.nowMs());
-  const timeout = sleep(cluster.runtime.timers, limitMs, stop.signal).catch(() => undefined);
-  await Promise.race([promise.catch(() => undefined), timeout]);
-  stop.abort();
+  await within({ runtime: cluster.runtime }, Math.max(0, deadlineMs - cluster.nowMs()), promise).catch(() => {});
 }
