@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { get } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
+import { json, text as readText } from 'node:stream/consumers';
 import { Client } from '@naru/client';
 import { type Api, apis, type Decoded, type Encodable, type Fields } from '@naru/kafka-protocol';
 import { createRpc, type RpcChannel, type UnaryMethod } from '@naru/rpc';
@@ -132,11 +134,12 @@ export class Stage implements AsyncDisposable {
     return orThrow(await (await this.#channel).call(method, complete, { timeoutMs: patienceMs }));
   }
 
+  /** `fetch` throws an uncaught error if a connection closes while its large response is paused. */
   async get(path: string): Promise<string> {
-    const response = await fetch(`${this.cluster.httpUrl(0)}/${path}`, { headers: { connection: 'close' } });
-    const text = await response.text();
-    assert(response.ok, `${path}: ${text}`);
-    return text;
+    const [response] = await once(get(`${this.cluster.httpUrl(0)}/${path}`, { agent: false }), 'response');
+    const body = await readText(response);
+    assert(response.statusCode === 200, `${path}: ${body}`);
+    return body;
   }
 
   async budget(): Promise<{ chargedBytes: number; refusals: number; share: number }> {
