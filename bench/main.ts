@@ -26,8 +26,6 @@ import { benchDeadJobs } from './workloads/dead-jobs.ts';
 import { benchDisks } from './workloads/disks.ts';
 import { benchFailover } from './workloads/failover.ts';
 import { benchGroups } from './workloads/groups.ts';
-import { benchKafka } from './workloads/kafka.ts';
-import { benchLatency } from './workloads/latency.ts';
 import { benchLoad, comparisons, type LoadOptions } from './workloads/load.ts';
 import { benchMetrics } from './workloads/metrics.ts';
 import { benchNodeClients } from './workloads/node-clients.ts';
@@ -38,7 +36,6 @@ import { benchRecovery } from './workloads/recovery.ts';
 import { benchRegistryAccess } from './workloads/registry-access.ts';
 import { benchRepairMemory } from './workloads/repair-memory.ts';
 import { benchRequests } from './workloads/requests.ts';
-import { benchRestart } from './workloads/restart.ts';
 import { benchScaling } from './workloads/scaling.ts';
 import { benchSchedules } from './workloads/schedules.ts';
 import { benchScrub } from './workloads/scrub.ts';
@@ -48,10 +45,8 @@ import { benchShareConsumers } from './workloads/share-consumers.ts';
 import { benchSqlSink } from './workloads/sql-sink.ts';
 import { benchStart } from './workloads/start.ts';
 import { benchStreams } from './workloads/streams.ts';
-import { benchThroughput } from './workloads/throughput.ts';
 import { benchTls } from './workloads/tls.ts';
 import { benchCommitRate, benchTransactions } from './workloads/transactions.ts';
-import { benchTransactionsBesideKafka } from './workloads/transactions-beside-kafka.ts';
 import { benchVerify } from './workloads/verify.ts';
 import { benchWorkerThreads } from './workloads/worker-threads.ts';
 import { benchBacklogMemory, benchBesideBullMq, benchWorkers } from './workloads/workers.ts';
@@ -65,6 +60,7 @@ const options = {
   workloads: { type: 'string' },
   baseline: { type: 'string' },
   override: { type: 'string', multiple: true, default: [] },
+  acks: { type: 'string' },
   runs: { type: 'string', default: '3' },
   'warm-up': { type: 'string' },
   'without-kafka': { type: 'boolean' },
@@ -111,12 +107,8 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   ...Object.fromEntries(
     Object.entries(comparisons).map(([name, table]) => [name, () => benchLoad(table, loadOptions)]),
   ),
-  'beside-kafka': () => benchLoad(comparisons.load, loadOptions),
   start: benchStart,
-  restart: benchRestart,
   recovery: () => benchRecovery(loadOptions),
-  throughput: withLimits(benchThroughput),
-  latency: withLimits(benchLatency),
   coordinator: withLimits(benchCoordinator),
   console: () => benchConsole(scale),
   'console-cost': () => benchConsoleCost(scale),
@@ -128,7 +120,6 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'bad-host': () => benchBadHost(loadOptions),
   'full-load': () => benchFullLoad(loadOptions, Number(values.minutes ?? 10)),
   groups: benchGroups,
-  kafka: withLimits(benchKafka),
   partitions: () => benchManyPartitions(scale, !values['without-kafka']),
   aged: () => benchAged(scale, values),
   metrics: benchMetrics,
@@ -142,7 +133,6 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   requests: () => benchRequests(values),
   'commit-rate': benchCommitRate,
   transactions: benchTransactions,
-  'transactions-beside-kafka': benchTransactionsBesideKafka,
   'share-consumers': () => benchShareConsumers(loadOptions),
   bullmq: () => benchBesideBullMq(loadOptions),
   schedules: () => benchSchedules(loadOptions),
@@ -159,13 +149,23 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'capture-memory': () => benchCaptureMemory(scale),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
-  'node-clients': benchNodeClients,
+  'node-clients': () => benchNodeClients(loadOptions),
   memory: () => benchMemory(Number(values.minutes ?? 1)),
 };
 
+/** Names of earlier releases, and the benchmarks that measure their subjects. */
+const aliases = new Map([
+  ['beside-kafka', 'load'],
+  ['throughput', 'floor'],
+  ['latency', 'floor'],
+  ['kafka', 'light'],
+  ['transactions-beside-kafka', 'commits'],
+  ['restart', 'recovery'],
+]);
 const standard = values.systems || values.workloads ? ['load'] : ['load', 'start'];
-const all = Object.keys(benches).filter((name) => name !== 'beside-kafka');
-const selected = values.only?.split(',') ?? (values.all ? all : standard);
+const all = Object.keys(benches);
+const named = values.only?.split(',') ?? (values.all ? all : standard);
+const selected = [...new Set(named.map((name) => aliases.get(name) ?? name))];
 
 if (values.help) {
   console.log(`Flags: --${Object.keys(options).join(', --')}\nBenchmarks for --only: ${all.join(', ')}`);
@@ -181,6 +181,10 @@ for (const flag of ['scale', 'runs', 'warm-up', 'minutes'] as const) {
   const value = Number(values[flag] ?? 1);
   if (value > 0 && Number.isFinite(value)) continue;
   console.error(`--${flag} must be a positive number, not '${values[flag]}'`);
+  process.exit(1);
+}
+if (!['1', 'all', undefined].includes(values.acks)) {
+  console.error(`--acks must be 1 or all, not '${values.acks}'`);
   process.exit(1);
 }
 

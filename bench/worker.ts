@@ -64,14 +64,6 @@ export type Workload =
       readonly recordBytes: number;
       readonly perSecond: number;
       readonly settings: Settings;
-    }
-  | {
-      readonly kind: 'end-to-end';
-      readonly topic: string;
-      readonly records: number;
-      readonly recordBytes: number;
-      readonly perSecond: number;
-      readonly settings: Settings;
     };
 
 type Settings = Readonly<Record<string, string | number>>;
@@ -177,33 +169,6 @@ async function produceLatency(
   return summary(latencies);
 }
 
-/** Measures the time from `send` until a consumer in the same process has received the record. */
-async function endToEnd(client: Client, workload: Extract<Workload, { kind: 'end-to-end' }>): Promise<Latency> {
-  const producer = client.producer(workload.settings);
-  const consumer = client.consumer({ 'auto.offset.reset': 'earliest' });
-  const partitions = await partitionsOf(client, workload.topic);
-  consumer.assign(partitions.map(({ partition }) => ({ topic: workload.topic, partition })));
-  const latencies: number[] = [];
-  const reading = (async () => {
-    while (latencies.length < workload.records) {
-      const polled = await consumer.poll(5_000);
-      if (polled.length === 0) throw new Error(`only ${latencies.length} of ${workload.records} records arrived`);
-      const now = performance.now();
-      for (const record of polled) latencies.push(now - (record.value as Buffer).readDoubleLE(0));
-    }
-  })();
-  await atRate(workload.records, workload.perSecond, (dueMs) => {
-    const value = Buffer.alloc(workload.recordBytes, 'x');
-    value.writeDoubleLE(dueMs, 0);
-    producer.send({ topic: workload.topic, value }, (error) => {
-      if (error !== null) throw error;
-    });
-  });
-  await reading;
-  await Promise.all([producer.close(), consumer.close()]);
-  return summary(latencies);
-}
-
 function summary(latencies: readonly number[]): Latency {
   const sorted = Float64Array.from(latencies.slice(Math.floor(latencies.length / 10))).sort();
   return {
@@ -227,7 +192,6 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     offer,
     consume,
     'produce-latency': produceLatency,
-    'end-to-end': endToEnd,
     'send-awaited': sendAwaited,
     'send-each': sendEach,
     'for-await': forAwait,

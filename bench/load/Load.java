@@ -99,7 +99,7 @@ public class Load {
   }
 
   private void connectProducers(String topic, Map<String, Object> common, byte[] value) throws InterruptedException {
-    boolean isTransactional = sizes.get("commitMs") > 0;
+    boolean isTransactional = sizes.get("commitMs") >= 0;
     var settings = new HashMap<>(common);
     if (isTransactional) settings.put("transactional.id", topic);
     while (producers.size() < sizes.get("producers"))
@@ -181,7 +181,7 @@ public class Load {
           if (measuresLatency) latencies.add((System.nanoTime() - due) / 1_000);
         }
       });
-      if (commitNanos > 0 && System.nanoTime() - committedNanos >= commitNanos) {
+      if (commitNanos >= 0 && System.nanoTime() - committedNanos >= commitNanos) {
         producer.commitTransaction();
         producer.beginTransaction();
         committedNanos = System.nanoTime();
@@ -238,7 +238,7 @@ public class Load {
   private void stop() throws InterruptedException {
     isStopped = true;
     // A commit that its producer's close interrupts would wait for `max.block.ms`.
-    if (sizes.get("commitMs") > 0) for (var thread : threads) thread.join();
+    if (sizes.get("commitMs") >= 0) for (var thread : threads) thread.join();
     forAllProducers(producer -> producer.close(Duration.ZERO));
     for (var thread : threads) thread.join();
   }

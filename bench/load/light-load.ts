@@ -36,6 +36,8 @@ export class LightLoad implements Load {
       isRunning = false;
       await Promise.all(running);
       await this.sample();
+      // With acks=1, the high watermarks may still be behind.
+      if (workload.settings.acks === '1') return;
       const stored = (await client.admin().fetchTopicOffsets(topic)).reduce((sum, { high }) => sum + Number(high), 0);
       if (stored !== total) throw new Error(`${total} records were acknowledged, but ${stored} are stored`);
     };
@@ -74,7 +76,7 @@ export class LightLoad implements Load {
 async function connect(
   client: Client,
   topic: string,
-  { batchRecords }: Workload,
+  { batchRecords, settings }: Workload,
 ): Promise<{ send: Send; recordsCount: number }[]> {
   const { cluster } = partsOf(client.admin());
   const deadlineMs = cluster.nowMs() + timeoutMs;
@@ -85,6 +87,7 @@ async function connect(
     { transactionalId: '', transactionTimeoutMs: timeoutMs, current: undefined },
     { deadlineMs, check: ({ errorCode }) => (errorCode === 0 ? undefined : errorFromCode(errorCode, '')) },
   );
+  const acks = settings.acks === '1' ? 1 : -1;
   const records = Array.from({ length: batchRecords }, () => ({
     key: null,
     value: randomBytes(recordBytes),
@@ -113,7 +116,7 @@ async function connect(
         const sent = led.map(({ partition }) => ({ topic, topicId: '', partition, records: batch }));
         const response = Promise.withResolvers<number>();
         waiting.push(response);
-        stream.send({ correlationId: index, acks: -1, timeoutMs, partitions: sent, transactionalId: '' });
+        stream.send({ correlationId: index, acks, timeoutMs, partitions: sent, transactionalId: '' });
         return response.promise;
       };
       // A new partition may not be ready. Its neighbours recognize the repeated batch.

@@ -13,7 +13,7 @@ interface Kind {
   readonly groups: number;
   /** The size of values that are JSON. With 0, values are `recordBytes` random bytes. */
   readonly jsonBytes: number;
-  /** The producer commits a transaction at this interval. With 0, it uses no transactions. */
+  /** The producer commits a transaction at this interval, and with 0 after each record. With -1, it uses none. */
   readonly commitMs: number;
   /** One more consumer stays this far behind the producers, unless it is 0. */
   readonly lagMs: number;
@@ -35,7 +35,7 @@ const full: Kind = {
   consumers: 2,
   groups: 0,
   jsonBytes: 0,
-  commitMs: 0,
+  commitMs: -1,
   lagMs: 0,
   topicSettings: {},
   settings: {},
@@ -65,11 +65,13 @@ const kinds = {
   json,
   light: light(16),
   'light-small': light(1),
+  'light-medium': light(6),
   'light-large': light(256),
   lz4: { ...json, title: 'JSON with lz4 to a group', settings: { 'compression.type': 'lz4' } },
   zstd: { ...json, title: 'JSON with zstd to a group', settings: { 'compression.type': 'zstd' } },
   'fan-out': { ...json, title: '1,000/s to 12 groups', rate: 1_000, groups: 12 },
   transactions: { ...json, title: '5,000/s in transactions', rate: 5_000, commitMs: 100 },
+  commits: { ...json, title: 'transactions of one record', commitMs: 0 },
   write: { ...full, title: 'full speed, no consumer', consumers: 0 },
   replay: { ...full, title: 'replay of JSON', jsonBytes: 200, producers: 0, backlog: 600_000 },
   sustained: {
@@ -98,7 +100,7 @@ export interface Workload extends Kind {
 
 /** The SDK's load has only producers of random values and consumers without a group. */
 export function needsJavaClient({ jsonBytes, groups, commitMs, lagMs }: Kind): boolean {
-  return [jsonBytes, groups, commitMs, lagMs].some((value) => value > 0);
+  return commitMs >= 0 || [jsonBytes, groups, lagMs].some((value) => value > 0);
 }
 
 /** Parses a name such as `full-100` or `sdk-paced-24`. */

@@ -26,8 +26,9 @@ const on = (systems: string, workloads: string): Table => ({ systems, workloads 
 
 export const comparisons = {
   load: on('naru,kafka', 'json-24,fan-out-24,transactions-24,replay-24,paced-100,write-100,many-full-100'),
-  light: on('naru,kafka,kafka-synced,floor', 'light-small-100,light-100,light-24'),
-  secured: on('naru+tls,kafka+tls', 'full-24,light-24'),
+  light: on('naru,kafka,kafka-synced,floor', 'light-small-100,light-medium-400,light-100,light-24'),
+  secured: on('naru+tls,kafka+tls', 'full-24,light-24,replay-24'),
+  commits: on('naru,kafka', 'commits-3'),
   sustained: on('naru+tls,kafka+tls,naru+tls+backup', 'sustained-24'),
   gp3: on('naru+gp3,kafka+gp3,kafka-synced+gp3', 'json-24,paced-100'),
   floor: on('naru,floor', 'sdk-single-3,sdk-batched-3'),
@@ -59,6 +60,7 @@ export interface LoadOptions {
   readonly overrides: Settings;
   readonly systems?: string | undefined;
   readonly workloads?: string | undefined;
+  readonly acks?: string | undefined;
   readonly baseline?: string | undefined;
   readonly warmUpSeconds: number | undefined;
 }
@@ -104,7 +106,7 @@ export async function benchLoad(table: Table, options: LoadOptions): Promise<Fig
     const withoutConsumers = options.withConsumers ? {} : { consumers: 0, groups: 0, lagMs: 0 };
     await alternate(
       [...runners],
-      { ...workload, ...withoutConsumers },
+      { ...workload, ...withoutConsumers, settings: { ...workload.settings, acks: options.acks ?? 'all' } },
       workload.kind === 'sustained' ? 1 : options.runs,
     );
   }

@@ -5,22 +5,23 @@ import { npmPackages, prebuiltAddon, Unavailable } from '../../tests/harness/ins
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
 import { type Cluster, release, startApacheCluster } from '../kafka/apache-cluster.ts';
-import type { Figure } from '../report.ts';
+import type { Task } from '../kafka/node-client.ts';
+import { type Figure, median } from '../report.ts';
+import type { LoadOptions } from './load.ts';
 
 interface NodeClient {
   readonly title: string;
-  /** The name in `node-producer.ts`. */
+  /** The name in `node-client.ts`. */
   readonly name: string;
   readonly modules: string;
 }
 
-const topic = 'node-clients';
-const program = fileURLToPath(new URL('../kafka/node-producer.ts', import.meta.url));
-/** The records of each round. The first round warms up the clients and the brokers, and the last round counts. */
-const rounds = [400_000, 400_000];
+const program = fileURLToPath(new URL('../kafka/node-client.ts', import.meta.url));
+const writing: Task = { role: 'producer', topic: 'written', records: 400_000 };
+const reading: Task = { role: 'consumer', topic: 'read', records: 1_000_000 };
 
-/** Compares the SDK's producer with other Node clients, on Naru and on Apache Kafka. */
-export async function benchNodeClients(): Promise<Figure[]> {
+/** Compares the SDK's producer and consumer with other Node clients, on Naru and on Apache Kafka. */
+export async function benchNodeClients({ runs, withKafka }: LoadOptions): Promise<Figure[]> {
   const figures: Figure[] = [];
   try {
     const kafkaJs = await npmPackages('kafkajs', ['kafkajs', 'kafkajs-snappy']);
@@ -32,8 +33,15 @@ export async function benchNodeClients(): Promise<Figure[]> {
       { title: '@platformatic/kafka', name: 'platformatic', modules: platformatic },
       ...(await confluentIfAvailable()),
     ];
-    figures.push(figureOf('Naru', 3, clients, await measure(() => startLocalCluster(), clients)));
-    figures.push(figureOf(`Kafka ${release.version}`, 1.5, clients, await measure(startApacheCluster, clients)));
+    const compare = async (system: string, start: () => Promise<Cluster>, producerAim: number): Promise<void> => {
+      const [written = [], read = []] = await measure(start, clients, runs);
+      figures.push(
+        figureOf(writing, system, producerAim, clients, written),
+        figureOf(reading, system, 1.25, clients, read),
+      );
+    };
+    await compare('Naru', startLocalCluster, 3);
+    if (withKafka) await compare(`Kafka ${release.version}`, startApacheCluster, 1.5);
   } catch (error) {
     if (!(error instanceof Unavailable)) throw error;
     console.error(`the comparison of Node clients is incomplete: ${error.message}`);
@@ -52,11 +60,17 @@ async function confluentIfAvailable(): Promise<NodeClient[]> {
   }
 }
 
-function figureOf(system: string, aim: number, clients: readonly NodeClient[], rates: readonly number[]): Figure {
+function figureOf(
+  { role }: Task,
+  system: string,
+  aim: number,
+  clients: readonly NodeClient[],
+  rates: readonly number[],
+): Figure {
   const [own = Number.NaN, ...others] = rates;
   const each = clients.map(({ title }, i) => `${title} ${Math.round(rates[i] as number).toLocaleString('en-US')}`);
   return {
-    name: `SDK producer with its defaults, 100 B, on ${system}`,
+    name: `SDK ${role} with its defaults, 100 B, on ${system}`,
     value: own,
     unit: 'records/s',
     limit: { name: 'the fastest other client', value: Math.max(...others) },
@@ -65,30 +79,38 @@ function figureOf(system: string, aim: number, clients: readonly NodeClient[], r
   };
 }
 
-/** Returns the records per second of each client. */
-async function measure(start: () => Promise<Cluster>, clients: readonly NodeClient[]): Promise<number[]> {
+/** Returns the median records per second of each client, first in writing and then in reading. */
+async function measure(
+  start: () => Promise<Cluster>,
+  clients: readonly NodeClient[],
+  runs: number,
+): Promise<number[][]> {
   await using cluster = await start();
   const { bootstrapServers } = cluster;
   await using client = new Client({ bootstrapServers });
-  await createTopic(client, { name: topic, partitions: 3, replicationFactor: 3 });
+  for (const { topic } of [writing, reading])
+    await createTopic(client, { name: topic, partitions: 3, replicationFactor: 3 });
   // Not every client waits for the leaders of a new topic.
-  await client.producer().sendMany([0, 1, 2].map((partition) => ({ topic, partition, value: '' })));
-  const producers = clients.map(({ name, modules }) => fork(program, [name, modules, bootstrapServers, topic]));
+  await client.producer().sendMany([0, 1, 2].map((partition) => ({ topic: writing.topic, partition, value: '' })));
+  const children = clients.map(({ name, modules }) => fork(program, [name, modules, bootstrapServers]));
   try {
-    const rates: number[] = [];
-    for (const records of rounds) {
-      for (const [i, producer] of producers.entries()) rates[i] = await rateOf(producer, records);
-    }
-    return rates;
+    await rateOf(children[0] as ChildProcess, { ...reading, role: 'producer' });
+    return await Array.fromAsync([writing, reading], async (task) => {
+      const round = (): Promise<number[]> => Array.fromAsync(children, (child) => rateOf(child, task));
+      const [_warmUp, ...rounds] = await Array.fromAsync({ length: 1 + runs }, round);
+      return children.map((_, i) => median(rounds.map((rates) => rates[i] as number)));
+    });
   } finally {
-    for (const producer of producers) producer.kill();
+    for (const child of children) child.kill();
   }
 }
 
-function rateOf(producer: ChildProcess, records: number): Promise<number> {
+function rateOf(child: ChildProcess, task: Task): Promise<number> {
   return new Promise((resolve, reject) => {
-    producer.once('message', resolve);
-    producer.once('exit', (code) => reject(new Error(`a producer exited with status ${code}`)));
-    producer.send(records, (error) => error && reject(error));
+    child.once('message', resolve);
+    child
+      .removeAllListeners('exit')
+      .once('exit', (code) => reject(new Error(`a ${task.role} exited with status ${code}`)));
+    child.send(task, (error) => error && reject(error));
   });
 }
