@@ -86,7 +86,8 @@ function encodeCatalog({ zxid, brokers, defaults, brokerDefaults, topics, backup
       has_backup: backup && true,
     }),
     encodeConfig(defaults),
-    ...(topics.size === 0 ? [] : [Buffer.from(Array.from(topics.values(), linesOf).join('\n'))]),
+    // One text for all topics would be another copy of their settings in the heap.
+    ...Array.from(topics.values(), (topic) => Buffer.from(linesOf(topic))),
     ...[...(brokerDefaults?.values() ?? [])].map(encodeConfig),
     ...(backup === undefined ? [] : [encodeBackupState(backup)]),
   ];

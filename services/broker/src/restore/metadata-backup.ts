@@ -65,6 +65,8 @@ export class MetadataBackup {
     ({ catalog: this.#stored, anchor: this.#anchor } = await readBackup(this.#options));
     known.onChange = () => this.#saveLater();
     publisher.subscribe(() => {
+      // The image now has the topics, and the stored ones would stay in memory after their deletion.
+      if (publisher.ready) this.#stored = { ...this.#stored, topics: new Map() };
       this.#isAnchorDue = true;
       this.#saveLater();
     });
