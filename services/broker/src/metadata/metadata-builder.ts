@@ -9,7 +9,7 @@ import type { PartitionState } from './partition-state.ts';
 import { decodePartitionState } from './partition-state-codec.ts';
 import { decodeRebalance } from './rebalance.ts';
 import { assignmentOf, newDraft, stateEntry, type TopicDraft, topicOf, unplacedOf } from './topic-draft.ts';
-import { decodeUser, decodeUserSecret } from './user-image.ts';
+import { decodeUser, decodeUserSecret, type UserImage } from './user-image.ts';
 import {
   decodeAbsence,
   decodeBroker,
@@ -69,6 +69,7 @@ class ImageBuilder {
   readonly #previous: MetadataImage;
   readonly #onUndecodable: UndecodableListener;
   readonly #drafts = new Map<string, TopicDraft>();
+  readonly #users = new Map<string, UserImage | undefined>();
   readonly #acls = new Map<string, ResourceAcls | undefined>();
   readonly #fields: { -readonly [Key in keyof MetadataImage]?: MetadataImage[Key] } = {};
 
@@ -132,7 +133,7 @@ class ImageBuilder {
         this.#map('clientQuotas').set(subject.key, decodeClientQuota(path, data));
         return;
       case 'user':
-        this.#map('users').set(subject.name, decodeUser(path, data));
+        this.#users.set(subject.name, decodeUser(path, data));
         return;
       case 'deleted-topic':
         this.#map('deletedTopicIds').set(subject.topicId, { ...decodeDeletedTopic(path, data), zxid: stat.czxid });
@@ -223,7 +224,7 @@ class ImageBuilder {
         this.#map('clientQuotas').delete(subject.key);
         return;
       case 'user':
-        this.#map('users').delete(subject.name);
+        this.#users.set(subject.name, undefined);
         return;
       case 'user-secret':
         this.#fields.userSecret = undefined;
@@ -303,7 +304,7 @@ class ImageBuilder {
         keep(this.#map('clientQuotas'), previous.clientQuotas, subject.key);
         return;
       case 'user':
-        keep(this.#map('users'), previous.users, subject.name);
+        keep(this.#users, previous.users, subject.name);
         return;
       case 'user-secret':
         this.#fields.userSecret = previous.userSecret;
@@ -359,8 +360,8 @@ class ImageBuilder {
   build(zxid: Zxid): MetadataImage {
     const topics = new Map<string, TopicImage | undefined>();
     for (const [name, draft] of this.#drafts) topics.set(name, this.#place(name, draft));
-    const acls = this.#base.acls.with(this.#acls);
-    return { ...this.#base, ...this.#fields, topics: this.#base.topics.with(topics), acls, zxid };
+    const [acls, users] = [this.#base.acls.with(this.#acls), this.#base.users.with(this.#users)];
+    return { ...this.#base, ...this.#fields, topics: this.#base.topics.with(topics), acls, users, zxid };
   }
 
   #place(name: string, draft: TopicDraft): TopicImage | undefined {
@@ -412,7 +413,6 @@ type MapField =
   | 'brokerConfigs'
   | 'resourceConfigs'
   | 'clientQuotas'
-  | 'users'
   | 'unplaced';
 type KeyOf<Name extends MapField> = MetadataImage[Name] extends ReadonlyMap<infer Key, unknown> ? Key : never;
 type ValueOf<Name extends MapField> = MetadataImage[Name] extends ReadonlyMap<infer _Key, infer Value> ? Value : never;

@@ -60,7 +60,7 @@ export interface MetadataImage {
   /** Client quotas, by `quotaKey`. */
   readonly clientQuotas: ReadonlyMap<string, ClientQuota>;
   /** Users with settings of their own in the cluster, by name. */
-  readonly users: ReadonlyMap<string, UserImage>;
+  readonly users: SharedMap<UserImage>;
   /** A secret that all brokers share and no client can read. Undefined until the first user is created. */
   readonly userSecret: string | undefined;
   /** The current or most recent rebalance. */
@@ -162,7 +162,7 @@ export const emptyImage: MetadataImage = {
   resourceConfigs: new Map(),
   acls: SharedMap.empty(),
   clientQuotas: new Map(),
-  users: new Map(),
+  users: SharedMap.empty(),
   userSecret: undefined,
   rebalance: undefined,
   backup: undefined,

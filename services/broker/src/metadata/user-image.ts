@@ -28,7 +28,8 @@ function parseCredential(path: string, text: string): ScramCredential {
   const fields = new Map(
     text.split(',').map((part): [string, string] => [partBefore(part), part.slice(part.indexOf('=') + 1)]),
   );
-  const bytes = (name: string): Uint8Array => Buffer.from(fields.get(name) ?? '', 'base64');
+  // Without the copy, each user could keep a whole pool of small buffers in memory.
+  const bytes = (name: string): Uint8Array => new Uint8Array(Buffer.from(fields.get(name) ?? '', 'base64'));
   const iterations = Number(fields.get('iterations'));
   const credential = {
     salt: bytes('salt'),
