@@ -198,7 +198,8 @@ const topics: Recipes = {
   DescribeTopicPartitions: { values: { cursor: null } },
   DescribeConfigs: [
     { values: { ...ofTopics, includeDocumentation: true } },
-    { ...once, label: 'groups', values: ofGroups, lists: ['resources'] },
+    // The settings of all groups would exceed the largest response that the client accepts.
+    { ...once, label: 'groups', values: ofGroups, lists: ['resources'], lengths: { resources: 20_000 } },
   ],
   ListConfigResources: { values: { 'resourceTypes[]': (entry: Entry) => (entry.i % 2 ? 32 : 2) } },
   ...all('AlterConfigs IncrementalAlterConfigs', alterConfigs),
