@@ -7,6 +7,7 @@ import type { PeerCertificate } from '../tls.ts';
 import { toNetworkError } from './network-error.ts';
 import { borrowReads } from './socket-reads.ts';
 import { peerCertificateOf } from './tls/peer-certificate.ts';
+import { sliceWrites } from './tls/sliced-writes.ts';
 
 /** Prefix of IPv4 peers on a socket that listens for both address families. */
 const ipv4Mapped = /^::ffff:(?=[\d.]+$)/;
@@ -29,6 +30,7 @@ export class NodeConnection implements Connection {
     this.#carrier = carrier;
     this.remote = remoteOf(socket);
     this.peer = socket instanceof TLSSocket ? peerCertificateOf(socket) : undefined;
+    if (socket instanceof TLSSocket) sliceWrites(socket);
     socket.on('error', this.#onError);
     socket.on('close', this.#onClose);
   }
