@@ -59,6 +59,18 @@ describe('the buffer pool', () => {
     expect(take().filter(({ buffer }) => released.has(buffer))).toHaveLength(limit ?? 24);
   });
 
+  test('lends a large buffer for at least half of its size, and counts it with its full size', () => {
+    limitFreeBytes(limitFreeBytes(0));
+    const large = takeBytes(8 << 20);
+    releaseBytes(large);
+    for (let round = 0; round < 20; round++) {
+      const half = takeBytes(4 << 20);
+      expect([half.length, half.buffer === large.buffer]).toEqual([4 << 20, true]);
+      releaseBytes(half);
+    }
+    expect(takeBytes((4 << 20) - 1).buffer === large.buffer).toBe(false);
+  });
+
   test('ignores bytes from elsewhere', () => {
     const bytes = Buffer.alloc(8_192, 1);
     releaseBytes(bytes);

@@ -17,6 +17,11 @@ const pooledBytesMin = 4_096;
 const pooledBytesMax = 16 * 1_048_576;
 /** The sizes between two powers of two. With four sizes, at most a fifth of a buffer is unused. */
 const sizesPerDoubling = 4;
+/**
+ * Above this size, half of a reused buffer may stay unused. The pool has no room for several buffers of each such size,
+ * and V8 responds to their allocation with full collections.
+ */
+const exactBytesMax = 2 * 1_048_576;
 /** No batch, frame or message is valid if it consists of this byte. */
 export const poisonByte = 0xdb;
 
@@ -37,9 +42,9 @@ export function takeBytes(length: number): Buffer {
   if (isPoisoning) return allocate(length).buffer;
   if (length < pooledBytesMin || length > pooledBytesMax) return Buffer.allocUnsafe(length);
   const size = sizeFor(length);
-  const reused = free.get(size)?.pop();
+  const reused = free.get(size)?.pop() ?? takeLarger(length);
   if (reused === undefined) return allocate(size).buffer.subarray(0, length);
-  freeBytes -= size;
+  freeBytes -= reused.buffer.length;
   reused.holders = 1;
   return reused.buffer.subarray(0, length);
 }
@@ -103,6 +108,15 @@ export function poisonReleasedBytes(isEnabled = true): boolean {
 function sizeFor(length: number): number {
   const step = 2 ** (31 - Math.clz32(length)) / sizesPerDoubling;
   return Math.ceil(length / step) * step;
+}
+
+function takeLarger(length: number): Lease | undefined {
+  if (length <= exactBytesMax) return undefined;
+  for (let size = sizeFor(length); size <= 2 * length; size = sizeFor(size + 1)) {
+    const lease = free.get(size)?.pop();
+    if (lease !== undefined) return lease;
+  }
+  return undefined;
 }
 
 function allocate(size: number): Lease {
