@@ -1,6 +1,7 @@
 export * from './ack-types.ts';
 export { stream, unary } from './binding.ts';
 export { codecOf, type GeneratedMessage } from './codec/codec.ts';
+export { asOneField } from './codec/message-writer.ts';
 export { encodeInSteps, splitMessage } from './codec/stepwise.ts';
 export { createRpc, createRpcWith, type Transport } from './create-rpc.ts';
 export * from './definitions.ts';

@@ -10,7 +10,7 @@ import {
 import { broker, coordinator, quorum, quotas, replication } from '../messages.ts';
 import { codecOf, type GeneratedMessage } from './codec.ts';
 import { nestedMessagesMax } from './message-reader.ts';
-import { chunkBytesMin } from './message-writer.ts';
+import { asOneField, chunkBytesMin } from './message-writer.ts';
 
 const offset = fc.oneof(
   fc.integer({ min: -2, max: 300 }),
@@ -237,4 +237,22 @@ describe('malformed bytes', () => {
     // The limit applies to each message separately.
     expect(decode(partitions.subarray(partitions.length / 2)).partitions).toHaveLength(nestedMessagesMax / 2);
   });
+});
+
+test('the chunks of one field are encoded as protobuf encodes their concatenation, and large ones are not copied', () => {
+  const responseOf = (fields: Uint8Array[]) => ({
+    partitions: fields.map((field) => ({
+      ...replication.ReplicaPartitionFetched.decode(new Uint8Array(0)),
+      records: [field],
+    })),
+  });
+  fc.assert(
+    fc.property(fc.array(fc.array(bytes, { maxLength: 4 }), { maxLength: 3 }), (fields) => {
+      const encoded = codecOf(replication.ReplicaFetchResponse).encode(responseOf(fields.map(asOneField)));
+      const joined = responseOf(fields.map((chunks) => Buffer.concat(chunks)));
+      expect(Buffer.concat(encoded).equals(replication.ReplicaFetchResponse.encode(joined).finish())).toBe(true);
+      for (const chunk of fields.flat()) expect(encoded.includes(chunk)).toBe(chunk.length >= chunkBytesMin);
+    }),
+    { numRuns: 30 },
+  );
 });

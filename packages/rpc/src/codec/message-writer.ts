@@ -15,6 +15,21 @@ interface PassedChunk {
   readonly bytes: Uint8Array;
 }
 
+class ChunkedBytes {
+  readonly chunks: readonly Uint8Array[];
+  readonly length: number;
+
+  constructor(chunks: readonly Uint8Array[]) {
+    this.chunks = chunks;
+    this.length = chunks.reduce((sum, { length }) => sum + length, 0);
+  }
+}
+
+/** The value for a `bytes` field that the receiver gets in one piece. It is not a copy, and can only be encoded. */
+export function asOneField(chunks: readonly Uint8Array[]): Uint8Array {
+  return new ChunkedBytes(chunks) as unknown as Uint8Array;
+}
+
 /**
  * Implements the writer that the generated `encode` functions need. The output is identical to the output of protobuf's
  * writer, but large `bytes` fields such as record batches are passed on as separate chunks without a copy, even in
@@ -183,19 +198,24 @@ export class MessageWriter {
     return this;
   }
 
-  bytes(value: Uint8Array): this {
-    const length = value.byteLength;
+  bytes(value: Uint8Array | ChunkedBytes): this {
     this.#reserve(lengthPrefixBytesMax);
-    this.#varint(length);
+    this.#varint(value.length);
+    if (value instanceof ChunkedBytes) for (const chunk of value.chunks) this.#content(chunk);
+    else this.#content(value);
+    return this;
+  }
+
+  #content(bytes: Uint8Array): void {
+    const { length } = bytes;
     if (length >= chunkBytesMin) {
-      this.#passed.push({ at: this.#position, bytes: value });
+      this.#passed.push({ at: this.#position, bytes });
       this.#passedBytes += length;
-      return this;
+      return;
     }
     this.#reserve(length);
-    this.#slab.set(value, this.#position);
+    this.#slab.set(bytes, this.#position);
     this.#position += length;
-    return this;
   }
 
   string(value: string): this {

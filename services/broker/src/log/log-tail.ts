@@ -9,8 +9,8 @@ import type { FetchedBatches } from './log-types.ts';
  */
 const copiedBytesMax = 8 * 1024;
 /**
- * Runs of batches whose average size is below this are concatenated. Otherwise each run costs a chunk on the wire, an
- * object in the reader and a write on the follower.
+ * Runs of batches whose average size is below this are concatenated. Otherwise each run costs a chunk on the wire and
+ * an object in the reader.
  */
 const joinedBytesMax = 4 * 1024;
 const noBytes = new Uint8Array(0);

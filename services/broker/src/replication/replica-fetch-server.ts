@@ -1,5 +1,6 @@
 import type { Logger } from '@naru/observability';
 import {
+  asOneField,
   RpcError,
   type RpcStream,
   type replication,
@@ -96,6 +97,8 @@ class FollowerStream implements StreamEvents<Request> {
       clock,
       send: (partitions) => {
         this.#timer?.answered({ partitions });
+        // A follower writes each element of `records` separately.
+        for (const each of partitions) if (each.records.length > 1) each.records = [asOneField(each.records)];
         opened.send({ partitions });
         this.#timer?.sent();
         this.#timer = undefined;
