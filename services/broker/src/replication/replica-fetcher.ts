@@ -48,6 +48,12 @@ const backoffMinMs = 20;
 const syncWaitMaxMs = 100;
 /** No fetch waits for a slower sync, because records that arrive meanwhile would miss the next one. */
 const awaitedSyncMsMax = 20;
+/**
+ * While this many logs wait for their syncs, a report waits up to `reportDelayMs` for further ones. A message for every
+ * few syncs would cost both brokers about as much as the syncs themselves.
+ */
+const queuedSyncsMin = 64;
+const reportDelayMs = 10;
 /** The leader may propose an ISR change for each partition that a request adds to its session, all in one turn. */
 const additionsPerRequestMax = 200;
 
@@ -176,14 +182,18 @@ export class ReplicaFetcher {
 
   /**
    * More of the partition was synced, or its log start offset has increased. The leader is notified once for all
-   * partitions of this turn.
+   * partitions of this turn, or of several turns while many syncs are queued.
    */
   reportProgress(partition: Partition): void {
     const assignment = this.#assignments.get(partition);
     if (assignment === undefined) return;
-    if (this.#syncStartedAtMs !== undefined) this.#syncMs = this.#options.clock.monotonicMs() - this.#syncStartedAtMs;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (this.#syncStartedAtMs !== undefined) this.#syncMs = nowMs - this.#syncStartedAtMs;
     this.#syncStartedAtMs = undefined;
-    this.#markChanged(assignment);
+    if (this.#isWaiting && partition.log.queuedSyncsCount >= queuedSyncsMin) {
+      this.#changed.add(assignment);
+      this.#retryAt(nowMs + reportDelayMs);
+    } else this.#markChanged(assignment);
   }
 
   close(): void {
