@@ -27,6 +27,8 @@ export interface LogManagerOptions {
   readonly defaultConfig: LogConfig;
   /** The memory in which all logs together cache their newest batches, in bytes. */
   readonly tailBytesMax: number;
+  /** The memory for the deferred appends of all logs. The default is `tailBytesMax`. */
+  readonly deferredBytesMax?: number;
   /** `log.journal.bytes`. */
   readonly journalBytes: number;
   /**

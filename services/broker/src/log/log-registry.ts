@@ -10,7 +10,7 @@ import { DeferralBudget } from './segment/deferral-budget.ts';
 
 type LogRegistryOptions = Pick<
   LogManagerOptions,
-  'runtime' | 'logger' | 'tailBytesMax' | 'memory' | 'onFailure' | 'onDamage' | 'several'
+  'runtime' | 'logger' | 'tailBytesMax' | 'deferredBytesMax' | 'memory' | 'onFailure' | 'onDamage' | 'several'
 >;
 
 /** The open logs of a broker. A log is in all of `#logs`, `#dataDirectoryOf` and `LogDirectory.logs`, or in none. */
@@ -36,7 +36,7 @@ export class LogRegistry {
     this.#options = options;
     this.onCheckpointDue = onCheckpointDue;
     this.#tailBudget = new TailBudget(options.tailBytesMax, options.memory);
-    this.#deferrals = new DeferralBudget(options.tailBytesMax);
+    this.#deferrals = new DeferralBudget(options.deferredBytesMax ?? options.tailBytesMax);
   }
 
   get count(): number {

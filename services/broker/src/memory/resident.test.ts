@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { parseBrokerConfig } from '../config/broker-config.ts';
 import { RequestBudget } from '../listeners/limits/request-budget.ts';
-import { withFittingBuffers } from '../start/buffer-defaults.ts';
+import { deferredBytesMaxOf, withFittingBuffers } from '../start/buffer-defaults.ts';
 import { MemoryBudget } from './budget.ts';
 import type { StateKind } from './sizes.ts';
 
@@ -26,6 +26,17 @@ test('only defaults are lowered, and only in a small container', () => {
   expect(withFittingBuffers(config, heapOf(2_048, 4_096))).toEqual(config);
   const lowered = { 'queued.max.response.bytes': 64 * mebibyte };
   expect(withFittingBuffers(config, heapOf(512, 1_024))).toMatchObject({ ...given, ...lowered });
+});
+
+test.each([
+  [4_096, {}, 64],
+  [1_024, {}, 32],
+  [512, {}, 11],
+  [4_096, { 'log.memory.bytes': 8 * mebibyte }, 8],
+])('in a container of %i MiB with %j, deferred appends get %i MiB', (limitMiB, given, expected) => {
+  const heap = heapOf(limitMiB / 2, limitMiB);
+  const config = parseBrokerConfig({ 'broker.id': 1, 'log.dirs': '/data', 'coordinator.connect': 'c:2181', ...given });
+  expect(deferredBytesMaxOf(withFittingBuffers(config, heap), heap)).toBe(expected * mebibyte);
 });
 
 test('a full container stops large clients until it has room, but neither small clients nor loads', () => {

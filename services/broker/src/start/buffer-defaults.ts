@@ -15,3 +15,12 @@ export function withFittingBuffers(config: BrokerConfig, heap: Heap | undefined)
     .map(([name, buffer]) => [name, bufferBytes(heap, buffer, config[name])]);
   return { ...config, ...Object.fromEntries(fitted) };
 }
+
+/**
+ * The memory for deferred appends. They keep whole fetch responses, of which the default of `log.memory.bytes` holds
+ * only three, so they get twice that default where the process has room.
+ */
+export function deferredBytesMaxOf(config: BrokerConfig, heap: Heap | undefined): number {
+  const bytes = config['log.memory.bytes'];
+  return config.givenSettings.has('log.memory.bytes') ? bytes : bufferBytes(heap, 'recentBatches', 2 * bytes);
+}

@@ -15,6 +15,7 @@ import { schedulesTopic } from '../metadata/schedules-topic.ts';
 import { readRegisteredDirectory, readStoredReplicas } from '../metadata/stored-replicas.ts';
 import type { LogStore } from '../replication/log-store.ts';
 import { type BrokerContext, failStorage } from './broker-context.ts';
+import { deferredBytesMaxOf } from './buffer-defaults.ts';
 import { withSession } from './cluster.ts';
 import { startScrubber } from './scrubbing.ts';
 
@@ -79,6 +80,7 @@ export async function openStorage(
     clusterId,
     defaultConfig: config.topicDefaults,
     tailBytesMax: config['log.memory.bytes'],
+    deferredBytesMax: deferredBytesMaxOf(config, context.load?.heap),
     journalBytes: config['log.journal.bytes'],
     checkpointIntervalMs: config['log.flush.offset.checkpoint.interval.ms'],
     retentionIntervalMs,

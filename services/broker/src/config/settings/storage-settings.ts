@@ -39,7 +39,7 @@ export const storageSettings = {
     type: 'long',
     default: 32 * mebibyte,
     min: 0,
-    doc: 'Memory for the newest batches of the partitions that the broker leads, in bytes. Followers and consumers that keep up read from it. Appends that wait for their sync can use the same amount again.',
+    doc: 'Memory for the newest batches of the partitions that the broker leads, in bytes. Followers and consumers that keep up read from it. Appends that wait for their sync can use the same amount again, or up to 64 MiB if this is not set.',
   },
   'log.journal.bytes': {
     type: 'long',
