@@ -130,6 +130,14 @@ export const workloads = {
     recordsPerSecond: 60,
     valueBytes: 50_000,
   },
+  wide: {
+    ...many,
+    name: 'wide',
+    doc: 'acks=all, keyed records of 6 kB on 120 partitions',
+    partitions: 120,
+    recordsPerSecond: 600,
+    valueBytes: 6_000,
+  },
   packed: { ...steady, name: 'packed', doc: 'acks=all, batches compressed with zstd', compression: 'zstd' },
   cached: {
     ...steady,
