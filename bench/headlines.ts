@@ -33,6 +33,8 @@ const chosen = [
 ] as const;
 /** The best and the worst result are a rate or a cost. Latencies of short runs mostly show the wait for a core. */
 const rankedUnits = ['records/s', 'µs'];
+/** A few transactions a second warm up Kafka's JVM too slowly, so this comparison would flatter Naru. */
+const unranked = 'commits';
 /** A measurement can make any row the best or the worst. The test of the README then asks for its label. */
 const rankedLabels: Readonly<Record<string, string>> = {
   '100 partitions, batches of 1 KiB: CPU per record': 'CPU time to write a record without batching',
@@ -54,7 +56,7 @@ export function headlinesOf(page: string): Comparison[] {
     });
   });
   const ranked = all
-    .filter((each) => rankedUnits.includes(each.unit) && !isSynced(each))
+    .filter((each) => rankedUnits.includes(each.unit) && !isSynced(each) && each.benchmark !== unranked)
     .sort((a, b) => advantageOf(b) - advantageOf(a));
   const extreme = (row: Comparison, rank: string): Comparison =>
     headline(row, `Naru's ${rank} result: ${rankedLabels[row.name] ?? row.name}`);
