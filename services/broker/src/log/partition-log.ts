@@ -281,7 +281,7 @@ export class PartitionLog {
     return this.#bounds.syncedOffset === this.#bounds.logEndOffset;
   }
 
-  /** The number of logs of the data directory whose syncs wait for their turn. It is 0 after a commit by the journal. */
+  /** The number of logs of the data directory that wait for a sync. It is 0 after a commit by the journal. */
   get queuedSyncsCount(): number {
     if (this.#bounds.syncedOffset < this.flushedOffset) return 0;
     return this.#options.dataDirectoryOf?.(this)?.syncs.waitingCount ?? 0;
