@@ -1,5 +1,6 @@
 import { type Disk, type DiskError, isDiskError } from '@naru/runtime';
 import type { SpaceBudget } from './space-budget.ts';
+import { SyncTimes } from './sync-times.ts';
 
 export const tickMs = 250;
 /**
@@ -32,8 +33,7 @@ export class DiskMonitor {
   readonly calls = new Set<DiskCall>();
   /** The sync that has ended most recently. */
   lastSync = { durationMs: 0, overdueMs: 0 };
-  /** The longest sync that has ended since the reader of this field has reset it. */
-  longestSyncMs = 0;
+  readonly syncTimes = new SyncTimes();
   readonly budget: SpaceBudget;
   onTick: (() => void) | undefined;
   /** How long the disk has been full. */

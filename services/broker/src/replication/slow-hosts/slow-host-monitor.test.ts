@@ -2,13 +2,15 @@ import type { Rpc, replication } from '@naru/rpc';
 import { type Address, sleep } from '@naru/runtime';
 import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
+import { SyncTimes } from '../../log/directories/sync-times.ts';
 import { supportedFeatures } from '../../metadata/features.ts';
 import type { BrokerImage } from '../../metadata/metadata-image.ts';
 import { confirmedReports } from '../../metadata/slow-brokers.ts';
 import { Pace } from './pace.ts';
 import { defaultSilenceMsMax, SlowHostMonitor } from './slow-host-monitor.ts';
 
-const healthy = { responseMs: 1, syncMs: 2, syncsPerCommit: 1, cpuShare: 0.05, bytesPerMs: 10 };
+/** A commit consists of a sync of `syncMs`, followed by those of `furtherSyncsMs`. */
+const healthy = { responseMs: 1, syncMs: 2, furtherSyncsMs: [] as number[], cpuShare: 0.05, bytesPerMs: 10 };
 
 /** Monitors whose probes and syncs take the times of their hosts. */
 async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
@@ -34,15 +36,20 @@ async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
   });
   const all: SlowHostMonitor[] = hosts.map((host, brokerId) => {
     const pace = new Pace();
+    const syncTimes = new SyncTimes();
     const totals = { bytes: 0, cpuMs: 0 };
     const write = () => {
-      const { syncMs, bytesPerMs, cpuShare } = host;
+      const { syncMs, furtherSyncsMs, bytesPerMs, cpuShare } = host;
       totals.bytes += 50 * bytesPerMs;
       totals.cpuMs += 50 * cpuShare;
       timers.after(50, write);
       if (bytesPerMs === 0) return;
       pace.started();
-      timers.after(syncMs, () => pace.ended(syncMs));
+      const commitMs = furtherSyncsMs.reduce((sum, ms) => sum + ms, syncMs);
+      timers.after(commitMs, () => {
+        for (const ms of [syncMs, ...furtherSyncsMs]) syncTimes.add(ms);
+        pace.ended(commitMs);
+      });
     };
     write();
     return new SlowHostMonitor({
@@ -55,7 +62,7 @@ async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
       stallMsMax: defaultSilenceMsMax,
       brokers: () => brokers,
       syncs: new Map([['/data', pace]]),
-      diskOf: () => ({ longestSyncMs: host.syncMs / host.syncsPerCommit }),
+      diskOf: () => ({ syncTimes }),
       replicasIn: undefined,
       appendedBytes: () => totals.bytes,
       cpuMs: () => totals.cpuMs,
@@ -126,8 +133,14 @@ test('a slow disk stays aside until it is nearly as fast as the others', async (
   expect(await slowAfter(8_000)).toEqual([]);
 });
 
-test('many quick syncs for each commit are not a slow disk', async () => {
-  const { first, slowAfter } = await monitors();
-  Object.assign(first, { syncMs: 100, syncsPerCommit: 50 });
-  expect(await slowAfter(4_000)).toEqual([]);
+test.each([
+  ['is not slow', 20, Array(10).fill(20), []],
+  ['is not slow', 45, [4, 5, 6, 8, 9, 11, 13, 16, 23], []],
+  ['is slow', 200, Array(50).fill(1), ['0 syncs slow']],
+  ['is slow', 25, Array(5).fill(25), ['0 syncs slow']],
+])('beside commits of 20 ms, a disk %s with the syncs %i and %j', async (_, syncMs, furtherSyncsMs, expected) => {
+  const { hosts, first, slowAfter } = await monitors();
+  for (const host of hosts) host.syncMs = 20;
+  Object.assign(first, { syncMs, furtherSyncsMs });
+  expect(await slowAfter(4_000)).toEqual(expected);
 });

@@ -37,7 +37,7 @@ export interface SlowHostMonitorOptions {
   readonly brokers: () => ReadonlyMap<number, BrokerImage>;
   /** The syncs that acknowledgements wait for, by data directory. */
   readonly syncs: ReadonlyMap<string, Pace>;
-  readonly diskOf: (directory: string) => Pick<DiskMonitor, 'longestSyncMs'> | undefined;
+  readonly diskOf: (directory: string) => Pick<DiskMonitor, 'syncTimes'> | undefined;
   /** The replicas in a data directory, by `replicaKey`. Undefined if the broker has one directory. */
   readonly replicasIn: ((directory: string) => readonly string[]) | undefined;
   /** The totals since the start of the process. */
@@ -197,10 +197,9 @@ export class SlowHostMonitor {
     // A disk that has much more to write than the others may merely be at full load.
     const isComparable = ownRate < lightBytesPerSecond || responses.some((each) => ownRate < 1.5 * each.bytesPerSecond);
     for (const [directory, pace] of this.#options.syncs) {
-      const disk = this.#options.diskOf(directory) ?? { longestSyncMs: 0 };
+      const syncMs = this.#options.diskOf(directory)?.syncTimes.takeTypicalMs() ?? 0;
       // A log that needs many quick syncs, for example because its segments are tiny, does not show a slow disk.
-      const isDiskLate = peersMs !== undefined && Math.max(disk.longestSyncMs, pace.stalledMs) > peersMs;
-      disk.longestSyncMs = 0;
+      const isDiskLate = peersMs !== undefined && Math.max(syncMs, pace.stalledMs) > peersMs;
       pace.compare(isDiskLate && isComparable ? peersMs + ownDelayMs : undefined, nowMs);
       if (peersMs === undefined || pace.stalledMs < this.#options.stallMsMax) continue;
       if (isMuchSlower(pace.stalledMs, peersMs)) pace.declareSilent(peersMs, nowMs);
