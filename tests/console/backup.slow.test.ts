@@ -21,7 +21,7 @@ test.skipIf(chromium === undefined)(
     await tab.visit('');
     await tab.see('Brokers online');
     expect(await tab.page.textContent('main')).not.toContain('backup');
-    expect(await examineBackup(admin)).toEqual({ seen: [], notChecked: [] });
+    expect(await examineBackup(admin)).toEqual({ seen: [], findings: [], notChecked: [] });
 
     const store = join(cluster.directory, 'store');
     await admin.enableBackup({ url: pathToFileURL(store).href, intervalMs: 2_000 });
