@@ -1,8 +1,11 @@
 // Importing this module fails a test run as soon as a broker in this process sends a code that Kafka would not send.
-import { unexpectedErrorWarning } from '../../services/broker/src/requests/kafka/expected-errors.ts';
+import type { unexpectedErrorWarning } from '../../services/broker/src/requests/kafka/expected-errors.ts';
+
+// Only the type is imported, because the comparison loads this module with releases that lack that file.
+const code: typeof unexpectedErrorWarning = 'NARU_UNEXPECTED_ERROR_CODE';
 
 function failOnUnexpectedError(warning: NodeJS.ErrnoException): void {
-  if (warning.code === unexpectedErrorWarning) throw warning;
+  if (warning.code === code) throw warning;
 }
 
 // Vitest runs a setup file again for each test file.
