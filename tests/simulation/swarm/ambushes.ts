@@ -109,9 +109,10 @@ function bounceJoiner(scene: Scene): boolean {
  */
 function overtakeController({ world, random, after, watch, report, happened }: Scene): boolean {
   const [controllerHost] = controller(world);
-  const led = [...world.control.states].filter(([, { leader, isr }]) => {
-    return isr.length > 2 && `b${leader}` !== controllerHost && running(world, [`b${leader}`]).length > 0;
-  });
+  const others = running(world, brokerHosts(world)).filter((host) => host !== controllerHost);
+  const led = [...world.control.states].filter(
+    ([, { leader, isr }]) => isr.length > 2 && others.includes(`b${leader}`),
+  );
   if (controllerHost === undefined || led.length === 0) return false;
   const [path, { leader, isr }] = pick(led, random);
   const followers = isr.filter(({ brokerId }) => brokerId !== leader);
