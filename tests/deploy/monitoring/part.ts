@@ -20,6 +20,8 @@ import { Traffic } from './traffic.ts';
 const nodeExporter = 'prometheus-node-exporter';
 /** The time limit for an expected event, such as the second scrape or an alert. */
 const waitMs = 60_000;
+/** The labels of its metric name a slow broker, so a healthy cluster has no series. */
+const slowBrokerAlert = 'NaruBrokerSlow';
 
 export const part: Part = {
   name: 'monitoring',
@@ -39,8 +41,12 @@ export const part: Part = {
       await enableBackup(cluster, join(folder, 'backup'));
       await using _services = await startServices(cluster.bootstrapServers, folder);
       await using prometheus = await Prometheus.start(folder);
-      await checkHealthyCluster(results, cluster, prometheus);
-      await checkPages(results, portOffset);
+      {
+        await using _traffic = await Traffic.start(cluster.bootstrapServers);
+        await checkHealthyCluster(results, prometheus);
+        await checkPages(results, portOffset);
+        await checkFrozenBroker(results, cluster, prometheus);
+      }
       await checkFailures(results, cluster, prometheus, form === 'whole');
     } finally {
       rmSync(folder, { recursive: true, force: true });
@@ -73,19 +79,36 @@ async function checkPages(results: Results, portOffset: number): Promise<void> {
   }
 }
 
-async function checkHealthyCluster(results: Results, cluster: LocalCluster, prometheus: Prometheus): Promise<void> {
-  await using _traffic = await Traffic.start(cluster.bootstrapServers);
+async function checkHealthyCluster(results: Results, prometheus: Prometheus): Promise<void> {
   for (const file of dashboardFiles()) {
     const name = `the dashboard ${basename(file, '.json')}`;
     if (name.endsWith('hosts') && !(await isInstalled(nodeExporter)))
       results.skip(name, `${nodeExporter} is not installed`);
     else await checkExpressions(results, prometheus, name, dashboardExpressions(file));
   }
-  const alerts = (await prometheus.alerts()).map(({ name, query }) => ({ place: name, text: query }));
+  const alerts = (await alertExpressions(prometheus)).filter(({ place }) => place !== slowBrokerAlert);
   await checkExpressions(results, prometheus, 'the alerts', alerts);
   await checkExpressions(results, prometheus, "the dashboard for Kafka's JMX names", jmxExpressions);
   const fired = await prometheus.firedAlerts();
   results.check('no alert fires on a healthy cluster', fired.length === 0, fired.join(', '));
+}
+
+async function checkFrozenBroker(results: Results, cluster: LocalCluster, prometheus: Prometheus): Promise<void> {
+  const alerts = (await alertExpressions(prometheus)).filter(({ place }) => place === slowBrokerAlert);
+  kill(cluster, 'broker-3', 'SIGSTOP');
+  try {
+    await checkExpressions(results, prometheus, 'the alert about a frozen broker', alerts);
+  } finally {
+    kill(cluster, 'broker-3', 'SIGCONT');
+  }
+  // Otherwise, the next failure would find its alerts already firing.
+  const active = 'ALERTS{alertname=~"NaruBrokerSlow|NaruNodeDown|NaruUnderReplicated"}';
+  const haveEnded = await until(async () => (await prometheus.series(active)).length === 0);
+  results.check('the alerts end after the broker has continued', haveEnded, active);
+}
+
+async function alertExpressions(prometheus: Prometheus): Promise<Expression[]> {
+  return (await prometheus.alerts()).map(({ name, query }) => ({ place: name, text: query }));
 }
 
 /** Rates return data only after the second scrape, so expressions with an empty result are retried for a while. */
@@ -114,9 +137,10 @@ async function checkFailures(
 ): Promise<void> {
   const expectAfter = async (nodes: readonly string[], expected: readonly string[]): Promise<void> => {
     for (const node of nodes) kill(cluster, node);
+    const killedMs = Date.now();
     let missing = expected;
     await until(async () => {
-      const fired = await prometheus.firedAlerts();
+      const fired = await prometheus.firedAlerts(Date.now() - killedMs + 1);
       missing = expected.filter((name) => !fired.includes(name));
       return missing.length === 0;
     });
@@ -132,10 +156,10 @@ async function checkFailures(
   await expectAfter(['coordinator-1', 'coordinator-2'], ['NaruCoordinatorsWithoutLeader', 'NaruNodeBlocked']);
 }
 
-function kill({ supervisor }: LocalCluster, node: string): void {
+function kill({ supervisor }: LocalCluster, node: string, signal: NodeJS.Signals = 'SIGKILL'): void {
   const pid = supervisor.statuses.find(({ name }) => name === node)?.pid;
   if (pid === undefined) throw new Error(`${node} does not run`);
-  process.kill(pid, 'SIGKILL');
+  process.kill(pid, signal);
 }
 
 function until(isDone: () => Promise<boolean>): Promise<boolean> {

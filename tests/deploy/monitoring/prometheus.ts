@@ -49,9 +49,9 @@ export class Prometheus implements AsyncDisposable {
     return result.map(({ metric }) => metric);
   }
 
-  /** Names of the alerts that fire now or did in the last minute. */
-  async firedAlerts(): Promise<string[]> {
-    const fired = await this.series('group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[1m]))');
+  /** Names of the alerts that fire now or did in the last `ms`. */
+  async firedAlerts(ms = 60_000): Promise<string[]> {
+    const fired = await this.series(`group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${ms}ms]))`);
     return fired.map(({ alertname = '' }) => alertname);
   }
 
