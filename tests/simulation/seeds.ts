@@ -83,4 +83,5 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
     seed: 5_000_000_023,
     showed: 'a broker whose commits needed more syncs than those of others stayed aside (row 111)',
   },
+  { seed: 839_841_070, showed: 'a stop failed if the disk filled up just before the clean shutdown marker (row 74)' },
 ];

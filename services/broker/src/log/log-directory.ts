@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { assert, type DiskLock, randomUuid, Slots } from '@naru/runtime';
+import { assert, type DiskLock, isDiskError, randomUuid, Slots } from '@naru/runtime';
 import type { CleanerCheckpoint } from './compaction/cleaner.ts';
 import { Waves } from './concurrently.ts';
 import { ExpectedLogs } from './expected-logs.ts';
@@ -343,6 +343,10 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
       await this.journal.close();
       if (clean !== undefined)
         await writeCleanShutdown(this.#options.disk, this.path, { ...clean, start: this.#start });
+    } catch (error) {
+      if (!isDiskError(error, 'full')) throw error;
+      const text = 'the disk is too full to record a clean shutdown, so the next start recovers the logs';
+      this.#options.logger.warn({ directory: this.path }, text);
     } finally {
       await this.#lock.release();
     }

@@ -44,3 +44,25 @@ describe('on a full disk (row 74)', () => {
     expect([log.state.kind, log.logEndOffset, log.latestEpoch]).toEqual(['open', 10, 0]);
   });
 });
+
+test('a stop completes and keeps the records if the disk fills up at any of its events', async () => {
+  for (let eventsCount = 0, isStopped = false; !isStopped; eventsCount++) {
+    const world = new LogWorld('full during a stop');
+    const log = await world.open();
+    await world.complete(log.assignEpoch(0, 0));
+    log.appendAsLeader(batch(3), 0, 0);
+    await world.complete(log.commit());
+    const fullAt = world.simulation.eventCount + eventsCount;
+    let isClosed = false;
+    const closed = world.manager.close(1).finally(() => {
+      isClosed = true;
+    });
+    await world.simulation.runUntil(() => isClosed || world.simulation.eventCount >= fullAt);
+    isStopped = isClosed;
+    world.node.disk.fillUpAfter(0);
+    await world.complete(closed);
+    world.node.losePower();
+    world.node.disk.fillUpAfter(Number.POSITIVE_INFINITY);
+    expect((await world.open()).logEndOffset).toBe(3);
+  }
+});
