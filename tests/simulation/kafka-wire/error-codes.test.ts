@@ -127,6 +127,22 @@ test.each<[string, Situation, string[]]>([
     ['OffsetCommit COORDINATOR_NOT_AVAILABLE'],
   ],
   [
+    'a partition has no leader',
+    async (coordinator, others) => {
+      const client = new Client({ bootstrapServers: 'b1:9092', runtime: cluster.client.runtime, logger: false });
+      await cluster.sim.complete(
+        client
+          .admin()
+          .createTopics([{ name: 'single', partitions: 3, replicationFactor: 1 }])
+          .orThrow(),
+      );
+      cluster.crashBroker(others[0] as number);
+      await cluster.sim.runFor(10_000);
+      return askEverything([coordinator]);
+    },
+    ['DescribeTopicPartitions LEADER_NOT_AVAILABLE'],
+  ],
+  [
     'the coordinators of the cluster are lost',
     (coordinator) => askEverything([coordinator], () => cluster.crashCoordinator(1)),
     ['CreateTopics REQUEST_TIMED_OUT'],

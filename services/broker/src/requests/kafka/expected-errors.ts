@@ -44,6 +44,12 @@ export const errorDifferences: readonly {
     when: 'An idempotent producer repeats a batch whose offset is no longer known. The batch is in the log, whereas Kafka reports OUT_OF_ORDER_SEQUENCE_NUMBER',
     handledBy: "Java 2.5.0, aiokafka, sarama and Naru's SDK, which count the write as successful",
   },
+  {
+    api: 'DescribeTopicPartitions',
+    error: 'LEADER_NOT_AVAILABLE',
+    when: 'A partition has no leader. The response has all its fields, which Kafka sends without an error',
+    handledBy: "Java's admin client, which does not read the code of a partition",
+  },
 ];
 
 /** The code of the process warning about a response that no rule covers. Tests fail on it. */
