@@ -28,7 +28,7 @@ export class ProxyNetwork implements ChaosNetwork {
   readonly #pids = new Map<number, Endpoint>();
   readonly #directions = new Map<string, Direction>();
   readonly #pumps = new Set<Pump>();
-  readonly #servers: Server[] = [];
+  readonly #servers = new Map<ProxiedPort, Server>();
   readonly #sockets = new Set<Socket>();
 
   constructor(endpoints: readonly Endpoint[]) {
@@ -40,6 +40,16 @@ export class ProxyNetwork implements ChaosNetwork {
   /** Resolves when the proxies of all ports are listening. */
   async open(ports: readonly ProxiedPort[]): Promise<void> {
     await Promise.all(ports.map((port) => this.#listen(port)));
+  }
+
+  /** Refuses new connections, as the host of a dead process does. A proxy would accept them, and then reset them. */
+  refuse(endpoint: Endpoint): void {
+    for (const [port, server] of this.#servers) if (port.endpoint === endpoint) server.close();
+  }
+
+  async stopRefusing(endpoint: Endpoint): Promise<void> {
+    for (const [port, server] of this.#servers)
+      if (port.endpoint === endpoint && !server.listening) await this.#listen(port);
   }
 
   listenHost(endpoint: Endpoint): string {
@@ -77,7 +87,7 @@ export class ProxyNetwork implements ChaosNetwork {
   }
 
   close(): void {
-    for (const server of this.#servers) server.close();
+    for (const server of this.#servers.values()) server.close();
     for (const socket of this.#sockets) socket.destroy();
   }
 
@@ -101,11 +111,12 @@ export class ProxyNetwork implements ChaosNetwork {
     for (const pump of this.#pumps) pump.update();
   }
 
-  #listen({ endpoint, port }: ProxiedPort): Promise<void> {
+  #listen(proxied: ProxiedPort): Promise<void> {
+    const { endpoint, port } = proxied;
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
       this.#accept(endpoint, port, socket),
     );
-    this.#servers.push(server);
+    this.#servers.set(proxied, server);
     return new Promise((resolve, reject) => {
       server.once('error', reject);
       server.listen(port, this.advertisedHost(endpoint), resolve);

@@ -33,7 +33,10 @@ async function runIn(directory: string, run: FailoverRun, list: CheckList): Prom
   await cluster.createTopic(name, members);
   const admin = cluster.sdk.admin();
   await lengthenLoad(cluster);
-  const [command = '', ...argv] = [...run.command, cluster.servers, name, String(members)];
+  // kafka-go always tries the servers in order, so the worst case is the death of the first one.
+  const [initial] = await admin.describeGroups([name]).orThrow();
+  const servers = new Set([`${initial?.coordinator.host}:${initial?.coordinator.port}`, ...cluster.servers.split(',')]);
+  const [command = '', ...argv] = [...run.command, [...servers].join(), name, String(members)];
   await using program = new Program(command, argv, { cwd: directory, logFile: join(directory, 'client.log') });
   const printed = (word: string): Set<string> =>
     new Set(program.stdout.match(new RegExp(`(?<=^${word} )\\d+(?=\n)`, 'gm')));

@@ -65,9 +65,11 @@ export class FaultyCluster implements AsyncDisposable {
 
   async kill(broker: number): Promise<void> {
     await this.#cluster.node(`broker-${broker}`).kill();
+    this.#network.refuse(`broker-${broker}`);
   }
 
   async restart(broker: number): Promise<void> {
+    await this.#network.stopRefusing(`broker-${broker}`);
     await this.#cluster.node(`broker-${broker}`).start();
   }
 
