@@ -15,6 +15,8 @@ export type Claim = {
   readonly key: Pattern;
   /** Only a larger run generates the input. */
   readonly isRare?: boolean;
+  /** For a rare input that the larger run generates only with another seed than its usual one. */
+  readonly seed?: number;
 } & (
   | { readonly before: Pattern; readonly after: Pattern }
   /** Derives the new text from the old one, so that the rest of the text is still compared. Rewrites accumulate. */
@@ -105,7 +107,9 @@ export function compare(
   }
   const unused = list.flatMap((entry) =>
     claimsOf(entry).flatMap((claim) =>
-      used.has(claim) || (claim.isRare ?? false) !== isLarge ? [] : `${entry.summary} ${claim.key}`,
+      used.has(claim) || claim.seed !== undefined || (claim.isRare ?? false) !== isLarge
+        ? []
+        : `${entry.summary} ${claim.key}`,
     ),
   );
   return { unexplained, unused };

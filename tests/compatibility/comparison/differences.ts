@@ -219,6 +219,21 @@ export const differences: readonly Difference[] = [
   },
   {
     since: '0.5.0',
+    kind: 'addition',
+    summary: '`cleanup.policy` can be empty, which keeps all records, and a client can create `__consumer_offsets`.',
+    claims: [
+      {
+        probe: 'commands',
+        key: /status of configs .* cleanup\.policy=/,
+        before: '1',
+        after: '0',
+        isRare: true,
+        seed: 188_827_849,
+      },
+    ],
+  },
+  {
+    since: '0.5.0',
     kind: 'corrected result',
     summary: 'Delete on the cluster permits the deletion of topics, as in Kafka.',
     claims: [

@@ -17,6 +17,7 @@ const replacing = (probe: string, key: RegExp, from: RegExp, to: string): Claim 
 });
 
 const rare = (claim: Claim): Claim => ({ ...claim, isRare: true });
+const withSeed = (seed: number, claims: readonly Claim[]): Claim[] => claims.map((claim) => ({ ...rare(claim), seed }));
 
 /** PostgreSQL's verdicts on a stored value. */
 const [exact, rounded, changed] = [/.*"/, /.* \(rounded time\)/, /.* \(changed\)/];
@@ -35,6 +36,12 @@ export const checkedValues: readonly Claim[] = [
     key: /float8 .* into SQLite text/,
     accepts: (before, after) => /(?:\d\.?){17}/.test(before) && isSameDouble(before, after),
   }),
+  ...withSeed(188_827_849, [
+    // SQLite abbreviated the value.
+    ...inTables(/float[48] "-?Infinity" .* into SQLite text/, /TEXT "-?Inf"/, /TEXT "-?Infinity"/),
+    // The column now keeps the fraction. Change capture has already converted the time to UTC.
+    ...inTables(/timetz.* into evolving PostgreSQL time\(0\)/, /time\(0\) .* \(changed\)/, /time .*\.\d+" \(changed\)/),
+  ]),
   ...inTables(anyInput, changed, /refused|.*"(?: \(rounded time\))?/),
   ...inTables(/.* into evolving .*/, rounded, exact),
   // Change capture has already turned days into hours, or moved the lower bound of an array.
@@ -86,6 +93,12 @@ export const varyingBits: readonly Claim[] = [
   rare(replacing('capture', /varbit\(\d\d\).*/, /"length":"\d+"/, '$&,"varying":"true"')),
 ];
 
+const endOfDayIn = (probe: string): Claim => ({
+  probe,
+  key: /timetz.*24:00:00.*/,
+  accepts: (before, after) => before === after.replaceAll('24:00:00Z', '00:00:00Z'),
+});
+
 export const capturedExtremes: readonly Claim[] = [
   {
     probe: 'capture',
@@ -93,11 +106,8 @@ export const capturedExtremes: readonly Claim[] = [
     before: /.*(?:Invalid Date|275760-09-13|\d{19}n).*/,
     after: refused,
   },
-  {
-    probe: 'capture',
-    key: /timetz.*24:00:00.*/,
-    accepts: (before, after) => before === after.replaceAll('24:00:00Z', '00:00:00Z'),
-  },
+  endOfDayIn('capture'),
+  ...withSeed(188_827_849, ['empty-tables', 'continued-tables'].map(endOfDayIn)),
 ];
 
 /** An empty column cannot show which release has created it. */
