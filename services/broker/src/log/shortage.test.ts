@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { batch, LogWorld } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
 
@@ -46,8 +46,10 @@ describe('on a full disk (row 74)', () => {
 });
 
 test('a stop completes and keeps the records if the disk fills up at any of its events', async () => {
+  const warn = vi.fn();
   for (let eventsCount = 0, isStopped = false; !isStopped; eventsCount++) {
     const world = new LogWorld('full during a stop');
+    world.logger = { ...world.logger, warn, child: () => world.logger };
     const log = await world.open();
     await world.complete(log.assignEpoch(0, 0));
     log.appendAsLeader(batch(3), 0, 0);
@@ -65,4 +67,5 @@ test('a stop completes and keeps the records if the disk fills up at any of its 
     world.node.disk.fillUpAfter(Number.POSITIVE_INFINITY);
     expect((await world.open()).logEndOffset).toBe(3);
   }
+  expect(warn).toHaveBeenCalledWith(expect.anything(), expect.stringContaining('too full to record a clean shutdown'));
 });

@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { finished } from 'node:stream/promises';
-import { connect, createServer } from 'node:tls';
+import { connect, createServer, TLSSocket } from 'node:tls';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { CertificateAuthority } from '../../certificates/index.ts';
+import { NodeConnection } from '../connection.ts';
 import { sliceBytes, sliceWrites } from './sliced-writes.ts';
 
 function slicedSocket(onWrite = (_socket: Writable): Error | undefined => undefined) {
@@ -55,6 +56,15 @@ test.each([
   const error = await new Promise((resolve) => socket.write(Buffer.alloc(3 * sliceBytes), resolve));
   expect(String(error)).toContain(cause);
   expect(writes).toHaveLength(1);
+});
+
+test('a connection with TLS writes in slices', () => {
+  const socket = new TLSSocket(new Socket());
+  const writeMany = vi.fn();
+  socket._writev = writeMany;
+  new NodeConnection(socket).write([Buffer.alloc(3 * sliceBytes)]);
+  expect(writeMany.mock.lastCall?.[0]).toMatchObject([{ chunk: { length: sliceBytes } }]);
+  socket.destroy();
 });
 
 test('a slice does not wait for a turn of the event loop, which would limit the rate of a busy process', async () => {

@@ -37,6 +37,7 @@ export class LogWorld {
   readonly failures: StorageError[] = [];
   config: LogConfig;
   directories = [dataDirectory];
+  logger = silentLogger;
   /** Memory for the newest batches: decides which reads are served from memory. */
   tailBytes = 1_000;
   journalBytes = 131_072;
@@ -81,7 +82,7 @@ export class LogWorld {
     const nowMs = (): number => this.node.runtime.clock.wallMs();
     return {
       runtime: this.node.runtime,
-      logger: silentLogger,
+      logger: this.logger,
       directories: this.directories,
       several: this.directories.length > 1 ? healthyDirectories : undefined,
       brokerId: 1,
