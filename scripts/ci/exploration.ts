@@ -127,7 +127,8 @@ export const searches: readonly Search[] = [
   {
     name: 'streams',
     description: 'The tests of Streams with more seeds and interruptions',
-    command: 'NARU_TEST_SEED={seed} NARU_SEEDS=100 NARU_INTERRUPTIONS=25 npm run test:streams',
+    // A seed is one case, whereas a round is a whole table of cases.
+    command: 'NARU_TEST_SEED={seed} NARU_SEEDS=100 NARU_ROUNDS=5 NARU_INTERRUPTIONS=25 npm run test:streams',
     minutes: 20,
     programs: java,
   },

@@ -2,7 +2,7 @@ import * as current from '@naru/streams';
 import { expect, test } from 'vitest';
 import { type LifeCase, LifeRun, lifeCases } from './changing-input.ts';
 
-const cases = Array.from({ length: Number(process.env.NARU_SEEDS ?? 1) }, (_, seed) => lifeCases(seed)).flat();
+const cases = Array.from({ length: Number(process.env.NARU_ROUNDS ?? 1) }, (_, seed) => lifeCases(seed)).flat();
 
 async function expectPlainCount(run: LifeRun): Promise<void> {
   await run.world.sim.runFor(10_000);

@@ -70,7 +70,7 @@ describe.runIf(isInHistory(releases['0.5.0']))('release 0.5.0', () => {
 });
 
 describe.runIf(isInHistory(releases['0.6.0']))('with a looked-up table, every event is counted once', () => {
-  const all = Array.from({ length: Number(process.env.NARU_SEEDS ?? 1) }, (_, seed) => lookupCases(seed)).flat();
+  const all = Array.from({ length: Number(process.env.NARU_ROUNDS ?? 1) }, (_, seed) => lookupCases(seed)).flat();
   const newer = all.filter(({ clock }) => clock === 'newer rows');
 
   test.each(newer)('in a backlog after an upgrade: $join, seed $seed', async (given) => {

@@ -4,7 +4,7 @@ import { decodeCommitMetadata, encodeCommitMetadata } from '../tasks/commit-meta
 import type { SourceRecord } from '../tasks/record-queue.ts';
 import { MergeBuffer } from './merge-buffer.ts';
 
-const seeds = Array.from({ length: 40 * Number(process.env.NARU_SEEDS ?? 1) }, (_, i) => i);
+const seeds = Array.from({ length: 40 * Number(process.env.NARU_ROUNDS ?? 1) }, (_, i) => i);
 const recordAt = (offset: number, timestamp: number, writer = 0): SourceRecord => {
   return { topic: 't', partition: writer, offset: BigInt(offset), timestamp, key: null, value: null, headers: [] };
 };
