@@ -100,8 +100,7 @@ export async function installHistory(
 ): Promise<History> {
   const [{ bucket }, admin, { partitions, pageEntries }] = [cluster, cluster.client.admin(), shape];
   const settings = { url: bucket.url, retainedPoints: month.points, excludedTopics: ['topic-*'] };
-  // On a slow machine, the SDK's retry can conflict with its own first attempt.
-  await admin.enableBackup(settings, patiently).catch(() => admin.enableBackup(settings, patiently));
+  await admin.enableBackup(settings, patiently);
   await waitForPoint(cluster, 0);
   const tiering = { 'remote.storage.enable': true, 'local.retention.ms': 1_000, 'retention.ms': -1, ...configs };
   await admin

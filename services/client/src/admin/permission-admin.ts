@@ -47,7 +47,7 @@ export class PermissionAdmin {
       const timeoutMs = Math.min(attemptMs, limit.timeoutMs());
       const target: Target = ({ brokers }) => {
         count = brokers.size;
-        return [...brokers.values()][index % count];
+        return [...brokers.values()].sort((a, b) => a.id - b.id)[index % count];
       };
       try {
         // The deadline of a call does not limit the wait for its connection.

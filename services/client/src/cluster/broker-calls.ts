@@ -13,7 +13,10 @@ import { type BrokerInfo, emptyImage, type MetadataImage } from './metadata.ts';
 import type { MetadataCache } from './metadata-cache.ts';
 import { whileOverdue } from './pending-request.ts';
 
-/** Selects the broker for a call; undefined while it is unknown. */
+/**
+ * Selects the broker for a call; undefined while it is unknown. An overdue call is repeated when the result changes, so
+ * the result must not depend on the order of the brokers, which differs between responses.
+ */
 export type Target = (image: MetadataImage) => BrokerInfo | undefined;
 
 export const toController: Target = (image) => image.brokers.get(image.controllerId);

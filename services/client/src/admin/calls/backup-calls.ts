@@ -1,9 +1,12 @@
+import { errorCodes } from '@naru/kafka-protocol';
 import { type backup, backupMethods, type UnaryMethod } from '@naru/rpc';
-import { toAnyBroker } from '../../cluster/broker-calls.ts';
+import { type Target, toAnyBroker } from '../../cluster/broker-calls.ts';
+import type { KafkaError } from '../../errors.ts';
 import { isCount, mustBe } from '../../usage.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
 import type { BackupMoveOptions, BackupSettings, BackupStatus } from '../backup-results.ts';
+import type { TimeLimit } from '../call-runner.ts';
 import { toError } from '../conversions.ts';
 import { applies, type DeclaredCall, reads } from '../declared-call.ts';
 
@@ -96,17 +99,31 @@ async function send<Request>(
   options: BackupMoveOptions,
 ): Promise<BackupStatus | undefined> {
   const { calls, cluster } = partsOf(admin);
-  let moverId = -1;
-  const target: typeof toAnyBroker = (image) => image.brokers.get(moverId) ?? toAnyBroker(image);
+  let target = toAnyBroker;
+  let mayMeetEarlierAttempt = false;
+  const attempt = (limit: TimeLimit): Promise<backup.BackupResponse> =>
+    cluster.calls.send(target, method, request, {
+      deadlineMs: limit.deadlineMs(),
+      check: (response) => (response.progress ? undefined : toError(response.errorCode, response.errorMessage)),
+      onUnknownOutcome: () => {
+        mayMeetEarlierAttempt = call.name === 'enableBackup';
+      },
+    });
   for (;;) {
     const { status, heldPoints, progress } = await calls.run(call, options, (limit) =>
-      cluster.calls.send(target, method, request, {
-        deadlineMs: limit.deadlineMs(),
-        check: (response) => (response.progress ? undefined : toError(response.errorCode, response.errorMessage)),
+      attempt(limit).catch((error: KafkaError) => {
+        // Of two attempts that create a backup at the same time, the second is refused. A third continues that backup.
+        if (mayMeetEarlierAttempt && error.code === errorCodes.INVALID_REQUEST) return attempt(limit);
+        throw error;
       }),
     );
     if (progress === undefined) return status && heldPoints.length > 0 ? { ...status, heldPoints } : status;
-    moverId = progress.brokerId;
+    target = toMover(progress.brokerId);
     options?.onProgress?.(progress);
   }
+}
+
+/** Selects the broker that copies the backup, or a substitute if that broker has left the cluster. */
+function toMover(id: number): Target {
+  return ({ brokers }) => brokers.get(id) ?? brokers.get(Math.min(...brokers.keys()));
 }

@@ -1,0 +1,43 @@
+import { listBackups } from '@naru/broker/backup';
+import { objectStoreOf } from '@naru/runtime';
+import { expect, test } from 'vitest';
+import { backupWorld, url } from './backup-world.ts';
+
+test('a slow request stays with its broker when another broker comes first in the metadata', async () => {
+  const { cluster, run, client, bucket, sim } = await backupWorld();
+  // A broker lists the others in the order in which it has learned of them.
+  for (const id of [2, 1]) {
+    await run(cluster.closeBroker(id));
+    cluster.crashBroker(id);
+    await cluster.restartBroker(id);
+  }
+  await sim.runFor(3_000);
+  const firstIds = cluster.brokers.map(({ publisher }) => [...publisher.image.brokers.keys()][0]);
+  expect(new Set(firstIds).size).toBeGreaterThan(1);
+  bucket.faults = { latencyMs: 500 };
+  await run(client.admin().enableBackup({ url }));
+  // Each attempt writes the marker of a backup of its own.
+  expect(await run(listBackups(objectStoreOf(cluster.client.runtime, url)))).toHaveLength(1);
+});
+
+test.each([1, 2, 3])('enableBackup does not fail because of its own first attempt: broker %i pauses', async (id) => {
+  const { cluster, run, client, bucket, sim } = await backupWorld(
+    {},
+    { brokerConfig: { 'session.timeout.ms': 9_000 } },
+  );
+  await run(client.admin().describeBackup());
+  bucket.faults = { latencyMs: 500 };
+  const enabled = client.admin().enableBackup({ url });
+  await sim.runFor(200);
+  cluster.node(`b${id}`).pause();
+  await sim.runFor(2_200);
+  cluster.node(`b${id}`).resume();
+  expect(await run(enabled)).toMatchObject({ url });
+});
+
+test.each([1, 2, 3])('describeBackup does not wait for the silent broker %i', async (id) => {
+  const { cluster, run, client } = await backupWorld({}, { brokerConfig: { 'session.timeout.ms': 9_000 } });
+  await run(client.admin().enableBackup({ url }));
+  cluster.node(`b${id}`).pause();
+  expect(await run(client.admin().describeBackup({ timeoutMs: 3_000 }))).toMatchObject({ url });
+});
