@@ -84,4 +84,6 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
     showed: 'a broker whose commits needed more syncs than those of others stayed aside (row 111)',
   },
   { seed: 839_841_070, showed: 'a stop failed if the disk filled up just before the clean shutdown marker (row 74)' },
+  { seed: 613_899_430, showed: 'a follower confirmed records to a new leader while it was truncating them (R10)' },
+  { seed: 613_899_525, showed: 'a follower joined the ISR with a record that it was truncating (R2)' },
 ];

@@ -84,6 +84,22 @@ describe('row 20 (KAFKA-9307): a change of role is complete when all its steps a
     expect(hosted.partition?.state.following?.leaderEpoch).toBe(3);
   });
 
+  test.each(['succeeds', 'fails'])('a new leader is followed only after a running truncation %s', async (outcome) => {
+    hosted.setTarget(follower(6));
+    await settle();
+    const truncation = Promise.withResolvers<boolean>();
+    hosted.partition?.replica.trackTruncation(truncation.promise).catch(() => {});
+    for (const target of [follower(7, 3), follower(8)]) {
+      hosted.setTarget(target);
+      await world.simulation.runFor(100);
+    }
+    expect(events).toEqual(['fetches from 2 in 6']);
+    if (outcome === 'succeeds') truncation.resolve(true);
+    else truncation.reject(new Error('the disk is full'));
+    await world.simulation.runFor(100);
+    expect(events).toEqual(['fetches from 2 in 6', 'fetches from 2 in 8']);
+  });
+
   test('a repeated or an older target changes nothing', async () => {
     hosted.setTarget(follower(6));
     await settle();

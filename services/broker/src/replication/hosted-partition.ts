@@ -223,6 +223,11 @@ export class HostedPartition {
     const current = partition.state.following;
     if (current?.leaderEpoch === followed.leaderEpoch && current.leader === followed.leader) return;
     this.#options.events.stopFetching(partition);
+    if (partition.replica.isTruncating) {
+      // A fetch would confirm records that are about to be removed, and the new leader could commit them (R10).
+      void partition.replica.resign().then(() => this.#partition && this.#advance());
+      return;
+    }
     partition.replica.follow(followed);
     this.#retry = undefined;
     this.#options.events.startFetching(partition, followed);

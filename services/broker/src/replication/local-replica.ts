@@ -101,7 +101,7 @@ export class LocalReplica {
   #inSyncCount = 0;
   /**
    * Set while a truncation is in progress, and never rejects. Until it settles, the offsets of the state machine may
-   * differ from the offsets of the log, nothing is appended, and the replica does not become leader.
+   * differ from the offsets of the log, nothing is appended, and the replica takes no new role.
    */
   #truncation: Promise<unknown> | undefined;
   /** Set while this replica leads with a blocked log. */
@@ -210,6 +210,7 @@ export class LocalReplica {
   }
 
   follow(followed: FollowedLeader): void {
+    assert(!this.isTruncating, 'a truncation ends before the replica follows another leader');
     this.#wake();
     this.#failWaiters('leadership-lost');
     this.#machine.follow(followed);
