@@ -1,7 +1,7 @@
 import { listBackups } from '@naru/broker/backup';
 import { objectStoreOf } from '@naru/runtime';
 import { expect, test } from 'vitest';
-import { backupWorld, url } from './backup-world.ts';
+import { backupWorld, range, url } from './backup-world.ts';
 
 test('a slow request stays with its broker when another broker comes first in the metadata', async () => {
   const { cluster, run, client, bucket, sim } = await backupWorld();
@@ -40,4 +40,32 @@ test.each([1, 2, 3])('describeBackup does not wait for the silent broker %i', as
   await run(client.admin().enableBackup({ url }));
   cluster.node(`b${id}`).pause();
   expect(await run(client.admin().describeBackup({ timeoutMs: 3_000 }))).toMatchObject({ url });
+});
+
+test.each(range(0, 10))('giveUpBackupPoint succeeds if its broker pauses after %i ms', async (delayMs) => {
+  const { cluster, run, client, sim, enable } = await backupWorld(
+    {},
+    { brokerConfig: { 'session.timeout.ms': 9_000 } },
+  );
+  const { endedRound } = await enable();
+  const admin = client.admin();
+  for (const id of cluster.brokerIds) {
+    await run(admin.holdBackupPoint(endedRound));
+    const givenUp = admin.giveUpBackupPoint(endedRound).catch((error) => error);
+    await sim.runFor(delayMs);
+    cluster.node(`b${id}`).pause();
+    await sim.runFor(3_000);
+    cluster.node(`b${id}`).resume();
+    await sim.runFor(1_000);
+    expect(await run(givenUp)).toMatchObject({ url });
+    expect(await run(givenUp)).not.toHaveProperty('heldPoints');
+  }
+  await expect(run(admin.giveUpBackupPoint(endedRound))).rejects.toThrow('is not held');
+});
+
+test.each([1, 2, 3])('giveUpBackupPoint still fails without a backup if broker %i is silent', async (id) => {
+  const { cluster, run, client } = await backupWorld();
+  await run(client.admin().describeBackup());
+  cluster.node(`b${id}`).pause();
+  await expect(run(client.admin().giveUpBackupPoint(1))).rejects.toThrow('not enabled');
 });

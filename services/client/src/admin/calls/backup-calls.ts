@@ -6,7 +6,6 @@ import { isCount, mustBe } from '../../usage.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
 import type { BackupMoveOptions, BackupSettings, BackupStatus } from '../backup-results.ts';
-import type { TimeLimit } from '../call-runner.ts';
 import { toError } from '../conversions.ts';
 import { applies, type DeclaredCall, reads } from '../declared-call.ts';
 
@@ -25,7 +24,10 @@ export abstract class BackupCalls {
       replacesExclusions: excludedTopics !== undefined,
     };
     const request = { url, intervalMs, retainedPoints, objectBytes, ...exclusions };
-    return send(this, applies('enableBackup'), backupMethods.enableBackup, request, options) as Promise<BackupStatus>;
+    const method = backupMethods.enableBackup;
+    // Of two attempts that create a backup at the same time, the second is refused. A third continues that backup.
+    const recover: Recovery = (ask) => ask(method, request);
+    return send(this, { ...applies('enableBackup'), recover }, method, request, options) as Promise<BackupStatus>;
   }
 
   /** Stops saving and expiring points. Nothing is removed from the store. */
@@ -87,36 +89,55 @@ export abstract class BackupCalls {
   async giveUpBackupPoint(round: number, options: AdminCallOptions = {}): Promise<BackupStatus> {
     mustBe(isCount(round), 'giveUpBackupPoint takes the number of a point: giveUpBackupPoint(412)');
     const method = backupMethods.giveUpBackupPoint;
-    return send(this, applies('giveUpBackupPoint'), method, { round }, options) as Promise<BackupStatus>;
+    const recover: Recovery = async (ask, refusal) => {
+      const response = await ask(backupMethods.describeBackup, {});
+      const { status, heldPoints } = response;
+      if (!status || status.state === 'suspended' || heldPoints.some((point) => point.round === round)) throw refusal;
+      return response;
+    };
+    return send(
+      this,
+      { ...applies('giveUpBackupPoint'), recover },
+      method,
+      { round },
+      options,
+    ) as Promise<BackupStatus>;
   }
 }
 
+type Ask = <Request>(
+  method: UnaryMethod<Request, backup.BackupResponse>,
+  request: Request,
+) => Promise<backup.BackupResponse>;
+
+/** Handles a refusal that an earlier attempt of the same call may have caused. */
+type Recovery = (ask: Ask, refusal: KafkaError) => Promise<backup.BackupResponse>;
+
 async function send<Request>(
   admin: BackupCalls,
-  call: DeclaredCall,
+  { recover, ...call }: DeclaredCall & { readonly recover?: Recovery },
   method: UnaryMethod<Request, backup.BackupResponse>,
   request: Request,
   options: BackupMoveOptions,
 ): Promise<BackupStatus | undefined> {
   const { calls, cluster } = partsOf(admin);
   let target = toAnyBroker;
-  let mayMeetEarlierAttempt = false;
-  const attempt = (limit: TimeLimit): Promise<backup.BackupResponse> =>
-    cluster.calls.send(target, method, request, {
-      deadlineMs: limit.deadlineMs(),
-      check: (response) => (response.progress ? undefined : toError(response.errorCode, response.errorMessage)),
-      onUnknownOutcome: () => {
-        mayMeetEarlierAttempt = call.name === 'enableBackup';
-      },
-    });
+  let isOutcomeUnknown = false;
   for (;;) {
-    const { status, heldPoints, progress } = await calls.run(call, options, (limit) =>
-      attempt(limit).catch((error: KafkaError) => {
-        // Of two attempts that create a backup at the same time, the second is refused. A third continues that backup.
-        if (mayMeetEarlierAttempt && error.code === errorCodes.INVALID_REQUEST) return attempt(limit);
+    const { status, heldPoints, progress } = await calls.run(call, options, (limit) => {
+      const ask: Ask = (...methodAndRequest) =>
+        cluster.calls.send(target, ...methodAndRequest, {
+          deadlineMs: limit.deadlineMs(),
+          check: (response) => (response.progress ? undefined : toError(response.errorCode, response.errorMessage)),
+          onUnknownOutcome: () => {
+            isOutcomeUnknown = true;
+          },
+        });
+      return ask(method, request).catch((error: KafkaError) => {
+        if (recover && isOutcomeUnknown && error.code === errorCodes.INVALID_REQUEST) return recover(ask, error);
         throw error;
-      }),
-    );
+      });
+    });
     if (progress === undefined) return status && heldPoints.length > 0 ? { ...status, heldPoints } : status;
     target = toMover(progress.brokerId);
     options?.onProgress?.(progress);
