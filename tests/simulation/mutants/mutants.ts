@@ -266,6 +266,14 @@ export const mutants: readonly Mutant[] = [
     known: { seed: 3, taken: 4 },
   },
   {
+    name: 'follow-during-a-truncation',
+    file: 'services/broker/src/replication/hosted-partition.ts',
+    line: 'if (partition.replica.isTruncating) {',
+    wrong: 'if (false) {',
+    guard: 'row 20',
+    test: 'services/broker/src/replication/hosted-partition.test.ts',
+  },
+  {
     name: 'append-again-what-a-producer-repeats',
     file: 'services/broker/src/log/producers/producer-state.ts',
     line: "return baseOffsets === undefined ? isNew : { kind: 'duplicate', baseOffsets, endOffset, newFrom };",
