@@ -86,4 +86,5 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 839_841_070, showed: 'a stop failed if the disk filled up just before the clean shutdown marker (row 74)' },
   { seed: 613_899_430, showed: 'a follower confirmed records to a new leader while it was truncating them (R10)' },
   { seed: 613_899_525, showed: 'a follower joined the ISR with a record that it was truncating (R2)' },
+  { seed: 794_784_889, showed: 'the replica of a deleted topic quarantined the log of its successor (row 18)' },
 ];

@@ -10,6 +10,20 @@ function mutantsOf(guard: string, test: string, rules: readonly Rule[]): Mutant[
 
 /** Wrong rules about which log a file belongs to, and which records a removal refers to. */
 export const identityMutants: readonly Mutant[] = [
+  ...mutantsOf('row 18', 'tests/simulation/replication/recreated-topics.test.ts', [
+    [
+      'share-a-directory-with-a-deleted-topic',
+      'replication/hosted-partition.ts',
+      'if (vacated !== undefined) await vacated;',
+      '',
+    ],
+    [
+      'reopen-the-log-of-a-deleted-topic',
+      'replication/replica-manager.ts',
+      "if (!hosted.isLeaving) hosted.setTarget({ kind: 'idle' });",
+      "hosted.setTarget({ kind: 'idle' });",
+    ],
+  ]),
   ...mutantsOf('row 98', `${broker}log/foreign-files.test.ts`, [
     [
       'continue-another-history',

@@ -39,6 +39,11 @@ export interface HostingOptions {
   readonly logger: Logger;
   readonly timers: Timers;
   readonly events: HostingEvents;
+  /**
+   * Resolves when the replica of an earlier topic with the same name has finished its steps. Both have the same
+   * directory, so a late step would otherwise change or quarantine the new log (row 18).
+   */
+  readonly vacated?: Promise<void> | undefined;
   /** The options of a partition, except its log. */
   readonly partitionOptions: (config: LogConfig) => Omit<PartitionOptions, 'log' | 'highWatermark'>;
 }
@@ -92,6 +97,11 @@ export class HostedPartition {
   /** While the partition has no leader, the number of records that an unclean election of this replica would drop. */
   get lossCount(): number | undefined {
     return this.#target.kind === 'idle' && this.#loss?.damage === this.damage ? this.#loss?.count : undefined;
+  }
+
+  /** Whether the replica is being closed or deleted. */
+  get isLeaving(): boolean {
+    return this.#target.kind === 'closed' || this.#target.kind === 'deleted';
   }
 
   setTarget(target: Target): void {
@@ -172,8 +182,10 @@ export class HostedPartition {
   }
 
   async #open(): Promise<void> {
-    const { store, gate, events, partitionOptions } = this.#options;
+    const { store, gate, events, partitionOptions, vacated } = this.#options;
+    if (vacated !== undefined) await vacated;
     await gate.removePredecessors(this.identity);
+    if (this.isLeaving) return;
     const log = await store.open(this.identity, this.#options.config);
     log.updateConfig(this.#options.config);
     gate.repair.inspect(log);

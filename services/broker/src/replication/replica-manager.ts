@@ -11,6 +11,7 @@ import {
   type TurnEnd,
   untilNextTick,
 } from '@naru/runtime';
+import { partitionDirectoryName } from '../log/files/partition-directory.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import type { StorageError } from '../log/log-errors.ts';
 import { addressOf } from '../metadata/endpoint.ts';
@@ -88,6 +89,8 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   readonly traffic = new ReplicaTraffic();
   readonly #options: ReplicaManagerOptions;
   readonly #byTopicId = new Map<string, Map<number, HostedPartition>>();
+  /** For each partition directory, the latest replica that is still leaving it because its topic is gone. */
+  readonly #vacating = new Map<string, HostedPartition>();
   /** A cached list of all replicas. Cleared on every change and rebuilt on demand. */
   #list: readonly HostedPartition[] | undefined;
   /** The replicas that are not dormant. Only they receive ticks. */
@@ -217,7 +220,8 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     if (self === undefined) {
       for (const hosted of this.hosted) {
         hosted.partition?.replica.becomeIdle();
-        hosted.setTarget({ kind: 'idle' });
+        // An idle replica opens its log, whose directory may now belong to another topic (row 18).
+        if (!hosted.isLeaving) hosted.setTarget({ kind: 'idle' });
       }
     } else if (this.#image !== undefined) {
       for (const topic of this.#image.topics.values()) this.#retargetTopic(topic);
@@ -230,13 +234,9 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     this.#revision++;
     const haveBrokersChanged = this.#brokers !== image.brokers;
     if (haveBrokersChanged) this.#brokersChanged(image.brokers);
-    for (const { id } of delta.topicsDeleted) {
-      for (const hosted of this.#byTopicId.get(id)?.values() ?? []) hosted.setTarget({ kind: 'deleted' });
-    }
+    for (const { id } of delta.topicsDeleted) this.#vacate(id, 'deleted');
     // The topic is missing without a committed deletion: stop serving it, but delete nothing (row 58).
-    for (const { id } of delta.topicsVanished) {
-      for (const hosted of this.#byTopicId.get(id)?.values() ?? []) hosted.setTarget({ kind: 'closed' });
-    }
+    for (const { id } of delta.topicsVanished) this.#vacate(id, 'closed');
     for (const topic of delta.topicConfigsChanged) {
       const config = this.#options.logConfigOf(topic.config);
       for (const hosted of this.#byTopicId.get(topic.id)?.values() ?? []) {
@@ -333,6 +333,13 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     (hosted ?? this.#host(topic, partition)).setTarget(target ?? { kind: 'idle' });
   }
 
+  #vacate(topicId: string, kind: 'closed' | 'deleted'): void {
+    for (const [partition, hosted] of this.#byTopicId.get(topicId) ?? []) {
+      this.#vacating.set(partitionDirectoryName(hosted.identity.topic, partition), hosted);
+      hosted.setTarget({ kind });
+    }
+  }
+
   #host(topic: TopicImage, partition: number): HostedPartition {
     const identity = { topic: topic.name, topicId: topic.id, partition };
     const hosted = new HostedPartition({
@@ -343,6 +350,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       logger: this.#options.logger,
       timers: this.#options.timers,
       events: this.#events,
+      vacated: this.#vacating.get(partitionDirectoryName(topic.name, partition))?.settled(),
       partitionOptions: (config) => this.#partitionOptions(identity, config),
     });
     const partitions = this.#byTopicId.get(topic.id) ?? new Map<number, HostedPartition>();
@@ -417,6 +425,8 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     },
     storageFailed: ({ identity }, error) => this.#options.onStorageFailed(error, identity),
     removed: ({ identity }) => {
+      const directory = partitionDirectoryName(identity.topic, identity.partition);
+      if (this.#vacating.get(directory)?.identity === identity) this.#vacating.delete(directory);
       const partitions = this.#byTopicId.get(identity.topicId);
       partitions?.delete(identity.partition);
       if (partitions?.size === 0) {
