@@ -86,6 +86,19 @@ describe('a fault of one directory', () => {
     await expect(stage.restart()).rejects.toThrow(/\/a is offline.*\/b is offline/);
   });
 
+  test.each(['heals', 'goes offline'])('a recreated topic gets a log when the hung disk %s', async (outcome) => {
+    const stage = await DisksStage.start({ brokers: 1 });
+    const { cluster } = stage;
+    stage.disk.volume('/a').hang();
+    await cluster.sim.complete(stage.client.admin().deleteTopics([topic]));
+    await cluster.createTopic(topic, 1, 1);
+    await cluster.sim.runFor(1_000);
+    expect(cluster.logOf(1, topic)).toBeUndefined();
+    if (outcome === 'heals') stage.disk.volume('/a').heal();
+    await stage.until(() => cluster.logOf(1, topic)?.state.kind === 'open', outcome === 'heals' ? 1_000 : 35_000);
+    expect(cluster.failures).toEqual([]);
+  });
+
   test('a topic that was recreated while its directory was offline keeps only its new log', async () => {
     const stage = await DisksStage.start({ brokers: 1 });
     stage.disk.volume('/a').fail();
