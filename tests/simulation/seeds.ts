@@ -87,4 +87,5 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 613_899_430, showed: 'a follower confirmed records to a new leader while it was truncating them (R10)' },
   { seed: 613_899_525, showed: 'a follower joined the ISR with a record that it was truncating (R2)' },
   { seed: 794_784_889, showed: 'the replica of a deleted topic quarantined the log of its successor (row 18)' },
+  { seed: 268_926_880, showed: 'a damaged log won the election with a corrupt epoch, and never led (row 66)' },
 ];

@@ -25,6 +25,14 @@ export const electionMutants: readonly Mutant[] = [
     coveredBy: { mutant: 'truncate-on-the-word-of-any-leader', test: olderCopy },
   },
   {
+    name: 'elect-a-log-with-a-corrupt-epoch',
+    file: `${broker}controller/core/log-comparison.ts`,
+    line: 'return present.filter((each) => !corrupt.includes(each));',
+    wrong: 'return present;',
+    guard: 'row 66',
+    test: 'tests/simulation/storage/corrupt-epochs.test.ts',
+  },
+  {
     name: 'truncate-on-the-word-of-any-leader',
     file: `${broker}replication/core/truncation-rule.ts`,
     line: "if (mayBeCommitted) return election.mayRefuse && !isSuperseded ? 'refuse' : 'quarantine';",

@@ -209,7 +209,8 @@ function causeOf(image: MetadataImage, topic: TopicImage, index: number): string
   const { state, replicas } = topic.partitions[index] ?? { state: undefined, replicas: [] };
   const { brokers } = image;
   const members = [...(state?.isr ?? []), ...(state?.elr ?? [])];
-  const { best, absent } = compareLogs(image, { topicId: topic.id, partition: index, members, minIsr: 1 });
+  const leaderEpoch = state?.leaderEpoch ?? -1;
+  const { best, absent } = compareLogs(image, { topicId: topic.id, partition: index, leaderEpoch, members, minIsr: 1 });
   const purpose = best[0] === undefined ? '' : `, to compare logs with broker ${best[0].brokerId}`;
   if (absent.length > 0) return `(waits for ${list('broker', absent)}${purpose})`;
   const statusAt = (id: number): LogStatus => reportedLog(brokers.get(id), topic.id, index).status;

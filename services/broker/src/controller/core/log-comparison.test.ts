@@ -47,6 +47,25 @@ describe('an election among restarted members (row 66)', () => {
     expect([after?.leader, ids(after?.isr), ids(after?.elr)]).toEqual([1, [1], [2, 3]]);
   });
 
+  it.each([
+    ['elects another log', endingAt(100), 2],
+    ['assumes outdated coordinators if its log agrees', endingAt(100, 260), 1],
+  ])('waits for a third member if one log has a future epoch, and then %s', async (_, third, leader) => {
+    const { cluster } = await allKilled();
+    await cluster.start(1, endingAt(100, 260));
+    await cluster.start(2, endingAt(100));
+    expect(decide(cluster, { minIsr })).toBeUndefined();
+    await cluster.start(3, third);
+    expect(decide(cluster, { minIsr })).toMatchObject({ reason: 'elected-returned', after: { leader } });
+  });
+
+  it('ends that wait after recovery.wait.max.ms', async () => {
+    const { cluster } = await allKilled();
+    await cluster.start(1, { ...endingAt(100, 260), hasWaited: true });
+    await cluster.start(2, { ...endingAt(100), hasWaited: true });
+    expect(decide(cluster, { minIsr })).toMatchObject({ reason: 'elected-uncompared', after: { leader: 2 } });
+  });
+
   it('compares a log whose records were all deleted by its offset', async () => {
     const { cluster } = await allKilled();
     await cluster.start(1, endingAt(50));

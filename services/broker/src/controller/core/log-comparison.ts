@@ -22,7 +22,7 @@ export interface LogComparison {
   readonly absent: readonly number[];
 }
 
-export interface ComparedPartition extends Pick<PartitionState, 'abandonedEpochs' | 'firstEpoch'> {
+export interface ComparedPartition extends Pick<PartitionState, 'leaderEpoch' | 'abandonedEpochs' | 'firstEpoch'> {
   readonly topicId: string;
   readonly partition: number;
   /** The members of the ISR and the ELR. */
@@ -48,7 +48,7 @@ export interface ComparedPartition extends Pick<PartitionState, 'abandonedEpochs
  * A member that is known to have lost synced records, or whose directory is offline, is neither compared nor awaited.
  */
 export function compareLogs(image: MetadataImage, compared: ComparedPartition): LogComparison {
-  const returned: ReturnedMember[] = [];
+  const present: ReturnedMember[] = [];
   const absent: number[] = [];
   for (const { brokerId, brokerEpoch } of compared.members) {
     const broker = image.brokers.get(brokerId);
@@ -62,15 +62,32 @@ export function compareLogs(image: MetadataImage, compared: ComparedPartition): 
       const reported = broker.logEnds && (broker.logEnds.get(compared.topicId)?.get(compared.partition) ?? emptyLogEnd);
       const member = { brokerId, brokerEpoch: broker.epoch };
       const end = intactEnd ?? reported;
-      returned.push({
+      present.push({
         member,
         end: end && isOutdated(end, compared) ? emptyLogEnd : end,
         isDamaged: status === 'uncertain',
       });
     }
   }
+  const returned = withoutCorruptEpochs(present, absent.length, compared.leaderEpoch);
   const neededCount = Math.min(Math.max(2, compared.minIsr), returned.length + absent.length);
   return { best: mostRecent(returned), missingCount: Math.max(0, neededCount - returned.length), absent };
+}
+
+/**
+ * A log that ends in an epoch that the partition has not reached would win the comparison, but cannot lead. No checksum
+ * covers the epoch of a batch, so it counts as corrupt if the log is damaged, or if it is the only such log of three or
+ * more. Otherwise the coordinators may be outdated, which the broker reports when it is elected.
+ */
+function withoutCorruptEpochs(
+  present: readonly ReturnedMember[],
+  absentCount: number,
+  leaderEpoch: number,
+): readonly ReturnedMember[] {
+  const ahead = present.filter(({ end }) => end !== undefined && end.leaderEpoch > leaderEpoch);
+  const isOutvoted = ahead.length === 1 && present.length + absentCount > 2;
+  const corrupt = ahead.filter(({ isDamaged }) => isDamaged || isOutvoted);
+  return present.filter((each) => !corrupt.includes(each));
 }
 
 function isOutdated({ leaderEpoch }: LogEnd, { abandonedEpochs, firstEpoch = 0 }: ComparedPartition): boolean {
