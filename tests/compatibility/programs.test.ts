@@ -134,6 +134,14 @@ test('a program of release 0.6.0 continues with its schedules, store and merged 
   }
 }, 400_000);
 
+test('a program of release 0.7.0 continues with its epochs, rules and joined stream after a crash; routes remain', async () => {
+  const data = join(directory.path, 'data-0.7.0');
+  await extract(recorded('0.7.0/data.tar.gz'), data);
+  await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
+  await runProgram({ project, version: '0.7.0', mode: 'check', data, cluster });
+  expect(await missingRoutes('0.7.0', cluster)).toEqual([]);
+}, 400_000);
+
 async function missingRoutes(version: string, cluster: RestoredCluster): Promise<string[]> {
   const current = await currentRoutes(cluster);
   return (await recordedLines(`${version}/routes.txt`)).filter((route) => !current.includes(route));
