@@ -165,7 +165,7 @@ describe('if the disk fills after an append was deferred', () => {
     await expect(world.complete(log.commit())).rejects.toMatchObject({ code: 'full' });
     const discarded = log.discardDeferred();
     await world.simulation.runUntil(() => log.logEndOffset === 6);
-    expect(await log.committed.abortedBetween(0, 6)).toMatchObject([{ producerId: 1 }]);
+    expect(await world.complete(log.committed.abortedBetween(0, 6))).toMatchObject([{ producerId: 1 }]);
     await world.complete(discarded);
     expect(log.committed.lastStableOffset(6)).toBe(5);
     expect(log.producers.knows(3)).toBe(false);

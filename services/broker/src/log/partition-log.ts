@@ -153,13 +153,16 @@ export class PartitionLog {
     this.#journal = new JournalLink(parts, { disk, directory, commit, journal }, recovered.leaseMarks);
     this.#durability = new LogDurability(parts, this.#journal);
     this.#reader = new LogReader({ ...parts, logger: options.logger });
+    const config = (): LogConfig => this.config;
+    this.lifecycle = this.#createLifecycle(parts, config);
     this.committed = new CommittedReader({
       bounds: this.#bounds,
       aborted: this.#aborted,
       reader: this.#reader,
       undecided: this.producers.transactions,
+      health,
+      lifecycle: this.lifecycle,
     });
-    const config = (): LogConfig => this.config;
     this.followerAppender = new FollowerAppender(parts, {
       directory,
       config,
@@ -168,7 +171,6 @@ export class PartitionLog {
       journal: this.#journal,
       write: this.#appendAsFollower.bind(this),
     });
-    this.lifecycle = this.#createLifecycle(parts, config);
     if (this.#segments.count === 0) this.lifecycle.roll(recovered.logEndOffset);
     else if (options.wasCleanShutdown && options.listed !== undefined && recovered.damage === undefined) {
       this.#segments.assumeSyncedDirectory();

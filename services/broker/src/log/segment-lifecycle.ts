@@ -37,7 +37,7 @@ export class SegmentLifecycle {
   readonly #bounds: Readonly<LogBounds>;
   readonly #segments: SegmentList;
   readonly #health: LogHealth;
-  #isTruncating = false;
+  #truncationEnd: Promise<void> | undefined;
 
   constructor(parts: LogParts, options: SegmentLifecycleOptions) {
     this.#parts = parts;
@@ -71,7 +71,12 @@ export class SegmentLifecycle {
    * queued. Meanwhile the log accepts no appends and has no recovery point, and retention does not start.
    */
   get isTruncating(): boolean {
-    return this.#isTruncating;
+    return this.#truncationEnd !== undefined;
+  }
+
+  /** Resolves when the current truncation has succeeded or failed. Undefined unless `isTruncating`. */
+  get truncationEnd(): Promise<void> | undefined {
+    return this.#truncationEnd;
   }
 
   /** Whether the disk had no space for the deferred appends. Nothing can follow them, and their segment cannot roll. */
@@ -97,7 +102,7 @@ export class SegmentLifecycle {
    */
   rollWhenOld(nowMs: number, ageMsMax = segmentAgeMaxMs(this.#options.config())): boolean {
     const { active } = this.#segments;
-    if (this.#health.state.kind !== 'open' || this.#isTruncating || active.isEmpty) return false;
+    if (this.#health.state.kind !== 'open' || this.isTruncating || active.isEmpty) return false;
     if (nowMs - active.createdMs <= ageMsMax) return false;
     try {
       this.roll(this.#bounds.logEndOffset);
@@ -193,7 +198,7 @@ export class SegmentLifecycle {
   }
 
   get #isUsable(): boolean {
-    return this.#health.state.kind === 'open' && !this.#isTruncating;
+    return this.#health.state.kind === 'open' && !this.isTruncating;
   }
 
   /**
@@ -243,13 +248,17 @@ export class SegmentLifecycle {
   /** Runs a truncation between two syncs. The caller guarantees that nothing is appended meanwhile. */
   async #truncate(work: () => Promise<void>): Promise<void> {
     this.#health.assertReadable();
-    assert(!this.#isTruncating, 'one truncation at a time');
-    this.#isTruncating = true;
+    assert(!this.isTruncating, 'one truncation at a time');
+    let ended = (): void => {};
+    this.#truncationEnd = new Promise((resolve) => {
+      ended = resolve;
+    });
     try {
       await this.#remove(work);
       this.#parts.compactionMark.fitTo(this.#segments.snapshot(), this.#bounds.logEndOffset);
     } finally {
-      this.#isTruncating = false;
+      this.#truncationEnd = undefined;
+      ended();
     }
   }
 

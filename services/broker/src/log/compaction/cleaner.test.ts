@@ -1,4 +1,4 @@
-import { compressions, readBatchHeader } from '@naru/record';
+import { batchLayout, compressions, readBatchHeader, updateBatchCrc, writeInt64 } from '@naru/record';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { PartitionLog } from '../partition-log.ts';
@@ -118,6 +118,32 @@ describe('L9', () => {
     log.updateConfig(lag);
     await world.complete(world.manager.compact());
     expect((await recordsOf(world, log)).length).toBeLessThan(30);
+  });
+
+  test('min.compaction.lag.ms counts from the last write of understated batches, and not from their cleaning', async () => {
+    const world = new LogWorld('understated', { ...compactConfig, 'min.compaction.lag.ms': 10_000 });
+    const log = await openLeader(world);
+    const writeSegment = async (key: string) => {
+      for (const value of ['old', 'new']) {
+        const records = keyedBatch([{ key, value, timestampMs: world.node.runtime.clock.wallMs() }]);
+        writeInt64(records, batchLayout.maxTimestamp, -1);
+        updateBatchCrc(records, 0);
+        log.appendAsLeader(records, 0, 0);
+      }
+      log.lifecycle.roll(log.logEndOffset);
+      await world.complete(log.flush());
+    };
+    const offsetsAfter = async (ms: number) => {
+      await world.simulation.runFor(ms);
+      await world.complete(world.manager.compact());
+      return (await recordsOf(world, log)).map(({ offset }) => offset);
+    };
+    await world.simulation.runFor(20_000);
+    await writeSegment('a');
+    expect(await offsetsAfter(6_000)).toEqual([0, 1]);
+    await writeSegment('b');
+    expect(await offsetsAfter(6_000)).toEqual([1, 2, 3]);
+    expect(await offsetsAfter(6_000)).toEqual([1, 3]);
   });
 
   test('tombstones are kept for delete.retention.ms after their first cleaning, then removed', async () => {

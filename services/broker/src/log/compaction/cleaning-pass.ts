@@ -90,7 +90,7 @@ export class CleaningPass {
     this.#target = target;
     this.#log = target.log;
     this.#options = options;
-    this.#truncationsAtStart = target.log.truncationsCount;
+    this.#truncationsAtStart = target.truncationsCount;
     this.#lastOfProducer = lastOffsetsOf(target.log);
     // There are at most as many keys as offsets.
     const mapLimits = { bytesMax: options.mapBytesMax, entriesWanted: this.#endOffset - target.firstDirtyOffset };

@@ -7,6 +7,8 @@ import { hasUnderstatedBatches, ScanBudget } from '../segment/understated-batche
 /** A log and the part of it that can be cleaned now. */
 export interface LogToClean {
   readonly log: PartitionLog;
+  /** The other fields are valid while the log's `truncationsCount` has this value. */
+  readonly truncationsCount: number;
   /**
    * Closed segments that may be rewritten, starting with the first one of the log. All of them end at or below the last
    * stable offset.
@@ -29,23 +31,30 @@ export async function findLogToClean(
   log: PartitionLog,
   bounds: { readonly highWatermark: number; readonly cleanedTo: number; readonly nowMs: number },
 ): Promise<LogToClean | undefined> {
-  if (log.state.kind !== 'open' || !isCompacted(log.config)) return undefined;
+  if (log.state.kind !== 'open' || log.lifecycle.isTruncating || !isCompacted(log.config)) return undefined;
+  const { truncationsCount } = log;
+  const isKnown = bounds.cleanedTo >= log.logStartOffset && bounds.cleanedTo <= log.logEndOffset;
+  const firstDirtyOffset = isKnown ? bounds.cleanedTo : log.logStartOffset;
   const segments = await cleanableSegments(
     log,
+    firstDirtyOffset,
     Math.min(log.committed.lastStableOffset(bounds.highWatermark), log.flushedOffset),
     bounds.nowMs,
   );
-  const isKnown = bounds.cleanedTo >= log.logStartOffset && bounds.cleanedTo <= log.logEndOffset;
-  const firstDirtyOffset = isKnown ? bounds.cleanedTo : log.logStartOffset;
   const dirty = segments.filter((segment) => segment.nextOffset > firstDirtyOffset);
   const [firstDirty] = dirty;
   if (firstDirty === undefined) return undefined;
   const ratio = bytesOf(dirty) / bytesOf(segments);
   const mustClean = ratio > log.config['min.cleanable.dirty.ratio'] || (await isOverdue(log, firstDirty, bounds.nowMs));
-  return { log, segments, firstDirtyOffset, ratio, mustClean };
+  return { log, truncationsCount, segments, firstDirtyOffset, ratio, mustClean };
 }
 
-async function cleanableSegments(log: PartitionLog, limit: number, nowMs: number): Promise<Segment[]> {
+async function cleanableSegments(
+  log: PartitionLog,
+  firstDirtyOffset: number,
+  limit: number,
+  nowMs: number,
+): Promise<Segment[]> {
   const lagMs = log.config['min.compaction.lag.ms'];
   const segments: Segment[] = [];
   const budget = new ScanBudget();
@@ -54,7 +63,9 @@ async function cleanableSegments(log: PartitionLog, limit: number, nowMs: number
     if (lagMs > 0) {
       const { maxTimestampMs } = await segment.use(() => segment.content());
       if ((maxTimestampMs >= 0 ? maxTimestampMs : segment.createdMs) > nowMs - lagMs) break;
-      const isRecent = segment.createdMs > nowMs - lagMs;
+      // The file of a cleaned segment has the time of its cleaning.
+      const writtenMs = segment.baseOffset >= firstDirtyOffset ? await segment.writtenMs() : undefined;
+      const isRecent = (writtenMs ?? segment.createdMs) > nowMs - lagMs;
       if (isRecent && (await segment.use(() => hasUnderstatedBatches(segment, budget)))) break;
     }
     segments.push(segment);

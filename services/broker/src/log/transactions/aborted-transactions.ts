@@ -198,12 +198,14 @@ export class AbortedTransactions {
    * must be called.
    */
   async removeFrom(segment: Segment): Promise<void> {
+    // A load that ended later would bring back the entries of removed markers.
+    await Promise.allSettled([this.#loading.get(segment)]);
     this.#bySegment.delete(segment);
     this.#unwritten.clear();
     await this.#removeFiles((base) => base >= segment.baseOffset);
   }
 
-  /** Forgets the markers of discarded appends, which no index file has. Reads in progress still find the others. */
+  /** Forgets the markers of discarded appends, which no index file has. */
   discardFrom(offset: number): void {
     const { active } = this.#options.segments;
     const kept = this.#bySegment.get(active)?.entries?.filter(({ markerOffset }) => markerOffset < offset);

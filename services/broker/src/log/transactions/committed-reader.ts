@@ -1,4 +1,5 @@
 import type { LogBounds } from '../log-bounds.ts';
+import type { LogHealth } from '../log-health.ts';
 import type { LogReader } from '../log-reader.ts';
 import type { AbortedTransaction, EndOffset, FetchedBatches, ReadResult } from '../log-types.ts';
 import type { AbortedTransactions } from './aborted-transactions.ts';
@@ -9,12 +10,16 @@ export interface CommittedReaderParts {
   readonly reader: LogReader;
   readonly undecided: UndecidedTransactions;
   readonly aborted: AbortedTransactions;
+  readonly health: LogHealth;
+  readonly lifecycle: { readonly truncationEnd: Promise<void> | undefined };
 }
 
 /**
  * Reads a log for `read_committed` consumers: up to the last stable offset, together with the list of aborted
  * transactions. Aborted records are also returned, because batches are never rewritten for a reader. The consumer
  * discards them.
+ *
+ * A truncation rebuilds the open and the aborted transactions from the disk, so reads wait until it has ended.
  */
 export class CommittedReader {
   readonly #parts: CommittedReaderParts;
@@ -33,6 +38,7 @@ export class CommittedReader {
 
   /** See `LogReader.readNow`. `upTo` must not be above the last stable offset. */
   readNow(offset: number, maxBytes: number, upTo: EndOffset): FetchedBatches | undefined {
+    if (this.#parts.lifecycle.truncationEnd !== undefined) return undefined;
     const read = this.#parts.reader.readNow(offset, maxBytes, upTo);
     if (read === undefined || read.records.length === 0) return read;
     const search = this.#parts.aborted.find(offset, read.nextOffset);
@@ -41,10 +47,12 @@ export class CommittedReader {
 
   /** See `LogReader.read`. `upTo` must not be above the last stable offset. Throws `StorageError`. */
   async read(offset: number, maxBytes: number, upTo: EndOffset): Promise<ReadResult> {
-    const { bounds, reader } = this.#parts;
+    const { bounds, reader, undecided, lifecycle } = this.#parts;
     for (;;) {
+      while (lifecycle.truncationEnd !== undefined) await this.#awaitTruncation();
       const { truncations } = bounds;
-      const read = await reader.read(offset, maxBytes, upTo);
+      // A truncation that removes a marker reopens its transaction.
+      const read = await reader.read(offset, maxBytes, Math.min(upTo, undecided.firstOpen ?? upTo));
       if (read.kind !== 'batches' || read.records.length === 0) return read;
       const aborted = await this.abortedBetween(offset, read.nextOffset);
       // Retention deletes the list of aborted transactions together with its segment, so aborted records could be
@@ -55,13 +63,20 @@ export class CommittedReader {
 
   /** See `AbortedTransactions.find`. Throws `StorageError`. */
   async abortedBetween(from: number, end: EndOffset): Promise<readonly AbortedTransaction[]> {
-    const { aborted, reader } = this.#parts;
+    const { aborted, reader, lifecycle } = this.#parts;
     for (;;) {
+      while (lifecycle.truncationEnd !== undefined) await this.#awaitTruncation();
       const search = aborted.find(from, end);
       if (search.kind === 'found') return search.aborted;
       // If the segment was replaced meanwhile, the next search finds the new one.
       await reader.readDisk(search.segment, () => aborted.load(search.segment));
     }
+  }
+
+  async #awaitTruncation(): Promise<void> {
+    await this.#parts.lifecycle.truncationEnd;
+    // Damage or a failed disk can leave the transactions incomplete.
+    this.#parts.health.assertWritable();
   }
 }
 
