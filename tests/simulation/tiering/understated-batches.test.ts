@@ -48,3 +48,29 @@ test('an old record with a corrected header does not let the earlier records of 
   await sim.runFor(30_000);
   expect(await search(-2)).toBe(2);
 });
+
+test.each([
+  ['follows an ordinary object', -1, 1],
+  ['cannot be read', -1, 0],
+  ['has only correct headers', 5, 2],
+])('an object with batches from before and after an upgrade %s', async (situation, statedMs, start) => {
+  const world = await earlierRelease({ 'retention.ms': '-1' });
+  const { cluster, sim, store, search, offload, bucket } = world;
+  if (situation === 'follows an ordinary object') {
+    await store(5, [5], 'none', 20_000);
+    await offload();
+  }
+  await store(statedMs, [5], 'none', 1);
+  await world.run(cluster.closeBroker(1));
+  cluster.crashBroker(1);
+  await cluster.restartBroker(1);
+  await cluster.untilLed(topic, 0);
+  await store(5, [5], 'none', 1);
+  await offload();
+  if (situation === 'cannot be read') bucket.faults = { latencyMs: 3_000 };
+  await world.run(world.wire().alter({ 'retention.ms': 30_000 }));
+  await sim.runFor(15_000);
+  expect(await search(-2)).toBe(start);
+  await sim.runFor(25_000);
+  expect(await search(-2)).toBe(await search(-1));
+});

@@ -97,8 +97,8 @@ export function bytesBetween(
 export interface RemoteRecords {
   readonly pages: PageSource;
   readonly manifest: Manifest;
-  /** Whether there is an understated batch near the offset. This needs a download. */
-  readonly isUnderstatedAt?: (offset: number) => Promise<boolean>;
+  /** Whether there is an understated batch near the offset. Undefined if the download fails. */
+  readonly isUnderstatedAt?: (offset: number) => Promise<boolean | undefined>;
 }
 
 /** An object whose newest record is within this share of the retention from its upload is not worth a download. */
@@ -117,6 +117,16 @@ export async function expiredRemoteEnd(
   let totalBytes = sized.entries.reduce((sum, entry) => sum + bytesBetween(entry, from, to), localBytes);
   let end = from;
   let mayFollowUnderstated = true;
+  const isUnderstated = async ({ baseOffset, endOffset, savedMs, maxTimestampMs }: Entry): Promise<boolean> => {
+    if (isUnderstatedAt === undefined) return false;
+    // An upgrade changes the leader epoch between a producer's last batch with -1 and its first corrected one, which
+    // may have old timestamps. Few objects span two epochs, so these are always examined, and stay in case of doubt.
+    const unpacked = await unpack(pages, manifest, holding(baseOffset));
+    if (savedEpochOf(unpacked, baseOffset) !== savedEpochOf(unpacked, endOffset - 1))
+      return (await isUnderstatedAt(baseOffset)) ?? true;
+    const isSuspect = mayFollowUnderstated && savedMs - maxTimestampMs > recentShare * config['retention.ms'];
+    return isSuspect && ((await isUnderstatedAt(baseOffset)) ?? false);
+  };
   const stays = async (entry: Entry): Promise<boolean> => {
     const { maxTimestampMs, savedMs } = entry;
     const sizeBytes = bytesBetween(entry, from, to);
@@ -124,11 +134,9 @@ export async function expiredRemoteEnd(
     // A page expires unread only if all its objects do, whichever of their times counts.
     const newestMs = isPage(entry) ? Math.max(maxTimestampMs, savedMs) : ownMs;
     if (!isExpired({ sizeBytes, newestMs }, totalBytes, config, nowMs)) return true;
-    // In an upgrade, a producer's last batches with -1 can share an object with its first corrected ones, which may
-    // have old timestamps. Such an object expires by its upload, like its predecessors.
-    const isSuspect = mayFollowUnderstated && savedMs - newestMs > recentShare * config['retention.ms'];
+    // The headers of understated batches do not show their age, so the upload must be old enough too.
     const isRecent = !isExpired({ sizeBytes, newestMs: savedMs }, totalBytes, config, nowMs);
-    if (isSuspect && isRecent && (await isUnderstatedAt?.(entry.baseOffset))) return true;
+    if (isRecent && (await isUnderstated(entry))) return true;
     mayFollowUnderstated = maxTimestampMs < 0 || isPage(entry);
     totalBytes -= sizeBytes;
     end = Math.min(entry.endOffset, to);

@@ -16,17 +16,16 @@ const samplingMsMax = 1_000;
 /** Less than the time that a search may take. */
 const scanMsMax = 2_000;
 
-/** For one check of the retention. An object that cannot be read expires by its manifest, so that it blocks nothing. */
+/** For one check of the retention. */
 export function remoteRecordsOf(saved: SavedLogs, manifest: Manifest): RemoteRecords {
-  const verdicts = new Map<number, boolean>();
+  const verdicts = new Map<number, Promise<boolean | undefined>>();
   return {
     pages: saved,
     manifest,
-    isUnderstatedAt: async (offset) => {
+    isUnderstatedAt: (offset) => {
       const verdict =
         verdicts.get(offset) ??
-        (await saved.within(scanMsMax, isUnderstatedAt(saved, manifest, offset)).catch(unlessUnreachable)) ??
-        false;
+        saved.within(scanMsMax, isUnderstatedAt(saved, manifest, offset)).catch(unlessUnreachable);
       verdicts.set(offset, verdict);
       return verdict;
     },
