@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { emptyImage, type MetadataImage, type TopicImage } from '../metadata/metadata-image.ts';
 import { SharedMap } from '../metadata/shared-map.ts';
@@ -74,4 +75,15 @@ test('the pause of a far too low rate ends soon after the rate was removed', () 
   now.ms += 1_000;
   now.rate = 1_000_000;
   expect(pause(0, 100_000)).toBeCloseTo(100);
+});
+
+test('exactly the listed replicas are throttled, also in partitions that are added later', () => {
+  const replicas = fc.array(fc.tuple(fc.nat(12), fc.constantFrom(1, 3, 13, 31)));
+  fc.assert(
+    fc.property(replicas, fc.constantFrom(',', ' , '), (listed, separator) => {
+      const { pause } = setUp(imageWith(listed.map((each) => each.join(':')).join(separator)));
+      for (let partition = 0; partition <= 12; partition++)
+        expect(pause(partition, 1_000_000) > 0).toBe(listed.some(([index, id]) => index === partition && id === 3));
+    }),
+  );
 });

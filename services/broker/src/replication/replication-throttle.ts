@@ -1,5 +1,5 @@
 import type { Clock } from '@naru/runtime';
-import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
+import type { ConfigOverrides, MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
 
 /** Shorter delays do not justify a timer, and are accumulated instead. */
 const pauseMsMin = 2;
@@ -28,8 +28,8 @@ export interface ReplicationThrottleOptions {
  */
 export class ReplicationThrottle {
   readonly #options: ReplicationThrottleOptions;
-  /** The parsed lists, by the topic configuration that they come from. */
-  readonly #throttled = new WeakMap<ConfigOverrides, string>();
+  /** One flag for each partition of a topic, because the budget of memory has no room for the parsed lists. */
+  readonly #listed = new WeakMap<ConfigOverrides, Uint8Array>();
   /** Fetched bytes that exceed what the rate has allowed so far. Negative if fewer bytes were fetched. */
   #excessBytes = 0;
   #updatedMs = 0;
@@ -76,21 +76,19 @@ export class ReplicationThrottle {
     if (rebalance?.moves.get(topic.id)?.has(partition) && image?.adding.includes(brokerId)) {
       return rebalance.throttle || undefined;
     }
-    const replicas = this.#replicasOf(topic.config);
-    return replicas.includes(`,${partition}:${brokerId},`) || replicas === ',*,' ? rate : undefined;
+    return this.#isListed(topic, partition) ? rate : undefined;
   }
 
-  /** Returns the list with a comma around each item. The budget of memory has no room for a set of them. */
-  #replicasOf(config: ConfigOverrides): string {
-    let replicas = this.#throttled.get(config);
-    if (replicas === undefined) {
+  #isListed({ config, partitions }: TopicImage, partition: number): boolean {
+    let listed = this.#listed.get(config);
+    if (listed === undefined || partition >= listed.length) {
       const text = config.get('follower.replication.throttled.replicas') ?? '';
-      replicas = `,${text
-        .split(',')
-        .map((item) => item.trim())
-        .filter(Boolean)},`;
-      this.#throttled.set(config, replicas);
+      const items = new Set(text.split(',').map((item) => item.trim()));
+      listed = Uint8Array.from({ length: Math.max(partitions.length, partition + 1) }, (_, index) =>
+        Number(items.has('*') || items.has(`${index}:${this.#options.brokerId}`)),
+      );
+      this.#listed.set(config, listed);
     }
-    return replicas;
+    return listed[partition] === 1;
   }
 }
