@@ -33,6 +33,7 @@ export class ProbedPeer {
   #response: replication.ProbeResponse | undefined;
   #responsesCount = 0;
   #channel: RpcChannel | undefined;
+  #hasFailed = false;
   #isCalling = false;
   /** Failed calls do not end the wait. */
   #isWaiting = false;
@@ -88,23 +89,17 @@ export class ProbedPeer {
     this.#call(target).catch(() => {
       if (this.#target !== target) return;
       this.#isCalling = false;
-      this.#disconnect();
+      this.#hasFailed = true;
     });
   };
 
   async #call(target: ProbeTarget): Promise<void> {
-    const { rpc, clock, timers, request, pauseMs } = this.#options;
-    if (this.#channel === undefined) {
-      const channel = await rpc.connect(target.address, { timeoutMs });
-      if (this.#target !== target) return channel.close();
-      channel.shareCalls();
-      channel.onClose(() => {
-        if (this.#channel === channel) this.#channel = undefined;
-      });
-      this.#channel = channel;
-    }
+    const { clock, timers, request, pauseMs } = this.#options;
+    const channel = this.#channel === undefined || this.#hasFailed ? await this.#connect(target) : this.#channel;
+    if (this.#target !== target) return;
+    this.#hasFailed = false;
     this.#sentAtMs = clock.monotonicMs();
-    const response = await this.#channel.call(replicationMethods.probe, request(), { timeoutMs });
+    const response = await channel.call(replicationMethods.probe, request(), { timeoutMs });
     if (this.#target !== target) return;
     const roundTripMs = clock.monotonicMs() - this.#sentAtMs;
     this.#distanceMs = Math.min(this.#distanceMs, roundTripMs);
@@ -115,6 +110,31 @@ export class ProbedPeer {
     this.#isCalling = false;
     const delayMs = pauseMs();
     if (delayMs !== undefined) this.#timer = timers.after(delayMs, this.probe);
+  }
+
+  /** Keeps the old connection until there is a new one, because a broker at its connection limit is not silent. */
+  async #connect(target: ProbeTarget): Promise<RpcChannel> {
+    const { rpc, clock } = this.#options;
+    const startMs = clock.monotonicMs();
+    try {
+      const channel = await rpc.connect(target.address, { timeoutMs });
+      if (this.#target === target) this.#adopt(channel);
+      else void channel.close();
+      return channel;
+    } catch (error) {
+      const isRefused = clock.monotonicMs() - startMs < timeoutMs / 2;
+      if (isRefused && this.#channel !== undefined) return this.#channel;
+      throw error;
+    }
+  }
+
+  #adopt(channel: RpcChannel): void {
+    this.#disconnect();
+    this.#channel = channel;
+    channel.shareCalls();
+    channel.onClose(() => {
+      if (this.#channel === channel) this.#channel = undefined;
+    });
   }
 
   #disconnect(): void {
