@@ -97,8 +97,13 @@ class FollowerStream implements StreamEvents<Request> {
       clock,
       send: (partitions) => {
         this.#timer?.answered({ partitions });
-        // A follower writes each element of `records` separately.
-        for (const each of partitions) if (each.records.length > 1) each.records = [asOneField(each.records)];
+        // A follower writes each element of `records` separately, and never across two segments.
+        for (const each of partitions) {
+          if (each.records.length < 2) continue;
+          const joined = asOneField(each.records);
+          const config = source.partitionById(each.topicId, each.partition)?.log.config;
+          if (config !== undefined && joined.length <= config['segment.bytes']) each.records = [joined];
+        }
         opened.send({ partitions });
         this.#timer?.sent();
         this.#timer = undefined;
