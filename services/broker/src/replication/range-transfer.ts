@@ -29,7 +29,9 @@ export async function fetchRange(
   let firstOffset: number | undefined;
   for (let { offset } = range, bytes = 0; offset < range.endOffset; ) {
     if (!isWanted()) return undefined;
-    const response = await peers.call(leader, peerMethods.readRange, { ...range, offset }, timeoutMs).catch(() => {});
+    const response = await peers
+      .call(leader, peerMethods.readRange, { ...range, offset }, timeoutMs, isWanted)
+      .catch(() => {});
     if (response?.errorCode !== errorCodes.NONE) {
       await sleep(timers, retryMs);
       continue;
