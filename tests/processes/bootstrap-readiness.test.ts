@@ -47,4 +47,6 @@ test('row 113: a started broker leaves the bootstrap address only while another 
   for (const id of [1, 2]) await expectStatuses(id, [503, 200]);
   const listing = await runTool('kafka-topics.sh', ['--bootstrap-server', `127.0.0.1:${port(9092, 2)}`, '--list']);
   expect(listing.status).toBe(0);
+  await nodes.kill('broker', 1);
+  await expectStatuses(2, [503, 200]);
 }, 180_000);

@@ -223,6 +223,21 @@ test('replicas do not move to a broker without room for them, and can move away 
   await move(3, [(full % 3) + 1]);
 });
 
+test('a rebalance also fills a broker without room, which reports that and serves its existing groups', async () => {
+  const { cluster, admin, run, commit, newGroup, fill } = await start();
+  const full = await cluster.untilLed('__consumer_offsets', 0);
+  await run(admin.createTopics([{ name: 'wide', partitions: 20, replicationFactor: 1 }]).orThrow());
+  await fill(newGroup);
+  await run(
+    admin.rebalancer.start(
+      await run(admin.rebalancer.plan({ kind: 'replication-factor', topics: ['wide'], replicationFactor: 3 })),
+    ),
+  );
+  expect(await run(admin.rebalancer.wait())).toMatchObject({ state: 'completed', movesDone: 20 });
+  expect(await cluster.untilCondition(full, 'memory-full')).toMatch(/in use/);
+  await commit('billing');
+});
+
 test('partitions that do not fit are refused, and a smaller topic is created', async () => {
   const { admin, run } = await start();
   const create = (partitions: number) => run(admin.createTopics([{ name: 'wide', partitions }]).orThrow());
