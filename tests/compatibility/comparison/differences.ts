@@ -480,4 +480,11 @@ export const differences: readonly Difference[] = [
     wrongBecause: 'The records are ordered and acknowledged, and a plain count has all of them.',
     claims: [{ probe: 'table-lookups', key: /changing input: .*/, before: 'too few', after: 'all' }],
   },
+  {
+    since: '0.8.0',
+    kind: 'corrected result',
+    summary: 'Filters and `mapValues` receive the records of several topics in time order.',
+    wrongBecause: 'A filter saw a repetition before its original, unlike in 0.6.0 and in a plain merge by time.',
+    claims: [{ probe: 'call-order', key: /.*/, before: 'in another order', after: 'as in a merge by time' }],
+  },
 ];

@@ -62,7 +62,7 @@ export class InputGate {
   #obstacleOf({ topic, offset }: SourceRecord): TaskInput | 'topics' | undefined {
     if (this.#confirmed !== undefined && offset >= (this.#confirmed.get(topic) ?? 0)) return 'topics';
     for (const [input, released] of this.#transactions)
-      if (input.isEmpty && offset >= (released.value.get(topic) ?? 0)) return input;
+      if (input.isIncomplete && offset >= (released.value.get(topic) ?? 0)) return input;
     return undefined;
   }
 }

@@ -46,6 +46,11 @@ export class MergedInput extends TaskInput {
     return Math.max(0, Number(unfetched ?? 0) - (scanned - position)) + this.length;
   }
 
+  /** The queue receives further records only when it is empty. */
+  override get isIncomplete(): boolean {
+    return this.isEmpty;
+  }
+
   override get length(): number {
     return this.#buffer.length + this.queue.length;
   }

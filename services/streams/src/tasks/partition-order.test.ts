@@ -40,3 +40,16 @@ test('the record with the lowest time is next, and each partition keeps its orde
     }),
   );
 });
+
+test('the other queues stay in order when any queue is removed', () => {
+  fc.assert(
+    fc.property(fc.array(fc.nat({ max: 20 }), { minLength: 1, maxLength: 12 }), fc.nat(), (times, choice) => {
+      const [order, queues] = [new PartitionOrder(), times.map((time) => queueOf([time]))];
+      for (const queue of queues) order.add(queue);
+      order.remove(queues[choice % times.length]);
+      const found: unknown[] = [];
+      for (; order.first !== undefined; order.remove()) found.push(order.first.first?.record.timestamp);
+      expect(found).toEqual(times.toSpliced(choice % times.length, 1).sort((a, b) => a - b));
+    }),
+  );
+});

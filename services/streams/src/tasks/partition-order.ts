@@ -23,8 +23,11 @@ export class PartitionOrder {
     this.#heap[index] = queue;
   }
 
-  /** Removes the first queue. */
-  remove(): void {
+  /** Removes a queue, by default the first. */
+  remove(queue = this.#heap[0]): void {
+    // Its ancestors move down, which leaves the root to be replaced.
+    for (let index = this.#heap.indexOf(queue as RecordQueue); index > 0; index = (index - 1) >>> 1)
+      this.#heap[index] = this.#heap[(index - 1) >>> 1] as RecordQueue;
     const last = this.#heap.pop();
     if (last === undefined || this.#heap.length === 0) return;
     let index = 0;

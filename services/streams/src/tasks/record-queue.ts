@@ -22,23 +22,17 @@ export interface QueuedRecord {
   readonly record: AnyRecord;
   /** The deserialization error, if any. It is handled in order, after the preceding records. */
   readonly failure: Error | undefined;
-  /** The record, if a filter is known to drop it. `record` then has no time, so that nothing overtakes it. */
-  readonly dropped?: AnyRecord;
 }
 
 /** The services that a queue needs from its task. */
 export interface QueueHost {
   /** How far a timestamp may be ahead of the wall clock. */
   readonly aheadMaxMs: number;
-  /** Whether a filter drops the record. */
-  readonly drops?: ((record: AnyRecord) => boolean) | undefined;
   now(): number;
-  /** Called when an asynchronous deserializer has delivered the first record. */
+  /** Called when an asynchronous deserializer has delivered the first record, or one that `lookAhead` needs. */
   onReady(queue: RecordQueue): void;
 }
 
-/** A record that is further ahead of its predecessor would let other partitions overtake the records after it. */
-const jumpMsMax = 1_000;
 const unreadable: StreamRecord<null, null> = { key: null, value: null, timestamp: -1, headers: [] };
 const unlimited: QueueHost = { aheadMaxMs: Number.POSITIVE_INFINITY, now: () => 0, onReady: () => {} };
 
@@ -51,29 +45,35 @@ export class RecordQueue {
   last: SourceRecord | undefined;
   readonly #host: QueueHost;
   #first: QueuedRecord | undefined;
-  /** The records after `#first` for which an asynchronous deserializer was called. */
+  /** The records after `#first` that `lookAhead` has deserialized. */
+  readonly #ahead = new Fifo<QueuedRecord>();
+  /** The next records, for which an asynchronous deserializer was called. */
   readonly #reading = new Fifo<{ readonly origin: SourceRecord; readonly read: Pending<AnyRecord> }>();
   readonly #waiting = new Fifo<SourceRecord>();
   /** The first call runs alone, because it usually fetches a schema that the later calls find in a cache. */
   #callsMax = 1;
   /** The latest valid timestamp when the clock was last read. */
   #timestampMax = -1;
-  /** The timestamp of the latest record that is not known to be dropped. */
-  #previousTime = -1;
+  /** The highest timestamp of `#first` and `#ahead`, or of a record before them. */
+  #readTime = -1;
+  #isLookingAhead = false;
+  /** The last known timestamp, and the last record whose timestamp is below that of its predecessor. */
+  #lastTime = -1;
+  #lastDescent: SourceRecord | undefined;
 
   constructor(source: SourceNode, host = unlimited) {
     this.source = source;
     this.#host = host;
   }
 
-  /** Undefined if the queue is empty or `isReading`. */
+  /** Undefined if the queue is empty, or its first record is waiting for an asynchronous deserializer. */
   get first(): QueuedRecord | undefined {
     return this.#first;
   }
 
-  /** Whether the first record is waiting for an asynchronous deserializer. */
+  /** Whether a record that the task needs is waiting for an asynchronous deserializer. */
   get isReading(): boolean {
-    return this.#first === undefined && this.#reading.length > 0;
+    return this.#needsRecord && this.#reading.length > 0;
   }
 
   get firstOffset(): bigint | undefined {
@@ -81,11 +81,17 @@ export class RecordQueue {
   }
 
   get length(): number {
-    return Number(this.#first !== undefined) + this.#reading.length + this.#waiting.length;
+    return Number(this.#first !== undefined) + this.#ahead.length + this.#reading.length + this.#waiting.length;
+  }
+
+  /** Whether the known timestamps of the buffered records never decrease. */
+  get isOrdered(): boolean {
+    return this.#lastDescent === undefined;
   }
 
   push(record: SourceRecord): void {
     this.#waiting.push(record);
+    if (this.source.timestamp === undefined) this.#noteTime(record, record.timestamp);
     if (this.#first === undefined) this.#fill();
   }
 
@@ -93,41 +99,99 @@ export class RecordQueue {
     if (this.#first === undefined) return;
     this.last = this.#first.origin;
     this.partitionTime = Math.max(this.partitionTime, this.#first.record.timestamp);
-    this.#first = undefined;
+    if (this.last === this.#lastDescent) this.#lastDescent = undefined;
+    this.#first = this.#ahead.shift();
+    if (this.#first === undefined) this.#readTime = -1;
+    this.#isLookingAhead = false;
     this.#fill();
   }
 
-  /** Provides the next first record if it is available, and keeps an asynchronous deserializer busy. */
+  /** Finds the timestamps of the records behind the first one, and returns how many are known. */
+  lookAhead(): number {
+    if (this.source.timestamp === undefined) return this.length - 1;
+    this.#isLookingAhead = true;
+    this.#fill();
+    return this.#ahead.length;
+  }
+
+  /** Returns one of these timestamps. */
+  timeBehind(index: number): number {
+    if (this.source.timestamp !== undefined) return this.#ahead.at(index).record.timestamp;
+    const { length } = this.#reading;
+    return (index < length ? this.#reading.at(index).origin : this.#waiting.at(index - length)).timestamp;
+  }
+
+  /** Takes back the time of the last dequeued record, also from the records that `timestamp` has given that time. */
+  rewind(partitionTime: number): void {
+    const wrongTime = this.partitionTime;
+    this.partitionTime = partitionTime;
+    if (this.#first === undefined || (this.source.timestamp?.length ?? 0) < 2) return;
+    const read = [this.#first, ...this.#ahead];
+    this.#first = undefined;
+    this.#ahead.clear();
+    this.#readTime = -1;
+    for (const queued of read) {
+      const { origin, record } = queued;
+      this.#append(
+        record.timestamp < wrongTime ? queued : this.#timed(origin, { ...record, timestamp: origin.timestamp }),
+      );
+    }
+  }
+
+  get #needsRecord(): boolean {
+    return this.#first === undefined || this.#isLookingAhead;
+  }
+
   #fill(): void {
-    if (this.#reading.length === 0) this.#readFirst();
-    if (this.#reading.length === 0) return;
+    while (this.#needsRecord && this.#reading.length + this.#waiting.length > 0) {
+      if (this.#reading.length === 0) this.#readNext();
+      else if (!this.#takeRead()) return;
+    }
+  }
+
+  /** Keeps an asynchronous deserializer busy. Returns false if it has not delivered the next record. */
+  #takeRead(): boolean {
     while (this.#reading.length < this.#callsMax && this.#waiting.length > 0) {
       const origin = this.#waiting.shift() as SourceRecord;
       this.#await(origin, (async () => this.#deserialize(origin))());
     }
-    const { origin, read } = this.#reading.first ?? {};
-    if (origin === undefined || read?.outcome === undefined) return;
+    const { origin, read } = this.#reading.at(0);
+    if (read.outcome === undefined) return false;
     this.#reading.shift();
     this.#callsMax = serdeCallsMax;
-    this.#first =
-      'value' in read.outcome ? this.#timed(origin, read.outcome.value) : failed(origin, read.outcome.error);
+    this.#append(
+      'value' in read.outcome ? this.#timed(origin, read.outcome.value) : failed(origin, read.outcome.error),
+    );
+    return true;
   }
 
-  #readFirst(): void {
-    const origin = this.#waiting.shift();
-    if (origin === undefined) return;
+  #append(queued: QueuedRecord): void {
+    if (this.#first === undefined) this.#first = queued;
+    else this.#ahead.push(queued);
+    if (this.source.timestamp === undefined) return;
+    this.#readTime = Math.max(this.#readTime, queued.record.timestamp);
+    this.#noteTime(queued.origin, queued.record.timestamp);
+  }
+
+  #noteTime(origin: SourceRecord, timestamp: number): void {
+    if (timestamp < this.#lastTime) this.#lastDescent = origin;
+    this.#lastTime = timestamp;
+  }
+
+  #readNext(): void {
+    const origin = this.#waiting.shift() as SourceRecord;
     try {
       const record = this.#deserialize(origin);
       if (isPromise(record)) this.#await(origin, record);
-      else this.#first = this.#timed(origin, record);
+      else this.#append(this.#timed(origin, record));
     } catch (cause) {
-      this.#first = failed(origin, cause);
+      this.#append(failed(origin, cause));
     }
   }
 
   #await(origin: SourceRecord, record: Promise<AnyRecord>): void {
     const read = new Pending(record, () => {
-      if (this.#first !== undefined) return;
+      if (!this.#needsRecord) return;
       this.#fill();
       if (this.#first !== undefined) this.#host.onReady(this);
     });
@@ -148,9 +212,6 @@ export class RecordQueue {
       const timestamp = this.#timestampOf(read);
       if (timestamp > this.#timestampMax) this.#checkAhead(timestamp);
       const record = timestamp === read.timestamp ? read : { ...read, timestamp };
-      if (timestamp > this.#previousTime + jumpMsMax && this.#host.drops?.(record))
-        return { origin, record: unreadable, failure: undefined, dropped: record };
-      this.#previousTime = Math.max(-1, timestamp);
       return { origin, record, failure: undefined };
     } catch (cause) {
       return failed(origin, cause);
@@ -163,7 +224,10 @@ export class RecordQueue {
       if (record.timestamp < 0) throw new RangeError(`its timestamp ${record.timestamp} is negative`);
       return record.timestamp;
     }
-    const timestamp = notPromise(extract(record, this.partitionTime), "the option 'timestamp'");
+    const timestamp = notPromise(
+      extract(record, Math.max(this.partitionTime, this.#readTime)),
+      "the option 'timestamp'",
+    );
     if (Number.isSafeInteger(timestamp)) return timestamp;
     throw new RangeError(`the option 'timestamp' returned ${timestamp}: it must return whole milliseconds`);
   }

@@ -103,6 +103,11 @@ export class StepQueue {
     return this.#cause ?? this.#openCall()?.cause;
   }
 
+  /** Whether one of these nodes has an unfinished step. */
+  hasStepAt(names: ReadonlySet<string>): boolean {
+    return this.#steps.some(({ node }) => names.has(node.name));
+  }
+
   /** Whether another record from this source may start. */
   accepts({ runAhead }: RunningNode): boolean {
     if (this.isIdle) return true;

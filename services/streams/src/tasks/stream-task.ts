@@ -1,8 +1,9 @@
 import type { SourceNode } from '../topology/node.ts';
-import { dropTestOf } from '../topology/preview.ts';
-import { aheadMaxOf } from '../topology/timing.ts';
+import { type DropTest, dropTestOf } from '../topology/preview.ts';
+import { aheadMaxOf, graceOf } from '../topology/timing.ts';
 import { readsTopic } from '../topology/topology.ts';
 import type { CommitMetadata } from './commit-metadata.ts';
+import { Outliers } from './outliers.ts';
 import { PartitionOrder } from './partition-order.ts';
 import { type QueuedRecord, RecordQueue, type SourceRecord } from './record-queue.ts';
 import { RunningTopology, type TaskParts } from './running-topology.ts';
@@ -23,6 +24,8 @@ export class StreamTask {
   readonly #order = new PartitionOrder();
   /** The queues that have records but are not in `#order`, because their first timestamp is not known yet. */
   readonly #reading = new Set<RecordQueue>();
+  /** Only for the queues whose filters can be called early. */
+  readonly #outliers = new Map<RecordQueue, Outliers>();
   #hasProcessed = false;
 
   /** `committed` holds the metadata that was committed with the offset of each topic. */
@@ -57,6 +60,7 @@ export class StreamTask {
 
   /** Whether the next record is unknown, because a partition is waiting for an asynchronous deserializer. */
   get isReading(): boolean {
+    for (const queue of this.#outliers.keys()) if (queue.isReading) return true;
     return this.#reading.size > 0;
   }
 
@@ -68,6 +72,11 @@ export class StreamTask {
   /** The buffered record that is processed next. */
   get next(): QueuedRecord | undefined {
     return this.#order.first?.first;
+  }
+
+  /** Whether a further record in this queue could show that its first record is an outlier, and precede `next`. */
+  suspects(queue: RecordQueue): boolean {
+    return queue !== this.#order.first && this.#outliers.get(queue)?.hasSuspect === true;
   }
 
   /** Whether a source of the task reads this topic. */
@@ -85,15 +94,17 @@ export class StreamTask {
     const hasHandler = onDeserializationError !== 'fail' || deadLetter !== undefined;
     const queue = new RecordQueue(source, {
       aheadMaxMs: aheadMaxOf(topology, source, host.maxTimestampAhead, hasHandler),
-      drops: host.previewsFilters ? dropTestOf(this.#parts.nodes, source) : undefined,
       now: () => host.now(),
       onReady: (ready) => {
-        this.#reading.delete(ready);
-        this.#order.add(ready);
+        if (this.#reading.delete(ready)) this.#order.add(ready);
         host.wake();
       },
     });
     this.#queues.set(topic, queue);
+    const test = host.previewsFilters ? dropTestOf(this.#parts.nodes, source) : undefined;
+    if (test === undefined) return queue;
+    const drops: DropTest['drops'] = (record) => !this.running.stepQueue.hasStepAt(test.upstream) && test.drops(record);
+    this.#outliers.set(queue, new Outliers(queue, drops, graceOf(topology, source)));
     return queue;
   }
 
@@ -111,16 +122,18 @@ export class StreamTask {
     const queue = this.#order.first;
     const next = queue?.first;
     if (queue === undefined || next === undefined || this.isReading) return false;
-    const source = nodes.get(queue.source.name) as RunningNode;
+    for (const outliers of this.#outliers.values()) {
+      if (outliers.queue === queue) continue;
+      const holdsUp = outliers.holdsUp(next.record.timestamp);
+      if (outliers.queue.isReading || (holdsUp && this.isBusy)) return false;
+      if (holdsUp && outliers.preview()) return this.#dequeue(outliers.queue);
+    }
     if (this.isBusy) {
+      const source = nodes.get(queue.source.name) as RunningNode;
       const needsItsTurn = next.failure !== undefined || punctuations['stream-time'].isDue(streamTime);
       if (needsItsTurn || sends.isFull || !stepQueue.accepts(source)) return false;
     }
-    this.#order.remove();
-    queue.shift();
-    this.#enlist(queue);
-    this.#begin(source, next);
-    return true;
+    return this.#dequeue(queue);
   }
 
   /** Continues processing after promises have settled. */
@@ -156,14 +169,24 @@ export class StreamTask {
     else if (queue.isReading) this.#reading.add(queue);
   }
 
-  #begin(source: RunningNode, { origin, record, failure, dropped }: QueuedRecord): void {
+  #dequeue(queue: RecordQueue): true {
+    const [next, { partitionTime }] = [queue.first as QueuedRecord, queue];
+    this.#order.remove(queue);
+    queue.shift();
+    const isDropped = this.#outliers.get(queue)?.takeTurn(next.record, partitionTime) ?? false;
+    this.#enlist(queue);
+    this.#begin(this.running.nodes.get(queue.source.name) as RunningNode, next, isDropped);
+    return true;
+  }
+
+  #begin(source: RunningNode, { origin, record, failure }: QueuedRecord, isDropped: boolean): void {
     const { running } = this;
     const { timestamp } = record;
     if (failure !== undefined) {
       const place = { operator: source.name, source: origin, record: undefined };
       running.failures.handle('onDeserializationError', failure, place);
-    } else if (dropped !== undefined) {
-      running.stepQueue.begin(source, dropped, { origin, streamTime: running.streamTime, progress: undefined });
+    } else if (isDropped) {
+      running.stepQueue.begin(source, record, { origin, streamTime: running.streamTime, progress: undefined });
     } else if (timestamp < 0) {
       const cause = { origin, streamTime: running.streamTime, progress: undefined };
       running.drops.add(source.name, "the option 'timestamp' returned a negative time", timestamp, cause);

@@ -10,7 +10,11 @@ function previewOf(build: (stream: KStream<string, string>) => unknown) {
   const forward = vi.fn();
   const first = (nodes[1] as ProcessorNode).supplier({ forward } as never);
   const record = { key: 'key', value: 'value', timestamp: 0, headers: [] };
-  return { drops: dropTestOf(nodes, nodes[0] as SourceNode)?.(record), process: () => first.process(record), forward };
+  return {
+    drops: dropTestOf(nodes, nodes[0] as SourceNode)?.drops(record),
+    process: () => first.process(record),
+    forward,
+  };
 }
 
 test.each([

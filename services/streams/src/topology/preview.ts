@@ -3,6 +3,7 @@ import type { StreamRecord } from '../record.ts';
 import { hasRole } from './merged-updates.ts';
 import type { SourceNode, TopologyNode } from './node.ts';
 import { type Awaitable, isPromise, type ProcessorSupplier } from './processor.ts';
+import { closure } from './timing.ts';
 
 type AnyRecord = StreamRecord<unknown, unknown>;
 type AnySupplier = ProcessorSupplier<unknown, unknown, unknown, unknown>;
@@ -12,6 +13,13 @@ interface Preview {
   readonly mayDrop: boolean;
   /** Returns the records that the operator will forward, or undefined after an error or a promise. */
   outputsOf(record: AnyRecord): readonly AnyRecord[] | undefined;
+}
+
+/** Asks the filters after a source. */
+export interface DropTest {
+  /** The nodes at which an earlier record has yet to pass these filters. */
+  readonly upstream: ReadonlySet<string>;
+  drops(record: AnyRecord): boolean;
 }
 
 const previews = new WeakMap<object, Preview>();
@@ -70,21 +78,23 @@ export function previewable<Supplier>(mayDrop: boolean, call: unknown, given: Su
  * Returns a test of whether the filters after a source drop a record, or undefined if there are none. A custom
  * processor sees the task's stream time, which dropped records must then advance in their turn.
  */
-export function dropTestOf(
-  nodes: readonly TopologyNode[],
-  source: SourceNode,
-): ((record: AnyRecord) => boolean) | undefined {
+export function dropTestOf(nodes: readonly TopologyNode[], source: SourceNode): DropTest | undefined {
   const chain: Preview[] = [];
+  const filters: TopologyNode[] = [];
   for (let { name }: TopologyNode = source; ; ) {
     const [child, other] = nodes.filter(({ parents }) => (parents as readonly string[]).includes(name));
     const preview = child?.kind === 'processor' && other === undefined ? previews.get(child.supplier) : undefined;
     if (child === undefined || preview === undefined) break;
     chain.push(preview);
+    if (preview.mayDrop) filters.push(child);
     name = child.name;
   }
   while (chain.at(-1)?.mayDrop === false) chain.pop();
   if (chain.length === 0 || nodes.some((node) => hasRole(node, 'custom'))) return undefined;
   const drops = (record: AnyRecord, index: number): boolean =>
     chain[index]?.outputsOf(record)?.every((output) => drops(output, index + 1)) ?? false;
-  return (record) => drops(record, 0);
+  const upstream = closure({ nodes }, filters, ({ parents }, { name }) =>
+    (parents as readonly string[]).includes(name),
+  );
+  return { upstream: new Set([...upstream].map(({ name }) => name)), drops: (record) => drops(record, 0) };
 }

@@ -20,7 +20,7 @@ export function downstreamOf(topology: Topology, start: TopologyNode): TopologyN
 
 /** Returns these nodes and all nodes to which a chain of links leads from them. */
 export function closure(
-  { nodes }: Topology,
+  { nodes }: Pick<Topology, 'nodes'>,
   starts: readonly TopologyNode[],
   isLinked: (from: TopologyNode, to: TopologyNode) => boolean,
 ): Set<TopologyNode> {
@@ -42,6 +42,12 @@ export function timingsOf({ stores }: Topology, nodes: readonly TopologyNode[]):
     const own = synchronizedSuppliers.has(node.supplier) ? [{ grace: Number.POSITIVE_INFINITY }] : [];
     return [...own, ...[...node.stores].flatMap((store) => stores.get(store)?.timing ?? [])];
   });
+}
+
+/** Returns the shortest grace period that the records of a source meet, or 0 if they only look up tables. */
+export function graceOf(topology: Topology, source: SourceNode): number {
+  const shortest = Math.min(...timingsOf(topology, downstreamOf(topology, source)).map(({ grace }) => grace));
+  return Number.isFinite(shortest) ? shortest : 0;
 }
 
 /** The upper bound is the default of the brokers' `message.timestamp.after.max.ms`, which changelog topics enforce. */

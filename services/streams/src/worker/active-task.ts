@@ -169,7 +169,7 @@ export class ActiveTask {
     }
     const awaited = synchronized.filter((input) => input.expectsRecords(startMs));
     const blocks = (input: TaskInput): boolean =>
-      input.isEmpty && (task.next === undefined || input.mayPrecede(task.next));
+      input.isIncomplete && (task.next === undefined || input.mayPrecede(task.next));
     let count = 0;
     gate?.update();
     while (gate?.admits(task.next?.origin, startMs) !== false && !awaited.some(blocks) && task.processNext()) {

@@ -47,6 +47,11 @@ export class TaskInput {
     return this.queue.length === 0;
   }
 
+  /** Whether the task's choice of its next record depends on records of this partition that it does not have. */
+  get isIncomplete(): boolean {
+    return this.isEmpty || (!this.isFull && this.task.suspects(this.queue));
+  }
+
   /** The number of unprocessed records that have been fetched. */
   get length(): number {
     return this.queue.length;
@@ -73,7 +78,7 @@ export class TaskInput {
     return true;
   }
 
-  /** Whether other partitions must wait while this queue is empty, because an earlier record may still arrive. */
+  /** Whether other partitions must wait while this one is incomplete, because an earlier record may still arrive. */
   expectsRecords(nowMs: number): boolean {
     const { maxTaskIdle } = this.settings;
     if (maxTaskIdle < 0) return false;
